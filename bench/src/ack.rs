@@ -14,10 +14,10 @@
 //! Start at [`run`].
 
 use crate::bare_loop::BareLoop;
-use crate::figures::{median, millis, p99};
 use crate::load::{Bodies, OverHttp, closed_loop, open_loop};
-use crate::process::{cpu_of, syncs_of};
+use crate::process::{process_cpu, sync_count};
 use crate::report::{Report, scratch_dir};
+use crate::stats::{median, millis, p99};
 use basics::{GIB, MIB, Timestamp};
 use model::Signal;
 use std::io;
@@ -89,10 +89,10 @@ pub fn run() -> io::Result<()> {
         rounds.push(round);
     }
     let restarts = measure_restarts(&dir.path().join("restart"), &bodies, &mut report)?;
-    let of = |figure: fn(&Round) -> f64| median(&rounds.iter().map(figure).collect::<Vec<_>>());
-    let of_restarts = |figure: fn(&Restart) -> f64| median(&restarts.iter().map(figure).collect::<Vec<_>>());
+    let of = |statistic: fn(&Round) -> f64| median(&rounds.iter().map(statistic).collect::<Vec<_>>());
+    let of_restarts = |statistic: fn(&Restart) -> f64| median(&restarts.iter().map(statistic).collect::<Vec<_>>());
     let added = of(|round| round.collector_p99_ms - round.bare_p99_ms).max(ADDED_MS_MIN);
-    let figures = [
+    let stats = [
         ("full_speed_requests_per_s", format!("{:.0}", of(|round| round.requests_per_second))),
         ("ack_added_p99_ms", format!("{added:.2}")),
         ("receive_cpu_us_per_record", format!("{:.3}", of(|round| round.cpu_us_per_record))),
@@ -100,7 +100,7 @@ pub fn run() -> io::Result<()> {
         ("restart_accept_s", format!("{:.3}", of_restarts(|restart| restart.accept_s))),
         ("restart_searchable_s", format!("{:.3}", of_restarts(|restart| restart.searchable_s))),
     ];
-    report.end(&figures, rounds.iter().map(|round| round.syncs).sum())
+    report.end(&stats, rounds.iter().map(|round| round.syncs).sum())
 }
 
 fn measure_round(dir: &Path, bodies: &Bodies) -> io::Result<Round> {
@@ -111,16 +111,17 @@ fn measure_round(dir: &Path, bodies: &Bodies) -> io::Result<Round> {
     let address = process.otlp_http;
     closed_loop(connections(address, CONNECTIONS)?, bodies, WARM_UP_REQUESTS)?;
     ledger_at_rest(process.web, "default", TIMEOUT)?;
-    let cpu_before = cpu_of(process.id())?;
+    let cpu_before = process_cpu(process.id())?;
     let took = closed_loop(connections(address, CONNECTIONS)?, bodies, FULL_SPEED_REQUESTS)?;
     ledger_at_rest(process.web, "default", TIMEOUT)?;
-    let cpu = cpu_of(process.id())?.saturating_sub(cpu_before);
+    let cpu = process_cpu(process.id())?.saturating_sub(cpu_before);
     let requests_per_second = FULL_SPEED_REQUESTS as f64 / took.as_secs_f64();
 
     let interval = Duration::from_secs_f64(2.0 / requests_per_second);
     let bare =
         BareLoop::start(&dir.join("bare"), bodies.mean_bytes() * SLICE_REQUESTS as u64 * SLICES as u64 + 64 * MIB)?;
-    let (mut collector_delays, mut bare_delays) = (Vec::new(), Vec::new());
+    let mut collector_delays = Vec::new();
+    let mut bare_delays = Vec::new();
     let mut senders = connections(address, OPEN_LOOP_SENDERS)?;
     let mut bare_senders: Vec<&BareLoop> = iter::repeat_n(&bare, OPEN_LOOP_SENDERS).collect();
     for _ in 0..SLICES {
@@ -129,7 +130,7 @@ fn measure_round(dir: &Path, bodies: &Bodies) -> io::Result<Round> {
         bare_delays.extend(open_loop(&mut bare_senders, bodies, SLICE_REQUESTS, interval)?);
     }
     drop(bare_senders);
-    let syncs = syncs_of(&process, Signal::Logs)?;
+    let syncs = sync_count(&process, Signal::Logs)?;
     process.kill().map_err(io::Error::other)?;
     drop(bare);
     fs::remove_dir_all(dir)?;

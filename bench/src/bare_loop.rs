@@ -20,7 +20,7 @@ use std::sync::mpsc::sync_channel;
 use std::thread::{self, JoinHandle};
 
 /// What is told to a waiter, on the loop's thread, after the sync.
-pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
+pub type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// Bytes of one batch at most, unless a single body is longer; as many as the log takes.
 const BATCH_BYTES_MAX: u64 = wal::limits::BATCH_BYTES_MAX;
@@ -34,12 +34,12 @@ const SLICES_MAX: usize = 1024;
 /// The loop and its file. Dropping it ends the thread after what waits is written.
 #[derive(Debug)]
 pub struct BareLoop {
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     thread: Option<JoinHandle<()>>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct SharedState {
     queue: Mutex<Queue>,
     wake: Condvar,
     syncs: AtomicU64,
@@ -48,7 +48,7 @@ struct Shared {
 #[derive(Default)]
 struct Queue {
     // Bounded by its callers: each waits for its response before it appends again.
-    waiting: Vec<(Bytes, Done)>,
+    waiting: Vec<(Bytes, Completion)>,
     is_closed: bool,
     loop_waits: bool,
 }
@@ -59,7 +59,7 @@ impl std::fmt::Debug for Queue {
     }
 }
 
-impl Shared {
+impl SharedState {
     fn lock(&self) -> MutexGuard<'_, Queue> {
         self.queue.lock()
     }
@@ -76,14 +76,14 @@ impl BareLoop {
         }
         file.sync_all()?;
         let queue = Mutex::new(Queue::default());
-        let shared = Arc::new(Shared { queue, wake: Condvar::new(), syncs: AtomicU64::new(0) });
+        let shared = Arc::new(SharedState { queue, wake: Condvar::new(), syncs: AtomicU64::new(0) });
         let worker = Worker { shared: shared.clone(), file, file_bytes: pieces * MIB, at: 0, copied: Vec::new() };
         let thread = thread::Builder::new().name("bare-loop".to_owned()).spawn(move || worker.run())?;
         Ok(BareLoop { shared, thread: Some(thread) })
     }
 
     /// Hands a body over; `done` is called once it is durable.
-    pub fn append(&self, body: Bytes, done: Done) {
+    pub fn append(&self, body: Bytes, done: Completion) {
         let mut queue = self.shared.lock();
         queue.waiting.push((body, done));
         let must_wake = std::mem::take(&mut queue.loop_waits);
@@ -120,7 +120,7 @@ impl Drop for BareLoop {
 }
 
 struct Worker {
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     file: File,
     file_bytes: u64,
     at: u64,
@@ -142,7 +142,7 @@ impl Worker {
     }
 
     /// Waits for work; `None` when there will be no more.
-    fn next_batch(&self) -> Option<Vec<(Bytes, Done)>> {
+    fn next_batch(&self) -> Option<Vec<(Bytes, Completion)>> {
         let mut queue = self.shared.lock();
         while queue.waiting.is_empty() && !queue.is_closed {
             queue.loop_waits = true;
@@ -161,18 +161,21 @@ impl Worker {
         }
     }
 
-    fn commit(&mut self, batch: &[(Bytes, Done)]) -> io::Result<()> {
+    fn commit(&mut self, batch: &[(Bytes, Completion)]) -> io::Result<()> {
         let bytes: u64 = batch.iter().map(|(body, _)| body.len() as u64).sum();
         if self.at + bytes > self.file_bytes {
             self.at = 0;
         }
         if batch.iter().all(|(body, _)| body.len() <= COPIED_BYTES_MAX) {
             self.copied.clear();
-            batch.iter().for_each(|(body, _)| self.copied.extend_from_slice(body));
+            for (body, _) in batch.iter() {
+                self.copied.extend_from_slice(body);
+            }
             self.file.write_all_at(&self.copied, self.at)?;
         } else {
             let mut slices: Vec<IoSlice<'_>> = batch.iter().map(|(body, _)| IoSlice::new(body)).collect();
-            let (mut rest, mut at) = (slices.as_mut_slice(), self.at);
+            let mut rest = slices.as_mut_slice();
+            let mut at = self.at;
             while !rest.is_empty() {
                 let taken = rest.len().min(SLICES_MAX);
                 let written = rustix::io::pwritev(&self.file, &rest[..taken], at)?;

@@ -14,9 +14,9 @@ mod bridge;
 mod kafka;
 mod rabbitmq;
 
-use crate::figures::{median, millis, p50};
-use crate::process::{cpu_of, memory_kib_of};
+use crate::process::{process_cpu, process_memory_kib};
 use crate::report::{Report, scratch_dir};
+use crate::stats::{median, millis, p50};
 use bridge::Bridge;
 use std::io;
 use std::path::Path;
@@ -53,31 +53,33 @@ trait Side: Sync {
 pub fn run(only: Option<&str>) -> io::Result<()> {
     let dir = scratch_dir()?;
     let mut report = Report::begin("broker", dir.path());
-    let mut figures = Vec::new();
+    let mut stats = Vec::new();
     for name in BROKERS.into_iter().filter(|name| only.is_none_or(|only| only == *name)) {
         let dir = dir.path().join(name);
         std::fs::create_dir_all(&dir)?;
         report.line(&format!("\n{name}"));
         let measured = if name == "kafka" { on_kafka(&dir, &mut report)? } else { on_rabbitmq(&dir, &mut report)? };
-        figures.extend(measured.map(|(figure, value)| (format!("{name}_{figure}"), format!("{value:.2}"))));
+        stats.extend(measured.map(|(statistic, value)| (format!("{name}_{statistic}"), format!("{value:.2}"))));
     }
     if only.is_some() {
-        figures.iter().for_each(|(name, value)| report.line(&format!("{name}={value}")));
+        for (name, value) in stats.iter() {
+            report.line(&format!("{name}={value}"));
+        }
         return Ok(());
     }
-    report.end(&Vec::from_iter(figures.iter().map(|(name, value)| (name.as_str(), value.clone()))), 0)
+    report.end(&Vec::from_iter(stats.iter().map(|(name, value)| (name.as_str(), value.clone()))), 0)
 }
 
-type Figures = [(&'static str, f64); 5];
+type Stats = [(&'static str, f64); 5];
 
-fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Figures> {
+fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Stats> {
     let broker = RabbitMq::start(dir)?;
     let start_bridge = || Bridge::start(&dir.join("bridge"), &broker.url());
     compare(&rabbitmq::Direct::connect(&broker.url())?, &start_bridge, 30_000, report)
 }
 
 #[cfg(feature = "kafka")]
-fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Figures> {
+fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Stats> {
     use testkit::kafka::{Kafka, KafkaPlan};
     let broker = Kafka::start(dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
     let start_bridge = || Bridge::start(&dir.join("bridge"), &format!("kafka://{}", broker.servers()));
@@ -85,7 +87,7 @@ fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Figures> {
 }
 
 #[cfg(not(feature = "kafka"))]
-fn on_kafka(_: &Path, _: &mut Report) -> io::Result<Figures> {
+fn on_kafka(_: &Path, _: &mut Report) -> io::Result<Stats> {
     Err(io::Error::other("this build has no Kafka client; run `cargo xtask bench broker`"))
 }
 
@@ -95,19 +97,20 @@ fn compare(
     start_bridge: &dyn Fn() -> io::Result<Bridge>,
     count: usize,
     report: &mut Report,
-) -> io::Result<Figures> {
+) -> io::Result<Stats> {
     let first = start_bridge()?;
     let bridge = &first;
     for _ in 0..WARM_UP_ROUNDS {
-        Round::of(direct, count, bridge)?;
-        Round::of(bridge, count, bridge)?;
+        Round::new(direct, count, bridge)?;
+        Round::new(bridge, count, bridge)?;
     }
     report.line(
         "             direct: publish/s consume/s single ms   bridge: publish/s CPU us consume/s CPU us single ms",
     );
     let mut rounds = Vec::new();
     for number in 1..=ROUNDS {
-        let (theirs, ours) = (Round::of(direct, count, bridge)?, Round::of(bridge, count, bridge)?);
+        let theirs = Round::new(direct, count, bridge)?;
+        let ours = Round::new(bridge, count, bridge)?;
         let rate = |step: Step| count as f64 / step.time.as_secs_f64();
         let cpu_us = |step: Step| step.bridge_cpu.as_secs_f64() * 1e6 / count as f64;
         report.line(&format!(
@@ -154,11 +157,12 @@ struct Step {
 }
 
 impl Round {
-    fn of(side: &dyn Side, count: usize, bridge: &Bridge) -> io::Result<Round> {
+    fn new(side: &dyn Side, count: usize, bridge: &Bridge) -> io::Result<Round> {
         let timed = |work: &dyn Fn() -> io::Result<()>| -> io::Result<Step> {
-            let (begun, cpu) = (Instant::now(), cpu_of(bridge.process_id())?);
+            let begun = Instant::now();
+            let cpu = process_cpu(bridge.process_id())?;
             work()?;
-            Ok(Step { time: begun.elapsed(), bridge_cpu: cpu_of(bridge.process_id())?.saturating_sub(cpu) })
+            Ok(Step { time: begun.elapsed(), bridge_cpu: process_cpu(bridge.process_id())?.saturating_sub(cpu) })
         };
         let publish = timed(&|| side_by_side(|| side.publish(count / CLIENTS, BATCH)))?;
         let consume = timed(&|| side.consume(count))?;
@@ -170,14 +174,16 @@ impl Round {
 }
 
 fn memory_ratio(bridge: &Bridge, report: &mut Report) -> io::Result<f64> {
-    let (mut waiting, mut memory_kib) = (0, Vec::new());
+    let mut waiting = 0;
+    let mut memory_kib = Vec::new();
     for backlog in BACKLOGS {
         // A consumer is at work, so the queue-bridge holds all that it may.
         side_by_side(|| bridge.publish((backlog - waiting + BATCH) / CLIENTS, BATCH / CLIENTS))?;
         bridge.consume(BATCH)?;
         waiting = backlog;
         thread::sleep(SETTLING_TIME);
-        let (depth, kib) = (bridge.depth()?, memory_kib_of(bridge.process_id())?);
+        let depth = bridge.depth()?;
+        let kib = process_memory_kib(bridge.process_id())?;
         report.line(&format!("{depth:>9} waiting: {:.1} MiB", kib as f64 / 1024.0));
         memory_kib.push(kib as f64);
     }

@@ -7,10 +7,10 @@
 mod store;
 
 use crate::day::{TIMEOUT, now, yesterday};
-use crate::figures::{millis, p50, p99};
 use crate::load::{Bodies, OverHttp, open_loop};
-use crate::process::syncs_of;
+use crate::process::sync_count;
 use crate::report::{Report, scratch_dir};
+use crate::stats::{millis, p50, p99};
 use model::Signal;
 use std::io;
 use std::path::Path;
@@ -42,7 +42,7 @@ pub fn run(minio: Option<&Path>) -> io::Result<()> {
     let process = start(&plan)?;
     let mut senders = (0..SENDERS).map(|_| OverHttp::connect(process.otlp_http)).collect::<io::Result<Vec<_>>>()?;
     let delays = open_loop(&mut senders, &Bodies::make(RECORDS_PER_REQUEST, now()), REQUESTS, INTERVAL)?;
-    let syncs = syncs_of(&process, Signal::Logs)?;
+    let syncs = sync_count(&process, Signal::Logs)?;
 
     // The bucket alone must have all that was acknowledged.
     process.kill().map_err(io::Error::other)?;

@@ -13,9 +13,9 @@ mod open_loop;
 mod queue;
 mod sides;
 
-use crate::figures::{median, millis};
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use crate::report::{Report, scratch_dir};
+use crate::stats::{median, millis};
 use sides::{Side, Sides};
 use std::collections::BTreeMap;
 use std::io;
@@ -27,7 +27,7 @@ const PIPELINES: [u32; 2] = [1, 16];
 
 /// One run of the load generator.
 #[derive(Debug, Clone, Copy)]
-struct Measured {
+struct Measurement {
     requests_per_second: f64,
     /// Processor time of the side itself, in microseconds a request.
     cpu_us: f64,
@@ -45,7 +45,7 @@ pub fn run() -> io::Result<()> {
     let memory_ratio = memory::peak_ratio(dir.path(), &mut report)?;
     let durable_cpu_ratio = queue::cpu_ratio(dir.path(), &mut report)?;
     let sides = Sides::start(dir.path(), &Side::ALL)?;
-    let mut all: BTreeMap<(Side, u32), Vec<Measured>> = BTreeMap::new();
+    let mut all: BTreeMap<(Side, u32), Vec<Measurement>> = BTreeMap::new();
     let mut delays: BTreeMap<Side, Vec<f64>> = BTreeMap::new();
     let mut locks: BTreeMap<(Side, u32), Vec<f64>> = BTreeMap::new();
     for round in 1..=ROUNDS {
@@ -61,7 +61,8 @@ pub fn run() -> io::Result<()> {
                 all.entry((side, pipeline)).or_default().push(measured);
             }
             for side in [Side::Direct, Side::Embedded] {
-                let (name, cpu_us) = (side.name(), locks::cpu_us(&sides, side, pipeline)?);
+                let name = side.name();
+                let cpu_us = locks::cpu_us(&sides, side, pipeline)?;
                 report.line(&format!(
                     "round {round}, pipeline {pipeline:2}, {name:<16} {cpu_us:.2} us of its CPU for a lock"
                 ));
@@ -77,7 +78,7 @@ pub fn run() -> io::Result<()> {
             delays.entry(side).or_default().push(delay);
         }
     }
-    let of = |side, pipeline, value: fn(&Measured) -> f64| {
+    let of = |side, pipeline, value: fn(&Measurement) -> f64| {
         let measured = all.get(&(side, pipeline)).map(Vec::as_slice).unwrap_or_default();
         median(&measured.iter().map(value).collect::<Vec<_>>())
     };
@@ -109,13 +110,13 @@ pub fn run() -> io::Result<()> {
     )
 }
 
-fn last(all: &BTreeMap<(Side, u32), Vec<Measured>>, key: (Side, u32)) -> Measured {
-    let nothing = Measured { requests_per_second: f64::NAN, cpu_us: f64::NAN };
+fn last(all: &BTreeMap<(Side, u32), Vec<Measurement>>, key: (Side, u32)) -> Measurement {
+    let nothing = Measurement { requests_per_second: f64::NAN, cpu_us: f64::NAN };
     all.get(&key).and_then(|measured| measured.last()).copied().unwrap_or(nothing)
 }
 
 /// Half GET and half SET; before the near cache only GET, since that is what it answers.
-fn load(sides: &Sides, side: Side, pipeline: u32) -> io::Result<Measured> {
+fn load(sides: &Sides, side: Side, pipeline: u32) -> io::Result<Measurement> {
     let requests = if pipeline == 1 { 100_000 } else { 400_000 };
     let commands: &[&[&str]] = match side {
         Side::Near => &[&["GET", "near:__rand_int__"]],
@@ -125,16 +126,17 @@ fn load(sides: &Sides, side: Side, pipeline: u32) -> io::Result<Measured> {
         // Its values are there before they are counted.
         benchmark(sides.address(side), 16, 100_000, &["GET", "near:__rand_int__"])?;
     }
-    let (mut seconds, mut sent) = (0.0, 0);
-    let before = cpu_of(sides.process(side))?;
+    let mut seconds = 0.0;
+    let mut sent = 0;
+    let before = process_cpu(sides.process(side))?;
     for command in commands {
         let rate = benchmark(sides.address(side), pipeline, requests, command)?;
         seconds += f64::from(requests) / rate;
         sent += requests;
     }
-    let cpu = cpu_of(sides.process(side))?.saturating_sub(before);
+    let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
     let sent = f64::from(sent);
-    Ok(Measured { requests_per_second: sent / seconds, cpu_us: cpu.as_secs_f64() * 1e6 / sent })
+    Ok(Measurement { requests_per_second: sent / seconds, cpu_us: cpu.as_secs_f64() * 1e6 / sent })
 }
 
 /// 64 bytes.
@@ -142,7 +144,9 @@ const VALUE: &str = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx
 
 /// Sends requests over 50 connections; returns how many were answered in a second.
 fn benchmark(address: SocketAddr, pipeline: u32, requests: u32, command: &[&str]) -> io::Result<f64> {
-    let (port, pipeline, requests) = (address.port().to_string(), pipeline.to_string(), requests.to_string());
+    let port = address.port().to_string();
+    let pipeline = pipeline.to_string();
+    let requests = requests.to_string();
     let arguments = ["-p", &port, "-c", "50", "-P", &pipeline, "-n", &requests, "-r", "10000", "--csv"];
     let output = Command::new("redis-benchmark").args(arguments).args(command).output()?;
     let printed = String::from_utf8_lossy(&output.stdout);

@@ -8,7 +8,7 @@ mod reading;
 mod writing;
 
 use crate::bucket::start;
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use crate::report::{Report, scratch_dir};
 use clap::{Parser, ValueEnum};
 use std::io;
@@ -20,7 +20,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 /// What can be measured alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Figure {
+pub enum Statistic {
     /// Processor time and memory of each of six collectors, over those of one.
     Scale,
     /// Processor time and bytes of ClickHouse, over those of plain inserts.
@@ -35,8 +35,8 @@ pub enum Figure {
 #[derive(Debug, Clone, Parser)]
 pub struct ClickHouseSettings {
     /// What is measured, in this order.
-    #[arg(value_enum, default_values_t = Figure::value_variants().to_vec())]
-    pub figures: Vec<Figure>,
+    #[arg(value_enum, default_values_t = Statistic::value_variants().to_vec())]
+    pub stats: Vec<Statistic>,
     /// Spans in the hour of `page`, approximately.
     #[arg(long, default_value_t = 5_000_000)]
     pub spans: u64,
@@ -45,7 +45,7 @@ pub struct ClickHouseSettings {
 /// What a run has found so far.
 struct Run {
     report: Report,
-    figures: Vec<(&'static str, String)>,
+    stats: Vec<(&'static str, String)>,
 }
 
 /// Empty servers with their tables, and the directories of their collectors.
@@ -56,23 +56,23 @@ struct Servers {
 
 /// Measures the figures that are wanted, and prints each with its goal.
 pub fn run(settings: &ClickHouseSettings) -> io::Result<()> {
-    let mut run = Run { report: Report::begin("clickhouse", scratch_dir()?.path()), figures: Vec::new() };
-    for figure in &settings.figures {
-        match figure {
-            Figure::Scale => writing::scale(&mut run),
-            Figure::Insert => writing::insert(&mut run),
-            Figure::Seen => reading::seen(&mut run),
-            Figure::Page => reading::page(&mut run, settings.spans),
+    let mut run = Run { report: Report::begin("clickhouse", scratch_dir()?.path()), stats: Vec::new() };
+    for statistic in &settings.stats {
+        match statistic {
+            Statistic::Scale => writing::scale(&mut run),
+            Statistic::Insert => writing::insert(&mut run),
+            Statistic::Seen => reading::seen(&mut run),
+            Statistic::Page => reading::page(&mut run, settings.spans),
         }?;
     }
-    run.report.end(&run.figures, 0)
+    run.report.end(&run.stats, 0)
 }
 
 impl Run {
     /// Prints a figure beside its goal, and keeps it for the end.
     fn put(&mut self, name: &'static str, value: f64, goal: f64) {
         self.report.line(&format!("{name}: {value:.2}, goal {goal}: {}", if value <= goal { "met" } else { "MISSED" }));
-        self.figures.push((name, format!("{value:.2}")));
+        self.stats.push((name, format!("{value:.2}")));
     }
 }
 
@@ -84,13 +84,16 @@ impl Servers {
         command.args(["data", "clickhouse-schema"]).args(["--cluster", CLUSTER].into_iter().filter(|_| shards > 1));
         let schema = String::from_utf8(command.output()?.stdout).map_err(io::Error::other)?;
         for node in &clickhouse.nodes {
-            schema.split_terminator(";\n").try_for_each(|sql| node.sql(sql).map(drop))?;
+            for sql in schema.split_terminator(";\n") {
+                node.sql(sql).map(drop)?;
+            }
         }
         Ok(Servers { clickhouse, dir })
     }
 
     fn collector(&self, number: usize) -> io::Result<OutriggerProcess> {
-        let (dir, nodes) = (self.dir.path().join(format!("collector-{number}")), &self.clickhouse.nodes);
+        let dir = self.dir.path().join(format!("collector-{number}"));
+        let nodes = &self.clickhouse.nodes;
         std::fs::create_dir_all(&dir)?;
         let url = nodes[number % nodes.len()].url();
         let collector_yaml = format!("  clickhouse: {{ url: \"{url}\" }}\n  query: {{ timeout: 5m }}\n");
@@ -99,7 +102,7 @@ impl Servers {
 
     /// The processor time of each server so far.
     fn cpu(&self) -> io::Result<Vec<Duration>> {
-        self.clickhouse.nodes.iter().filter_map(|node| node.id()).map(cpu_of).collect()
+        self.clickhouse.nodes.iter().filter_map(|node| node.id()).map(process_cpu).collect()
     }
 
     fn number(&self, sql: &str) -> io::Result<f64> {

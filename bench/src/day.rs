@@ -15,9 +15,9 @@ pub(crate) use client::{QueryClient, Timings, same};
 pub(crate) use feeding::{POLL_INTERVAL, Route, WORK, feed, send, send_to, wake_machine};
 pub use settings::DaySettings;
 
-use crate::figures::{SizeOf, millis, p50, p95, seconds_per_million};
-use crate::process::peak_memory_kib_of;
+use crate::process::process_peak_memory_kib;
 use crate::report::Report;
+use crate::stats::{SizeOf, millis, p50, p95, seconds_per_million};
 use basics::Timestamp;
 use model::{Signal, TimeRange};
 use std::fs;
@@ -59,12 +59,12 @@ pub(crate) struct DayRun<'s> {
     pub(crate) plan: ProcessPlan,
     /// Where everything is told.
     pub(crate) report: Report,
-    figures: Vec<(&'static str, String)>,
+    stats: Vec<(&'static str, String)>,
     missing: Vec<&'static str>,
 }
 
 /// What became of a day.
-pub(crate) struct Stored {
+pub(crate) struct StoredDay {
     /// What is in parts.
     pub(crate) size: SizeOf,
     /// Requests a second while it was sent.
@@ -92,12 +92,12 @@ impl<'s> DayRun<'s> {
             plan.collector_yaml.push_str(&format!("  {section}: {{ head_age: {age} }}\n"));
             report.line(&format!("not the default configuration: records are written to parts after {age}"));
         }
-        Ok(DayRun { name, settings, plan, report, figures: Vec::new(), missing: Vec::new() })
+        Ok(DayRun { name, settings, plan, report, stats: Vec::new(), missing: Vec::new() })
     }
 
     /// Keeps a figure for the end.
     pub(crate) fn put(&mut self, name: &'static str, value: String) {
-        self.figures.push((name, value));
+        self.stats.push((name, value));
     }
 
     /// Notes that figures could not be had, for a reason that was told.
@@ -116,7 +116,7 @@ impl<'s> DayRun<'s> {
     }
 
     /// Sends the day and waits for rest: what it costs, and the space that it takes. Processors are awake afterwards.
-    pub(crate) fn store<D: Day>(&mut self, process: &OutriggerProcess, day: &D) -> io::Result<Stored> {
+    pub(crate) fn store<D: Day>(&mut self, process: &OutriggerProcess, day: &D) -> io::Result<StoredDay> {
         let data_dir = self.plan.data_dir.clone();
         self.store_in(&data_dir, process, day)
     }
@@ -127,7 +127,7 @@ impl<'s> DayRun<'s> {
         data_dir: &Path,
         process: &OutriggerProcess,
         day: &D,
-    ) -> io::Result<Stored> {
+    ) -> io::Result<StoredDay> {
         self.phase("ingestion", process);
         let fed = feeding::feed(process, day)?;
         self.report.line(&format!(
@@ -158,7 +158,7 @@ impl<'s> DayRun<'s> {
         );
         feeding::wake_machine();
         let size = SizeOf { bytes: rest.files.bytes(), records: sealed };
-        Ok(Stored {
+        Ok(StoredDay {
             size,
             per_second: fed.requests as f64 / fed.took.as_secs_f64(),
             cpu_per_million: seconds_per_million(cpu, day.records()),
@@ -181,7 +181,8 @@ impl<'s> DayRun<'s> {
         self.phase(name, process);
         match ask() {
             Ok(responses) => {
-                let (p50, p95) = (millis(p50(&responses.delays)), millis(p95(&responses.delays)));
+                let p50 = millis(p50(&responses.delays));
+                let p95 = millis(p95(&responses.delays));
                 let slowest = responses.delays.iter().copied().max().unwrap_or_default();
                 self.report.line(&format!(
                     "{name}: {} answers as expected, {:.0} records each; p50 {p50:.2} ms, p95 {p95:.2} ms, most {:.2} ms",
@@ -213,7 +214,7 @@ impl<'s> DayRun<'s> {
             self.miss(&[bytes, ratio]);
             return Ok(());
         }
-        let sample = sample::take(process.web, D::SIGNAL, range_of(day), self.settings.sample, day.records())?;
+        let sample = sample::take(process.web, D::SIGNAL, day_range(day), self.settings.sample, day.records())?;
         self.report.line(&format!(
             "a sample of {} records: {:.1} bytes each as NDJSON, {:.2} in zstd -19",
             sample.text.records,
@@ -227,14 +228,14 @@ impl<'s> DayRun<'s> {
 
     /// The figure is the highest of these; they tell which phase it comes from.
     pub(crate) fn tell_memory(&mut self, after: &str, process: &OutriggerProcess) -> io::Result<()> {
-        let peak = mib(peak_memory_kib_of(process.id())?);
+        let peak = mib(process_peak_memory_kib(process.id())?);
         self.report.line(&format!("most memory until after {after}: {peak:.1} MiB"));
         Ok(())
     }
 
     /// Prints the figures and keeps everything. Fails when some are missing.
     pub(crate) fn end(self, syncs: u64) -> io::Result<()> {
-        self.report.end(&self.figures, syncs)?;
+        self.report.end(&self.stats, syncs)?;
         if self.missing.is_empty() {
             return Ok(());
         }
@@ -243,7 +244,7 @@ impl<'s> DayRun<'s> {
 }
 
 /// From the first record to the end of the day.
-pub(crate) fn range_of(day: &impl Day) -> TimeRange {
+pub(crate) fn day_range(day: &impl Day) -> TimeRange {
     TimeRange { start: day.start(), end: day.start().saturating_add(DAY) }
 }
 

@@ -21,9 +21,9 @@ mod written;
 pub use settings::FleetPageSettings;
 
 use crate::day::{DayRun, QueryClient, TIMEOUT, now, same};
-use crate::figures::{SizeOf, median, millis};
-use crate::process::{cpu_of, syncs_of};
+use crate::process::{process_cpu, sync_count};
 use crate::report::scratch_dir;
+use crate::stats::{SizeOf, median, millis};
 use basics::Timestamp;
 use logs::FleetLogs;
 use model::{Signal, TimeRange};
@@ -68,7 +68,7 @@ struct Build {
     queries: usize,
     /// How many it has been asked in all.
     calls: u64,
-    figures: Vec<(&'static str, String)>,
+    stats: Vec<(&'static str, String)>,
     /// In the order of [`QUERIES`].
     responses: Vec<Value>,
     /// The processor time of each round of each query, in milliseconds.
@@ -78,7 +78,7 @@ struct Build {
 /// Measures this build, and the earlier one if there is one.
 pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     let scratch = scratch_dir()?;
-    let day_settings = FleetPageSettings::of_day();
+    let day_settings = FleetPageSettings::for_day();
     let mut run = DayRun::begin("fleet", "traces", &day_settings, settings.keep.as_deref().unwrap_or(scratch.path()))?;
     let end = now();
     let hour = TimeRange { start: end.saturating_sub(HOUR), end };
@@ -100,22 +100,26 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     for query in 0..QUERIES.len() {
         measure(&mut run, &mut builds, query, hour)?;
     }
-    builds.iter_mut().for_each(Build::add_figures);
-    let Build { process, logs, mut figures, responses, .. } = builds.pop().expect("this build was started");
+    for build in builds.iter_mut() {
+        build.add_stats();
+    }
+    let Build { process, logs, mut stats, responses, .. } = builds.pop().expect("this build was started");
     for before in builds {
-        before.figures.iter().for_each(|(name, value)| run.report.line(&format!("before: {name} {value}")));
+        for (name, value) in before.stats.iter() {
+            run.report.line(&format!("before: {name} {value}"));
+        }
         before.process.terminate(TIMEOUT).map_err(io::Error::other)?;
     }
-    let busy = cpu_of(process.id())?;
+    let busy = process_cpu(process.id())?;
     std::thread::sleep(IDLE);
-    let idle = cpu_of(process.id())?.saturating_sub(busy).div_duration_f64(IDLE);
-    figures.push(("fleet_idle_percent_of_core", format!("{:.2}", 100.0 * idle)));
-    let syncs = syncs_of(&process, Signal::Logs)?;
+    let idle = process_cpu(process.id())?.saturating_sub(busy).div_duration_f64(IDLE);
+    stats.push(("fleet_idle_percent_of_core", format!("{:.2}", 100.0 * idle)));
+    let syncs = sync_count(&process, Signal::Logs)?;
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
     let checks = [
         check_findings(&responses[0]),
         check_graph(&responses[1], &traces),
-        same("services", &counts_of(&responses[2]["services"], &["service"]), &traces.known.requests),
+        same("services", &counts_from_rows(&responses[2]["services"], &["service"]), &traces.known.requests),
         logs.check_patterns(&responses[3]),
         check_exceptions(&responses[4], &traces),
     ];
@@ -123,7 +127,9 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     if !errors.is_empty() {
         return Err(io::Error::other(errors.join("\n")));
     }
-    figures.into_iter().for_each(|(name, value)| run.put(name, value));
+    for (name, value) in stats {
+        run.put(name, value);
+    }
     run.end(syncs)
 }
 
@@ -137,7 +143,7 @@ pub(crate) fn send_hour(
     let traces = FleetTraces::new(settings, hour);
     crate::day::feed(process, &traces)?;
     crate::day::feed(process, &FleetLogs::new(settings.logs, hour))?;
-    Ok((format!("start={}&end={}", text_of(hour.start), text_of(end)), move |graph: &Value| {
+    Ok((format!("start={}&end={}", format_time(hour.start), format_time(end)), move |graph: &Value| {
         check_graph(graph, &traces)
     }))
 }
@@ -169,33 +175,36 @@ impl Build {
         let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
         let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
         let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
-        let figures = vec![
-            ("fleet_bytes_per_span", bytes_of(stored_spans.size)),
-            ("fleet_bytes_per_log_record", bytes_of(stored_logs.size)),
+        let stats = vec![
+            ("fleet_bytes_per_span", format_bytes(stored_spans.size)),
+            ("fleet_bytes_per_log_record", format_bytes(stored_logs.size)),
             ("fleet_cpu_s_per_million_spans", format!("{:.2}", stored_spans.cpu_per_million)),
             ("fleet_cpu_s_per_million_log_records", format!("{:.2}", stored_logs.cpu_per_million)),
         ];
         let queries = if plan.binary.is_some() { QUERIES_OF_ALL_BUILDS } else { QUERIES.len() };
-        Ok(Build { process, logs, queries, calls: 0, figures, responses: Vec::new(), rounds: Vec::new() })
+        Ok(Build { process, logs, queries, calls: 0, stats, responses: Vec::new(), rounds: Vec::new() })
     }
 
     /// Returns the mean processor time of the repeats, and the last response.
     fn ask(&mut self, query: usize, hour: TimeRange, repeats: u32) -> io::Result<(Duration, Value)> {
-        let ((name, path), mut client) = (QUERIES[query], QueryClient::connect(self.process.web)?);
-        let (before, mut response) = (cpu_of(self.process.id())?, Value::Null);
+        let (name, path) = QUERIES[query];
+        let mut client = QueryClient::connect(self.process.web)?;
+        let before = process_cpu(self.process.id())?;
+        let mut response = Value::Null;
         for _ in 0..repeats {
             // No two queries are the same. Nothing is newer than the hour.
             let end = hour.end.saturating_sub(Duration::from_nanos(self.calls));
             self.calls += 1;
-            response = client.ask(name, &format!("{path}&start={}&end={}", text_of(hour.start), text_of(end)))?.1;
+            response =
+                client.ask(name, &format!("{path}&start={}&end={}", format_time(hour.start), format_time(end)))?.1;
         }
-        Ok((cpu_of(self.process.id())?.saturating_sub(before) / repeats, response))
+        Ok((process_cpu(self.process.id())?.saturating_sub(before) / repeats, response))
     }
 
-    fn add_figures(&mut self) {
+    fn add_stats(&mut self) {
         let medians: Vec<f64> = self.rounds.iter().map(|rounds| median(rounds)).collect();
-        self.figures.extend(QUERIES.iter().zip(&medians).map(|((name, _), median)| (*name, format!("{median:.0}"))));
-        self.figures.extend([
+        self.stats.extend(QUERIES.iter().zip(&medians).map(|((name, _), median)| (*name, format!("{median:.0}"))));
+        self.stats.extend([
             ("fleet_page_ms", format!("{:.0}", medians[..3].iter().sum::<f64>())),
             ("fleet_graph_nodes", list(&self.responses[1]["nodes"]).len().to_string()),
         ]);
@@ -216,9 +225,11 @@ pub(crate) fn check_findings(response: &Value) -> io::Result<()> {
 
 /// Each failed request of the failing service has one exception.
 fn check_exceptions(response: &Value, traces: &FleetTraces) -> io::Result<()> {
-    let is_failing = |group: &&Value| group["service"] == service_name(FAILING);
-    let counted: u64 =
-        list(&response["groups"]).iter().filter(is_failing).filter_map(|group| group["count"].as_u64()).sum();
+    let counted: u64 = list(&response["groups"])
+        .iter()
+        .filter(|group| group["service"] == service_name(FAILING))
+        .filter_map(|group| group["count"].as_u64())
+        .sum();
     let [_, failed] = traces.known.requests[&vec![service_name(FAILING)]];
     // The requests of one trace that throw in the same place within a second count once.
     match (failed * 9 / 10..=failed).contains(&counted) {
@@ -228,19 +239,21 @@ fn check_exceptions(response: &Value, traces: &FleetTraces) -> io::Result<()> {
 }
 
 fn check_graph(response: &Value, traces: &FleetTraces) -> io::Result<()> {
-    same("the nodes of the graph", &counts_of(&response["nodes"], &["name"]), &traces.known.requests)?;
-    same("the edges of the graph", &counts_of(&response["edges"], &["from", "to"]), &traces.known.calls)
+    same("the nodes of the graph", &counts_from_rows(&response["nodes"], &["name"]), &traces.known.requests)?;
+    same("the edges of the graph", &counts_from_rows(&response["edges"], &["from", "to"]), &traces.known.calls)
 }
 
 /// Requests and errors, by the names in these fields.
 type Counts = BTreeMap<Vec<String>, [u64; 2]>;
 
-fn counts_of(rows: &Value, names: &[&str]) -> Counts {
-    let counts = |row: &Value| {
-        let names = names.iter().map(|name| row[name].as_str().unwrap_or_default().to_owned()).collect();
-        (names, ["requests", "errors"].map(|count| row[count].as_u64().unwrap_or_default()))
-    };
-    list(rows).iter().map(counts).collect()
+fn counts_from_rows(rows: &Value, names: &[&str]) -> Counts {
+    list(rows)
+        .iter()
+        .map(|row| {
+            let names = names.iter().map(|name| row[name].as_str().unwrap_or_default().to_owned()).collect();
+            (names, ["requests", "errors"].map(|count| row[count].as_u64().unwrap_or_default()))
+        })
+        .collect()
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -248,11 +261,11 @@ fn list(value: &Value) -> &[Value] {
 }
 
 /// The bytes of a record in parts; 0 when all records are still in memory.
-fn bytes_of(size: SizeOf) -> String {
+fn format_bytes(size: SizeOf) -> String {
     format!("{:.2}", if size.records == 0 { 0.0 } else { size.per_record() })
 }
 
-fn text_of(time: Timestamp) -> String {
+fn format_time(time: Timestamp) -> String {
     percent_encoded(&time.to_string())
 }
 

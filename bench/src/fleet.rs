@@ -335,7 +335,7 @@ impl Fleet {
 impl Service {
     fn new(number: usize, random: &mut Random) -> Service {
         let name = format!("{}-{}", ROLES[number % ROLES.len()], KINDS[number / ROLES.len()]);
-        let style = Style::of(number);
+        let style = Style::from_service(number);
         let templates = templates(&name, style, random);
         // Some messages are far more frequent than others: the weight of the n-th is 1/(n+1).
         let total: f64 = (1..=templates.len()).map(|rank| 1.0 / rank as f64).sum();

@@ -25,6 +25,6 @@ pub mod fleet;
 pub mod load;
 pub mod process;
 
-pub mod figures;
 pub mod machine;
 pub mod report;
+pub mod stats;

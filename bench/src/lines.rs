@@ -17,9 +17,9 @@ mod settings;
 pub use settings::LineSettings;
 
 use crate::day::{DayRun, DaySettings, TIMEOUT, yesterday};
-use crate::figures::SizeOf;
 use crate::process::FilesOf;
 use crate::report::scratch_dir;
+use crate::stats::SizeOf;
 use crate::store_cost;
 use model::Signal;
 use sent::Lines;
@@ -57,7 +57,9 @@ fn compare(settings: &LineSettings, before: &Path) -> io::Result<()> {
     let mut run = DayRun::begin("lines", "logs", &day_settings, dir)?;
     run.say("reading lines");
     let lines = Lines::read(&settings.lines, settings.records, yesterday())?;
-    lines.describe().iter().for_each(|line| run.report.line(line));
+    for line in lines.describe().iter() {
+        run.report.line(line);
+    }
     let before = store(&mut run, "before", Some(before), dir, &lines)?;
     let after = store(&mut run, "after", None, dir, &lines)?;
     run.put("lines_bytes_per_record_before", format!("{:.2}", before.size.per_record()));
@@ -73,10 +75,10 @@ fn compare(settings: &LineSettings, before: &Path) -> io::Result<()> {
 fn store(run: &mut DayRun<'_>, name: &str, binary: Option<&Path>, dir: &Path, lines: &Lines) -> io::Result<Side> {
     let dir = dir.join(name);
     fs::create_dir_all(&dir)?;
-    let own = ProcessPlan::in_dir(&dir);
+    let plan = ProcessPlan::in_dir(&dir);
     run.plan = ProcessPlan {
-        data_dir: own.data_dir,
-        work_dir: own.work_dir,
+        data_dir: plan.data_dir,
+        work_dir: plan.work_dir,
         binary: binary.map(Path::to_path_buf),
         ..run.plan.clone()
     };

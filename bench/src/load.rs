@@ -37,11 +37,11 @@ impl Bodies {
     /// Makes requests of `records` records each, dated to a moment ago.
     pub fn make(records: u64, start: basics::Timestamp) -> Bodies {
         let mut load = LogLoad::new("bench", 1, start);
-        Bodies::of((0..DISTINCT_BODIES).map(|_| Bytes::from(load.request(records).body)).collect())
+        Bodies::new((0..DISTINCT_BODIES).map(|_| Bytes::from(load.request(records).body)).collect())
     }
 
     /// These requests, of which there is at least one.
-    pub fn of(bodies: Vec<Bytes>) -> Bodies {
+    pub fn new(bodies: Vec<Bytes>) -> Bodies {
         assert!(!bodies.is_empty(), "a load without requests");
         Bodies { bodies, numbers: AtomicU64::new(0) }
     }

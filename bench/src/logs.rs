@@ -21,16 +21,16 @@ mod live;
 mod queries;
 mod settings;
 
-pub use settings::{Before, Compared, LogsSettings};
+pub use settings::{Before, BuildComparison, LogsSettings};
 
-use crate::day::{Day, DayRun, SPAN, TIMEOUT, mib, now, range_of, yesterday};
-use crate::figures::millis;
+use crate::day::{Day, DayRun, SPAN, TIMEOUT, day_range, mib, now, yesterday};
 use crate::fleet::{Fleet, FleetSettings};
-use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
+use crate::process::{process_peak_memory_kib, process_read_bytes, sync_count};
 use crate::report::scratch_dir;
+use crate::stats::millis;
 use basics::Timestamp;
-use known::{Known, needles};
-use latency::{FIGURES, RangeClient, Workload};
+use known::{ExpectedResults, needles};
+use latency::{RangeClient, STATS, Workload};
 use model::Signal;
 use queries::QueryCases;
 use std::io;
@@ -47,8 +47,9 @@ const QUERIES: usize = 50;
 
 /// Runs the phases that are wanted, prints each figure once, and keeps everything.
 pub fn run(settings: &LogsSettings) -> io::Result<()> {
-    let (day, before) = (&settings.day, &settings.before());
-    let is_alone = before.as_ref().is_some_and(|before| before.compared != Compared::Last);
+    let day = &settings.day;
+    let before = &settings.before();
+    let is_alone = before.as_ref().is_some_and(|before| before.compared != BuildComparison::Last);
     let name = if is_alone { "logs-fields" } else { "logs" };
     let scratch = scratch_dir()?;
     let mut run = DayRun::begin(name, "logs", day, day.dir.as_deref().unwrap_or(scratch.path()))?;
@@ -65,10 +66,10 @@ pub fn run(settings: &LogsSettings) -> io::Result<()> {
 
 /// All phases but the last. Gives the number of syncs.
 fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
-    let fleet = fleet_of(records, yesterday());
+    let fleet = build_fleet(records, yesterday());
     run.say("going through the fleet");
     let cases = QueryCases::choose(QUERIES, SEED);
-    let known = Known::of(&fleet, &cases, needles(&fleet, QUERIES));
+    let known = ExpectedResults::new(&fleet, &cases, needles(&fleet, QUERIES));
     run.report.line(&format!(
         "{} records in requests of {BATCH_RECORDS}, {} bytes each; one in sixteen has one of {RARE_KEYS} rare keys",
         fleet.records(),
@@ -78,10 +79,10 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     let mut process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &fleet)?;
     run.put("logs_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
-    let workload = Workload { cases: &cases, known: &known, range: range_of(&fleet) };
-    let mut client = RangeClient::connect(process.web, range_of(&fleet))?;
-    for figure in FIGURES {
-        run.ask(figure.name, &process, || (figure.ask)(&workload, &mut client));
+    let workload = Workload { cases: &cases, known: &known, range: day_range(&fleet) };
+    let mut client = RangeClient::connect(process.web, day_range(&fleet))?;
+    for statistic in STATS {
+        run.ask(statistic.name, &process, || (statistic.ask)(&workload, &mut client));
     }
     match latency::loki_over_own(&workload, &mut client) {
         Ok(ratio) => run.put("q_loki_over_own_p50", format!("{ratio:.2}")),
@@ -93,16 +94,16 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     run.tell_memory("the queries", &process)?;
     run.compress(&process, &fleet, stored.size, ["logs_bytes_per_record", "logs_bytes_over_zstd19"])?;
     send_live(run, &process, &fleet, &cases, stored.per_second);
-    let syncs = syncs_of(&process, Signal::Logs)?;
+    let syncs = sync_count(&process, Signal::Logs)?;
 
     run.tell_memory("the live load", &process)?;
-    let peak_before = peak_memory_kib_of(process.id())?;
+    let peak_before = process_peak_memory_kib(process.id())?;
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
     process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
     run.phase("needles after a restart", &process);
     count_bytes(run, &process, &fleet, &known)?;
-    let peak_after = peak_memory_kib_of(process.id())?;
+    let peak_after = process_peak_memory_kib(process.id())?;
     run.tell_memory("a restart and its queries", &process)?;
     run.put("rss_mib_max", format!("{:.1}", mib(peak_before.max(peak_after))));
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
@@ -112,9 +113,11 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
 /// Sends records of now. What fails here is told, and the figures so far are kept.
 fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, queries: &QueryCases, per_second: f64) {
     run.phase("live load", process);
-    match live::measure(process, queries, range_of(fleet), now(), per_second) {
+    match live::measure(process, queries, day_range(fleet), now(), per_second) {
         Ok(live) => {
-            live.lines.iter().for_each(|line| run.report.line(line));
+            for line in live.lines.iter() {
+                run.report.line(line);
+            }
             run.put("visible_ms_p99", format!("{:.2}", millis(live.visible_p99)));
             run.put("ack_p99_under_queries_ratio", format!("{:.2}", live.ack_ratio));
         }
@@ -126,13 +129,18 @@ fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, qu
 }
 
 /// What a needle reads in a collector that has answered nothing yet.
-fn count_bytes(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, known: &Known) -> io::Result<()> {
-    let mut client = RangeClient::connect(process.web, range_of(fleet))?;
+fn count_bytes(
+    run: &mut DayRun<'_>,
+    process: &OutriggerProcess,
+    fleet: &Fleet,
+    known: &ExpectedResults,
+) -> io::Result<()> {
+    let mut client = RangeClient::connect(process.web, day_range(fleet))?;
     let mut read = Vec::new();
     for needle in &known.needles {
-        let before = read_bytes_of(process.id())?;
+        let before = process_read_bytes(process.id())?;
         client.needle(needle)?;
-        read.push(read_bytes_of(process.id())?.saturating_sub(before));
+        read.push(process_read_bytes(process.id())?.saturating_sub(before));
     }
     let Some((first, others)) = read.split_first() else { return Ok(()) };
     let mean = others.iter().sum::<u64>() as f64 / others.len().max(1) as f64;
@@ -146,7 +154,7 @@ fn count_bytes(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, 
 }
 
 /// The fleet that is measured.
-pub(crate) fn fleet_of(records: u64, start: Timestamp) -> Fleet {
+pub(crate) fn build_fleet(records: u64, start: Timestamp) -> Fleet {
     Fleet::new(FleetSettings {
         seed: SEED,
         records,

@@ -21,10 +21,10 @@ pub mod scrape;
 mod series;
 mod sides;
 
-use crate::figures::{median, millis};
-use crate::process::{FilesOf, cpu_of, memory_kib_of};
+use crate::process::{FilesOf, process_cpu, process_memory_kib};
 use crate::report::{Report, scratch_dir};
-use histograms::HistogramFigures;
+use crate::stats::{median, millis};
+use histograms::HistogramStats;
 use series::{Day, STEP_MS};
 use sides::{Side, Sides};
 use std::io;
@@ -61,8 +61,9 @@ pub fn run(hours: u64) -> io::Result<()> {
     let mut cpu = Vec::new();
     for side in Side::ALL {
         sides.only(side)?;
-        let (process, address) = (sides.process(side), sides.address(side));
-        let before = cpu_of(process)?;
+        let process = sides.process(side);
+        let address = sides.address(side);
+        let before = process_cpu(process)?;
         let begun = Instant::now();
         let mut day = Day::new(SERIES);
         let mut connection = HttpConnection::connect(address, TIMEOUT)?;
@@ -75,7 +76,7 @@ pub fn run(hours: u64) -> io::Result<()> {
         let sent = begun.elapsed();
         sides.merge(side)?;
         wait_idle(process)?;
-        let used = cpu_of(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
+        let used = process_cpu(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
         // Otherwise the size of victoria-metrics depends on which of its parts happen to be in memory or unmerged.
         if side == Side::VictoriaMetrics {
             http_client::get(address, "/internal/force_merge", TIMEOUT)?;
@@ -129,13 +130,12 @@ pub fn run(hours: u64) -> io::Result<()> {
 
     let (kib, ready) = many(dir.path())?;
     report.line(&format!("{MANY_SERIES} series: {kib:.3} KiB each, ready {ready:.2} s after a kill"));
-    let HistogramFigures { native_bytes, classic_bytes, coarse_bytes, errors } =
-        histograms::measure(dir.path(), end_ms)?;
+    let HistogramStats { native_bytes, classic_bytes, coarse_bytes, errors } = histograms::measure(dir.path(), end_ms)?;
     report.line(&format!(
         "a histogram takes {native_bytes:.1} bytes; {classic_bytes:.1} as classic series, {coarse_bytes:.1} with two for each doubling"
     ));
     let ratio = |values: [f64; 2]| format!("{:.3}", values[0] / values[1]);
-    let figures = [
+    let stats = [
         ("metrics_cpu_ratio_vm", ratio([cpu[0].0, cpu[1].0])),
         ("metrics_cpu_ratio_prom", ratio([cpu[0].0, cpu[2].0])),
         ("metrics_bytes_per_sample", format!("{:.3}", cpu[0].1)),
@@ -151,7 +151,7 @@ pub fn run(hours: u64) -> io::Result<()> {
         ("q_rate_sum_ratio_prom", ratio([medians[0], medians[2]])),
         ("metrics_ready_s", format!("{ready:.2}")),
     ];
-    report.end(&figures, 0)
+    report.end(&stats, 0)
 }
 
 fn send(connection: &mut HttpConnection, side: Side, body: &[u8]) -> io::Result<()> {
@@ -171,9 +171,9 @@ fn wait_idle(process: u32) -> io::Result<()> {
     let give_up = Instant::now() + TIMEOUT;
     let (share, within) = IDLE;
     while Instant::now() < give_up {
-        let before = cpu_of(process)?;
+        let before = process_cpu(process)?;
         std::thread::sleep(within);
-        if cpu_of(process)?.saturating_sub(before).as_secs_f64() < share * within.as_secs_f64() {
+        if process_cpu(process)?.saturating_sub(before).as_secs_f64() < share * within.as_secs_f64() {
             return Ok(());
         }
     }
@@ -194,7 +194,7 @@ fn many(dir: &std::path::Path) -> io::Result<(f64, f64)> {
         send(&mut connection, Side::Outrigger, &body)?;
     }
     std::thread::sleep(Duration::from_secs(2));
-    let before = memory_kib_of(process.id())?;
+    let before = process_memory_kib(process.id())?;
     let mut day = Day::new(MANY_SERIES);
     for step in 0..MANY_STEPS {
         let time_ms = end_ms - STEP_MS * i64::try_from(MANY_STEPS - step).unwrap_or(0);
@@ -203,7 +203,7 @@ fn many(dir: &std::path::Path) -> io::Result<(f64, f64)> {
         }
     }
     wait_idle(process.id())?;
-    let kib = memory_kib_of(process.id())?.saturating_sub(before) as f64 / MANY_SERIES as f64;
+    let kib = process_memory_kib(process.id())?.saturating_sub(before) as f64 / MANY_SERIES as f64;
     wait_counted(process.web)?;
     process.kill().map_err(io::Error::other)?;
     let begun = Instant::now();

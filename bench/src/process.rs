@@ -1,6 +1,6 @@
 //! What the system and a collector itself say about a running collector.
 //!
-//! Start at [`cpu_of`] and [`FilesOf`].
+//! Start at [`process_cpu`] and [`FilesOf`].
 
 use model::Signal;
 use std::collections::BTreeMap;
@@ -14,29 +14,29 @@ use testkit::outrigger_process::OutriggerProcess;
 
 /// Processor time, user and system, that a process has used.
 #[cfg(target_os = "linux")]
-pub fn cpu_of(id: u32) -> io::Result<Duration> {
+pub fn process_cpu(id: u32) -> io::Result<Duration> {
     let process = nix::unistd::Pid::from_raw(id.cast_signed());
     Ok(nix::time::ClockId::pid_cpu_clock_id(process)?.now()?.into())
 }
 
 /// Always fails, because only Linux shows the CPU clock of another process.
 #[cfg(not(target_os = "linux"))]
-pub fn cpu_of(_id: u32) -> io::Result<Duration> {
+pub fn process_cpu(_id: u32) -> io::Result<Duration> {
     Err(io::Error::new(io::ErrorKind::Unsupported, "benchmarks measure CPU time only on Linux"))
 }
 
 /// Memory that a process holds at this moment, in KiB.
-pub fn memory_kib_of(id: u32) -> io::Result<u64> {
+pub fn process_memory_kib(id: u32) -> io::Result<u64> {
     number_in(&format!("/proc/{id}/status"), "VmRSS:")
 }
 
 /// The most memory that a process has had in RAM, in KiB.
-pub fn peak_memory_kib_of(id: u32) -> io::Result<u64> {
+pub fn process_peak_memory_kib(id: u32) -> io::Result<u64> {
     number_in(&format!("/proc/{id}/status"), "VmHWM:")
 }
 
 /// Bytes that a process has got from calls of the kind `read`, from wherever: page cache, disk, `/proc`.
-pub fn read_bytes_of(id: u32) -> io::Result<u64> {
+pub fn process_read_bytes(id: u32) -> io::Result<u64> {
     number_in(&format!("/proc/{id}/io"), "rchar:")
 }
 
@@ -48,7 +48,7 @@ fn number_in(path: &str, word: &str) -> io::Result<u64> {
 }
 
 /// Syncs of the write-ahead log of a signal.
-pub fn syncs_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
+pub fn sync_count(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
     let page = http_client::get(process.web, "/api/v1/ingest", DEADLINE)?.json()?;
     // A build that is compared with this one may have a log for each signal.
     let own_log = match signal {
@@ -60,12 +60,12 @@ pub fn syncs_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
 }
 
 /// Records of all tenants that are not yet in parts.
-pub fn head_records_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
-    metric_of(process, &format!("outrigger_head_records{{signal=\"{}\"}}", signal.name()))
+pub fn head_record_count(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
+    read_metric(process, &format!("outrigger_head_records{{signal=\"{}\"}}", signal.name()))
 }
 
 /// The value of one of its own series, which is named with its labels as `/metrics` writes them.
-pub fn metric_of(process: &OutriggerProcess, series: &str) -> io::Result<u64> {
+pub fn read_metric(process: &OutriggerProcess, series: &str) -> io::Result<u64> {
     let page = http_client::get(process.web, "/metrics", DEADLINE)?.text();
     let value = page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.trim().parse().ok());
     value.ok_or_else(|| io::Error::other(format!("the metrics have no whole number for {series}")))
@@ -108,7 +108,11 @@ impl FilesOf {
 
     /// Bytes in those of one name, in whatever directory.
     pub fn bytes_named(&self, name: &str) -> u64 {
-        self.0.iter().filter(|(path, _)| path.file_name().is_some_and(|own| own == name)).map(|(_, bytes)| bytes).sum()
+        self.0
+            .iter()
+            .filter(|(path, _)| path.file_name().is_some_and(|candidate| candidate == name))
+            .map(|(_, bytes)| bytes)
+            .sum()
     }
 
     /// Bytes in all of them.

@@ -16,10 +16,10 @@ mod engine_side;
 pub(crate) mod http_side;
 mod restart;
 
-use crate::bare_loop::{BareLoop, Done};
-use crate::figures::median;
-use crate::process::cpu_of;
+use crate::bare_loop::{BareLoop, Completion};
+use crate::process::process_cpu;
 use crate::report::{Report, scratch_dir};
+use crate::stats::median;
 use basics::MIB;
 use bytes::Bytes;
 use engine_side::EngineSide;
@@ -53,7 +53,7 @@ struct Speed {
 }
 
 impl Speed {
-    fn of(count: u64, begun: Instant, cpu: Duration) -> Speed {
+    fn new(count: u64, begun: Instant, cpu: Duration) -> Speed {
         let count = count as f64;
         Speed { per_second: count / begun.elapsed().as_secs_f64(), cpu_us: cpu.as_secs_f64() * 1e6 / count }
     }
@@ -67,7 +67,8 @@ pub fn run(part: Option<&str>) -> io::Result<()> {
     let dir = scratch_dir()?;
     let mut report = Report::begin("queue", dir.path());
     let is_wanted = |name: &str| part.is_none_or(|part| part == name);
-    let (mut figures, mut syncs) = (Vec::new(), 0);
+    let mut stats = Vec::new();
+    let mut syncs = 0;
     if is_wanted("engine") {
         let engine = EngineSide::open(&dir.path().join("engine"))?;
         let [sync_ratio, cycle_ratio, cpu_us] = measure_engine(&engine, &dir.path().join("bare"), &mut report)?;
@@ -75,21 +76,23 @@ pub fn run(part: Option<&str>) -> io::Result<()> {
         engine.close()?;
         let of_engine =
             [("engine_sync_ratio", sync_ratio), ("engine_cycle_ratio", cycle_ratio), ("engine_cpu_us", cpu_us)];
-        figures.extend(of_engine);
+        stats.extend(of_engine);
     }
     if is_wanted("http") {
-        figures.push(("http_cpu_us", measure_http(&dir.path().join("http"), &mut report)?));
+        stats.push(("http_cpu_us", measure_http(&dir.path().join("http"), &mut report)?));
     }
     if is_wanted("restart") {
         let (seconds, memory_mib) = restart::measure(&dir.path().join("restart"))?;
-        figures.extend([("restart_10m_s", seconds), ("restart_10m_rss_mib", memory_mib)]);
+        stats.extend([("restart_10m_s", seconds), ("restart_10m_rss_mib", memory_mib)]);
     }
-    let figures: Vec<(&str, String)> = figures.into_iter().map(|(name, value)| (name, format!("{value:.2}"))).collect();
+    let stats: Vec<(&str, String)> = stats.into_iter().map(|(name, value)| (name, format!("{value:.2}"))).collect();
     if part.is_some() {
-        figures.iter().for_each(|(name, value)| report.line(&format!("{name}={value}")));
+        for (name, value) in stats.iter() {
+            report.line(&format!("{name}={value}"));
+        }
         return Ok(());
     }
-    report.end(&figures, syncs)
+    report.end(&stats, syncs)
 }
 
 /// The medians of both ratios, and of the processor time of a publish.
@@ -109,10 +112,14 @@ fn measure_engine(engine: &EngineSide, bare_path: &Path, report: &mut Report) ->
         sync()?;
     }
     report.line("round   bare/s  CPU us  publish/s  CPU us  ratio    bare/s   cycle/s  CPU us  ratio");
-    let (mut publishes, mut cycles, mut cpu) = (Vec::new(), Vec::new(), Vec::new());
+    let mut publishes = Vec::new();
+    let mut cycles = Vec::new();
+    let mut cpu = Vec::new();
     for round in 1..=ROUNDS {
-        let (before_publish, published) = (sync()?, engine.publishes()?);
-        let (before_cycle, cycled) = (sync()?, engine.cycles()?);
+        let before_publish = sync()?;
+        let published = engine.publishes()?;
+        let before_cycle = sync()?;
+        let cycled = engine.cycles()?;
         let publish_ratio = published.per_second / before_publish.per_second;
         let cycle_ratio = cycled.per_second / before_cycle.per_second;
         report.line(&format!(
@@ -162,15 +169,18 @@ struct Heard {
 }
 
 /// Begins work for a round, again whenever some is durable, so that always as much is outstanding.
-fn keep_outstanding(mut begin: impl FnMut(Done) -> io::Result<()>) -> io::Result<Speed> {
-    let (heard, publisher) = (Arc::new(Heard::default()), thread::current());
-    let (begun, cpu) = (Instant::now(), cpu_of(std::process::id())?);
+fn keep_outstanding(mut begin: impl FnMut(Completion) -> io::Result<()>) -> io::Result<Speed> {
+    let heard = Arc::new(Heard::default());
+    let publisher = thread::current();
+    let begun = Instant::now();
+    let cpu = process_cpu(std::process::id())?;
     let mut started = 0;
     loop {
         let done = heard.done.load(Ordering::Acquire);
         let goes_on = begun.elapsed() < ROUND;
         if goes_on && started - done < OUTSTANDING as u64 {
-            let (heard, publisher) = (heard.clone(), publisher.clone());
+            let heard = heard.clone();
+            let publisher = publisher.clone();
             begin(Box::new(move |outcome: io::Result<()>| {
                 if let Err(error) = outcome {
                     *heard.failure.lock() = Some(error);
@@ -183,8 +193,8 @@ fn keep_outstanding(mut begin: impl FnMut(Done) -> io::Result<()>) -> io::Result
             thread::park();
         } else {
             let failure = heard.failure.lock().take();
-            let cpu = cpu_of(std::process::id())?.saturating_sub(cpu);
-            return failure.map_or(Ok(Speed::of(done, begun, cpu)), Err);
+            let cpu = process_cpu(std::process::id())?.saturating_sub(cpu);
+            return failure.map_or(Ok(Speed::new(done, begun, cpu)), Err);
         }
     }
 }

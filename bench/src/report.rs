@@ -30,9 +30,9 @@ impl Report {
     }
 
     /// Prints and keeps the figures, and writes everything to a file under `bench/results`.
-    pub fn end(mut self, figures: &[(&str, String)], syncs: u64) -> io::Result<()> {
+    pub fn end(mut self, stats: &[(&str, String)], syncs: u64) -> io::Result<()> {
         self.line("");
-        for (name, value) in figures {
+        for (name, value) in stats {
             self.line(&format!("{name}={value}"));
         }
         self.line("durability=fsync");

@@ -16,12 +16,12 @@ mod structure;
 mod traces;
 mod written;
 
-use crate::day::{Day, DayRun, DaySettings, QueryClient, TIMEOUT, mib, range_of, yesterday};
-use crate::process::{peak_memory_kib_of, syncs_of};
+use crate::day::{Day, DayRun, DaySettings, QueryClient, TIMEOUT, day_range, mib, yesterday};
+use crate::process::{process_peak_memory_kib, sync_count};
 use crate::report::scratch_dir;
 use basics::Timestamp;
-use known::Known;
-use latency::{FIGURES, Workload};
+use known::ExpectedResults;
+use latency::{STATS, Workload};
 use model::Signal;
 use std::io;
 use std::time::Duration;
@@ -45,7 +45,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     run.put("generator_hash", hash().to_string());
     let day = SpanDay::new(settings.records, yesterday());
     run.say("going through the traces");
-    let known = Known::of(&day.traces, QUERIES);
+    let known = ExpectedResults::new(&day.traces, QUERIES);
     let bytes: usize = day.batch(0).iter().map(Vec::len).sum();
     let spans: usize = (0..BATCH_TRACES.min(day.traces.count())).map(|number| day.traces.size(number)).sum();
     run.report.line(&format!(
@@ -58,18 +58,18 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     let process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &day)?;
     run.put("spans_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
-    let workload = Workload { traces: &day.traces, known: &known, range: range_of(&day), cases: QUERIES };
+    let workload = Workload { traces: &day.traces, known: &known, range: day_range(&day), cases: QUERIES };
     let mut client = QueryClient::connect(process.web)?;
-    for figure in FIGURES {
-        run.ask(figure.name, &process, || (figure.ask)(&workload, &mut client));
+    for statistic in STATS {
+        run.ask(statistic.name, &process, || (statistic.ask)(&workload, &mut client));
     }
     for line in structure::compare(&process, &mut client, workload.range)? {
         run.report.line(&line);
     }
     run.tell_memory("the queries", &process)?;
     run.compress(&process, &day, stored.size, ["spans_bytes_per_span", "spans_bytes_over_zstd19"])?;
-    run.put("rss_mib_max", format!("{:.1}", mib(peak_memory_kib_of(process.id())?)));
-    let syncs = syncs_of(&process, Signal::Spans)?;
+    run.put("rss_mib_max", format!("{:.1}", mib(process_peak_memory_kib(process.id())?)));
+    let syncs = sync_count(&process, Signal::Spans)?;
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
     run.end(syncs)
 }
@@ -116,7 +116,9 @@ impl Day for SpanDay {
 fn hash() -> u64 {
     let day = SpanDay::new(100_000, Timestamp::from_seconds(1_767_225_600));
     let mut hash = Xxh3::new();
-    (0..day.batches()).flat_map(|number| day.batch(number)).for_each(|request| hash.update(&request));
+    for request in (0..day.batches()).flat_map(|number| day.batch(number)) {
+        hash.update(&request);
+    }
     hash.digest()
 }
 

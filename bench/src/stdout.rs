@@ -58,7 +58,8 @@ pub fn run() -> io::Result<()> {
             false => Err(io::Error::other(format!("{form:?}: {errors} errors were found among {records} records"))),
         }
     };
-    let (fields, line) = (measure(Form::Fields)?, measure(Form::Line)?);
+    let fields = measure(Form::Fields)?;
+    let line = measure(Form::Line)?;
     run.put("stdout_fields_cpu_s_per_million", format!("{:.3}", fields.cpu_per_million));
     run.put("stdout_line_cpu_s_per_million", format!("{:.3}", line.cpu_per_million));
     run.put("stdout_cpu_over_fields", format!("{:.2}", line.cpu_per_million / fields.cpu_per_million));
@@ -83,7 +84,10 @@ impl Day for Records {
     }
 
     fn batch(&self, number: u64) -> Vec<Vec<u8>> {
-        let (mut resource, mut scope, mut logs, mut request) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut resource = Vec::new();
+        let mut scope = Vec::new();
+        let mut logs = Vec::new();
+        let mut request = Vec::new();
         put_message(&mut resource, 1, &attribute("service.name", &text(&format!("service-{}", number % SERVICES))));
         for record in number * BATCH_RECORDS..self.records.min((number + 1) * BATCH_RECORDS) {
             put_message(&mut scope, 2, &self.record(record));
@@ -99,8 +103,11 @@ impl Records {
     fn record(&self, number: u64) -> Vec<u8> {
         // Whole milliseconds, as most loggers write them.
         let nanos = self.start.0.cast_unsigned() + number * SPAN.as_secs() * 1_000 / self.records * 1_000_000;
-        let (trace, span) = (u128::from_be_bytes(Random::new(number / 4).bytes16()), Random::new(!number).next());
-        let (order, took, user) = (span % 10_000_000, span / 7 % 900, format!("u-{}", span / 11 % 50_000));
+        let trace = u128::from_be_bytes(Random::new(number / 4).bytes16());
+        let span = Random::new(!number).next();
+        let order = span % 10_000_000;
+        let took = span / 7 % 900;
+        let user = format!("u-{}", span / 11 % 50_000);
         let is_error = number.is_multiple_of(ERROR_EVERY);
         let message = match number % 3 {
             _ if is_error => format!("payment for order {order} failed"),
@@ -108,7 +115,8 @@ impl Records {
             1 => format!("stock reserved for order {order}"),
             _ => "request completed".to_owned(),
         };
-        let (level, thread) = (if is_error { "ERROR" } else { "INFO" }, format!("worker-{}", span % 16));
+        let level = if is_error { "ERROR" } else { "INFO" };
+        let thread = format!("worker-{}", span % 16);
         let mut out = Vec::new();
         put_fixed64(&mut out, 1, nanos);
         put_fixed64(&mut out, 11, nanos);
@@ -135,7 +143,9 @@ impl Records {
             attributes.push(("exception.message", text("Read timed out")));
             attributes.push(("exception.stacktrace", text(&STACK.join("\n\t"))));
         }
-        attributes.iter().for_each(|(key, value)| put_message(&mut out, 6, &attribute(key, value)));
+        for (key, value) in attributes.iter() {
+            put_message(&mut out, 6, &attribute(key, value));
+        }
         put_bytes(&mut out, 9, &trace.to_be_bytes());
         put_bytes(&mut out, 10, &span.to_be_bytes());
         out

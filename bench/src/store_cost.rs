@@ -39,7 +39,7 @@ struct Cost {
 /// Does all steps, and prints what a million records cost in each.
 pub fn run(signal: Signal, records: u64) -> io::Result<()> {
     match signal {
-        Signal::Logs => run_day("store", &logs::fleet_of(records, START), None),
+        Signal::Logs => run_day("store", &logs::build_fleet(records, START), None),
         Signal::Spans => run_day("store-spans", &spans::SpanDay::new(records, START), None),
     }
 }
@@ -93,14 +93,14 @@ pub(crate) fn run_day<D: Day>(name: &'static str, day: &D, dir: Option<&Path>) -
         store.part_stats().file_bytes
     ));
     let million = day.records() as f64 / 1e6;
-    let figures = [
+    let stats = [
         ("store_decode_s_per_million", cost.decode),
         ("store_head_s_per_million", cost.head),
         ("store_seal_s_per_million", cost.seal),
         ("store_merge_s_per_million", cost.merge),
     ];
-    let figures = figures.map(|(name, cost)| (name, format!("{:.3}", cost.as_secs_f64() / million)));
-    report.end(&figures, 0)
+    let stats = stats.map(|(name, cost)| (name, format!("{:.3}", cost.as_secs_f64() / million)));
+    report.end(&stats, 0)
 }
 
 fn decoded(signal: Signal, position: u64, body: &[u8]) -> io::Result<NewRecords> {

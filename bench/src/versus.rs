@@ -7,13 +7,13 @@
 //!
 //! Start at [`run`].
 
-mod answer;
 mod counts;
 mod duckdb;
 mod input;
 mod queries;
 mod request_lines;
 mod requests;
+mod result_table;
 mod settings;
 mod side;
 mod table;
@@ -21,16 +21,16 @@ mod table;
 pub use settings::{VersusSettings, Workload};
 
 use crate::day::{DAY, mib, now, wake_machine};
-use crate::figures::{median, millis, seconds_per_million};
 use crate::machine;
-use crate::process::{cpu_of, peak_memory_kib_of};
+use crate::process::{process_cpu, process_peak_memory_kib};
 use crate::report::{Report, scratch_dir};
-use answer::Answer;
+use crate::stats::{median, millis, seconds_per_million};
 use basics::Timestamp;
 use duckdb::DuckDb;
 use input::Input;
 use model::TimeRange;
 use queries::{Language, Query};
+use result_table::ResultTable;
 use side::{Program, Side};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -53,12 +53,15 @@ pub fn run(settings: &VersusSettings) -> io::Result<()> {
     let has_queries = settings.workloads.iter().any(|workload| workload.has_queries());
     let mut report = Report::begin(if has_queries { "versus" } else { "versus-shippers" }, dir);
 
-    let (mut tables, mut syncs) = (Vec::new(), 0);
+    let mut tables = Vec::new();
+    let mut syncs = 0;
     for workload in &settings.workloads {
         let mut input = Input::prepare(*workload, settings, &mut report)?;
         if settings.no_duckdb {
             let runs = input.queries.iter_mut().flat_map(|query| &mut query.runs);
-            runs.for_each(|run| run.forms.retain(|(language, _)| *language != Language::Sql));
+            for run in runs {
+                run.forms.retain(|(language, _)| *language != Language::Sql);
+            }
         }
         let mut table = Table::new(workload.name(), input.records);
         for round in 0..settings.rounds {
@@ -104,11 +107,15 @@ fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report
         waits.into_iter().try_for_each(|wait| wait.join().expect("waiting does not panic"))
     })?;
     for side in sides {
-        let cpu = seconds_per_million(cpu_of(side.id())?, input.records);
+        let cpu = seconds_per_million(process_cpu(side.id())?, input.records);
         table.add(RowKind::Cost, "ingestion, CPU s per million records", side.name, cpu);
         let bytes = side.stored_bytes()? as f64 / input.records as f64;
         table.add(RowKind::Cost, "disk space, bytes per record", side.name, bytes);
-        report.line(&format!("{}: {:.0} MiB at most before any query", side.name, mib(peak_memory_kib_of(side.id())?)));
+        report.line(&format!(
+            "{}: {:.0} MiB at most before any query",
+            side.name,
+            mib(process_peak_memory_kib(side.id())?)
+        ));
     }
     let ours = sides.iter().find(|side| side.name == OURS).expect("this build is a side");
     let mut duckdb = DuckDb::start(&ours.store, input.start.saturating_add(DAY))?;
@@ -120,9 +127,9 @@ fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report
         }
     }
     for side in sides {
-        table.add(RowKind::Cost, "peak memory, MiB", side.name, mib(peak_memory_kib_of(side.id())?));
+        table.add(RowKind::Cost, "peak memory, MiB", side.name, mib(process_peak_memory_kib(side.id())?));
     }
-    run_in_turns(sides, &mut duckdb, &counts::of_all(input.records), input.start, report).map(drop)
+    run_in_turns(sides, &mut duckdb, &counts::count_all(input.records), input.start, report).map(drop)
 }
 
 /// Checks every answer, and returns the median CPU time of each side's fastest form, in milliseconds.
@@ -137,7 +144,7 @@ fn run_in_turns(
     for (number, run) in (0..).zip(&query.runs) {
         // No request is sent twice, so a cache of responses would not help.
         let range = TimeRange { start, end: start.saturating_add(DAY - Duration::from_millis(number)) };
-        let mut right = run.count.map(Answer::of_count);
+        let mut right = run.count.map(ResultTable::from_count);
         for (form, (language, text)) in run.forms.iter().enumerate() {
             let mut responses = Vec::new();
             for side in sides {
@@ -152,11 +159,11 @@ fn run_in_turns(
             }
             for (side, (response, cpu_ms)) in responses {
                 let wrong = |found: &str| io::Error::other(format!("{side} answered `{text}` with {found:.500}"));
-                let answer = Answer::read(*language, &response).ok_or_else(|| wrong(&response))?;
-                if let Some(difference) = right.as_ref().and_then(|right| answer.difference(right, *language, text)) {
+                let response = ResultTable::read(*language, &response).ok_or_else(|| wrong(&response))?;
+                if let Some(difference) = right.as_ref().and_then(|right| response.difference(right, *language, text)) {
                     return Err(wrong(&difference));
                 }
-                right.get_or_insert(answer);
+                right.get_or_insert(response);
                 times_ms.entry((form, side)).or_default().push(cpu_ms);
             }
         }
@@ -172,8 +179,8 @@ fn run_in_turns(
 
 /// Returns a response, and the CPU time that the process spent on it.
 fn with_cpu_ms(process_id: u32, request: impl FnOnce() -> io::Result<String>) -> io::Result<(String, f64)> {
-    let before = cpu_of(process_id)?;
+    let before = process_cpu(process_id)?;
     let response = request()?;
     thread::sleep(SETTLE);
-    Ok((response, millis(cpu_of(process_id)?.saturating_sub(before))))
+    Ok((response, millis(process_cpu(process_id)?.saturating_sub(before))))
 }

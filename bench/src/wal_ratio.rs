@@ -7,8 +7,8 @@
 //! Start at [`run`].
 
 use crate::bare_loop::BareLoop;
-use crate::figures::median;
 use crate::report::{Report, scratch_dir};
+use crate::stats::median;
 use basics::{MIB, OsDisk};
 use bytes::Bytes;
 use std::io;
@@ -53,20 +53,23 @@ struct Speed {
 pub fn run() -> io::Result<()> {
     let dir = scratch_dir()?;
     let mut report = Report::begin("wal", dir.path());
-    let (mut figures, mut syncs) = (Vec::new(), 0);
+    let mut stats = Vec::new();
+    let mut syncs = 0;
     for load in LOADS {
         let (ratio, load_syncs) = compare(load, &dir.path().join(load.name), &mut report)?;
-        figures.push((load.name, format!("{ratio:.3}")));
+        stats.push((load.name, format!("{ratio:.3}")));
         syncs += load_syncs;
     }
-    report.end(&figures, syncs)
+    report.end(&stats, syncs)
 }
 
 fn compare(load: Load, dir: &Path, report: &mut Report) -> io::Result<(f64, u64)> {
     std::fs::create_dir_all(dir)?;
     let bare = Side::Bare(BareLoop::start(&dir.join("bare"), BARE_FILE_BYTES)?);
     let opened = wal::open(Arc::new(OsDisk), WalSettings::new(dir.join("log")), 1).map_err(io::Error::other)?;
-    let (writer, preparer, log) = (opened.writer, opened.preparer, opened.wal);
+    let writer = opened.writer;
+    let preparer = opened.preparer;
+    let log = opened.wal;
     let threads = [
         thread::Builder::new().name("wal-writer".to_owned()).spawn(move || writer.run())?,
         thread::Builder::new().name("wal-preparer".to_owned()).spawn(move || preparer.run())?,
@@ -172,7 +175,9 @@ impl Completion {
 
 /// Lets all writers append one body after the other for a while.
 fn drive(load: Load, side: &Side, time: Duration) -> Speed {
-    let (acks, syncs_before, begun) = (AtomicU64::new(0), side.syncs(), Instant::now());
+    let acks = AtomicU64::new(0);
+    let syncs_before = side.syncs();
+    let begun = Instant::now();
     thread::scope(|scope| {
         for writer in 0..load.writers {
             let acks = &acks;
@@ -191,6 +196,7 @@ fn drive(load: Load, side: &Side, time: Duration) -> Speed {
         }
     });
     let seconds = begun.elapsed().as_secs_f64();
-    let (acks, syncs) = (acks.into_inner() as f64, side.syncs().saturating_sub(syncs_before).max(1) as f64);
+    let acks = acks.into_inner() as f64;
+    let syncs = side.syncs().saturating_sub(syncs_before).max(1) as f64;
     Speed { acks_per_second: acks / seconds, acks_per_sync: acks / syncs }
 }

@@ -25,7 +25,7 @@ use crate::limits::BACKEND_CONNECT_TIMEOUT;
 use crate::stream::Stream;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
-use calls::{Pool, command_of};
+use calls::{Pool, command_from_words};
 use client::RedisClient;
 use error::BackendError;
 use near_cache::NearCache;
@@ -75,7 +75,7 @@ pub(crate) struct Node {
 impl Node {
     /// Notes that the node may hang. No pooled connection is used until a probe has succeeded.
     pub(crate) fn note_timeout(&self) {
-        self.breaker.doubt(Instant::now());
+        self.breaker.mark_stale(Instant::now());
         self.pool.close_idle();
     }
 }
@@ -134,7 +134,8 @@ impl Backend {
     ) -> Result<Backend, TlsError> {
         let files = ClientTlsFiles { ca: config.backend.ca_file.clone(), identity: None };
         let tls = url.is_encrypted.then(|| client_config(&files)).transpose()?;
-        let (sentinels, timeout) = (config.backend.sentinels.clone(), config.backend.timeout.0);
+        let sentinels = config.backend.sentinels.clone();
+        let timeout = config.backend.timeout.0;
         let topology = if sentinels.is_empty() { Topology::Unknown } else { Topology::One(Arc::default()) };
         Ok(Backend {
             url,
@@ -246,10 +247,10 @@ impl Backend {
             Ok(_) | Err(BackendError::Busy | BackendError::Setting(_)) => node.breaker.note_success(),
             Err(error) => {
                 node.breaker.note_failure(Instant::now());
-                if matches!(error, BackendError::Away(error) if error.kind() == io::ErrorKind::TimedOut) {
+                if matches!(error, BackendError::Unreachable(error) if error.kind() == io::ErrorKind::TimedOut) {
                     node.note_timeout();
                 }
-                self.doubt_topology();
+                self.mark_topology_stale();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
                 tracing::warn!(backend = address, error = %error, "the cache backend is unavailable");
             }
@@ -312,17 +313,17 @@ impl Backend {
     /// Lists the requests that set up a relayed connection. The last one is the health check.
     fn handshake_requests(&self, settings: &ConnectionSettings) -> Vec<SetupRequest> {
         let default_database = (self.url.database != 0).then(|| self.url.database.to_string().into_bytes());
-        let own = |bytes| SetupRequest { bytes, is_from_client: false };
+        let internal = |bytes| SetupRequest { bytes, is_from_client: false };
         let chosen = |bytes| SetupRequest { bytes, is_from_client: true };
         let select = |database: &[u8]| encode([b"SELECT".as_slice(), database]);
-        let default_database = default_database.as_deref().map(select).map(own);
+        let default_database = default_database.as_deref().map(select).map(internal);
         let requests = [
-            self.login_request().map(own),
+            self.login_request().map(internal),
             settings.hello.as_deref().map(|version| chosen(encode([b"HELLO".as_slice(), version]))),
             settings.database.as_deref().map(select).map(chosen).or(default_database),
             settings.name.as_deref().map(|name| chosen(encode([b"CLIENT".as_slice(), b"SETNAME", name]))),
-            settings.is_tracking.then(|| own(encode([b"CLIENT".as_slice(), b"TRACKING", b"ON"]))),
-            Some(own(if self.may_fail_over() {
+            settings.is_tracking.then(|| internal(encode([b"CLIENT".as_slice(), b"TRACKING", b"ON"]))),
+            Some(internal(if self.may_fail_over() {
                 encode([b"ROLE".as_slice()])
             } else {
                 encode([b"ECHO".as_slice(), b""])
@@ -361,7 +362,7 @@ pub(crate) fn encode<'w>(words: impl IntoIterator<Item = &'w [u8], IntoIter: Exa
 }
 
 async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, BackendError>>) -> Result<T, BackendError> {
-    timeout(limit, work).await.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())))
+    timeout(limit, work).await.unwrap_or_else(|_| Err(BackendError::Unreachable(io::ErrorKind::TimedOut.into())))
 }
 
 /// Sends requests in one write, and returns the reply to the last. All others must succeed.
@@ -371,11 +372,14 @@ async fn handshake(stream: &mut Stream, requests: &[SetupRequest]) -> Result<Vec
     let bytes: Vec<u8> = requests.iter().flat_map(|request| &request.bytes).copied().collect();
     stream.write_all(&bytes).await?;
     stream.flush().await?;
-    let (mut scanner, mut input, mut scanned_bytes, mut reply_begin) = (ReplyScanner::default(), Vec::new(), 0, 0);
+    let mut scanner = ReplyScanner::default();
+    let mut input = Vec::new();
+    let mut scanned_bytes = 0;
+    let mut reply_begin = 0;
     let mut left = requests.len();
     loop {
         if scanned_bytes == input.len() && stream.read_buf(&mut input).await? == 0 {
-            return Err(BackendError::Away(io::ErrorKind::UnexpectedEof.into()));
+            return Err(BackendError::Unreachable(io::ErrorKind::UnexpectedEof.into()));
         }
         let scanned = scanner.scan(&input[scanned_bytes..]).map_err(|_| BackendError::Login)?;
         scanned_bytes += scanned.length;

@@ -6,14 +6,14 @@ use crate::backend::Backend;
 use crate::backend::near_cache::NearCache;
 use crate::config::backend_url::BackendUrl;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
-use crate::durable::{Durable, Syncing};
+use crate::durable::{Durable, SyncingEntry};
 use crate::error::CacheProxyError;
 use crate::rules::{Services, services};
 use crate::telemetry::CommandTelemetry;
 use crate::tenants::clients::Clients;
 use crate::tenants::durable_keys::DurableKeys;
 use crate::tenants::freed::FreedBytes;
-use crate::tenants::{Shared, Tenants, Turn};
+use crate::tenants::{SharedState, Tenants, Turn};
 use basics::{Clock, MemoryBudget, Timestamp};
 use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};
 use service::auth::Auth;
@@ -21,7 +21,7 @@ use service::clock::random_u64;
 use service::{BackgroundThreads, Connections, ProcessContext, Tasks};
 use std::sync::Arc;
 
-fn settings_of(config: &NamespaceConfig) -> NamespaceSettings {
+fn settings_from_config(config: &NamespaceConfig) -> NamespaceSettings {
     NamespaceSettings { name: config.name.clone(), is_durable: config.durable }
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct Cache {
     pub(crate) services: Services,
     pub(crate) clients: Arc<Clients>,
     /// The limit on concurrent clients.
-    pub(crate) places: Arc<Connections>,
+    pub(crate) slots: Arc<Connections>,
     /// Single commands, for operators.
     pub(crate) telemetry: Arc<CommandTelemetry>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -61,15 +61,15 @@ impl Cache {
     ) -> Result<Arc<Cache>, CacheProxyError> {
         let budget = context.budget.clone();
         let bytes_max = config.keys_bytes_max(budget.limit_bytes());
-        let durable_keys = DurableKeys::of(config);
+        let durable_keys = DurableKeys::from_config(config);
         let has_durable = durable_keys.is_some();
         let memory = SharedMemory::new(budget.clone(), bytes_max, config.when_full == WhenFull::Evict);
         let anonymous_budget = memory.in_flight().share(memory.in_flight().limit_bytes() / 16);
         let clients = Arc::<Clients>::default();
-        let tenants = Tenants::new(Shared {
+        let tenants = Tenants::new(SharedState {
             settings: EngineSettings {
                 memory,
-                namespaces: config.namespaces.iter().map(settings_of).collect(),
+                namespaces: config.namespaces.iter().map(settings_from_config).collect(),
                 seed: random_u64(),
             },
             scripts: config.scripts.settings(),
@@ -94,7 +94,7 @@ impl Cache {
             durable,
             backend,
             clients,
-            places: Arc::clone(&context.cache_clients),
+            slots: Arc::clone(&context.cache_clients),
             telemetry: Arc::new(CommandTelemetry::new(server, Arc::clone(&context.clock))),
             clock: Arc::clone(&context.clock),
             auth: Arc::clone(&context.auth),
@@ -110,7 +110,7 @@ impl Cache {
     }
 
     /// Logs the changes to durable keys. Call it before a turn ends, and await the result before replying.
-    pub(crate) fn write_durable(&self, turn: &mut Turn<'_>) -> Option<Syncing> {
+    pub(crate) fn write_durable(&self, turn: &mut Turn<'_>) -> Option<SyncingEntry> {
         self.durable.as_ref().and_then(|durable| durable.write(turn))
     }
 }

@@ -16,12 +16,14 @@ pub(crate) struct RequestSummary {
 }
 
 impl RequestSummary {
-    pub(crate) fn of(command: Option<Command>, request: &Request<'_>, at: Instant) -> RequestSummary {
+    pub(crate) fn new(command: Option<Command>, request: &Request<'_>, at: Instant) -> RequestSummary {
         let key = first_key(command, request);
         let mut summary = RequestSummary { at, command, length: 0, key: [0; SHOWN_KEY_BYTES] };
         if let Some(key) = key {
             let length = key.len().min(SHOWN_KEY_BYTES);
-            if let (Some(to), Some(from)) = (summary.key.get_mut(..length), key.get(..length)) {
+            if let Some(to) = summary.key.get_mut(..length)
+                && let Some(from) = key.get(..length)
+            {
                 to.copy_from_slice(from);
             }
             summary.length = u8::try_from(length).unwrap_or(u8::MAX);
@@ -65,8 +67,8 @@ pub(crate) fn first_key<'r>(command: Option<Command>, request: &Request<'r>) -> 
     match command {
         // Commands of modules have their key in front.
         None => request.get(1),
-        Some(command) if command.key_places().first == 1 => request.get(1),
-        Some(command) => command.keys(request).first().map(|place| request.arg(*place)),
+        Some(command) if command.key_locations().first == 1 => request.get(1),
+        Some(command) => command.keys(request).first().map(|index| request.arg(*index)),
     }
 }
 
@@ -87,7 +89,7 @@ impl<'a> Outcome<'a> {
     pub(crate) const COUNTED: [&'static str; 5] = ["ok", "hit", "miss", "near_hit", "error"];
 
     /// The index of its name in that list.
-    pub(crate) fn place(self) -> usize {
+    pub(crate) fn position(self) -> usize {
         match self {
             Outcome::Done => 0,
             Outcome::Hit => 1,
@@ -98,7 +100,7 @@ impl<'a> Outcome<'a> {
     }
 
     /// What the beginning of a reply says.
-    pub(crate) fn of(command: Option<Command>, reply: &'a [u8]) -> Outcome<'a> {
+    pub(crate) fn new(command: Option<Command>, reply: &'a [u8]) -> Outcome<'a> {
         match reply {
             [b'-', text @ ..] => Outcome::Error(first_word(text)),
             _ if !command.is_some_and(|command| command.flags().reads()) => Outcome::Done,

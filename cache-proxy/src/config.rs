@@ -267,7 +267,8 @@ impl CacheProxyConfig {
     }
 
     fn check_durable(&self, check: &mut Check<'_>) {
-        let (databases, tenants) = ("cache.durable_databases", "cache.durable_tenants");
+        let databases = "cache.durable_databases";
+        let tenants = "cache.durable_tenants";
         for (key, count) in [(databases, self.durable_databases.len()), (tenants, self.durable_tenants.len())] {
             if count > 0 && self.backend.url.is_some() {
                 check.refuse(&[key], "durable keys require the embedded cache", WITHOUT_BACKEND);

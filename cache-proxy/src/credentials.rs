@@ -4,7 +4,7 @@
 //! The user name is the tenant to act for, the name of the token or certificate, or `default`.
 
 use crate::cache::Cache;
-use crate::rules::prefix::{Prefix, Prefixed};
+use crate::rules::prefix::{Prefix, PrefixedRequest};
 use crate::rules::{ConnectionPermit, Rules};
 use crate::tenants::clients::Client;
 use http::{HeaderMap, HeaderValue, header};
@@ -52,7 +52,8 @@ impl Identity {
         }
         info.caller = Some(caller);
         client.note_rules(rules.is_some());
-        (self.trust, self.rules) = (Trust::Known, rules);
+        self.trust = Trust::Known;
+        self.rules = rules;
         info.prefix = self.prefix().cloned();
         Ok(())
     }
@@ -78,7 +79,7 @@ impl Identity {
     }
 
     /// Returns the request with the service's prefix on its keys; `None` if it stays as it is.
-    pub(crate) fn put_prefix_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<Prefixed> {
+    pub(crate) fn put_prefix_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<PrefixedRequest> {
         self.prefix()?.put_on(command, request)
     }
 }

@@ -54,9 +54,11 @@ impl Workers {
                 .on_thread_park(service::note_thread_idle)
                 .build()
                 .map_err(CacheProxyError::Thread)?;
-            let (cache, registry) = (Arc::clone(cache), registry.clone());
-            let work = move || runtime.block_on(serve(arrivals, cache, registry));
-            tasks.thread("cache worker", ThreadKind::Worker, work).map_err(CacheProxyError::Thread)?;
+            let cache = Arc::clone(cache);
+            let registry = registry.clone();
+            tasks
+                .thread("cache worker", ThreadKind::Worker, move || runtime.block_on(serve(arrivals, cache, registry)))
+                .map_err(CacheProxyError::Thread)?;
             ways.push(way);
         }
         Ok(Workers { ways, next: 0 })
@@ -89,11 +91,13 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
             Some(_ended) = open.join_next(), if !open.is_empty() => continue,
         };
         let Some(arrival) = arrival else { break };
-        let (cache, multiplexer, seconds) = (Arc::clone(&cache), multiplexer.clone(), seconds.clone());
+        let cache = Arc::clone(&cache);
+        let multiplexer = multiplexer.clone();
+        let seconds = seconds.clone();
         open.spawn(async move {
             let client = Arc::clone(&arrival.client);
             // Whatever ends the connection, the engine and the list of clients forget it.
-            let _end = DisconnectGuard::of(&cache, &client);
+            let _end = DisconnectGuard::new(&cache, &client);
             let served = serve_client(arrival, Arc::clone(&cache), multiplexer, seconds);
             tokio::select! {
                 biased;
@@ -153,7 +157,7 @@ struct DisconnectGuard {
 }
 
 impl DisconnectGuard {
-    fn of(cache: &Arc<Cache>, client: &Arc<Client>) -> DisconnectGuard {
+    fn new(cache: &Arc<Cache>, client: &Arc<Client>) -> DisconnectGuard {
         DisconnectGuard { cache: Arc::clone(cache), client: Arc::clone(client) }
     }
 }

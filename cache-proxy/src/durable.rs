@@ -16,11 +16,11 @@ use crate::error::CacheProxyError;
 use crate::limits::{CHECKPOINT_BYTES, DURABLE_LOG_BYTES, DURABLE_SEGMENT_BYTES, REWRITE_BYTES};
 use crate::tenants::{Tenant, Tenants, Turn};
 use log::Log;
-pub(crate) use log::{Syncing, is_durable};
+pub(crate) use log::{SyncingEntry, is_durable};
 use service::{ProcessContext, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use wal::{Opened, Wal, WalSettings};
+use wal::{OpenedLog, Wal, WalSettings};
 
 /// Why a write is not durable, for clients. What exactly failed is in the log of the process.
 pub(crate) const NOT_DURABLE: &str =
@@ -49,7 +49,7 @@ impl Durable {
         let keys_bytes_max = tenants.shared().settings.memory.bytes_max();
         let full_bytes = DURABLE_LOG_BYTES.max(keys_bytes_max.saturating_mul(4));
         settings.budget_bytes = full_bytes.saturating_add(keys_bytes_max.saturating_mul(2));
-        let Opened { wal, writer, preparer, .. } = wal::open(context.disk.clone(), settings, context.salt_seed)?;
+        let OpenedLog { wal, writer, preparer, .. } = wal::open(context.disk.clone(), settings, context.salt_seed)?;
         let durable = Durable::restore(wal, tenants, full_bytes)?;
         threads.thread("cache log", ThreadKind::Writer, move || writer.run()).map_err(CacheProxyError::Thread)?;
         threads.thread("cache files", ThreadKind::Writer, move || preparer.run()).map_err(CacheProxyError::Thread)?;
@@ -68,7 +68,7 @@ impl Durable {
     }
 
     /// Logs a turn's changes. Call it while the engine is locked, and await the result before replying.
-    pub(crate) fn write(&self, turn: &mut Turn<'_>) -> Option<Syncing> {
+    pub(crate) fn write(&self, turn: &mut Turn<'_>) -> Option<SyncingEntry> {
         let has_changes = add_records(&self.log, turn);
         // While the disk fails, reads are served from memory.
         let must_wait = turn.engine.take_durable_use() && (has_changes || !self.log.is_failing());
@@ -76,7 +76,7 @@ impl Durable {
     }
 
     /// Like [`Durable::write`], for a reply that was written in an earlier turn.
-    pub(crate) fn write_all(&self, turn: &mut Turn<'_>) -> Option<Syncing> {
+    pub(crate) fn write_all(&self, turn: &mut Turn<'_>) -> Option<SyncingEntry> {
         add_records(&self.log, turn);
         self.log.syncing(turn.last_entry)
     }
@@ -108,7 +108,8 @@ impl Durable {
 
     async fn rewrite(&self, tenants: &Tenants) -> Result<(), String> {
         // A tenant that is new after this has all its changes in later entries.
-        let (begin, mut bytes) = (self.log.end(), 0);
+        let begin = self.log.end();
+        let mut bytes = 0;
         for tenant in tenants.all() {
             tenant.turn().await.engine.begin_rewrite();
             let copied = self.copy(&tenant).await;

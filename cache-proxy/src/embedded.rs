@@ -129,7 +129,7 @@ impl Connection {
 
     /// Reads more requests, or returns when a message arrives for this client. `false` at the end of the connection.
     async fn read(&mut self, responder: &mut Responder, at_least: usize) -> bool {
-        if !responder.make_room(at_least) {
+        if !responder.free_capacity(at_least) {
             responder.out.reply(responder.session.protocol()).error(NO_MEMORY_FOR_REQUEST);
             basics::ignore_error(self.send(responder).await, "the connection is closed either way");
             return false;
@@ -176,7 +176,7 @@ impl Connection {
         loop {
             // A client that goes on sending meanwhile is read no further than this.
             let length = responder.reader.len();
-            let event = if length < UNCHARGED_BYTES && responder.make_room(length + READ_BYTES) {
+            let event = if length < UNCHARGED_BYTES && responder.free_capacity(length + READ_BYTES) {
                 self.next_event(responder.reader.buffer(), deadline).await
             } else {
                 self.next_mail(deadline).await
@@ -227,7 +227,8 @@ impl Connection {
         let out = &mut responder.out;
         let mut rest = out.bytes.as_slice();
         while !rest.is_empty() {
-            let (mut writing, mailbox) = (pin!(self.stream.write(rest)), &self.client.mailbox);
+            let mut writing = pin!(self.stream.write(rest));
+            let mailbox = &self.client.mailbox;
             // A client that does not read must not hold up the end of the process.
             let written = poll_fn(|context| match writing.as_mut().poll(context) {
                 Poll::Ready(written) => Poll::Ready(written),
@@ -252,9 +253,12 @@ impl Connection {
 
 /// Waits until the changes that served a blocked client are durable; `false` if they could not be written.
 async fn is_service_durable(responder: &mut Responder) -> bool {
-    let Some(durable) = responder.cache.durable.as_ref().filter(|_| responder.is_blocked_on_durable) else {
+    let Some(durable) = responder.cache.durable.as_ref() else {
         return true;
     };
+    if !responder.is_blocked_on_durable {
+        return true;
+    }
     let tenant = Arc::clone(responder.session.tenant());
     // The turn that served the client logs its changes before it ends.
     let syncing = durable.write_all(&mut tenant.turn().await);

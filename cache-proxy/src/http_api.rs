@@ -30,7 +30,7 @@ use http::{Method, Request, Response, Uri};
 use http_body_util::BodyExt;
 use service::api_error::ErrorBody;
 use service::metrics::Histogram;
-use service::openapi::{Document, Operation, Routes, access_of};
+use service::openapi::{Document, Operation, Routes, required_access};
 use service::{Access, Body, BoxError, ResponseBody, Scope};
 use std::sync::{Arc, LazyLock};
 use tower_service::Service;
@@ -66,7 +66,7 @@ pub(crate) fn access(method: &Method, path: &str) -> Option<Access> {
     if path.starts_with(values::PATH_PREFIX) {
         return Some(Access::Needs(Scope::Cache));
     }
-    access_of(&OPERATIONS, method, path)
+    required_access(&OPERATIONS, method, path)
 }
 
 fn routes() -> Routes<ApiState> {

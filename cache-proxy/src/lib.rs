@@ -38,7 +38,7 @@ mod tenants;
 pub use config::{CacheProxyConfig, WhenFull};
 pub use error::CacheProxyError;
 pub use http_api::document as openapi_document;
-pub use lifecycle::{Addresses, CacheProxy, Prepared};
+pub use lifecycle::{Addresses, CacheProxy, PreparedProxy};
 pub use metrics::Metric;
 /// Copies the write-ahead log of this service while it runs, for a backup.
 pub use wal::copy as copy_wal;

@@ -31,7 +31,7 @@ pub struct Addresses {
 
 /// A cache-proxy whose ports are bound. Clients that connect wait until it serves.
 #[must_use = "a prepared cache-proxy handles no request until it is served"]
-pub struct Prepared {
+pub struct PreparedProxy {
     http: Listener,
     resp: RespListener,
     cache: Arc<Cache>,
@@ -57,7 +57,7 @@ impl CacheProxy {
     ///
     /// # Errors
     /// When either fails; nothing is left running.
-    pub async fn prepare(config: &CacheProxyConfig, context: ProcessContext) -> Result<Prepared, CacheProxyError> {
+    pub async fn prepare(config: &CacheProxyConfig, context: ProcessContext) -> Result<PreparedProxy, CacheProxyError> {
         let has_credentials = context.auth.is_configured();
         if !has_credentials && !config.services.is_empty() {
             return Err(CacheProxyError::NoTokens);
@@ -66,14 +66,15 @@ impl CacheProxy {
         let resp = RespListener::bind(&config.resp.listen, &context)?;
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
         let dir = context.data_dir.join(FOLDER);
-        let (lock, maintenance) = (DataLock::take(&dir)?, MaintenanceLock::open(&dir)?);
+        let lock = DataLock::take(&dir)?;
+        let maintenance = MaintenanceLock::open(&dir)?;
         let threads = Tasks::new();
         let no_backup = maintenance.hold();
         let cache = Cache::open(config, &context, &threads, resp.address().port())?;
         drop(no_backup);
         cache::metrics::show(&context.registry, &cache);
         let workers = Workers::start(&threads, &cache, &context.registry)?;
-        Ok(Prepared { http, resp, cache, workers, threads, context, lock, maintenance })
+        Ok(PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance })
     }
 
     /// Where it listens, with the real ports.
@@ -102,7 +103,7 @@ impl CacheProxy {
     }
 }
 
-impl Prepared {
+impl PreparedProxy {
     /// Where it is going to listen, with the real ports.
     pub fn addresses(&self) -> Addresses {
         Addresses { resp: self.resp.address(), http: self.http.address() }
@@ -123,8 +124,9 @@ impl Prepared {
 
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> CacheProxy {
-        let (addresses, app) = (self.addresses(), self.app());
-        let Prepared { http, resp, cache, workers, threads, context, lock, maintenance } = self;
+        let addresses = self.addresses();
+        let app = self.app();
+        let PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance } = self;
         let ProcessContext { guard, auth, server, .. } = context;
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();

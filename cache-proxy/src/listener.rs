@@ -4,7 +4,7 @@ use crate::cache::Cache;
 use crate::config::RESP_KEY;
 use crate::dispatch::{Arrival, Workers};
 use crate::error::CacheProxyError;
-use service::bind::{judge, keep_alive};
+use service::bind::{evaluate, keep_alive};
 use service::config::ListenAddress;
 use service::tls::Tls;
 use service::{BindError, BindRequest, ProcessContext, Shutdown};
@@ -28,7 +28,7 @@ impl RespListener {
     pub(crate) fn bind(listen: &ListenAddress, context: &ProcessContext) -> Result<RespListener, CacheProxyError> {
         let has_credentials = context.auth.is_configured();
         let tls = context.tls.clone();
-        let address = judge(&BindRequest { key: RESP_KEY, address: listen, has_credentials, tls: tls.clone() })?;
+        let address = evaluate(&BindRequest { key: RESP_KEY, address: listen, has_credentials, tls: tls.clone() })?;
         let cannot = |source: io::Error| explain(address, source);
         let socket = std::net::TcpListener::bind(address).map_err(cannot)?;
         socket.set_nonblocking(true).map_err(cannot)?;
@@ -65,9 +65,9 @@ impl RespListener {
         basics::ignore_error(stream.set_nodelay(true), "slower, not wrong");
         let local = stream.local_addr().unwrap_or(peer);
         let Ok(mut stream) = stream.into_std() else { return };
-        match cache.places.take_soon(peer).await {
-            Some(place) => {
-                let client = cache.clients.begin(place, peer, local, cache.clock.now());
+        match cache.slots.take_soon(peer).await {
+            Some(slot) => {
+                let client = cache.clients.begin(slot, peer, local, cache.clock.now());
                 workers.take(Arrival { stream, client, tls: self.tls.clone() }).await;
             }
             None => {

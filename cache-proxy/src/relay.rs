@@ -34,7 +34,7 @@ use crate::telemetry::Sampler;
 use crate::tenants::clients::Client;
 use basics::{MemoryBudget, TenantName};
 use client_state::ClientState;
-use dedicated::Dedicated;
+use dedicated::DedicatedConnection;
 use outgoing::Next;
 use resp::Trust;
 use routing::Router;
@@ -61,7 +61,7 @@ pub(crate) struct Relay {
     topologies: watch::Receiver<Arc<Topology>>,
     topology: Arc<Topology>,
     router: Router,
-    dedicated: Dedicated,
+    dedicated: DedicatedConnection,
     replies: Arc<ReplyQueue>,
     /// Replies that have left the queue and are not written yet.
     out: Vec<u8>,
@@ -104,7 +104,8 @@ impl Relay {
         multiplexer: Arc<Multiplexer>,
         seconds: Histogram,
     ) -> Relay {
-        let (backend, budget) = (Arc::clone(&multiplexer.backend), cache.budget().fair_share());
+        let backend = Arc::clone(&multiplexer.backend);
+        let budget = cache.budget().fair_share();
         let mut topologies = backend.topology();
         let topology = topologies.borrow_and_update().clone();
         Relay {
@@ -122,7 +123,7 @@ impl Relay {
             topologies,
             topology,
             router: Router::new(multiplexer),
-            dedicated: Dedicated::default(),
+            dedicated: DedicatedConnection::default(),
             out: Vec::new(),
             current: None,
             is_admitted: false,
@@ -141,7 +142,7 @@ impl Relay {
             tracing::debug!(error = ?error, "cache connection closed");
         }
         // A blocked command must not take a job while the TLS connection is closing.
-        self.dedicated = Dedicated::default();
+        self.dedicated = DedicatedConnection::default();
         self.stream.close().await;
     }
 
@@ -156,8 +157,8 @@ impl Relay {
                 Reading::Request { at_least } => at_least,
                 Reading::Ahead => 0,
             });
-            let has_room = wanted_bytes.is_none_or(|bytes| reader.make_room(bytes, &self.budget));
-            let is_charged = has_room && self.dedicated.charge(&self.budget);
+            let has_capacity = wanted_bytes.is_none_or(|bytes| reader.free_capacity(bytes, &self.budget));
+            let is_charged = has_capacity && self.dedicated.charge(&self.budget);
             if !is_charged && !self.is_ending {
                 self.end_with(NO_MEMORY_FOR_REQUEST);
                 continue;
@@ -294,7 +295,8 @@ impl Relay {
             if self.out.is_empty() && self.out.capacity() > RELAYED_BYTES {
                 self.out = Vec::new();
             }
-            (self.stalled_since, has_sent) = (None, true);
+            self.stalled_since = None;
+            has_sent = true;
         }
     }
 

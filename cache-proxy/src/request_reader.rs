@@ -7,10 +7,10 @@
 use crate::charge::Charge;
 use crate::limits::{LONG_REQUEST_TIMEOUT, READ_BYTES, UNCHARGED_BYTES};
 use basics::MemoryBudget;
-use resp::{Command, Parsed, Parser, ProtocolError, Request, Trust};
+use resp::{Command, ParseOutcome, Parser, ProtocolError, Request, Trust};
 use tokio::time::Instant;
 
-/// The error for a request that [`RequestReader::make_room`] has no memory for.
+/// The error for a request that [`RequestReader::free_capacity`] has no memory for.
 pub(crate) const NO_MEMORY_FOR_REQUEST: &str =
     "OOM the request does not fit in the remaining memory (memory.budget); try again later";
 
@@ -33,7 +33,7 @@ pub(crate) struct RequestReader {
 
 /// A complete request. It has no arguments if the client sent an empty line.
 #[derive(Clone, Copy)]
-pub(crate) struct Incoming<'r> {
+pub(crate) struct IncomingRequest<'r> {
     /// `None` for names that are not in the list of commands.
     pub(crate) command: Option<Command>,
     pub(crate) request: Request<'r>,
@@ -44,8 +44,8 @@ pub(crate) struct Incoming<'r> {
 }
 
 /// What is at the front of the buffer.
-pub(crate) enum Peeked<'r> {
-    Request(Incoming<'r>),
+pub(crate) enum PeekOutcome<'r> {
+    Request(IncomingRequest<'r>),
     /// The beginning of a request of at least this many bytes.
     Incomplete {
         at_least: usize,
@@ -57,18 +57,19 @@ pub(crate) enum Peeked<'r> {
 impl RequestReader {
     /// Returns the first request. It stays the first until [`RequestReader::advance`].
     #[inline]
-    pub(crate) fn peek(&mut self, trust: Trust) -> Peeked<'_> {
+    pub(crate) fn peek(&mut self, trust: Trust) -> PeekOutcome<'_> {
         let bytes = &self.input[self.begin..];
         let length = match self.length {
             Some(length) => length,
             None => match self.parser.parse(bytes, trust) {
-                Ok(Parsed::Complete { length }) => *self.length.insert(length),
-                Ok(Parsed::Incomplete { at_least }) => return Peeked::Incomplete { at_least },
-                Err(error) => return Peeked::Invalid(error),
+                Ok(ParseOutcome::Complete { length }) => *self.length.insert(length),
+                Ok(ParseOutcome::Incomplete { at_least }) => return PeekOutcome::Incomplete { at_least },
+                Err(error) => return PeekOutcome::Invalid(error),
             },
         };
-        let (request, (raw, rest)) = (self.parser.request(bytes), bytes.split_at(length));
-        Peeked::Request(Incoming { command: Command::find(request.arg(0)), request, raw, rest })
+        let request = self.parser.request(bytes);
+        let (raw, rest) = bytes.split_at(length);
+        PeekOutcome::Request(IncomingRequest { command: Command::find(request.arg(0)), request, raw, rest })
     }
 
     /// Moves on to the next request.
@@ -106,8 +107,9 @@ impl RequestReader {
 
     /// Makes room for a request of `at_least` bytes, but at most doubles the buffer, because an announced length may be false.
     /// Returns `false` if the budget refuses.
-    pub(crate) fn make_room(&mut self, at_least: usize, budget: &MemoryBudget) -> bool {
-        let (length, capacity) = (self.input.len(), self.input.capacity());
+    pub(crate) fn free_capacity(&mut self, at_least: usize, budget: &MemoryBudget) -> bool {
+        let length = self.input.len();
+        let capacity = self.input.capacity();
         let wanted = at_least.min(length * 2 + READ_BYTES).max(length + READ_BYTES / 4).max(READ_BYTES);
         // A long request of short arguments announces little, and must not be moved at each read.
         let wanted = if wanted <= capacity { capacity } else { wanted.max(length + length / 8) };
@@ -118,7 +120,7 @@ impl RequestReader {
         true
     }
 
-    /// Releases the charge until the next [`RequestReader::make_room`], which may name another budget.
+    /// Releases the charge until the next [`RequestReader::free_capacity`], which may name another budget.
     pub(crate) fn release(&mut self) {
         self.charge = Charge::default();
     }

@@ -85,11 +85,14 @@ pub(crate) type Services = BTreeMap<String, Arc<Rules>>;
 /// Reads them from the configuration.
 pub(crate) fn services(cache: &CacheProxyConfig, registry: &Registry) -> Services {
     let checks_scripts = cache.backend.url.is_none();
-    let rules = |config: &ServiceConfig| {
-        let seconds = Some(metrics::service_seconds(registry, &config.name));
-        (config.name.clone(), Arc::new(Rules { seconds, checks_scripts, ..Rules::new(config) }))
-    };
-    cache.services.iter().map(rules).collect()
+    cache
+        .services
+        .iter()
+        .map(|config| {
+            let seconds = Some(metrics::service_seconds(registry, &config.name));
+            (config.name.clone(), Arc::new(Rules { seconds, checks_scripts, ..Rules::new(config) }))
+        })
+        .collect()
 }
 
 impl Rules {
@@ -115,7 +118,7 @@ impl Rules {
 
     /// Counts the outcome of a command.
     pub(crate) fn count(&self, outcome: Outcome<'_>) {
-        if let Some(count) = self.outcomes.get(outcome.place()) {
+        if let Some(count) = self.outcomes.get(outcome.position()) {
             count.fetch_add(1, Ordering::Relaxed);
         }
     }
@@ -278,10 +281,10 @@ fn is_connection_setup(command: Command, request: &Request<'_>) -> bool {
 
 fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
     let Some(command) = command else { return Reach::Unknown };
-    let is_word = |place: usize, word: &str| request.arg(place).eq_ignore_ascii_case(word.as_bytes());
+    let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
     let behind = |word: &str| {
-        let places = (1..request.len()).filter(move |place| is_word(*place, word));
-        places.map(|place| request.arg(place + 1)).collect::<Vec<_>>()
+        let positions = (1..request.len()).filter(move |index| is_word(*index, word));
+        positions.map(|index| request.arg(index + 1)).collect::<Vec<_>>()
     };
     match command {
         Command::Publish | Command::Spublish => Reach::These(vec![request.arg(1).to_vec()]),
@@ -313,8 +316,8 @@ fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
         Command::Sort | Command::SortRo if !behind("by").is_empty() || !behind("get").is_empty() => Reach::Unknown,
         _ if command.group() == Group::Scripts => Reach::Unknown,
         _ => match command.keys(request) {
-            places if places.is_empty() => Reach::Unknown,
-            places => Reach::These(places.into_iter().map(|place| request.arg(place).to_vec()).collect()),
+            positions if positions.is_empty() => Reach::Unknown,
+            positions => Reach::These(positions.into_iter().map(|index| request.arg(index).to_vec()).collect()),
         },
     }
 }

@@ -56,7 +56,7 @@ impl CommandTelemetry {
         if let Some(trace) = TraceContext::current() {
             self.spans.report(completed, &trace);
         } else if (completed.failure().is_some() || is_slow(completed.summary, completed.took))
-            && self.spans.has_room(Instant::now())
+            && self.spans.has_capacity(Instant::now())
         {
             self.spans.report(completed, &TraceContext::begin());
         } else if is_sampled {

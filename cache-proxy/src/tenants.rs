@@ -45,7 +45,7 @@ const SWEEPS_ASIDE_MAX: usize = 8;
 const IDLE_TENANTS_MAX: usize = 1_000;
 
 /// What the engines of all tenants have in common.
-pub(crate) struct Shared {
+pub(crate) struct SharedState {
     pub(crate) settings: EngineSettings,
     pub(crate) scripts: ScriptSettings,
     pub(crate) clients: Arc<Clients>,
@@ -58,7 +58,7 @@ pub(crate) struct Shared {
 
 /// All tenants that have come so far.
 pub(crate) struct Tenants {
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     known: Mutex<TenantTable>,
 }
 
@@ -103,7 +103,7 @@ pub(crate) struct Tenant {
     /// They run in turns too, but are watched and killed from outside.
     pub(crate) scripts: Scripts,
     itself: Weak<Tenant>,
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     /// The standard lock is poisoned by a panic, which is how an interrupted command is noticed.
     state: std::sync::Mutex<State>,
     /// Tasks that wait for the lock.
@@ -122,13 +122,13 @@ pub(crate) struct Tenant {
 }
 
 impl Tenants {
-    pub(crate) fn new(shared: Shared) -> Tenants {
+    pub(crate) fn new(shared: SharedState) -> Tenants {
         let forgotten = Counters::new(&shared.settings.namespaces);
         let known = TenantTable { forgotten, ..TenantTable::default() };
         Tenants { shared: Arc::new(shared), known: Mutex::new(known) }
     }
 
-    pub(crate) fn shared(&self) -> &Shared {
+    pub(crate) fn shared(&self) -> &SharedState {
         &self.shared
     }
 
@@ -154,14 +154,16 @@ impl Tenants {
     /// The counters of all tenants.
     pub(crate) fn counters(&self) -> Counters {
         let mut sum = self.lock().forgotten.clone();
-        self.all().iter().for_each(|tenant| sum.add(&tenant.counters()));
+        for tenant in self.all().iter() {
+            sum.add(&tenant.counters());
+        }
         sum
     }
 
     /// Like [`Tenants::counters`], for a caller that holds one tenant's turn and supplies its counters.
-    pub(crate) fn counters_beside(&self, tenant: &Tenant, own: Counters) -> Counters {
+    pub(crate) fn counters_beside(&self, tenant: &Tenant, tenant_counters: Counters) -> Counters {
         let others = self.all().into_iter().filter(|other| other.number != tenant.number);
-        others.fold(own, |mut sum, other| {
+        others.fold(tenant_counters, |mut sum, other| {
             sum.add(&other.counters());
             sum
         })
@@ -173,9 +175,9 @@ impl Tenants {
 }
 
 impl Tenant {
-    fn new(name: TenantName, number: u32, shared: Arc<Shared>) -> Arc<Tenant> {
+    fn new(name: TenantName, number: u32, shared: Arc<SharedState>) -> Arc<Tenant> {
         let mut engine = Engine::new(&shared.settings);
-        for database in shared.durable.iter().flat_map(|durable| durable.databases_of(&name)) {
+        for database in shared.durable.iter().flat_map(|durable| durable.databases(&name)) {
             engine.make_durable(database);
         }
         let budget = engine.in_flight().clone();
@@ -225,7 +227,7 @@ impl Tenant {
             }
             let mut freed = std::pin::pin!(self.freed.notified());
             freed.as_mut().enable();
-            let _waiting = Waiting::begin(&self.waiting);
+            let _waiting = LockWaiter::begin(&self.waiting);
             // The lock may have been released before this task was registered as waiting.
             if let Some(turn) = self.try_turn() {
                 return turn;
@@ -290,7 +292,7 @@ impl Tenant {
             "a command panicked; cleared the tenant's cache and closed its connections"
         );
         state.engine = Engine::new(&self.shared.settings);
-        self.shared.clients.close_of(self);
+        self.shared.clients.close_for(self);
         self.state.clear_poison();
         state
     }
@@ -349,7 +351,7 @@ impl Tenant {
 
     /// Its key counters. While the engine is busy, these are the last ones read.
     pub(crate) fn counters(&self) -> Counters {
-        let fresh = self.try_turn().map(|turn| Counters::of(&turn.engine, turn.tally));
+        let fresh = self.try_turn().map(|turn| Counters::from_engine(&turn.engine, turn.tally));
         let mut known = self.counters.lock();
         if let Some(fresh) = fresh {
             *known = fresh;
@@ -359,17 +361,17 @@ impl Tenant {
 }
 
 /// A task that waits for a lock.
-struct Waiting<'w>(&'w AtomicUsize);
+struct LockWaiter<'w>(&'w AtomicUsize);
 
-impl<'w> Waiting<'w> {
-    fn begin(count: &'w AtomicUsize) -> Waiting<'w> {
+impl<'w> LockWaiter<'w> {
+    fn begin(count: &'w AtomicUsize) -> LockWaiter<'w> {
         count.fetch_add(1, Ordering::SeqCst);
         fence(Ordering::SeqCst);
-        Waiting(count)
+        LockWaiter(count)
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for LockWaiter<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
@@ -397,7 +399,9 @@ impl<'t> Turn<'t> {
                 tenant.has_left.store(false, Ordering::Release);
                 std::mem::take(&mut *left)
             };
-            left.into_iter().for_each(|client| state.engine.forget(client));
+            for client in left {
+                state.engine.forget(client);
+            }
         }
         if state.engine.is_in_debt() && state.engine.change_effort(0) <= MAINTENANCE_CHANGE_EFFORT_MAX {
             state.engine.pay_debt();
@@ -443,7 +447,8 @@ impl DerefMut for Turn<'_> {
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        let (discarded, freed_bytes) = (self.engine.take_discarded(), self.engine.take_freed_bytes());
+        let discarded = self.engine.take_discarded();
+        let freed_bytes = self.engine.take_freed_bytes();
         drop(self.state.take());
         fence(Ordering::SeqCst);
         if self.tenant.waiting.load(Ordering::SeqCst) > 0 {

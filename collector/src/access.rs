@@ -10,7 +10,7 @@ use http::request::Parts;
 use http::{HeaderValue, Method, Response, StatusCode};
 use receivers::Receiver;
 use serde_json::json;
-use service::openapi::access_of;
+use service::openapi::required_access;
 use service::{Access, Refusal, ResponseBody, Scope, full};
 
 /// The gRPC health check that load balancers and sidecars call.
@@ -36,7 +36,7 @@ pub(crate) fn web(method: &Method, path: &str) -> Access {
         _ if receivers::is_sending_path(path) => Access::Needs(Scope::Ingest),
         // The metrics name all tenants.
         "/metrics" => Access::Needs(Scope::Admin),
-        _ => access_of(&OPERATIONS, method, path).unwrap_or(Access::Denied),
+        _ => required_access(&OPERATIONS, method, path).unwrap_or(Access::Denied),
     }
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
         | Refusal::NoCredential
         | Refusal::UnknownCredential
         | Refusal::SessionEnded(_)
-        | Refusal::ProviderAway
+        | Refusal::ProviderUnreachable
         | Refusal::UnmappedCertificate
         | Refusal::Scope(_)
         | Refusal::Tenant

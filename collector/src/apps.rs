@@ -36,7 +36,8 @@ impl Service<Request<Body>> for OtlpApp {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let (receiver, metrics) = (self.receiver.clone(), self.metrics.clone());
+        let receiver = self.receiver.clone();
+        let metrics = self.metrics.clone();
         Box::pin(async move {
             let is_own = is_own(&request);
             let begun = Instant::now();
@@ -67,12 +68,12 @@ pub(crate) struct WebApp {
 }
 
 impl WebApp {
-    async fn answer(self, request: Request<Body>) -> Response<ResponseBody> {
+    async fn respond(self, request: Request<Body>) -> Response<ResponseBody> {
         let (parts, body) = request.into_parts();
         let page = match parts.uri.path() {
-            "/readyz" => Some(self.readiness.answer()),
-            "/metrics" => Some(self.registry.answer()),
-            path => self.health.answer(path).or_else(|| ui::answer(&parts, self.endpoints)),
+            "/readyz" => Some(self.readiness.respond()),
+            "/metrics" => Some(self.registry.respond()),
+            path => self.health.respond(path).or_else(|| ui::respond(&parts, self.endpoints)),
         };
         match page {
             Some(page) => page,
@@ -80,13 +81,15 @@ impl WebApp {
                 self.receiver.handle_on_web(Request::from_parts(parts, body)).await
             }
             None if parts.uri.path().starts_with(FORWARD_PATH) => {
-                self.forward.answer(&Request::from_parts(parts, body))
+                self.forward.respond(&Request::from_parts(parts, body))
             }
-            None if parts.uri.path() == TARGETS_PATH => self.targets.answer(&parts),
+            None if parts.uri.path() == TARGETS_PATH => self.targets.respond(&parts),
             None if parts.uri.path().starts_with(SESSION_PATH) => {
-                self.sign_in.answer(Request::from_parts(parts, body)).await
+                self.sign_in.respond(Request::from_parts(parts, body)).await
             }
-            None if Bridges::are_meant(parts.uri.path()) => self.bridges.answer(Request::from_parts(parts, body)).await,
+            None if Bridges::are_meant(parts.uri.path()) => {
+                self.bridges.respond(Request::from_parts(parts, body)).await
+            }
             None => {
                 // The search for names asks the bridges too.
                 let mut request = Request::from_parts(parts, body);
@@ -112,7 +115,7 @@ impl Service<Request<Body>> for WebApp {
             let begun = Instant::now();
             let metrics = app.metrics.clone();
             let is_session = request.extensions().get::<Caller>().is_some_and(|caller| caller.proof == Proof::Session);
-            let mut response = app.answer(request).await;
+            let mut response = app.respond(request).await;
             // Shared caches know that a response to a token is private, but not that a response to a cookie is.
             if is_session {
                 response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

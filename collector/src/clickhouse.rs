@@ -69,7 +69,8 @@ impl InClickHouse {
             Err(_) => tracing::warn!("starting without ClickHouse, which does not answer"),
             Ok(Ok(())) => {}
         }
-        let (store, mut writers) = (ClickHouseStore::new(client.clone(), clock.clone()), Vec::new());
+        let store = ClickHouseStore::new(client.clone(), clock.clone());
+        let mut writers = Vec::new();
         for of in components.signals() {
             let writer =
                 Writer::open(WriterResources { client: &client, disk, data_dir }, of.ingest.clone(), &of.store).await?;
@@ -110,7 +111,9 @@ impl InClickHouse {
             let first = timeout(START_TIMEOUT, async { tokio::join!(presence.announce(), presence.refresh()) });
             basics::ignore_error(first.await, "both are repeated");
         }
-        let (writers, tasks, shutdown) = (Some((writers, samples)), Tasks::new(), Shutdown::new());
+        let writers = Some((writers, samples));
+        let tasks = Tasks::new();
+        let shutdown = Shutdown::new();
         Ok(Some(InClickHouse { presence, writers, descriptions, sources, tasks, shutdown }))
     }
 
@@ -125,10 +128,14 @@ impl InClickHouse {
 
     pub(crate) fn start(&mut self) {
         let Some((records, samples)) = self.writers.take() else { return };
-        records.into_iter().for_each(|writer| self.tasks.spawn("clickhouse writer", writer.run(self.shutdown.clone())));
+        for writer in records {
+            self.tasks.spawn("clickhouse writer", writer.run(self.shutdown.clone()));
+        }
         self.tasks.spawn("clickhouse writer", samples.run(self.shutdown.clone()));
-        let (descriptions, sources) = (self.descriptions.clone(), self.sources.clone());
-        let (presence, shutdown) = (self.presence.clone(), self.shutdown.clone());
+        let descriptions = self.descriptions.clone();
+        let sources = self.sources.clone();
+        let presence = self.presence.clone();
+        let shutdown = self.shutdown.clone();
         self.tasks.spawn("clickhouse descriptions and deletes", async move {
             tokio::select! {
                 () = descriptions.run(&presence.client, &sources) => {}
@@ -155,8 +162,13 @@ impl InClickHouse {
 struct Others(Presence);
 
 impl OtherCollectors for Others {
-    fn name_of(&self, collector: CollectorId) -> Option<String> {
-        self.0.known.lock().iter().find(|one| one.collector == collector).map(|one| one.name.clone())
+    fn name_for(&self, collector: CollectorId) -> Option<String> {
+        self.0
+            .known
+            .lock()
+            .iter()
+            .find(|heartbeat| heartbeat.collector == collector)
+            .map(|heartbeat| heartbeat.name.clone())
     }
 
     fn catch_up(&self) -> BoxFuture<'_, ()> {
@@ -170,19 +182,20 @@ impl OtherCollectors for Others {
 
 impl KnownCollectors for Others {
     fn collectors(&self) -> Collectors {
-        let collector = |one: &Heartbeat| {
-            let state = match one.complete_until {
+        let collector = |heartbeat: &Heartbeat| {
+            let state = match heartbeat.complete_until {
                 Timestamp::MAX => "stopped",
-                _ if self.0.is_overdue(one) => "behind",
+                _ if self.0.is_overdue(heartbeat) => "behind",
                 _ => "live",
             };
-            let stored_until = Some(one.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
-            let (is_self, stored_until) =
-                (one.collector == self.0.collector, stored_until.map(service::json::Time::of));
-            Collector { name: one.name.clone(), is_self, state: state.to_owned(), stored_until }
+            let stored_until =
+                Some(heartbeat.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
+            let is_self = heartbeat.collector == self.0.collector;
+            let stored_until = stored_until.map(service::json::Time::new);
+            Collector { name: heartbeat.name.clone(), is_self, state: state.to_owned(), stored_until }
         };
         let mut collectors = Vec::from_iter(self.0.known.lock().iter().map(collector));
-        collectors.sort_by(|one, other| one.name.cmp(&other.name));
+        collectors.sort_by(|left, right| left.name.cmp(&right.name));
         Collectors { collectors }
     }
 }
@@ -200,8 +213,8 @@ pub fn move_to_clickhouse(
 ) -> Result<(), CollectorError> {
     let client = &Client::new(clickhouse.settings()).map_err(WriterError::from)?;
     runtime.block_on(clickhouse_store::prepare(client)).map_err(WriterError::from)?;
-    let (settings, tenants) =
-        (config.component_settings(data_dir.to_owned())?, Arc::new(TenantDirectory::open(disk.clone(), data_dir)?));
+    let settings = config.component_settings(data_dir.to_owned())?;
+    let tenants = Arc::new(TenantDirectory::open(disk.clone(), data_dir)?);
     let collector = open_collector_id(&**disk, data_dir, service::clock::random_u64()).map_err(CollectorError::Id)?;
     let mover = Mover {
         resources: WriterResources { client, disk, data_dir },
@@ -222,7 +235,7 @@ pub fn move_to_clickhouse(
         let store = store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?;
         mover.move_records(
             &store,
-            &settings.retention_of(signal.into(), settings.storage(signal).retention, tenants.clone()),
+            &settings.retention(signal.into(), settings.storage(signal).retention, tenants.clone()),
         )?;
     }
     let store = MetricStore::open(
@@ -231,8 +244,6 @@ pub fn move_to_clickhouse(
         MetricStoreSettings::default(),
         &MemoryBudget::new(GIB),
     )?;
-    Ok(mover.move_samples(
-        &store,
-        &settings.retention_of(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
-    )?)
+    Ok(mover
+        .move_samples(&store, &settings.retention(Telemetry::Metrics, settings.metrics_retention, tenants.clone()))?)
 }

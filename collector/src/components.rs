@@ -14,7 +14,7 @@ use engine::expiry::{RetentionRule, RetentionRules};
 use engine::retention::RetentionSettings;
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
 use live_series::LiveSeriesSettings;
-use maintenance::{Maintenance, Merger, Sealing, StorePlan};
+use maintenance::{Maintenance, Merger, SealPolicy, StorePlan};
 use metric_store::MetricStore;
 use metrics::MetricsSettings;
 use model::CollectorId;
@@ -66,7 +66,7 @@ pub(crate) struct ComponentSettings {
 /// How a signal is stored.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct StorageSettings {
-    pub(crate) sealing: Sealing,
+    pub(crate) sealing: SealPolicy,
     /// The age and size limits of its parts.
     pub(crate) retention: RetentionSettings,
 }
@@ -80,14 +80,14 @@ impl ComponentSettings {
     }
 
     /// The retention rules of a signal, with its default.
-    pub(crate) fn retention_of(
+    pub(crate) fn retention(
         &self,
         signal: Telemetry,
         default: RetentionSettings,
         tenants: Arc<TenantDirectory>,
     ) -> RetentionRules {
         let rules = self.retention_rules.get(&signal).cloned().unwrap_or_default().into();
-        RetentionRules { rules, default: default.keep, tenant_names: Arc::new(move |tenant| tenants.name_of(tenant)) }
+        RetentionRules { rules, default: default.keep, tenant_names: Arc::new(move |tenant| tenants.name_for(tenant)) }
     }
 }
 
@@ -156,7 +156,7 @@ pub(crate) struct Workers {
     pub(crate) rules: Runners,
     pub(crate) forwarders: Vec<Forwarder>,
     /// Only with a bucket or ClickHouse.
-    pub(crate) sharing: Option<crate::share::Sharing>,
+    pub(crate) sharing: Option<crate::share::SharingWorkers>,
 }
 
 /// Reads and verifies all stores of a data directory without changing anything. The directory must not be in use. A
@@ -168,12 +168,14 @@ pub fn check_data(
     disk: &Arc<dyn Disk>,
     data_dir: &Path,
 ) -> Result<Vec<(Telemetry, Option<StoreCheck>)>, CollectorError> {
-    let check = |signal: Signal| {
-        let found = RecordStore::check(signal, disk, &data_dir.join(store_dir(signal)));
-        let signal = Telemetry::from(signal);
-        Ok((signal, found.map_err(|source| CollectorError::Store { signal, source })?))
-    };
-    let mut found = Signal::ALL.into_iter().map(check).collect::<Result<Vec<_>, CollectorError>>()?;
+    let mut found = Signal::ALL
+        .into_iter()
+        .map(|signal| {
+            let found = RecordStore::check(signal, disk, &data_dir.join(store_dir(signal)));
+            let signal = Telemetry::from(signal);
+            Ok((signal, found.map_err(|source| CollectorError::Store { signal, source })?))
+        })
+        .collect::<Result<Vec<_>, CollectorError>>()?;
     let metrics = MetricStore::check(disk, &data_dir.join(metrics::STORE_DIR))?;
     found.push((Telemetry::Metrics, metrics));
     Ok(found)
@@ -209,11 +211,13 @@ pub fn rebuild_indexes(
     disk: &Arc<dyn Disk>,
     data_dir: &Path,
 ) -> Result<Vec<(Signal, Option<RebuildReport>)>, CollectorError> {
-    let rebuild = |signal| {
-        let done = RecordStore::rebuild_indexes(signal, disk, &data_dir.join(store_dir(signal)));
-        Ok((signal, done.map_err(|source| CollectorError::Store { signal: signal.into(), source })?))
-    };
-    Signal::ALL.into_iter().map(rebuild).collect()
+    Signal::ALL
+        .into_iter()
+        .map(|signal| {
+            let done = RecordStore::rebuild_indexes(signal, disk, &data_dir.join(store_dir(signal)));
+            Ok((signal, done.map_err(|source| CollectorError::Store { signal: signal.into(), source })?))
+        })
+        .collect()
 }
 
 /// Opens the data on disk and connects the components. Data that is not in parts is missing until the store writer has
@@ -224,7 +228,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let query_memory_bytes = settings.api.query_memory_bytes.min(budget.limit_bytes() / QUERY_SHARE_OF_BUDGET);
     let ingestion = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
-    let wal::Opened { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
+    let wal::OpenedLog { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
     let log = Arc::new(TelemetryLog::new(wal, clock.clone()).remembering_retries(disk.clone(), &settings.data_dir));
     let id = open_collector_id(&*disk, &settings.data_dir, salt_seed).map_err(CollectorError::Id)?;
     let ledger = Arc::new(Ledger::new());
@@ -235,13 +239,14 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         data_dir: &settings.data_dir,
         fleet: settings.metrics.clone(),
         retention: settings.metrics_retention,
-        rules: settings.retention_of(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
+        rules: settings.retention(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
         memory_bytes: budget.limit_bytes(),
         salt_seed,
     };
     let (metrics, metrics_plan) = metrics::open(&metrics_settings, &disk, &clock, &admission)?;
     let plans = [logs_plan, spans_plan, metrics_plan];
-    let (maintenance, merger) = (Maintenance::new(&plans, &clock), Merger::new(&plans, &clock));
+    let maintenance = Maintenance::new(&plans, &clock);
+    let merger = Merger::new(&plans, &clock);
     let store_writer = StoreWriter::new(log.clone())
         .with_records(logs.ingest.clone(), logs.store.clone())
         .with_records(spans.ingest.clone(), spans.store.clone())
@@ -249,9 +254,10 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         .with_counts(metrics.fleet.clone(), metrics.history.clone());
     let otlp = Receiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
     let query_settings = QuerySettings { query_memory_bytes, ..settings.api };
-    let places = [&logs, &spans]
+    let positions = [&logs, &spans]
         .map(|open| RecordBackupSource { store: open.store.clone(), store_dir: store_dir(open.signal()) });
-    let (mut forwarders, mut forwarded) = (Vec::new(), Vec::new());
+    let mut forwarders = Vec::new();
+    let mut forwarded = Vec::new();
     for ForwardSettings { destination, signals, tenants: forwarded_tenants } in settings.forward {
         let destination = Arc::new(destination?);
         for signal in signals {
@@ -273,11 +279,13 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         history: metrics.history.clone(),
         store_dir: metrics::STORE_DIR,
     };
-    let (data_dir, external_labels) = (settings.data_dir, settings.rules.external.labels.clone());
-    let backup = Arc::new(DataBackup::new(disk.clone(), data_dir.clone(), log.clone(), places.into(), metric_source));
+    let data_dir = settings.data_dir;
+    let external_labels = settings.rules.external.labels.clone();
+    let backup =
+        Arc::new(DataBackup::new(disk.clone(), data_dir.clone(), log.clone(), positions.into(), metric_source));
     let book =
         Arc::new(RuleRegistry::open(settings.rules.tenant.clone(), external_labels, &disk, &data_dir, clock.clone()));
-    let places = RulesResources {
+    let positions = RulesResources {
         disk,
         data_dir,
         fleet: metrics.fleet.clone(),
@@ -285,13 +293,13 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         ingest: metrics.ingest.clone(),
         logs: logs.store.clone(),
         spans: spans.store.clone(),
-        first_sequence: record_store::first_sequence_of(recovery.next.0),
+        first_sequence: record_store::first_sequence_at(recovery.next.0),
         tenants,
         clock: clock.clone(),
         budget: budget.clone(),
     };
     let external_url = settings.rules.external.url.clone();
-    let rules = RulesRunner::with_others(settings.rules, places, book.clone());
+    let rules = RulesRunner::with_others(settings.rules, positions, book.clone());
     let alert_receivers = rules.notifier.receivers();
     let metric_stores = MetricStores {
         latest: metrics.fleet.clone(),
@@ -352,9 +360,14 @@ pub fn refuse_earlier_build(disk: &dyn Disk, data_dir: &Path) -> Result<(), Coll
     }
 }
 
-fn open_log(disk: &Arc<dyn Disk>, settings: &ComponentSettings, salt_seed: u64) -> Result<wal::Opened, CollectorError> {
+fn open_log(
+    disk: &Arc<dyn Disk>,
+    settings: &ComponentSettings,
+    salt_seed: u64,
+) -> Result<wal::OpenedLog, CollectorError> {
     let dir = settings.data_dir.join(WAL_DIR);
-    let (segment_bytes, budget_bytes) = (settings.segment_bytes, settings.wal_budget_bytes);
+    let segment_bytes = settings.segment_bytes;
+    let budget_bytes = settings.wal_budget_bytes;
     let wal_settings = WalSettings { segment_bytes, budget_bytes, ..WalSettings::new(dir) };
     wal::open(disk.clone(), wal_settings, salt_seed).map_err(CollectorError::Log)
 }
@@ -385,7 +398,7 @@ fn open_signal(
     }
     let StorageSettings { sealing, retention } = settings.storage(signal);
     let sealing = sealing.fit_into(budget.limit_bytes());
-    let rules = settings.retention_of(signal.into(), retention, admission.tenants().clone());
+    let rules = settings.retention(signal.into(), retention, admission.tenants().clone());
     store.parts().lifecycle().retain_by(rules.clone());
     let ingest = Arc::new(admission.sibling(signal, rules).paced_by(store.clone(), sealing.head_bytes));
     let plan = StorePlan { store: store.clone(), log: ingest.consumer(), sealing, retention };

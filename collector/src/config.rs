@@ -31,7 +31,7 @@ use crate::components::{ComponentSettings, StorageSettings};
 use basics::{KIB, TenantName};
 use engine::retention::RetentionSettings;
 use live_series::LiveSeriesSettings;
-use maintenance::Sealing;
+use maintenance::SealPolicy;
 use pipeline::{IngestSettings, Telemetry};
 use scheduler::QuerySettings;
 use schemars::JsonSchema;
@@ -247,7 +247,7 @@ impl Default for WalConfig {
 
 impl Default for StorageConfig {
     fn default() -> Self {
-        let Sealing { head_bytes, head_age, is_on, .. } = Sealing::default();
+        let SealPolicy { head_bytes, head_age, is_on, .. } = SealPolicy::default();
         StorageConfig {
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_rules: Vec::new(),
@@ -286,7 +286,8 @@ impl Default for QueryConfig {
 impl CollectorConfig {
     /// Reports keys whose values conflict.
     pub fn check(&self, check: &mut Check<'_>) {
-        let (segment, budget) = (self.wal.segment_size.0, self.wal.budget.0);
+        let segment = self.wal.segment_size.0;
+        let budget = self.wal.budget.0;
         if budget < 4 * segment {
             check.refuse(
                 &["collector.wal.segment_size", "collector.wal.budget"],
@@ -310,8 +311,12 @@ impl CollectorConfig {
             }
         }
         self.bridges.check(check);
-        self.bucket.iter().for_each(|bucket| bucket.check(check));
-        self.clickhouse.iter().for_each(|clickhouse| clickhouse.check(check));
+        for bucket in self.bucket.iter() {
+            bucket.check(check);
+        }
+        for clickhouse in self.clickhouse.iter() {
+            clickhouse.check(check);
+        }
         if self.bucket.is_some() && self.clickhouse.is_some() {
             let keys = ["collector.clickhouse.url", "collector.bucket.url"];
             check.refuse(&keys, "records cannot be stored in both ClickHouse and a bucket", "one of the two");
@@ -393,11 +398,11 @@ impl CollectorConfig {
 impl StorageConfig {
     fn settings(&self) -> StorageSettings {
         StorageSettings {
-            sealing: Sealing {
+            sealing: SealPolicy {
                 is_on: self.seal,
                 head_bytes: self.head_size.0,
                 head_age: self.head_age.0,
-                ..Sealing::default()
+                ..SealPolicy::default()
             },
             retention: RetentionSettings { keep: self.retention.0, bytes_max: self.retention_bytes.map(|size| size.0) },
         }
@@ -413,6 +418,6 @@ fn check_tenants(tenants: &[String], key: &str, check: &mut Check<'_>) {
 }
 
 /// The tenants of a checked list.
-fn tenants_of(tenants: &[String]) -> Vec<TenantName> {
+fn tenant_names(tenants: &[String]) -> Vec<TenantName> {
     tenants.iter().filter_map(|name| name.parse().ok()).collect()
 }

@@ -43,14 +43,14 @@ pub use config::{
 };
 pub use error::CollectorError;
 pub use incident::{IncidentSummary, read_incident};
-pub use lifecycle::{Collector, Prepared};
+pub use lifecycle::{Collector, PreparedCollector};
 pub use listeners::Addresses;
 pub use metrics::Metric;
 pub use open_incident::OpenIncident;
 pub use openapi::openapi_document;
 pub use pipeline::{Signal, Telemetry};
 pub use record_store::{PartId, RebuildReport, StoreCheck};
-pub use replication::{Adopted, Fetched};
+pub use replication::{AdoptionResult, FetchStats};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
 
 /// The SQL that creates the tables in ClickHouse.

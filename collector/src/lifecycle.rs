@@ -29,7 +29,7 @@ use wal::Recovery;
 
 /// A collector whose ports are bound and whose threads run. Clients that connect wait until it is served.
 #[must_use = "a prepared collector answers no requests until it is served"]
-pub struct Prepared {
+pub struct PreparedCollector {
     components: Components,
     threads: Threads,
     bound: Bound,
@@ -64,7 +64,7 @@ pub struct Collector {
     clickhouse: Option<InClickHouse>,
 }
 
-impl Prepared {
+impl PreparedCollector {
     /// The addresses it will listen on, with the actual ports.
     pub fn addresses(&self) -> Addresses {
         self.bound.addresses()
@@ -95,14 +95,24 @@ impl Prepared {
     }
 
     /// Adds the bridges of this process, which the web UI shows unless the configuration names others.
-    pub fn beside(self, beside: LocalBridges) -> Prepared {
-        Prepared { beside, ..self }
+    pub fn beside(self, beside: LocalBridges) -> PreparedCollector {
+        PreparedCollector { beside, ..self }
     }
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared { components, threads, bound, context, bridges, beside, scraper, sign_in, bucket, mut clickhouse } =
-            self;
+        let PreparedCollector {
+            components,
+            threads,
+            bound,
+            context,
+            bridges,
+            beside,
+            scraper,
+            sign_in,
+            bucket,
+            mut clickhouse,
+        } = self;
         let ProcessContext { budget, health, registry, .. } = &context;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
@@ -116,7 +126,8 @@ impl Prepared {
                 clock: context.clock.clone(),
             },
         );
-        let (addresses, own_endpoint) = (bound.addresses(), bound.own_endpoint());
+        let addresses = bound.addresses();
+        let own_endpoint = bound.own_endpoint();
         let Addresses { otlp_grpc, otlp_http, web } = addresses;
         let scheme = if context.tls.is_some() { "https" } else { "http" };
         // An address such as 0.0.0.0 leads nowhere from another machine.
@@ -124,7 +135,7 @@ impl Prepared {
             .book
             .own_url
             .get_or_init(|| if web.ip().is_unspecified() { String::new() } else { format!("{scheme}://{web}") });
-        let queue = beside.queue_address.filter(|_| bridges.queues.is_empty());
+        let queue = if bridges.queues.is_empty() { beside.queue_address } else { None };
         let [caches, queues] = bridges.settings(beside);
         let web = WebApp {
             api: components.api.clone(),
@@ -150,17 +161,20 @@ impl Prepared {
         };
         let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &context);
         listeners.scrape(scraper);
-        let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
+        let watch = Tasks::new();
+        let watch_shutdown = Shutdown::new();
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
         if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
-            components.publisher.iter().for_each(|publisher| metrics::show_publisher(registry, publisher.clone()));
+            for publisher in components.publisher.iter() {
+                metrics::show_publisher(registry, publisher.clone());
+            }
         }
         if let Some(clickhouse) = &mut clickhouse {
             metrics::show_clickhouse(registry, clickhouse.presence.clone(), context.clock.clone());
             clickhouse.start();
         }
-        let own = OwnMetrics {
+        let own_metrics = OwnMetrics {
             registry: registry.clone(),
             fleet: components.metrics.fleet.clone(),
             history: components.metrics.history.clone(),
@@ -174,7 +188,7 @@ impl Prepared {
                 (None, None) => addresses.web.to_string(),
             },
         };
-        watch.spawn("own metrics", own.run(watch_shutdown.clone()));
+        watch.spawn("own metrics", own_metrics.run(watch_shutdown.clone()));
         let health = health.clone();
         Collector {
             components,
@@ -199,17 +213,17 @@ impl Collector {
     pub fn prepare(
         config: &CollectorConfig,
         context: ProcessContext,
-    ) -> BoxFuture<'_, Result<Prepared, CollectorError>> {
+    ) -> BoxFuture<'_, Result<PreparedCollector, CollectorError>> {
         Box::pin(Collector::open(config, context))
     }
 
-    async fn open(config: &CollectorConfig, context: ProcessContext) -> Result<Prepared, CollectorError> {
+    async fn open(config: &CollectorConfig, context: ProcessContext) -> Result<PreparedCollector, CollectorError> {
         let bound = Bound::bind(config, &context)?;
         let sign_in = SignIn::open(&config.sign_in, &context)?;
-        let mut place = None;
+        let mut index = None;
         if let Some(bucket) = &config.bucket {
             let open = OpenBucket::open(bucket, &context).await?;
-            place = Some((publish::prepare(&open, &context).await?, open));
+            index = Some((publish::prepare(&open, &context).await?, open));
         }
         let ProcessContext { disk, clock, budget, salt_seed, .. } = &context;
         let resources =
@@ -222,7 +236,7 @@ impl Collector {
         }
         log_recovery(&workers.recovery);
         let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &mut components, &context).await?;
-        let bucket = place.map(|(folder, open)| InBucket { open, folder });
+        let bucket = index.map(|(folder, open)| InBucket { open, folder });
         match &bucket {
             Some(InBucket { open, folder }) => publish::connect(open, folder, &mut components, &context).await?,
             None => publish::start_without_bucket(&components, &context)?,
@@ -234,7 +248,7 @@ impl Collector {
         share::connect(storage, &components, &mut workers, &context);
         components.book.awaits_own_metrics.store(true, Ordering::Release);
         let threads = Threads::start(&components, workers).await?;
-        Ok(Prepared {
+        Ok(PreparedCollector {
             scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &context),
             components,
             threads,
@@ -253,7 +267,7 @@ impl Collector {
     /// # Errors
     /// As for [`Collector::prepare`].
     pub async fn start(config: &CollectorConfig, context: ProcessContext) -> Result<Collector, CollectorError> {
-        Collector::prepare(config, context).await.map(Prepared::serve)
+        Collector::prepare(config, context).await.map(PreparedCollector::serve)
     }
 
     /// The addresses it listens on, with the actual ports.
@@ -302,11 +316,13 @@ impl Collector {
 fn log_recovery(recovery: &Recovery) {
     if recovery.segments > 0 {
         let Recovery { first, next, segments, live_bytes, torn_bytes, .. } = recovery;
-        let (first, next) = (first.0, next.0);
+        let first = first.0;
+        let next = next.0;
         tracing::info!(first, next, segments, live_bytes, torn_bytes, "write-ahead log opened");
     }
     for lost in &recovery.lost {
-        let (first, last) = (lost.first.0, lost.last.0);
+        let first = lost.first.0;
+        let last = lost.last.0;
         let file = lost.path.display().to_string();
         tracing::error!(
             first,

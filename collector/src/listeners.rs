@@ -52,11 +52,11 @@ pub(crate) struct Handlers {
 impl Bound {
     pub(crate) fn bind(config: &CollectorConfig, context: &ProcessContext) -> Result<Bound, BindError> {
         let tls = &context.tls;
-        let one = |key, address| bind_one(key, address, config, context);
-        let otlp_grpc = one(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
-        let otlp_http = one(OTLP_HTTP_KEY, &config.otlp.http.listen)?;
-        let web = one(WEB_KEY, &config.http.listen)?;
-        let own = match tls {
+        let single_bind = |key, address| bind_one(key, address, config, context);
+        let otlp_grpc = single_bind(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
+        let otlp_http = single_bind(OTLP_HTTP_KEY, &config.otlp.http.listen)?;
+        let web = single_bind(WEB_KEY, &config.http.listen)?;
+        let listener_tls = match tls {
             None => None,
             Some(_) => {
                 let address = ListenAddress::new("127.0.0.1", 0);
@@ -65,8 +65,8 @@ impl Bound {
             }
         };
         let syslog = config.syslog.iter().enumerate();
-        let syslog = syslog.map(|(index, one)| SyslogListener::bind(one.settings(index), context));
-        Ok(Bound { otlp_grpc, otlp_http, web, own, syslog: syslog.collect::<Result<_, _>>()? })
+        let syslog = syslog.map(|(index, listener)| SyslogListener::bind(listener.settings(index), context));
+        Ok(Bound { otlp_grpc, otlp_http, web, own: listener_tls, syslog: syslog.collect::<Result<_, _>>()? })
     }
 
     /// The syslog listeners, such as `udp://127.0.0.1:5514`.
@@ -103,8 +103,8 @@ impl Bound {
         };
         otlp(self.otlp_grpc, "otlp_grpc", "OTLP gRPC listener");
         otlp(self.otlp_http, "otlp_http", "OTLP HTTP listener");
-        if let Some(own) = self.own {
-            otlp(own, "otlp_grpc", "self-telemetry listener");
+        if let Some(listener_tls) = self.own {
+            otlp(listener_tls, "otlp_grpc", "self-telemetry listener");
         }
         for syslog in self.syslog {
             listeners.otlp.spawn("syslog listener", |shutdown| syslog.serve(handlers.otlp.clone(), shutdown));
@@ -144,7 +144,8 @@ fn bind_one(
 
 /// The access control of the web UI and the API.
 fn web_front(web: &WebApp, context: &ProcessContext) -> Arc<AccessControl> {
-    let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
+    let receiver = web.receiver.clone();
+    let sign_in = web.sign_in.clone();
     let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));
     let guard = context.guard.clone().with_names_in(access::routes_with_names());
     let front = AccessControl::new(guard, context.auth.clone(), Arc::new(access::web));

@@ -82,7 +82,8 @@ pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: 
             () = shutdown.requested() => return,
         }
         watch.poll(&log.view()).iter().for_each(log_notice);
-        let (used_bytes, limit_bytes) = (budget.used_bytes(), budget.limit_bytes());
+        let used_bytes = budget.used_bytes();
+        let limit_bytes = budget.limit_bytes();
         if is_newly_near(&mut is_memory_near, used_bytes, limit_bytes) {
             tracing::warn!(
                 used_bytes,

@@ -289,7 +289,9 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
-        sources.bucket.iter().for_each(|open| read_bucket(samples, open));
+        for open in sources.bucket.iter() {
+            read_bucket(samples, open);
+        }
         read_storage_left(samples, &sources);
     });
 }
@@ -298,7 +300,7 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
 pub(crate) fn show_clickhouse(registry: &Registry, presence: Presence, clock: Arc<dyn Clock>) {
     let started = clock.now();
     registry.source(move |samples| {
-        let missing = presence.known.lock().iter().filter(|one| presence.is_overdue(one)).count();
+        let missing = presence.known.lock().iter().filter(|heartbeat| presence.is_overdue(heartbeat)).count();
         set(samples, Metric::MissingCollectors, &[], missing as u64);
         for writer in &presence.writers {
             let signal = [writer.signal.name()];
@@ -330,7 +332,7 @@ fn set(samples: &mut Samples, metric: Metric, labels: &[&str], value: u64) {
 
 fn read_ledger(samples: &mut Samples, ingest: &Ingest) {
     for ((tenant, signal), account) in ingest.ledger().view() {
-        let name = ingest.tenants().name_of(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
+        let name = ingest.tenants().name_for(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
         show_account(samples, &name, signal, &account);
     }
 }
@@ -360,8 +362,10 @@ fn show_account(samples: &mut Samples, tenant: &str, signal: Telemetry, account:
 }
 
 fn read_log(samples: &mut Samples, log: &TelemetryLog) {
-    let (replay, queued_requests, log) = (log.replay_progress(), log.queued_requests(), log.view());
-    let figures = [
+    let replay = log.replay_progress();
+    let queued_requests = log.queued_requests();
+    let log = log.view();
+    let stats = [
         (Metric::QueuedRequests, u64::try_from(queued_requests).unwrap_or(u64::MAX)),
         (Metric::WalUsedBytes, log.used_bytes),
         (Metric::WalLimitBytes, log.limit_bytes),
@@ -372,7 +376,7 @@ fn read_log(samples: &mut Samples, log: &TelemetryLog) {
         (Metric::WalQuarantinedBytes, log.quarantined_bytes),
         (Metric::ReplayLeftEntries, replay.entries - replay.replayed_entries),
     ];
-    for (metric, value) in figures {
+    for (metric, value) in stats {
         set(samples, metric, &[], value);
     }
     for condition in ["ok", "disk_full", "log_full", "read_only"] {
@@ -383,13 +387,13 @@ fn read_log(samples: &mut Samples, log: &TelemetryLog) {
 fn read_head(samples: &mut Samples, store: &RecordStore) {
     let signal = store.signal().name();
     let head = store.stats();
-    let figures = [
+    let stats = [
         (Metric::HeadRecords, head.records),
         (Metric::HeadBatches, head.batches),
         (Metric::HeadMemoryBytes, head.memory_bytes),
         (Metric::HeadUnchargedBytes, head.uncharged_bytes),
     ];
-    for (metric, value) in figures {
+    for (metric, value) in stats {
         set(samples, metric, &[signal], value);
     }
 }
@@ -397,7 +401,7 @@ fn read_head(samples: &mut Samples, store: &RecordStore) {
 fn read_parts(samples: &mut Samples, store: &RecordStore) {
     let signal = store.signal().name();
     let parts = store.part_stats();
-    let figures = [
+    let stats = [
         (Metric::Parts, parts.parts),
         (Metric::PartRecords, parts.records),
         (Metric::PartBytes, parts.file_bytes),
@@ -405,7 +409,7 @@ fn read_parts(samples: &mut Samples, store: &RecordStore) {
         (Metric::DamagedIndexes, parts.damaged_indexes),
         (Metric::HiddenRecords, parts.hidden_records),
     ];
-    for (metric, value) in figures {
+    for (metric, value) in stats {
         set(samples, metric, &[signal], value);
     }
 }
@@ -423,7 +427,8 @@ fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
 
 fn read_forwarded(samples: &mut Samples, forwarded: &[Arc<ForwardRoute>]) {
     for route in forwarded {
-        let (labels, stats) = ([route.destination(), route.signal().name()], route.stats());
+        let labels = [route.destination(), route.signal().name()];
+        let stats = route.stats();
         let outcomes = [
             ("sent", &stats.sent),
             ("refused", &stats.refused),
@@ -457,7 +462,8 @@ fn read_alerts(samples: &mut Samples, receivers: &AlertReceivers) {
 
 fn read_bucket(samples: &mut Samples, open: &OpenBucket) {
     for operation in Operation::ALL {
-        let (labels, stats) = ([operation.name()], open.bucket.stats(operation));
+        let labels = [operation.name()];
+        let stats = open.bucket.stats(operation);
         set(samples, Metric::BucketRequests, &labels, stats.requests);
         set(samples, Metric::BucketFailures, &labels, stats.failures);
         if matches!(operation, Operation::Read | Operation::Write) {

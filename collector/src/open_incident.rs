@@ -45,7 +45,9 @@ impl OpenIncident {
         let listener = bind(BindRequest { key: WEB_KEY, address: &address, has_credentials: false, tls: None })?;
         let mut config = CollectorConfig::default();
         let retention = ConfigDuration(RETENTION);
-        (config.logs.retention, config.traces.retention, config.metrics.retention) = (retention, retention, retention);
+        config.logs.retention = retention;
+        config.traces.retention = retention;
+        config.metrics.retention = retention;
         let clock = Arc::new(StoppedClock { end: OnceLock::new(), running: context.clock.clone() });
         let ProcessContext { disk, budget, salt_seed, .. } = context;
         let resources =
@@ -76,8 +78,10 @@ impl OpenIncident {
 }
 
 fn fill(components: &Components, input: impl Read, received: Timestamp) -> Result<IncidentFile, CollectorError> {
-    let (tenant, metrics) = (TenantId::DEFAULT, &components.metrics);
-    let (mut position, mut is_whole) = (0, true);
+    let tenant = TenantId::DEFAULT;
+    let metrics = &components.metrics;
+    let mut position = 0;
+    let mut is_whole = true;
     let file = read_incident(input, &mut |data| match data {
         IncidentData::Records(signal, batch) => {
             let of = if signal == components.logs.signal() { &components.logs } else { &components.spans };
@@ -94,7 +98,9 @@ fn fill(components: &Components, input: impl Read, received: Timestamp) -> Resul
         }),
         IncidentData::Metadata(metadata) => metrics.fleet.describe(tenant, received, metadata),
     })?;
-    components.signals().iter().for_each(|of| of.store.set_replaying(false));
+    for of in components.signals().iter() {
+        of.store.set_replaying(false);
+    }
     if is_whole && metrics.history.refused_samples() == 0 {
         Ok(file)
     } else {

@@ -47,9 +47,9 @@ pub(crate) struct OwnMetrics {
 impl OwnMetrics {
     /// Writes them until the collector stops.
     pub(crate) async fn run(self, shutdown: Shutdown) {
-        let mut places = HashMap::new();
+        let mut positions = HashMap::new();
         tokio::time::sleep(FIRST_PAUSE).await;
-        tokio::task::block_in_place(|| self.replace_earlier_run(&mut places));
+        tokio::task::block_in_place(|| self.replace_earlier_run(&mut positions));
         self.rules.awaits_own_metrics.store(false, Ordering::Release);
         loop {
             tokio::select! {
@@ -57,7 +57,7 @@ impl OwnMetrics {
                 () = tokio::time::sleep(timers::scaled(INTERVAL)) => {}
             }
             tokio::task::block_in_place(|| {
-                self.write(&mut places);
+                self.write(&mut positions);
                 self.move_log();
             });
         }
@@ -81,7 +81,9 @@ impl OwnMetrics {
         let of_us = json!({ "resource": { "attributes": service }, "scopeMetrics": [{ "metrics": metrics }] });
         let body = Bytes::from(json!({ "resourceMetrics": [of_us] }).to_string());
         let Some(reservation) = self.ingest.budget().try_reserve(body.len() as u64) else { return };
-        let (tenant, format, coding) = (TenantId::SELF, Format::Json, Coding::Identity);
+        let tenant = TenantId::SELF;
+        let format = Format::Json;
+        let coding = Coding::Identity;
         let request = IngestRequest { tenant, format, coding, raw: vec![body.clone()], plain: body, reservation };
         self.ingest.admit(request, |verdict| {
             ignore_error(verdict, "the next round sends it again");
@@ -89,7 +91,7 @@ impl OwnMetrics {
     }
 
     /// Ends the series that an earlier run has left within the lookback of queries, and writes those of this run.
-    pub(crate) fn replace_earlier_run(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+    pub(crate) fn replace_earlier_run(&self, positions: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
         // A millisecond back, so that a series that continues has its new sample after the marker.
         let end_ms = self.clock.now().as_millis() - 1;
         let own = self.recent_series(TenantId::SELF, end_ms);
@@ -119,7 +121,7 @@ impl OwnMetrics {
         }
         // The rule files are not read yet, so the copies that they have named continue.
         let copies = earlier.iter().filter(|(tenant, _)| *tenant != TenantId::SELF).flat_map(|(_, series)| series);
-        self.write_naming(copies.map(|labels| labels.get(NAME_LABEL)).collect(), places);
+        self.write_naming(copies.map(|labels| labels.get(NAME_LABEL)).collect(), positions);
     }
 
     /// The series of this instance that a query may find at `time_ms`. A database is not asked: it gets samples within seconds.
@@ -132,19 +134,24 @@ impl OwnMetrics {
         let matchers = vec![equal("job", "outrigger"), equal("instance", &self.instance)];
         let selection = SeriesSelection { matchers, first_ms: time_ms - LOOKBACK_MS, last_ms: time_ms };
         // A store that cannot be read fails the queries of rules too.
-        let found = self.history.own_snapshot(tenant).find(&selection, &Unlimited).unwrap_or_default();
-        let is_own = |labels: &LabelSet| {
-            ["outrigger_", "process_"].iter().any(|start| labels.get(NAME_LABEL).starts_with(start))
-        };
-        found.into_iter().map(|series| series.labels).filter(is_own).collect()
+        let found = self.history.own_snapshot(tenant).find(&selection, &UnlimitedWatch).unwrap_or_default();
+        found
+            .into_iter()
+            .map(|series| series.labels)
+            .filter(|labels| ["outrigger_", "process_"].iter().any(|start| labels.get(NAME_LABEL).starts_with(start)))
+            .collect()
     }
 
-    pub(crate) fn write(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
-        self.write_naming(BTreeSet::new(), places);
+    pub(crate) fn write(&self, positions: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+        self.write_naming(BTreeSet::new(), positions);
     }
 
     /// Writes a sample of each series. The tenant of the rule files also gets the metrics that are `also_named`.
-    fn write_naming(&self, also_named: BTreeSet<&str>, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+    fn write_naming(
+        &self,
+        also_named: BTreeSet<&str>,
+        positions: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>,
+    ) {
         let text = self.registry.exposition();
         let time_ms = self.clock.now().as_millis();
         let (rules_tenant, queries) = self.rules.file_queries();
@@ -152,36 +159,38 @@ impl OwnMetrics {
         let named: BTreeSet<&str> =
             queries.iter().flat_map(|query| query.split(|letter| !is_in_name(letter))).chain(also_named).collect();
         let mut by_tenant = BTreeMap::<&str, Vec<(&str, f64)>>::new();
-        let own = TenantName::self_tenant();
+        let self_tenant = TenantName::self_tenant();
         for (series, value) in text.lines().filter_map(sample) {
-            let other = other_tenant(series, rules_tenant.as_str(), &named).filter(|other| *other != own.as_str());
-            other
-                .into_iter()
-                .chain([own.as_str()])
-                .for_each(|tenant| by_tenant.entry(tenant).or_default().push((series, value)));
+            let other =
+                other_tenant(series, rules_tenant.as_str(), &named).filter(|other| *other != self_tenant.as_str());
+            for tenant in other.into_iter().chain([self_tenant.as_str()]) {
+                by_tenant.entry(tenant).or_default().push((series, value));
+            }
         }
         for (name, mut samples) in by_tenant {
             // A tenant that has not used the cache gets none of its series.
             let is_of_cache = |series: &str| series.starts_with("outrigger_cache_") && series.contains("tenant=\"");
-            if name != own.as_str() && samples.iter().all(|(series, value)| !is_of_cache(series) || *value == 0.0) {
+            if name != self_tenant.as_str()
+                && samples.iter().all(|(series, value)| !is_of_cache(series) || *value == 0.0)
+            {
                 samples.retain(|(series, _)| !is_of_cache(series));
             }
             if samples.is_empty() {
                 continue;
             }
-            let name = if name == own.as_str() { Some(own.clone()) } else { name.parse().ok() };
+            let name = if name == self_tenant.as_str() { Some(self_tenant.clone()) } else { name.parse().ok() };
             // A tenant that cannot be added has no other data either.
             let Some(tenant) = name.and_then(|name| self.ingest.tenants().ensure(&name).ok()) else { continue };
-            let places = places.entry(tenant).or_default();
+            let positions = positions.entry(tenant).or_default();
             self.fleet.still(|| {
                 self.history.write(tenant, |sink| {
                     for &(series, value) in &samples {
-                        if places.get(series).is_some_and(|place| sink.append(*place, time_ms, value)) {
+                        if positions.get(series).is_some_and(|index| sink.append(*index, time_ms, value)) {
                             continue;
                         }
-                        let Some(place) = sink.series(&labels(series, &self.instance)) else { continue };
-                        sink.append(place, time_ms, value);
-                        places.insert(series.to_owned(), place);
+                        let Some(index) = sink.series(&labels(series, &self.instance)) else { continue };
+                        sink.append(index, time_ms, value);
+                        positions.insert(series.to_owned(), index);
                     }
                 });
             });
@@ -190,9 +199,9 @@ impl OwnMetrics {
 }
 
 /// The series of one process are few.
-struct Unlimited;
+struct UnlimitedWatch;
 
-impl QueryWatch for Unlimited {
+impl QueryWatch for UnlimitedWatch {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -217,7 +226,10 @@ fn other_tenant<'a>(series: &'a str, rules_tenant: &'a str, named: &BTreeSet<&st
 
 /// Splits a line of the text format into its series and its value.
 fn sample(line: &str) -> Option<(&str, f64)> {
-    let (series, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
+    let (series, value) = line.rsplit_once(' ')?;
+    if line.starts_with('#') {
+        return None;
+    }
     Some((series, value.parse().ok()?))
 }
 
@@ -232,10 +244,10 @@ fn labels(series: &str, instance: &str) -> LabelSet {
         let mut value = String::new();
         let mut letters = behind.char_indices();
         let mut end = behind.len();
-        while let Some((place, letter)) = letters.next() {
+        while let Some((index, letter)) = letters.next() {
             match letter {
                 '"' => {
-                    end = place + 1;
+                    end = index + 1;
                     break;
                 }
                 '\\' => value.extend(letters.next().map(|(_, escaped)| if escaped == 'n' { '\n' } else { escaped })),

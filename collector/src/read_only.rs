@@ -37,7 +37,7 @@ impl WebApp {
         let ProcessContext { budget, registry, .. } = context;
         let [caches, queues] = config.bridges.settings(LocalBridges::default());
         Ok(WebApp {
-            targets: scraper::Targets::of(basics::TenantName::default_tenant()),
+            targets: scraper::Targets::from_tenant(basics::TenantName::default_tenant()),
             api: components.api.clone(),
             bridges: api::Bridges::new(caches, queues, budget.clone()),
             forward: forwarder::ForwardApi::new([]),
@@ -69,7 +69,8 @@ impl Service<Request<Body>> for ReadOnly {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let (method, path) = (request.method(), request.uri().path());
+        let method = request.method();
+        let path = request.uri().path();
         // Saving a view is the only change that the scope `query` allows.
         let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query)) && path != "/api/v1/views";
         if !is_query && !matches!(*method, Method::GET | Method::HEAD) {

@@ -63,14 +63,14 @@ impl Readiness {
         Readiness { publisher, ..self }
     }
 
-    pub(crate) fn answer(&self) -> Response<ResponseBody> {
+    pub(crate) fn respond(&self) -> Response<ResponseBody> {
         let waiting = self.health.reasons().into_iter().map(|(part, reason)| (part.to_owned(), reason));
         let free_bytes = ignore_error(self.disk.free_bytes(&self.data_dir), "failed writes will reveal a missing disk");
         let refusal = wal_reason(&self.log.view()).map(|reason| ("wal".to_owned(), reason.to_owned()));
         let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
         let waiting = waiting.chain(refusal).collect();
         let is_bucket_failing = self.publisher.as_ref().is_some_and(|of| of.status().problem.is_some());
-        answer(&ReadinessFacts {
+        respond(&ReadinessFacts {
             waiting,
             free_bytes,
             is_bucket_failing,
@@ -122,13 +122,14 @@ fn degraded(facts: &ReadinessFacts) -> BTreeMap<String, String> {
     degraded
 }
 
-fn answer(facts: &ReadinessFacts) -> Response<ResponseBody> {
+fn respond(facts: &ReadinessFacts) -> Response<ResponseBody> {
     let replay = ReplayStatus {
         is_replaying: facts.is_replaying,
         replayed_entries: facts.replayed_entries,
         entries: facts.replay_entries,
     };
-    let (is_ready, degraded) = (facts.waiting.is_empty(), degraded(facts));
+    let is_ready = facts.waiting.is_empty();
+    let degraded = degraded(facts);
     let status = match (is_ready, degraded.is_empty()) {
         (false, _) => "waiting",
         (true, false) => "degraded",

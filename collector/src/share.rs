@@ -40,7 +40,7 @@ pub(crate) enum Storage {
 }
 
 /// The bodies of the two threads that keep documents and leases up to date.
-pub(crate) struct Sharing {
+pub(crate) struct SharingWorkers {
     pub(crate) entries: EntryFollower,
     pub(crate) leases: Option<LeaseRenewers>,
 }
@@ -104,7 +104,7 @@ pub(crate) fn connect(
             Some(LeaseRenewers(runtime, lease_duties(&documents, components, workers, context)))
         }
     };
-    workers.sharing = Some(Sharing { entries, leases });
+    workers.sharing = Some(SharingWorkers { entries, leases });
 }
 
 fn lease_duties(
@@ -113,16 +113,15 @@ fn lease_duties(
     workers: &mut Workers,
     context: &ProcessContext,
 ) -> [LeaseRenewer<InClickHouse>; 3] {
-    let lease = |name| {
-        Lease::new(InClickHouse(documents.named(name)), components.logs.store.collector(), context.clock.clone())
-    };
     let resources = Arc::new(LeadershipResources {
         book: components.book.clone(),
         missing: components.missing.clone(),
         clock: context.clock.clone(),
         rank: u8::from(components.alert_receivers.counts().next().is_some()),
     });
-    let [files, saved, watcher] = ["alerts", "saved-rule-alerts", "findings"].map(lease);
+    let [files, saved, watcher] = ["alerts", "saved-rule-alerts", "findings"].map(|name| {
+        Lease::new(InClickHouse(documents.named(name)), components.logs.store.collector(), context.clock.clone())
+    });
     workers.rules.files.leadership = Leadership::leased(files.0, RuleSource::Files, resources.clone());
     workers.rules.saved.leadership = Leadership::leased(saved.0, RuleSource::Saved, resources);
     workers.rules.watcher.share(watcher.0);
@@ -205,8 +204,11 @@ impl EntryFollower {
         while !stop.is_requested() {
             for ((shared, local), was_failing) in files.iter().zip(&mut are_failing) {
                 let outcome = shared.update(&**local, &mut |_| None, stop.requested()).unwrap_or(Ok(()));
-                if let (false, Err(error)) = (std::mem::replace(was_failing, outcome.is_err()), outcome) {
-                    let (document, error) = (local.name(), error_chain(&error));
+                if !std::mem::replace(was_failing, outcome.is_err())
+                    && let Err(error) = outcome
+                {
+                    let document = local.name();
+                    let error = error_chain(&error);
                     tracing::warn!(document, error, "cannot read a shared document; its last copy stays in effect");
                 }
             }
@@ -232,7 +234,9 @@ impl SharedFile {
         let (document, followed) = &mut *self.document.lock();
         let work = async {
             let entries = self.exchange(document, local, alter).await?;
-            if let Some(entries) = entries.filter(|_| *followed != document.newest().0) {
+            if let Some(entries) = entries
+                && *followed != document.newest().0
+            {
                 local.follow(&entries).ok_or(ShareError::Malformed)?;
             }
             *followed = document.newest().0;
@@ -276,7 +280,7 @@ impl SharedFile {
 
 impl SharedEntries for SharedFile {
     fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>) -> Result<(), ApiError> {
-        if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_away()) {
+        if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_unreachable()) {
             return Err(ApiError::new(ErrorClass::Unavailable, AWAY));
         }
         let outcome = self.update(local, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await });

@@ -6,7 +6,7 @@
 
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
-use crate::share::Sharing;
+use crate::share::SharingWorkers;
 use alerts::{RulesRunner, Runners, SavedRulesRunner};
 use maintenance::{Maintenance, Merger};
 use pipeline::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 /// How long idle threads may take to end after a failed start.
 const UNDO_DEADLINE: Duration = Duration::from_secs(2);
 /// How long a stop tries to publish after the last attempt has failed.
-const AWAY_DEADLINE: Duration = Duration::from_secs(3);
+const UNREACHABLE_DEADLINE: Duration = Duration::from_secs(3);
 
 /// The threads, in the order in which they stop.
 pub(crate) struct Threads {
@@ -42,7 +42,8 @@ impl Threads {
     /// Starts all of them, or none.
     pub(crate) async fn start(components: &Components, workers: Workers) -> Result<Threads, CollectorError> {
         let (failure, failed) = mpsc::channel(FAILURES_MAX);
-        let (threads, publisher_failure) = (Threads::none(failed), failure.clone());
+        let threads = Threads::none(failed);
+        let publisher_failure = failure.clone();
         let Workers { wal_writer, segment_preparer, store_writer, .. } = workers;
         let log = components.log.clone();
         let started = writer(&threads.log, "wal writer", move || wal_writer.run())
@@ -58,7 +59,8 @@ impl Threads {
         let Runners { files, saved, watcher, notifier } = workers.rules;
         let started = started.and_then(|()| {
             threads.parts.spawn("alerts", notifier.run(threads.alerts_stop.clone()));
-            let (name, stop) = ("incidents", threads.maintenance_stop.clone());
+            let name = "incidents";
+            let stop = threads.maintenance_stop.clone();
             let spawned = threads.parts.thread(name, ThreadKind::Worker, move || watcher.run(&stop));
             spawned.map_err(|source| CollectorError::Thread { name, source })?;
             threads.start_rules(files, saved, workers.sharing)
@@ -78,7 +80,9 @@ impl Threads {
 
     fn none(failed: mpsc::Receiver<CollectorError>) -> Threads {
         let [log, store, parts, publisher, forwarders] = std::array::from_fn(|_| Tasks::new());
-        let (forwarders_stop, maintenance_stop, alerts_stop) = (Shutdown::new(), Arc::default(), Shutdown::new());
+        let forwarders_stop = Shutdown::new();
+        let maintenance_stop = Arc::default();
+        let alerts_stop = Shutdown::new();
         Threads { log, store, parts, publisher, forwarders, forwarders_stop, maintenance_stop, alerts_stop, failed }
     }
 
@@ -86,10 +90,12 @@ impl Threads {
         &self,
         rules: RulesRunner,
         saved_rules: SavedRulesRunner,
-        sharing: Option<Sharing>,
+        sharing: Option<SharingWorkers>,
     ) -> Result<(), CollectorError> {
         // A bug in the evaluation of rules must not stop ingestion.
-        let (name, stop, stop_saved) = ("rules", self.maintenance_stop.clone(), self.maintenance_stop.clone());
+        let name = "rules";
+        let stop = self.maintenance_stop.clone();
+        let stop_saved = self.maintenance_stop.clone();
         let spawned = self.parts.thread(name, ThreadKind::Worker, move || rules.run(&stop));
         spawned.map_err(|source| CollectorError::Thread { name, source })?;
         let name = "saved-rules";
@@ -115,7 +121,7 @@ impl Threads {
         })
     }
 
-    fn start_sharing(&self, Sharing { entries, leases }: Sharing) -> Result<(), CollectorError> {
+    fn start_sharing(&self, SharingWorkers { entries, leases }: SharingWorkers) -> Result<(), CollectorError> {
         let stop = self.alerts_stop.clone();
         // Without its renewer, a collector would believe for ever that it has a lease, or that another has.
         leases.map_or(Ok(()), |leases| writer(&self.parts, "leases", move || leases.run()))?;
@@ -123,7 +129,8 @@ impl Threads {
     }
 
     fn start_maintenance(&self, maintenance: Maintenance, merger: Merger) -> Result<(), CollectorError> {
-        let (stop, merger_stop) = (self.maintenance_stop.clone(), self.maintenance_stop.clone());
+        let stop = self.maintenance_stop.clone();
+        let merger_stop = self.maintenance_stop.clone();
         writer(&self.parts, "maintenance", move || maintenance.run(&stop))?;
         writer(&self.parts, "merges", move || merger.run(&merger_stop))
     }
@@ -166,7 +173,7 @@ impl Threads {
     pub(crate) async fn stop_publisher(&self, components: &Components, within: Duration) -> Vec<&'static str> {
         let Some(publisher) = &components.publisher else { return Vec::new() };
         // A bucket that is away must not hold up the stop.
-        let within = if publisher.status().problem.is_some() { within.min(AWAY_DEADLINE) } else { within };
+        let within = if publisher.status().problem.is_some() { within.min(UNREACHABLE_DEADLINE) } else { within };
         publisher.finish(within.mul_f32(0.6)).await;
         let late = self.publisher.join(within.mul_f32(0.3)).await;
         publisher.abort();

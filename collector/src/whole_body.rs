@@ -7,7 +7,7 @@ use std::future::Future;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-pub(crate) fn text_of(response: Response<ResponseBody>) -> String {
+pub(crate) fn response_text(response: Response<ResponseBody>) -> String {
     let mut body = pin!(response.into_body().collect());
     let Poll::Ready(whole) = body.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
         panic!("the body is not whole")
@@ -15,6 +15,6 @@ pub(crate) fn text_of(response: Response<ResponseBody>) -> String {
     String::from_utf8(whole.unwrap().to_bytes().to_vec()).unwrap()
 }
 
-pub(crate) fn json_of(response: Response<ResponseBody>) -> serde_json::Value {
-    serde_json::from_str(&text_of(response)).unwrap()
+pub(crate) fn response_json(response: Response<ResponseBody>) -> serde_json::Value {
+    serde_json::from_str(&response_text(response)).unwrap()
 }

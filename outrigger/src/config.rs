@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::BindError;
 use service::auth::ScopeWord;
-use service::bind::{BindRequest, judge};
+use service::bind::{BindRequest, evaluate};
 use service::config::{Check, Config, ListenAddress, MemorySize};
 use service::telemetry::TelemetryConfig;
 use std::fmt;
@@ -127,8 +127,10 @@ impl Default for MemoryConfig {
 impl SecurityConfig {
     /// The token file, if the next start has to create it.
     pub(crate) fn token_file_to_create(&self) -> Option<&Path> {
-        let is_missing = |path: &&Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
-        self.token_file.as_deref().filter(|_| self.create_token_file).filter(is_missing)
+        self.token_file
+            .as_deref()
+            .filter(|_| self.create_token_file)
+            .filter(|path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound))
     }
 }
 
@@ -166,7 +168,7 @@ impl OutriggerConfig {
         for (key, address) in self.listeners() {
             let has_credentials = self.has_credentials() || self.collector.requires_sign_in(key);
             let request = BindRequest { key, address, has_credentials, tls: None };
-            match judge(&request) {
+            match evaluate(&request) {
                 Err(BindError::Open { address, port, .. }) => check.refuse(
                     &[key],
                     format!("{address} is reachable from the network, but authentication is not configured"),
@@ -244,7 +246,9 @@ impl OutriggerConfig {
             ("tls.client_authority_file", client_authority_file),
         ];
         for (key, file) in files {
-            file.iter().for_each(|file| check.require_readable(key, file));
+            for file in file.iter() {
+                check.require_readable(key, file);
+            }
         }
         if certificate_file.is_some() != key_file.is_some() {
             let key = if certificate_file.is_some() { "tls.certificate_file" } else { "tls.key_file" };
@@ -282,7 +286,7 @@ impl Config for OutriggerConfig {
 
 /// A configuration and its source.
 #[derive(Debug)]
-pub(crate) struct Loaded {
+pub(crate) struct LoadedConfig {
     pub(crate) config: OutriggerConfig,
     pub(crate) source: Source,
 }
@@ -306,26 +310,26 @@ impl fmt::Display for Source {
 }
 
 /// Reads the file that the command line names, else the default file, else uses the built-in defaults.
-pub(crate) fn load(args: &ConfigArgs) -> Result<Loaded, Failure> {
+pub(crate) fn load(args: &ConfigArgs) -> Result<LoadedConfig, Failure> {
     let usual = Path::new(USUAL_FILE);
     let path = match &args.config {
         Some(path) => path,
         // A file that exists but cannot be read is an error, not a reason to use the defaults.
         None if usual.symlink_metadata().is_ok() => usual,
-        None => return Ok(Loaded { config: OutriggerConfig::default(), source: Source::Defaults }),
+        None => return Ok(LoadedConfig { config: OutriggerConfig::default(), source: Source::Defaults }),
     };
     match service::config::load(path, &|name| std::env::var(name).ok()) {
-        Ok(config) => Ok(Loaded { config, source: Source::File(path.to_owned()) }),
-        Err(errors) => Err(Failure::of_errors("the configuration", &errors)),
+        Ok(config) => Ok(LoadedConfig { config, source: Source::File(path.to_owned()) }),
+        Err(errors) => Err(Failure::from_errors("the configuration", &errors)),
     }
 }
 
 /// Parses a tenant: a name, `_self` included, or `*` for every tenant (`Some(None)`).
 pub(crate) fn parse_tenant(text: &str) -> Option<Option<TenantName>> {
-    let own = TenantName::self_tenant();
+    let self_tenant = TenantName::self_tenant();
     match text {
         "*" => Some(None),
-        text if text == own.as_str() => Some(Some(own)),
+        text if text == self_tenant.as_str() => Some(Some(self_tenant)),
         text => text.parse().ok().map(Some),
     }
 }

@@ -43,23 +43,23 @@ impl Failure {
 
     /// A file of the operator has errors.
     pub(crate) fn invalid(message: String) -> Failure {
-        Failure::with(ExitCode::of(ErrorClass::Invalid), message)
+        Failure::with(ExitCode::from_class(ErrorClass::Invalid), message)
     }
 
     /// Stored data is damaged.
     pub(crate) fn corrupt(message: String) -> Failure {
-        Failure::with(ExitCode::of(ErrorClass::Corrupt), message)
+        Failure::with(ExitCode::from_class(ErrorClass::Corrupt), message)
     }
 
     /// A start-up error of this class, on one line with its chain of causes.
-    pub(crate) fn of(class: ErrorClass, error: &dyn Error) -> Failure {
-        Failure::with(ExitCode::of(class), error_chain(error))
+    pub(crate) fn new(class: ErrorClass, error: &dyn Error) -> Failure {
+        Failure::with(ExitCode::from_class(class), error_chain(error))
     }
 
     /// Every error in a file, one per line.
-    pub(crate) fn of_errors(what: &str, errors: &ValidationErrors) -> Failure {
+    pub(crate) fn from_errors(what: &str, errors: &ValidationErrors) -> Failure {
         let count = counted(errors.list().len(), "error");
-        Failure::with(ExitCode::of(errors.class()), format!("{what} has {count}:\n{errors}"))
+        Failure::with(ExitCode::from_class(errors.class()), format!("{what} has {count}:\n{errors}"))
     }
 
     fn with(code: ExitCode, message: String) -> Failure {

@@ -12,10 +12,7 @@ pub(crate) struct Signals {
 
 impl Signals {
     pub(crate) fn listen() -> Result<Signals, Failure> {
-        let listen = |kind| {
-            let cannot = |error| Failure::of(ErrorClass::Unavailable, &error);
-            signal(kind).map_err(cannot)
-        };
+        let listen = |kind| signal(kind).map_err(|error| Failure::new(ErrorClass::Unavailable, &error));
         Ok(Signals { terminate: listen(SignalKind::terminate())?, interrupt: listen(SignalKind::interrupt())? })
     }
 

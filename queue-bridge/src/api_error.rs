@@ -43,7 +43,7 @@ impl ApiError {
 
 /// The map from class and code to status. 507 tells a publisher that waiting alone does not help; 504 that the message may
 /// have been stored.
-fn status_of(class: ErrorClass, code: &str) -> StatusCode {
+fn status_for_class(class: ErrorClass, code: &str) -> StatusCode {
     match (class, code) {
         (_, "id_reused" | "has_dead_letters") => StatusCode::CONFLICT,
         (_, "outcome_unknown") => StatusCode::GATEWAY_TIMEOUT,
@@ -82,7 +82,8 @@ impl From<BackendError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let (status, is_retryable) = (status_of(self.class, self.code), self.class.is_retryable());
+        let status = status_for_class(self.class, self.code);
+        let is_retryable = self.class.is_retryable();
         let mut response = (status, Json(ErrorBody { error: self.into_reason() })).into_response();
         if is_retryable {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));

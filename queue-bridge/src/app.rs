@@ -39,7 +39,8 @@ impl Pages {
             return status_page(&self.health, &self.registry, path);
         }
         // Rendering the metrics of thousands of subscriptions is slow.
-        let (health, registry) = (self.health.clone(), self.registry.clone());
+        let health = self.health.clone();
+        let registry = self.registry.clone();
         tokio::task::spawn_blocking(move || status_page(&health, &registry, "/metrics")).await.unwrap_or_default()
     }
 }

@@ -5,7 +5,7 @@ use crate::error::QueueBridgeError;
 use crate::replica_listener::ReplicaListener;
 use queue_backend::QueueBackend;
 use queue_broker::{Broker, BrokerBackend, BrokerSettings, Spool};
-use queue_embedded::Embedded;
+use queue_embedded::EmbeddedQueue;
 use queue_rabbitmq::RabbitMq;
 use service::ProcessContext;
 use std::net::SocketAddr;
@@ -20,7 +20,7 @@ const FOLDER: &str = "queue";
 pub(crate) struct Backends {
     pub(crate) serving: Arc<dyn QueueBackend>,
     /// It serves, or it holds the spool.
-    pub(crate) embedded: Option<Arc<Embedded>>,
+    pub(crate) embedded: Option<Arc<EmbeddedQueue>>,
     pub(crate) broker: Option<Arc<BrokerBackend>>,
     pub(crate) spool: Option<Arc<Spool>>,
 }
@@ -33,7 +33,8 @@ impl Backends {
         context: &ProcessContext,
     ) -> Result<(Backends, Option<ReplicaListener>), QueueBridgeError> {
         let dir = context.data_dir.join(FOLDER);
-        let open_embedded = || Embedded::open(config.engine(&dir, context.budget.limit_bytes()), context).map(Arc::new);
+        let open_embedded =
+            || EmbeddedQueue::open(config.engine(&dir, context.budget.limit_bytes()), context).map(Arc::new);
         let Some(address) = config.backend.broker().map_err(QueueBridgeError::Backend)? else {
             let embedded = open_embedded()?;
             return Ok((

@@ -15,7 +15,7 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use http::Method;
 use queue_backend::Capability;
-use queue_engine::{PageSize, Unsettled};
+use queue_engine::{PageSize, UnsettledMessage};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::Caller;
@@ -71,11 +71,11 @@ async fn peek(
     params: Result<Query<PeekParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let (_, limit) = PageParams::read(params.map(|Query(PeekParams { limit })| Query(PageParams { from: 0, limit })))?;
-    let share = state.shares.of(&target.tenant);
+    let share = state.shares.for_tenant(&target.tenant);
     let _turn = share.page_turn().await;
     let found = state.backend.peek(target.subscription(), PageSize { messages: limit, bytes: PAGE_BYTES_MAX }).await?;
-    let bytes = found.iter().map(|one| one.message.stored_len() as u64).sum();
-    let body_of = |Unsettled { message, is_leased, attempts }| UnsettledBody {
+    let bytes = found.iter().map(|entry| entry.message.stored_len() as u64).sum();
+    let body_of = |UnsettledMessage { message, is_leased, attempts }| UnsettledBody {
         is_in_flight: is_leased,
         attempts,
         message: MessageBody(message),
@@ -95,7 +95,9 @@ async fn purge(
     let of = target.subscription();
     let depth = state.backend.subscription(of).await?.depth;
     state.backend.purge(of).await?;
-    let (tenant, topic, subscription) = (of.tenant.as_str(), of.topic.as_str(), of.subscription.as_str());
+    let tenant = of.tenant.as_str();
+    let topic = of.topic.as_str();
+    let subscription = of.subscription.as_str();
     tracing::info!(target: AUDIT_TARGET, tenant, caller = &*caller.name, topic, subscription, depth, "subscription purged");
     Ok(Json(Changed { count: usize::try_from(depth).unwrap_or(usize::MAX), ttl_removed: None }))
 }

@@ -27,7 +27,8 @@ pub(crate) struct WholeBody {
 impl WholeBody {
     /// Reserves more, for parsed values that need more memory than their text.
     pub(crate) fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
-        let (total, limit_bytes) = (self.memory.bytes() + bytes, self.limits.budget.limit_bytes());
+        let total = self.memory.bytes() + bytes;
+        let limit_bytes = self.limits.budget.limit_bytes();
         if total > limit_bytes {
             let message = "this request needs more memory than a tenant's share of memory.budget; send smaller batches";
             return Err(ApiError::new(ErrorClass::TooLarge, "too_large", message));

@@ -52,7 +52,7 @@ impl Serialize for StructuredEvent<'_> {
 }
 
 /// The attributes in the headers of a binary-mode request; empty if the request is not an event.
-pub(crate) fn attributes_of(headers: &HeaderMap) -> Result<BTreeMap<String, String>, ApiError> {
+pub(crate) fn attributes_from_headers(headers: &HeaderMap) -> Result<BTreeMap<String, String>, ApiError> {
     let mut attributes = BTreeMap::new();
     for (name, value) in headers {
         let Some(name) = name.as_str().strip_prefix(PREFIX) else { continue };
@@ -104,7 +104,8 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
     if fields.len() > HEADERS_MAX {
         return Err(ApiError::invalid(format!("an event may have at most {HEADERS_MAX} attributes")));
     }
-    let (data, data_base64) = (fields.remove("data"), fields.remove("data_base64"));
+    let data = fields.remove("data");
+    let data_base64 = fields.remove("data_base64");
     let mut attributes = BTreeMap::new();
     for (name, raw) in fields {
         let text = match raw.get().as_bytes().first() {
@@ -151,8 +152,10 @@ pub(crate) fn event_attributes(message: &Message, topic: &str) -> BTreeMap<Strin
         defaults.into_iter().map(|(name, text)| (name.to_owned(), text)).collect();
     for (name, value) in message.headers() {
         let name = name.to_ascii_lowercase();
-        let name = name.strip_prefix(PREFIX).or_else(|| trace_name(&name).filter(|own| *own != "baggage"));
-        if let (Some(name), Some(text)) = (name, attribute_text(value)) {
+        let name = name.strip_prefix(PREFIX).or_else(|| trace_name(&name).filter(|name| *name != "baggage"));
+        if let Some(name) = name
+            && let Some(text) = attribute_text(value)
+        {
             attributes.insert(name.to_owned(), text);
         }
     }

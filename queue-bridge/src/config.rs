@@ -103,7 +103,7 @@ impl QueueBridgeConfig {
 
     /// The listen addresses, each with its configuration key.
     pub fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
-        let replicas = self.backend.replicas.listen.as_ref().filter(|_| self.backend.url.is_some());
+        let replicas = if self.backend.url.is_some() { self.backend.replicas.listen.as_ref() } else { None };
         [(HTTP_KEY, &self.http.listen)].into_iter().chain(replicas.map(|address| (REPLICAS_KEY, address))).collect()
     }
 

@@ -19,5 +19,5 @@ pub(crate) fn declare(routes: &mut Routes) {
 /// `GET …/consumers`.
 async fn list(State(state): State<ApiState>, target: Target) -> Result<Json<ConsumerList>, ApiError> {
     state.backend.subscription(target.subscription()).await?;
-    Ok(Json(ConsumerList { consumers: state.consumers.of(target.subscription(), state.clock.now()) }))
+    Ok(Json(ConsumerList { consumers: state.consumers.get(target.subscription(), state.clock.now()) }))
 }

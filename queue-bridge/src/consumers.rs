@@ -25,7 +25,7 @@ pub struct ConsumerId {
 }
 
 impl ConsumerId {
-    pub(crate) fn of(caller: &Caller, headers: &HeaderMap) -> ConsumerId {
+    pub(crate) fn new(caller: &Caller, headers: &HeaderMap) -> ConsumerId {
         let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         ConsumerId {
             name: if caller.proof == Proof::None { String::new() } else { caller.name.to_string() },
@@ -63,7 +63,8 @@ impl Consumers {
     pub(crate) fn note(&self, key: &(SubscriptionId, ConsumerId), delivered: usize, now: Timestamp) {
         let mut all = self.0.lock();
         if let Some((last, count)) = all.get_mut(key) {
-            (*last, *count) = (now, *count + delivered as u64);
+            *last = now;
+            *count = *count + delivered as u64;
             return;
         }
         if all.len() >= CONSUMERS_MAX {
@@ -74,15 +75,17 @@ impl Consumers {
         all.insert(key.clone(), (now, delivered as u64));
     }
 
-    pub(crate) fn of(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
-        let (wanted, all) = (subscription.to_id(), self.0.lock());
-        let own = all.iter().filter(|((id, _), (last, _))| *id == wanted && now.since(*last) < CONSUMER_KEPT);
-        let body_of = |((_, id), (last, delivered)): (&(_, ConsumerId), &(Timestamp, u64))| ConsumerBody {
-            id: id.clone(),
-            idle_ms: basics::unsigned_millis(now.since(*last)),
-            delivered: *delivered,
-        };
-        let mut consumers: Vec<ConsumerBody> = own.map(body_of).collect();
+    pub(crate) fn get(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
+        let wanted = subscription.to_id();
+        let all = self.0.lock();
+        let matching = all.iter().filter(|((id, _), (last, _))| *id == wanted && now.since(*last) < CONSUMER_KEPT);
+        let mut consumers: Vec<ConsumerBody> = matching
+            .map(|((_, id), (last, delivered))| ConsumerBody {
+                id: id.clone(),
+                idle_ms: basics::unsigned_millis(now.since(*last)),
+                delivered: *delivered,
+            })
+            .collect();
         consumers.sort_by_key(|consumer| consumer.idle_ms);
         consumers
     }

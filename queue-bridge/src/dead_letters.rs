@@ -13,7 +13,7 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use http::Method;
-use queue_engine::{DeadLetter, DeadReason, Message, PageSize, Redriven, Selected};
+use queue_engine::{DeadLetter, DeadLetterSelection, DeadReason, Message, PageSize, Redriven};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -43,7 +43,7 @@ pub struct DeadLetterBody<M = MessageFields> {
     pub message: M,
 }
 
-fn body_of(letter: DeadLetter) -> DeadLetterBody<MessageBody<Message>> {
+fn dead_letter_body(letter: DeadLetter) -> DeadLetterBody<MessageBody<Message>> {
     DeadLetterBody {
         reason: letter.reason.name().into(),
         error: letter.error,
@@ -82,11 +82,11 @@ pub(crate) fn declare(routes: &mut Routes) {
 async fn list(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
-    let share = state.shares.of(&target.tenant);
+    let share = state.shares.for_tenant(&target.tenant);
     let turn = share.page_turn().await;
     let (dead_letters, next) = state.backend.dead_letters(target.subscription(), from, most).await?;
     let bytes = dead_letters.iter().map(|letter| letter.message.stored_len() as u64).sum();
-    let dead_letters = dead_letters.into_iter().map(body_of).collect();
+    let dead_letters = dead_letters.into_iter().map(dead_letter_body).collect();
     let response = responses::json(&share.responses, bytes, DeadLetters { dead_letters, next }).await;
     drop(turn);
     response
@@ -103,14 +103,18 @@ struct SelectedBody {
 }
 
 impl SelectedBody {
-    fn read(self) -> Result<Selected, ApiError> {
+    fn read(self) -> Result<DeadLetterSelection, ApiError> {
         match self {
-            SelectedBody { all: true, reason: None, sequences: None } => Ok(Selected::All),
-            SelectedBody { all: false, reason: None, sequences: Some(sequences) } => Ok(Selected::Sequences(sequences)),
+            SelectedBody { all: true, reason: None, sequences: None } => Ok(DeadLetterSelection::All),
+            SelectedBody { all: false, reason: None, sequences: Some(sequences) } => {
+                Ok(DeadLetterSelection::Sequences(sequences))
+            }
             SelectedBody { all: false, reason: Some(name), sequences: None } => {
                 let found = DeadReason::ALL.into_iter().find(|reason| reason.name() == name);
                 let names = DeadReason::ALL.map(DeadReason::name).join(", ");
-                found.map(Selected::Reason).ok_or_else(|| ApiError::invalid(format!("reason must be one of {names}")))
+                found
+                    .map(DeadLetterSelection::Reason)
+                    .ok_or_else(|| ApiError::invalid(format!("reason must be one of {names}")))
             }
             SelectedBody { .. } => Err(ApiError::invalid(
                 "select dead letters with one of {\"all\": true}, {\"sequences\": [7, 9]} or {\"reason\": \
@@ -130,7 +134,7 @@ pub struct Changed {
     pub ttl_removed: Option<usize>,
 }
 
-async fn selected(state: &ApiState, request: Request) -> Result<Selected, ApiError> {
+async fn selected(state: &ApiState, request: Request) -> Result<DeadLetterSelection, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     body::json::<SelectedBody>(&whole.bytes)?.read()
 }

@@ -46,7 +46,7 @@ mod webhook_clients;
 
 pub use config::QueueBridgeConfig;
 pub use error::QueueBridgeError;
-pub use lifecycle::{Addresses, Prepared, QueueBridge};
+pub use lifecycle::{Addresses, PreparedBridge, QueueBridge};
 pub use metrics::Metric;
 pub use routes::openapi_document;
 /// Copies the write-ahead log of this service while it runs, for a backup.

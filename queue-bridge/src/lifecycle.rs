@@ -32,7 +32,7 @@ pub struct Addresses {
 
 /// A queue-bridge whose port is bound and whose threads run. Clients that connect wait until it serves.
 #[must_use = "a prepared queue-bridge handles no request until it is served"]
-pub struct Prepared {
+pub struct PreparedBridge {
     http: Listener,
     state: ApiState,
     backends: Backends,
@@ -54,12 +54,16 @@ impl QueueBridge {
     ///
     /// # Errors
     /// When any of these fails; nothing is left running.
-    pub async fn prepare(config: &QueueBridgeConfig, context: ProcessContext) -> Result<Prepared, QueueBridgeError> {
+    pub async fn prepare(
+        config: &QueueBridgeConfig,
+        context: ProcessContext,
+    ) -> Result<PreparedBridge, QueueBridgeError> {
         let has_credentials = context.auth.is_configured();
         let tls = context.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
         let (backends, for_replicas) = Backends::open(config, http.address(), &context)?;
-        let (clock, budget) = (context.clock.clone(), context.budget.clone());
+        let clock = context.clock.clone();
+        let budget = context.budget.clone();
         // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
         let shares = Arc::new(TenantShares::new(&budget, context.server.settings.connections_max));
         let forwarder = || Forwarder::new(backends.serving.clone(), shares.clone(), &context.registry);
@@ -75,7 +79,7 @@ impl QueueBridge {
             budget,
             shares,
         };
-        Ok(Prepared { http, state, backends, for_replicas, context })
+        Ok(PreparedBridge { http, state, backends, for_replicas, context })
     }
 
     /// Where it listens, with the real ports.
@@ -98,7 +102,7 @@ impl QueueBridge {
     }
 }
 
-impl Prepared {
+impl PreparedBridge {
     /// Where it is going to listen, with the real ports.
     pub fn addresses(&self) -> Addresses {
         Addresses { http: self.http.address() }
@@ -116,7 +120,7 @@ impl Prepared {
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
-        let Prepared { http, state, backends, for_replicas, context } = self;
+        let PreparedBridge { http, state, backends, for_replicas, context } = self;
         let ProcessContext { guard, auth, health, registry, server, .. } = context;
         let waiters = state.waiters.clone();
         backend_metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());

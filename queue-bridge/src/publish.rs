@@ -20,7 +20,7 @@ use http::{HeaderMap, Method, StatusCode, header};
 use queue_backend::trace_headers::{TRACE_HEADERS, trace_name};
 use queue_backend::{Verdicts, new_id};
 use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
-use queue_engine::{HeaderValue, NewMessage, Published, When};
+use queue_engine::{HeaderValue, NewMessage, PublishOutcome, When};
 use queue_rabbitmq::properties::ROUTING_KEY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -156,10 +156,12 @@ pub(crate) async fn one(
     headers: HeaderMap,
     incoming: Body,
 ) -> Result<Response<ResponseBody>, ApiError> {
-    let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
-    let (now, work) = (state.clock.now(), parsing_work(&headers, &whole));
-    let read = move || PublishContent::read(&headers, &mut whole, now).map(|content| (content, whole));
-    let (content, whole) = off_loop(work, read).await??;
+    let mut whole = body::read_long(incoming, &state.shares.for_tenant(&target.tenant).memory, BODY_BYTES_MAX).await?;
+    let now = state.clock.now();
+    let work = parsing_work(&headers, &whole);
+    let (content, whole) =
+        off_loop(work, move || PublishContent::read(&headers, &mut whole, now).map(|content| (content, whole)))
+            .await??;
     let message = match content {
         PublishContent::Many(messages) => {
             return Box::pin(publish_many(state, &target, messages, whole)).await.map(boxed);
@@ -167,7 +169,8 @@ pub(crate) async fn one(
         PublishContent::One(message) => message,
     };
     let verdict = publish_durably(state, &target, message.clone()).await?.pop();
-    let Published { sequence, is_duplicate } = verdict.ok_or_else(|| ApiError::invalid("no message was sent"))??;
+    let PublishOutcome { sequence, is_duplicate } =
+        verdict.ok_or_else(|| ApiError::invalid("no message was sent"))??;
     let spooled = state.spool.is_some();
     let status = match (is_duplicate, spooled) {
         (true, _) => StatusCode::OK,
@@ -204,7 +207,7 @@ impl PublishContent {
         let content_type = header_text(headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
         let essence = content_type.split(';').next().unwrap_or_default().trim();
         let mut finished = |event: BinaryEvent| {
-            let mut message = of_event(event, headers)?;
+            let mut message = message_from_event(event, headers)?;
             add_options(&mut message, headers, now)?;
             charged(message, whole)
         };
@@ -220,7 +223,7 @@ impl PublishContent {
                 Ok(PublishContent::One(Arc::new([finished(cloud_events::from_structured(text)?)?])))
             }
             _ => {
-                let attributes = cloud_events::attributes_of(headers)?;
+                let attributes = cloud_events::attributes_from_headers(headers)?;
                 let content_type =
                     if content_type.is_empty() { "application/octet-stream".to_owned() } else { content_type };
                 Ok(PublishContent::One(Arc::new([finished(BinaryEvent { attributes, content_type, data: body })?])))
@@ -230,7 +233,7 @@ impl PublishContent {
 }
 
 /// Builds a message from a CloudEvent or from a plain request.
-fn of_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMessage, ApiError> {
+fn message_from_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMessage, ApiError> {
     let BinaryEvent { mut attributes, content_type, data } = event;
     let id = attributes.remove("id");
     let ordering_key = attributes.get("partitionkey").cloned();
@@ -322,8 +325,8 @@ impl Options {
 }
 
 fn time(name: &str, text: &str) -> Result<Timestamp, ApiError> {
-    let wrong = || ApiError::invalid(format!("{name} must be a time such as 2026-12-24T18:00:00Z"));
-    Timestamp::parse_rfc3339(text).ok_or_else(wrong)
+    Timestamp::parse_rfc3339(text)
+        .ok_or_else(|| ApiError::invalid(format!("{name} must be a time such as 2026-12-24T18:00:00Z")))
 }
 
 fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiError> {
@@ -378,9 +381,11 @@ struct BatchMessage<'b> {
 /// `POST …/messages/batch`.
 async fn batch(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let (parts, incoming) = request.into_parts();
-    let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
-    let (now, bytes, work) = (state.clock.now(), whole.bytes.clone(), parsing_work(&parts.headers, &whole));
-    let read = move || {
+    let mut whole = body::read_long(incoming, &state.shares.for_tenant(&target.tenant).memory, BODY_BYTES_MAX).await?;
+    let now = state.clock.now();
+    let bytes = whole.bytes.clone();
+    let work = parsing_work(&parts.headers, &whole);
+    let (messages, whole) = off_loop(work, move || {
         let mut trace = Vec::new();
         for name in TRACE_HEADERS {
             trace.extend(header_text(&parts.headers, name)?.map(|text| (name.to_owned(), HeaderValue::Text(text))));
@@ -389,8 +394,8 @@ async fn batch(State(state): State<ApiState>, target: Target, request: Request) 
         let Batch { messages } = serde_json::from_slice(text).map_err(body::misunderstood)?;
         let messages = messages.0.into_iter().map(|message| charged(message.read(&bytes, &trace, now)?, &mut whole));
         messages.collect::<Result<Vec<_>, ApiError>>().map(|messages| (messages, whole))
-    };
-    let (messages, whole) = off_loop(work, read).await??;
+    })
+    .await??;
     publish_many(&state, &target, messages, whole).await
 }
 
@@ -399,9 +404,11 @@ impl BatchMessage<'_> {
     fn read(self, body: &Bytes, trace: &[(String, HeaderValue)], now: Timestamp) -> Result<NewMessage, ApiError> {
         let (content_type, payload) = self.payload(body)?;
         // The engine refuses a message with too many.
-        let Object::<String, HEADERS_MAX>(own) = body::json(self.headers.map_or("", RawValue::get).as_bytes())?;
-        let has_trace = own.keys().any(|name| trace_name(name).is_some());
-        let mut headers: Vec<_> = own.into_iter().map(|(name, text)| (name, HeaderValue::Text(text))).collect();
+        let Object::<String, HEADERS_MAX>(sent_headers) =
+            body::json(self.headers.map_or("", RawValue::get).as_bytes())?;
+        let has_trace = sent_headers.keys().any(|name| trace_name(name).is_some());
+        let mut headers: Vec<_> =
+            sent_headers.into_iter().map(|(name, text)| (name, HeaderValue::Text(text))).collect();
         if !has_trace {
             headers.extend_from_slice(trace);
         }
@@ -452,12 +459,14 @@ async fn publish_many(
     whole: WholeBody,
 ) -> Result<Response, ApiError> {
     let now = state.clock.now();
-    messages.iter_mut().filter(|message| message.id.is_empty()).for_each(|message| message.id = new_id(now));
+    for message in messages.iter_mut().filter(|message| message.id.is_empty()) {
+        message.id = new_id(now);
+    }
     let ids: Vec<String> = messages.iter().map(|message| message.id.clone()).collect();
     let verdicts = publish_durably(state, target, messages.into()).await?;
     let spooled = state.spool.is_some();
     let results = ids.into_iter().zip(verdicts).map(|(id, verdict)| match verdict {
-        Ok(Published { sequence, is_duplicate }) => {
+        Ok(PublishOutcome { sequence, is_duplicate }) => {
             Outcome::Stored(Stored { id, sequence, duplicate: is_duplicate, spooled })
         }
         Err(error) => Outcome::Refused(Refused { id, error: ApiError::from(error).into_reason() }),
@@ -467,7 +476,8 @@ async fn publish_many(
 
 /// Publishes, and waits until the messages are durable.
 async fn publish_durably(state: &ApiState, target: &Target, messages: Arc<[NewMessage]>) -> Result<Verdicts, ApiError> {
-    let (Target { tenant, topic, .. }, began) = (target, state.clock.now());
+    let Target { tenant, topic, .. } = target;
+    let began = state.clock.now();
     let verdicts = match &state.spool {
         Some(spool) => Box::pin(spool.publish(tenant, topic, &messages)).await?,
         None => state.backend.publish(tenant, topic, messages.clone()).await?,

@@ -115,11 +115,11 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let caller = request.extensions_mut().remove::<Caller>();
     // The replica that has forwarded a pull says who made it.
     let consumer = request.extensions_mut().remove::<ConsumerId>();
-    let consumer = consumer.or_else(|| Some(ConsumerId::of(caller.as_ref()?, request.headers())));
+    let consumer = consumer.or_else(|| Some(ConsumerId::new(caller.as_ref()?, request.headers())));
     let whole = body::read(request.into_body(), &state.budget).await?;
     let parameters: PullBody = body::json(&whole.bytes)?;
     drop(whole);
-    let share = state.shares.of(&target.tenant);
+    let share = state.shares.for_tenant(&target.tenant);
     let request = PullRequest {
         messages_max: parameters.max_messages.unwrap_or(PULL_MESSAGES),
         // A response that can never fit would be refused at every pull.
@@ -127,13 +127,18 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
         lease: parameters.lease_ms.map(Duration::from_millis),
     };
     let wait = Duration::from_millis(parameters.wait_ms).min(WAIT_MAX);
-    let (backend, of) = (state.backend.as_ref(), target.subscription());
+    let backend = state.backend.as_ref();
+    let of = target.subscription();
     backend.subscribe(of).await?;
     let consumer = consumer.map(|consumer| (of.to_id(), consumer));
-    let note = |delivered| consumer.iter().for_each(|key| state.consumers.note(key, delivered, state.clock.now()));
+    let note = |delivered| {
+        for key in consumer.iter() {
+            state.consumers.note(key, delivered, state.clock.now());
+        }
+    };
     note(0);
     let pull = Pull { backend, of, request, memory: &share.responses, stop: &state.waiters.stop };
-    let deliveries = wait_in_a_place(&state, &pull, wait.max(backend.wait_min())).await?;
+    let deliveries = wait_in_a_slot(&state, &pull, wait.max(backend.wait_min())).await?;
     note(deliveries.len());
     let bytes = deliveries.iter().map(|delivery| FIELDS_BYTES + delivery.message.stored_len() as u64).sum();
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
@@ -152,11 +157,11 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
 }
 
 /// Pulls, and waits for messages if one of the places for waiting pulls is free.
-async fn wait_in_a_place(state: &ApiState, pull: &Pull<'_>, wait: Duration) -> Result<Vec<Delivery>, ApiError> {
+async fn wait_in_a_slot(state: &ApiState, pull: &Pull<'_>, wait: Duration) -> Result<Vec<Delivery>, ApiError> {
     let found = pull.within(Duration::ZERO).await?;
     if !found.is_empty() || wait.is_zero() {
         return Ok(found);
     }
-    let Ok(_place) = state.waiters.places.try_acquire() else { return Ok(found) };
+    let Ok(_position) = state.waiters.positions.try_acquire() else { return Ok(found) };
     Ok(pull.within(wait).await?)
 }

@@ -126,8 +126,10 @@ impl Pusher {
 
     fn push(&self, target: SubscriptionId, webhook: Webhook) -> Arc<Push> {
         let pause = Mutex::new(Pause { until: Instant::now(), backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX) });
-        let (state, client, counts) = (self.state.clone(), self.client.clone(), self.counts.clone());
-        let share = state.shares.of(&target.tenant);
+        let state = self.state.clone();
+        let client = self.client.clone();
+        let counts = self.counts.clone();
+        let share = state.shares.for_tenant(&target.tenant);
         Arc::new(Push { state, client, share, counts, target, webhook, pause, outage: Mutex::default() })
     }
 }
@@ -167,9 +169,10 @@ impl Push {
                 () = stop.requested() => continue,
                 () = own_stop.requested() => continue,
             }
-            let take_place = || Some((slots.clone().try_acquire_owned().ok()?, connections.try_reserve(1)?));
-            let places: Vec<(OwnedSemaphorePermit, Reservation)> = std::iter::from_fn(take_place).collect();
-            if places.is_empty() {
+            let positions: Vec<(OwnedSemaphorePermit, Reservation)> =
+                std::iter::from_fn(|| Some((slots.clone().try_acquire_owned().ok()?, connections.try_reserve(1)?)))
+                    .collect();
+            if positions.is_empty() {
                 tokio::select! {
                     Some(_) = sending.join_next() => {}
                     () = tokio::time::sleep(PAUSE_MIN) => {}
@@ -177,15 +180,15 @@ impl Push {
                 continue;
             }
             let request = PullRequest {
-                messages_max: places.len(),
+                messages_max: positions.len(),
                 bytes_max: PULL_BYTES_MAX,
                 lease: Some(self.webhook.timeout() + LEASE_MARGIN),
             };
             let (ready, next_due) =
                 match self.state.backend.pull(self.target.as_ref(), request, &self.share.responses).await {
                     Ok(PullOutcome::Found(deliveries)) => {
-                        for (delivery, (slot, place)) in deliveries.into_iter().zip(places) {
-                            sending.spawn(self.clone().deliver(delivery, slot, place));
+                        for (delivery, (slot, index)) in deliveries.into_iter().zip(positions) {
+                            sending.spawn(self.clone().deliver(delivery, slot, index));
                         }
                         continue;
                     }
@@ -194,7 +197,7 @@ impl Push {
                     Err(_) => (Arc::default(), None),
                 };
             let wait = next_due.map_or(POLL_INTERVAL, |due| due.clamp(Duration::from_millis(1), POLL_INTERVAL));
-            drop(places);
+            drop(positions);
             // A wake-up that came during the pull has been stored.
             tokio::select! {
                 () = ready.notified() => {}
@@ -205,8 +208,9 @@ impl Push {
         while sending.join_next().await.is_some() {}
     }
 
-    async fn deliver(self: Arc<Self>, delivery: Delivery, slot: OwnedSemaphorePermit, place: Reservation) {
-        let (receipt, sequence) = (delivery.receipt, delivery.message.sequence());
+    async fn deliver(self: Arc<Self>, delivery: Delivery, slot: OwnedSemaphorePermit, index: Reservation) {
+        let receipt = delivery.receipt;
+        let sequence = delivery.message.sequence();
         let copies = if self.webhook.format == WebhookFormat::Structured { 3 } else { 1 };
         // A message that is too large for the share would otherwise never be sent.
         let bytes = (delivery.message.stored_len() as u64 * copies).min(self.share.responses.limit_bytes() / 4 * 3);
@@ -223,7 +227,7 @@ impl Push {
         let sent = Instant::now();
         let outcome = self.send(delivery, work.as_ref().map(Work::context)).await;
         let ended_at = self.state.clock.now();
-        drop((memory, place));
+        drop((memory, index));
         self.counts.note(match &outcome {
             Outcome::Taken => "taken",
             Outcome::Failed { .. } => "failed",
@@ -280,7 +284,8 @@ impl Push {
     /// Notes a failed request, and slows down if the endpoint fails every message.
     fn note_failure(&self, sequence: u64, sent: Instant, why: &str) {
         if self.outage().failed(sequence, sent) {
-            let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
+            let topic = self.target.topic.as_str();
+            let subscription = self.target.subscription.as_str();
             tracing::warn!(
                 topic,
                 subscription,
@@ -317,7 +322,8 @@ impl Push {
         let length = pause.unwrap_or(next_pause);
         held.until = now + length;
         drop(held);
-        let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
+        let topic = self.target.topic.as_str();
+        let subscription = self.target.subscription.as_str();
         let pause_ms = basics::unsigned_millis(length);
         tracing::warn!(topic, subscription, why, pause_ms, "a webhook is unreachable; its messages stay queued");
     }
@@ -328,7 +334,8 @@ impl Push {
             // The configuration has changed since the address was given, and may change again.
             return Outcome::Unreachable { error: crate::webhook_address::REFUSED.to_owned() };
         };
-        let (push, bytes) = (self.clone(), delivery.message.stored_len() as u64);
+        let push = self.clone();
+        let bytes = delivery.message.stored_len() as u64;
         let request = match off_loop(bytes, move || push.request(uri, &delivery, trace)).await {
             Ok(Ok(request)) => request,
             Ok(Err(error)) => return Outcome::Refused { error },
@@ -336,7 +343,7 @@ impl Push {
         };
         let end = Instant::now() + self.webhook.timeout();
         match tokio::time::timeout_at(end, self.client.request(request)).await {
-            Ok(Ok(response)) => judge(response, end).await,
+            Ok(Ok(response)) => evaluate(response, end).await,
             Ok(Err(WebhookError::Request(error))) if !error.is_connect() => {
                 Outcome::Failed { error: error_chain(&error), delay: None }
             }
@@ -355,7 +362,8 @@ impl Push {
         delivery: &Delivery,
         trace: Option<TraceContext>,
     ) -> Result<Request<Full<Bytes>>, String> {
-        let (webhook, message) = (&self.webhook, &delivery.message);
+        let webhook = &self.webhook;
+        let message = &delivery.message;
         let topic = self.target.topic.as_str();
         let mut request = Request::post(uri).header("outrigger-attempt", delivery.attempt);
         if let Some(authorization) = &webhook.authorization {
@@ -369,8 +377,9 @@ impl Push {
             }
             let is_of_event = name.get(..3).is_some_and(|start| start.eq_ignore_ascii_case("ce-"));
             // A header that HTTP cannot carry is omitted; the payload is what matters.
-            if let (false, Ok(name), Ok(value)) =
-                (is_of_event, HeaderName::try_from(sent), HeaderValue::from_bytes(text.as_bytes()))
+            if !is_of_event
+                && let Ok(name) = HeaderName::try_from(sent)
+                && let Ok(value) = HeaderValue::from_bytes(text.as_bytes())
             {
                 request = request.header(name, value);
             }
@@ -398,7 +407,7 @@ impl Push {
 }
 
 /// Interprets a response according to the CloudEvents webhook specification. The body is read only until `end`.
-async fn judge(response: Response<Incoming>, end: Instant) -> Outcome {
+async fn evaluate(response: Response<Incoming>, end: Instant) -> Outcome {
     let status = response.status();
     if status.is_success() {
         return Outcome::Taken;
@@ -407,7 +416,8 @@ async fn judge(response: Response<Incoming>, end: Instant) -> Outcome {
         return Outcome::Gone;
     }
     let retry_after = response.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-    let (mut body, mut bytes) = (response.into_body(), Vec::new());
+    let mut body = response.into_body();
+    let mut bytes = Vec::new();
     let read = async {
         while bytes.len() < RESPONSE_BYTES_MAX
             && let Some(Ok(frame)) = body.frame().await

@@ -119,11 +119,10 @@ fn reachable_ip(bound: IpAddr, brokers: &[(String, u16)]) -> IpAddr {
         return bound;
     }
     let targets = brokers.iter().take(1).map(|(host, port)| (host.as_str(), *port)).chain(FAR_AWAY.map(|ip| (ip, 9)));
-    let source = |target: SocketAddr| {
+    let mut sources = targets.flat_map(|target| target.to_socket_addrs().into_iter().flatten()).filter_map(|target| {
         let socket = UdpSocket::bind((bound, 0)).ok()?;
         socket.connect(target).and_then(|()| socket.local_addr()).ok().map(|address| address.ip().to_canonical())
-    };
-    let mut sources = targets.flat_map(|target| target.to_socket_addrs().into_iter().flatten()).filter_map(source);
+    });
     sources.find(|ip| !ip.is_loopback()).unwrap_or_else(|| service::reachable(SocketAddr::new(bound, 0)).ip())
 }
 

@@ -8,7 +8,7 @@
 
 mod forwarder;
 
-pub(crate) use forwarder::{Forwarder, Routed};
+pub(crate) use forwarder::{Forwarder, RouteDecision};
 
 /// Carries the token of the replica that is called.
 pub(crate) const TOKEN_HEADER: &str = "outrigger-replica-token";

@@ -17,16 +17,16 @@ use service::{BodyLimits, BoxError, ResponseBody, paid};
 use std::io;
 
 /// Counts the bytes written, and keeps them as long as they fit.
-struct Bounded {
+struct BoundedWriter {
     kept: Vec<u8>,
-    room: usize,
+    capacity: usize,
     length: usize,
 }
 
-impl io::Write for Bounded {
+impl io::Write for BoundedWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.length += bytes.len();
-        if self.length <= self.room {
+        if self.length <= self.capacity {
             self.kept.extend_from_slice(bytes);
         }
         Ok(bytes.len())
@@ -60,13 +60,16 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     // Most responses fit an estimate. Escapes can make one six times as long; it is then measured, and encoded again.
     let estimate = bytes + bytes / 2 + KIB;
     let estimated = budget.try_reserve(0).and_then(|mut memory| memory.grow_if_free_to(estimate).then_some(memory));
-    let room = estimated.as_ref().and_then(|_| usize::try_from(estimate).ok()).unwrap_or(0);
-    let attempt = move || {
-        let mut out = Bounded { kept: Vec::with_capacity(room), room, length: 0 };
+    let capacity = estimated.as_ref().and_then(|_| usize::try_from(estimate).ok()).unwrap_or(0);
+    let (BoundedWriter { mut kept, length, .. }, value) = off_loop(bytes, move || {
+        let mut out = BoundedWriter { kept: Vec::with_capacity(capacity), capacity, length: 0 };
         serde_json::to_writer(&mut out, &value).map(|()| (out, value))
-    };
-    let (Bounded { mut kept, length, .. }, value) = off_loop(bytes, attempt).await?.map_err(unwritable)?;
-    if let Some(mut memory) = estimated.filter(|_| length <= room) {
+    })
+    .await?
+    .map_err(unwritable)?;
+    if let Some(mut memory) = estimated
+        && length <= capacity
+    {
         kept.shrink_to_fit();
         memory.shrink_to(length as u64);
         return Ok(respond(kept, memory));
@@ -74,11 +77,12 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     drop(kept);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: length as u64 };
     let memory = limits.reserve(length as u64).await?;
-    let encode = move || {
+    let out = off_loop(bytes, move || {
         let mut out = Vec::with_capacity(length);
         serde_json::to_writer(&mut out, &value).map(|()| out)
-    };
-    let out = off_loop(bytes, encode).await?.map_err(unwritable)?;
+    })
+    .await?
+    .map_err(unwritable)?;
     Ok(respond(out, memory))
 }
 

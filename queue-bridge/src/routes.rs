@@ -7,7 +7,7 @@
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
 use crate::operations::Routes;
-use crate::replicas::Routed;
+use crate::replicas::RouteDecision;
 use crate::responses::boxed;
 use crate::target::Target;
 use crate::{backlog, consumer_list, dead_letters, publish, pull, settle, subscriptions, topics};
@@ -39,25 +39,28 @@ impl Api {
     /// Handles one request; never fails, since every failure has a response.
     pub(crate) async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
         // The router allocates and clones more than a publish itself does, so the most frequent request bypasses it.
-        if let Some(target) = Target::of_publish(&request) {
+        if let Some(target) = Target::for_publish(&request) {
             let (Parts { headers, .. }, body) = request.into_parts();
             return publish::one(&self.state, target, headers, body)
                 .await
                 .unwrap_or_else(|error| boxed(error.into_response()));
         }
-        let Some((forwarder, target)) = self.state.forwarder.as_ref().zip(Target::of_subscription(&request)) else {
+        let Some((forwarder, target)) = self.state.forwarder.as_ref().zip(Target::for_subscription(&request)) else {
             return self.respond_here(request).await;
         };
         match Box::pin(forwarder.route(target.subscription(), request)).await {
-            Ok(Routed::Here(request)) => self.respond_here(request).await,
-            Ok(Routed::Forwarded(response)) => response,
+            Ok(RouteDecision::Here(request)) => self.respond_here(request).await,
+            Ok(RouteDecision::Forwarded(response)) => response,
             Err(error) => boxed(error.into_response()),
         }
     }
 
     /// Handles a request that another replica has forwarded; `None` unless this one owns its subscription.
     pub(crate) async fn respond_as_owner(&self, request: Request<Body>) -> Option<Response<ResponseBody>> {
-        let target = Target::of_subscription(&request).filter(|_| !self.state.waiters.stop.is_requested())?;
+        let target = Target::for_subscription(&request)?;
+        if self.state.waiters.stop.is_requested() {
+            return None;
+        }
         self.state.backend.started().await.ok()?;
         match self.state.backend.owner(target.subscription()) {
             Owner::Here => Some(self.respond_here(request).await),

@@ -12,7 +12,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::ErrorClass;
 use http::Method;
-use queue_engine::{Action, DeadReason, Receipt, Settled};
+use queue_engine::{Action, DeadReason, Receipt, SettleOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::api_error::ErrorDetails;
@@ -76,11 +76,11 @@ pub struct ResultBody {
 }
 
 impl ResultBody {
-    fn new(receipt: String, settled: Settled) -> ResultBody {
+    fn new(receipt: String, settled: SettleOutcome) -> ResultBody {
         let (result, error) = match settled {
-            Settled::Done => ("done", None),
-            Settled::LeaseLost => ("lease_lost", None),
-            Settled::Foreign => {
+            SettleOutcome::Done => ("done", None),
+            SettleOutcome::LeaseLost => ("lease_lost", None),
+            SettleOutcome::Foreign => {
                 let message = "this receipt is from another queue-bridge, or from before the data directory was \
                                replaced; settle a message where it was pulled, and run only one replica of the embedded queue";
                 (FOREIGN_RECEIPT, Some(ApiError::new(ErrorClass::Invalid, FOREIGN_RECEIPT, message).into_reason()))
@@ -135,17 +135,17 @@ pub(crate) fn declare(routes: &mut Routes) {
 async fn settle(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     // A short body is not charged to the tenant's share: a flooded queue must be able to drain.
     let is_short = http_body::Body::size_hint(request.body()).exact().is_some_and(|bytes| bytes <= INLINE_BYTES_MAX);
-    let budget = if is_short { state.budget.clone() } else { state.shares.of(&target.tenant).memory.clone() };
+    let budget = if is_short { state.budget.clone() } else { state.shares.for_tenant(&target.tenant).memory.clone() };
     let whole = body::read_long(request.into_body(), &budget, SETTLE_BYTES_MAX).await?;
     let bytes = whole.bytes.clone();
-    let parse = move || {
+    let (settlements, actions) = off_loop(whole.bytes.len() as u64, move || {
         let List::<Settlement, RECEIPTS_MAX>(settlements) = body::json(&bytes)?;
         settlements.iter().map(Settlement::action).collect::<Result<Vec<_>, _>>().map(|actions| (settlements, actions))
-    };
-    let (settlements, actions) = off_loop(whole.bytes.len() as u64, parse).await??;
+    })
+    .await??;
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
     let settled = state.backend.settle(target.subscription(), actions).await?;
-    let is_done = |(_, settled): &(_, &Settled)| **settled == Settled::Done;
+    let is_done = |(_, settled): &(_, &SettleOutcome)| **settled == SettleOutcome::Done;
     state.traces.settled(traced.iter().zip(&settled).filter(is_done).map(|((receipt, action), _)| (*receipt, action)));
     let results =
         settlements.into_iter().zip(settled).map(|(settlement, settled)| ResultBody::new(settlement.receipt, settled));

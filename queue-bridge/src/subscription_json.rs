@@ -86,7 +86,7 @@ pub(crate) struct ChangesBody {
     #[serde(deserialize_with = "named")]
     pub(crate) push: Option<Option<Webhook>>,
     /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
-    pub(crate) start: Option<PlaceBody>,
+    pub(crate) start: Option<PositionBody>,
 }
 
 /// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
@@ -116,7 +116,8 @@ fn as_one_object(schema: &mut Schema) {
 /// A position in a topic: `earliest`, `latest`, a sequence, or an RFC 3339 time.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(untagged)]
-pub(crate) enum PlaceBody {
+#[schemars(rename = "PlaceBody")]
+pub(crate) enum PositionBody {
     Sequence(u64),
     Named(String),
 }
@@ -158,11 +159,11 @@ impl ChangesBody {
 
 impl From<&Filter> for FilterBody {
     fn from(filter: &Filter) -> FilterBody {
-        let one = |name: &String, text: &String| BTreeMap::from([(name.clone(), text.clone())]);
+        let single = |name: &String, text: &String| BTreeMap::from([(name.clone(), text.clone())]);
         match filter {
-            Filter::Exact(name, text) => FilterBody::Exact(one(name, text)),
-            Filter::Prefix(name, text) => FilterBody::Prefix(one(name, text)),
-            Filter::Suffix(name, text) => FilterBody::Suffix(one(name, text)),
+            Filter::Exact(name, text) => FilterBody::Exact(single(name, text)),
+            Filter::Prefix(name, text) => FilterBody::Prefix(single(name, text)),
+            Filter::Suffix(name, text) => FilterBody::Suffix(single(name, text)),
             Filter::All(filters) => FilterBody::All(filters.iter().map(FilterBody::from).collect()),
             Filter::Any(filters) => FilterBody::Any(filters.iter().map(FilterBody::from).collect()),
             Filter::Not(filter) => FilterBody::Not(Box::new(FilterBody::from(&**filter))),
@@ -191,13 +192,13 @@ impl FilterBody {
     }
 }
 
-impl PlaceBody {
+impl PositionBody {
     pub(crate) fn read(self) -> Result<TopicPosition, ApiError> {
         match self {
-            PlaceBody::Sequence(sequence) => Ok(TopicPosition::Sequence(sequence)),
-            PlaceBody::Named(name) if name == "earliest" => Ok(TopicPosition::Earliest),
-            PlaceBody::Named(name) if name == "latest" => Ok(TopicPosition::Latest),
-            PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(TopicPosition::Time).ok_or_else(|| {
+            PositionBody::Sequence(sequence) => Ok(TopicPosition::Sequence(sequence)),
+            PositionBody::Named(name) if name == "earliest" => Ok(TopicPosition::Earliest),
+            PositionBody::Named(name) if name == "latest" => Ok(TopicPosition::Latest),
+            PositionBody::Named(text) => Timestamp::parse_rfc3339(&text).map(TopicPosition::Time).ok_or_else(|| {
                 ApiError::invalid(
                     "a position in a topic must be earliest, latest, a sequence, or a time such as \
                      2026-12-24T18:00:00Z",

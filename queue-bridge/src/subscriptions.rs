@@ -4,7 +4,7 @@ use crate::api_error::ApiError;
 use crate::api_state::ApiState;
 use crate::body;
 use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_subscription};
-use crate::subscription_json::{ChangesBody, PlaceBody, SubscriptionBody};
+use crate::subscription_json::{ChangesBody, PositionBody, SubscriptionBody};
 use crate::target::Target;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
@@ -64,7 +64,7 @@ async fn set(
     if let Some(Some(webhook)) = &changes.push {
         webhook.check(state.allows_private_webhooks)?;
     }
-    let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PlaceBody::read)?;
+    let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PositionBody::read)?;
     let backend = state.backend.kind();
     let has_limits = changes.dead_letter_retention_ms.or(changes.dead_letter_max_bytes).is_some();
     if has_limits && !backend.supports(Capability::DeadLetterLimits) {
@@ -113,7 +113,7 @@ async fn delete(
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct SeekBody {
-    to: PlaceBody,
+    to: PositionBody,
 }
 
 /// `POST …/seek`.
@@ -123,7 +123,7 @@ async fn seek(
     request: Request,
 ) -> Result<Json<SubscriptionBody>, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
-    let place = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
-    state.backend.seek(target.subscription(), place).await?;
+    let index = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
+    state.backend.seek(target.subscription(), index).await?;
     show(State(state), target).await
 }

@@ -25,7 +25,7 @@ pub(crate) struct Target {
 
 impl Target {
     /// The target of a well-formed `POST …/messages`; `None` for any other request, which is left to the router.
-    pub(crate) fn of_publish(request: &Request<Body>) -> Option<Target> {
+    pub(crate) fn for_publish(request: &Request<Body>) -> Option<Target> {
         let path = (request.method() == Method::POST).then(|| request.uri().path())?;
         let topic =
             path.strip_prefix(TOPICS)?.strip_suffix(MESSAGES).filter(|name| !name.contains('/'))?.parse().ok()?;
@@ -33,7 +33,7 @@ impl Target {
     }
 
     /// The target of a request below a subscription with valid names; `None` for any other.
-    pub(crate) fn of_subscription(request: &Request<Body>) -> Option<Target> {
+    pub(crate) fn for_subscription(request: &Request<Body>) -> Option<Target> {
         let mut segments = request.uri().path().strip_prefix(TOPICS)?.split('/');
         let name = |segment: &str| percent_decode_str(segment).decode_utf8().ok()?.parse().ok();
         let topic = name(segments.next()?)?;
@@ -54,7 +54,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Target {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Target, ApiError> {
-        let tenant = tenant_of(parts)?;
+        let tenant = request_tenant(parts)?;
         let Path(names) = Path::<HashMap<String, String>>::from_request_parts(parts, state)
             .await
             .map_err(|error| ApiError::invalid(error.body_text()))?;
@@ -71,13 +71,14 @@ impl<S: Send + Sync> FromRequestParts<S> for Tenant {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Tenant, ApiError> {
-        tenant_of(parts).map(Tenant)
+        request_tenant(parts).map(Tenant)
     }
 }
 
 /// Refuses a request that carries no caller.
-fn tenant_of(parts: &Parts) -> Result<TenantName, ApiError> {
+fn request_tenant(parts: &Parts) -> Result<TenantName, ApiError> {
     let caller = parts.extensions.get::<Caller>();
-    let missing = || ApiError::new(ErrorClass::Forbidden, "forbidden", "authentication is required");
-    caller.map(|caller| caller.tenant.clone()).ok_or_else(missing)
+    caller
+        .map(|caller| caller.tenant.clone())
+        .ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "forbidden", "authentication is required"))
 }

@@ -44,7 +44,7 @@ impl TenantShares {
         }
     }
 
-    pub(crate) fn of(&self, tenant: &TenantName) -> Arc<TenantShare> {
+    pub(crate) fn for_tenant(&self, tenant: &TenantName) -> Arc<TenantShare> {
         let mut shares = self.by_tenant.lock();
         if let Some(share) = shares.get(tenant) {
             return share.clone();

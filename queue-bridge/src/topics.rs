@@ -160,27 +160,28 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// `GET …/topics`.
 async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
-    let share = state.shares.of(&tenant);
+    let share = state.shares.for_tenant(&tenant);
     let _turn = share.page_turn().await;
-    let topics = bodies_of(&state, state.backend.topics(&tenant).await?).await?;
+    let topics = response_bodies(&state, state.backend.topics(&tenant).await?).await?;
     responses::json(&share.responses, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
 /// `GET …/topics/{topic}`.
 async fn show(State(state): State<ApiState>, target: Target) -> Result<Response, ApiError> {
-    let share = state.shares.of(&target.tenant);
+    let share = state.shares.for_tenant(&target.tenant);
     let _turn = share.page_turn().await;
     let view = state.backend.topic(&target.tenant, &target.topic).await?;
-    let topic = bodies_of(&state, vec![view]).await?.remove(0);
+    let topic = response_bodies(&state, vec![view]).await?.remove(0);
     responses::json(&share.responses, topic.bytes(), topic).await
 }
 
 /// Shows topics, with the counts of each subscription as its owner has them.
-async fn bodies_of(state: &ApiState, mut views: Vec<TopicView>) -> Result<Vec<TopicBody>, ApiError> {
+async fn response_bodies(state: &ApiState, mut views: Vec<TopicView>) -> Result<Vec<TopicBody>, ApiError> {
     if let Some(forwarder) = &state.forwarder {
         forwarder.fill_in_counts(&mut views, state.clock.now()).await?;
     }
-    let (backend, now) = (state.backend.kind(), state.clock.now());
+    let backend = state.backend.kind();
+    let now = state.clock.now();
     let work = views.iter().map(|view| (1 + view.subscriptions.len() as u64) * DEFINITION_BYTES).sum();
     responses::off_loop(work, move || views.iter().map(|view| TopicBody::new(view, backend, now)).collect()).await
 }
@@ -246,7 +247,7 @@ pub struct Messages<M = MessageFields> {
 async fn browse(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
-    let share = state.shares.of(&target.tenant);
+    let share = state.shares.for_tenant(&target.tenant);
     let turn = share.page_turn().await;
     let Page { messages, next } = state.backend.browse(&target.tenant, &target.topic, from, most).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();

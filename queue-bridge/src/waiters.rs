@@ -6,18 +6,18 @@ use tokio::sync::Semaphore;
 
 /// The pulls that wait for messages.
 pub(crate) struct Waiters {
-    pub(crate) places: Semaphore,
+    pub(crate) positions: Semaphore,
     /// Ends all waiting at shutdown.
     pub(crate) stop: Shutdown,
 }
 
 impl Waiters {
     pub(crate) fn new() -> Waiters {
-        Waiters { places: Semaphore::new(WAITING_PULLS_MAX), stop: Shutdown::new() }
+        Waiters { positions: Semaphore::new(WAITING_PULLS_MAX), stop: Shutdown::new() }
     }
 
     /// How many pulls wait.
     pub(crate) fn count(&self) -> usize {
-        WAITING_PULLS_MAX - self.places.available_permits()
+        WAITING_PULLS_MAX - self.positions.available_permits()
     }
 }

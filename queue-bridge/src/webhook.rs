@@ -58,9 +58,9 @@ impl Webhook {
     /// Fails unless a valid request can be built from these settings.
     pub(crate) fn check(&self, allow_private: bool) -> Result<(), ApiError> {
         let uri: Option<Uri> = self.url.parse().ok();
-        let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && normalised(uri).is_some();
-        let uri =
-            uri.filter(is_http).ok_or_else(|| ApiError::invalid("push.url must start with http:// or https://"))?;
+        let uri = uri
+            .filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")) && normalised(uri).is_some())
+            .ok_or_else(|| ApiError::invalid("push.url must start with http:// or https://"))?;
         check_path(&uri).map_err(|error| ApiError::invalid(format!("push.url: {error}")))?;
         if !may_lead_to(&uri, allow_private) {
             return Err(ApiError::invalid(REFUSED));
@@ -71,8 +71,7 @@ impl Webhook {
         if self.timeout_ms == 0 || self.timeout() > TIMEOUT_MAX {
             return Err(ApiError::invalid("push.timeout_ms must be between 1 and 600000"));
         }
-        let is_fine = |text: &String| HeaderValue::from_str(text).is_ok();
-        if self.authorization.as_ref().is_none_or(is_fine) {
+        if self.authorization.as_ref().is_none_or(|text| HeaderValue::from_str(text).is_ok()) {
             return Ok(());
         }
         Err(ApiError::invalid("push.authorization is not a valid header value"))

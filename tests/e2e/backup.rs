@@ -124,7 +124,8 @@ fn copy(from: &Path, to: &Path, options: &[&str], is_archive: bool) {
 
 /// Makes backups of `data_dir` while the bridges at these addresses, and perhaps a collector, are under load.
 fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2], collector: Option<&OutriggerProcess>) {
-    let (load, history) = (Load::default(), History::default());
+    let load = Load::default();
+    let history = History::default();
     let pause = Duration::from_millis(20);
     let logs = LoadPlan { name: "load".to_owned(), senders: 1, records_per_request: 5, requests_max: u64::MAX, pause };
     let senders = collector.map(|collector| Senders::start(collector.otlp_http, &logs, &history));
@@ -139,8 +140,8 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
             let kept_from = get(&load.published) - BACKLOG;
             load.kept_from.store(kept_from, Ordering::SeqCst);
             eventually("the consumer is at work", || get(&load.settled) > 0);
-            let ([published, settled, written], sent) =
-                ([&load.published, &load.settled, &load.written].map(get), history.so_far());
+            let [published, settled, written] = [&load.published, &load.settled, &load.written].map(get);
+            let sent = history.so_far();
             copy(data_dir, &dir.path().join("data"), url.as_deref().as_slice(), round % 2 == 0);
 
             let mut restored = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
@@ -161,7 +162,9 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
             assert!(["ERROR", "damaged", "missing"].iter().all(|word| !printed.contains(word)), "{printed}");
         }
     });
-    senders.into_iter().for_each(Senders::stop);
+    for sender in senders {
+        sender.stop();
+    }
 }
 
 fn check_together(count: usize) {
@@ -172,7 +175,8 @@ fn check_together(count: usize) {
 
 /// Each bridge is a process of its own, and no collector runs.
 fn check_alone(count: usize) {
-    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     let queue = crate::queue::QueueProcess::start_with(dir.path(), "memory: { budget: 256MiB }\n");
     std::os::unix::fs::symlink(dir.path().join("data"), other.path().join("data")).unwrap();
     let cache = crate::cache::CacheProcess::start_in(other.path(), "durable_databases: [0]", "");
@@ -220,7 +224,8 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
 fn a_backup_removes_what_an_interrupted_one_has_left() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
-    let (data, url) = (dir.path().join("data"), format!("--url=http://{}", process.web));
+    let data = dir.path().join("data");
+    let url = format!("--url=http://{}", process.web);
     // More than a pipe holds, so that the archive is never finished.
     assert_eq!(RespClient::to(process.cache_resp()).say_words("set large", ["x".repeat(2_000_000)].into_iter()), "OK");
     let mut backup = data_command(&["backup", "-", &url], &data).stdout(Stdio::piped()).spawn().unwrap();

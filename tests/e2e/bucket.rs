@@ -42,12 +42,12 @@ impl Fleet {
         Fleet::on(LyingBucket::start())
     }
 
-    /// Closes every connection of this machine to the bucket, until [`Fleet::mend`].
+    /// Closes every connection of this machine to the bucket, until [`Fleet::repair`].
     fn cut(&self, machine: &str) {
-        self.bucket.lie_to(Requests::of(machine), Lie::Down);
+        self.bucket.lie_to(Requests::from_client(machine), Lie::Down);
     }
 
-    fn mend(&self, machine: &str) {
+    fn repair(&self, machine: &str) {
         self.bucket.stop_lying_to(machine);
     }
 }

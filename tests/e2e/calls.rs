@@ -48,9 +48,10 @@ pub(crate) fn resource(service: &str) -> Value {
 
 /// A request with a record for each time and body.
 pub(crate) fn logs_at<'b>(records: impl IntoIterator<Item = (u128, &'b str)>) -> Value {
-    let record =
-        |(time, body): (u128, &str)| json!({ "timeUnixNano": time.to_string(), "body": { "stringValue": body } });
-    let records: Vec<Value> = records.into_iter().map(record).collect();
+    let records: Vec<Value> = records
+        .into_iter()
+        .map(|(time, body)| json!({ "timeUnixNano": time.to_string(), "body": { "stringValue": body } }))
+        .collect();
     json!({ "resourceLogs": [{ "resource": resource("shop"), "scopeLogs": [{ "logRecords": records }] }] })
 }
 
@@ -96,7 +97,7 @@ pub(crate) fn value(process: &OutriggerProcess, token: Option<&Token>, query: &s
 }
 
 pub(crate) fn bodies(response: &Value) -> Vec<String> {
-    response["records"].as_array().unwrap().iter().map(|one| one["body"].as_str().unwrap().to_owned()).collect()
+    response["records"].as_array().unwrap().iter().map(|record| record["body"].as_str().unwrap().to_owned()).collect()
 }
 
 /// The names in `missing`, or `null` for a complete response.
@@ -105,7 +106,7 @@ pub(crate) fn missing(process: &OutriggerProcess) -> Value {
     assert!(response["missing"].is_null() || response["cut_short"].is_string(), "{response}");
     response["missing"]
         .as_array()
-        .map(|all| all.iter().map(|one| one["collector"].clone()).collect())
+        .map(|all| all.iter().map(|entry| entry["collector"].clone()).collect())
         .unwrap_or_default()
 }
 
@@ -121,6 +122,6 @@ pub(crate) fn finds(process: &OutriggerProcess, query: &str, records: usize) {
 pub(crate) fn sees(process: &OutriggerProcess, name: &str, state: &str) {
     eventually(process, &format!("seen {name} as {state}"), || {
         let listed = ask(process, "/api/v1/collectors")["collectors"].take();
-        listed.as_array().unwrap().iter().any(|one| one["name"] == name && one["state"] == state)
+        listed.as_array().unwrap().iter().any(|entry| entry["name"] == name && entry["state"] == state)
     });
 }

@@ -75,22 +75,22 @@ fn ports_of_ours(services: &Value) -> BTreeMap<String, BTreeSet<u16>> {
             continue;
         }
         let mut ports = BTreeSet::new();
-        listening(&yaml(&config_of(service)), &mut ports);
+        listening(&yaml(&service_config(service)), &mut ports);
         all.insert(name.clone(), ports);
     }
     all
 }
 
 /// The folders of the repository that a service mounts, each after its path in the container.
-fn mounts_of(service: &Value) -> Vec<(&str, &str)> {
+fn service_mounts(service: &Value) -> Vec<(&str, &str)> {
     let mounts = texts(&service["volumes"]).into_iter().filter(|volume| volume.starts_with('/'));
     mounts.filter_map(|volume| volume.strip_suffix(":ro")?.split_once(':')).map(|(from, to)| (to, from)).collect()
 }
 
 /// The configuration of a service of ours, which must be in a mounted folder.
-fn config_of(service: &Value) -> String {
+fn service_config(service: &Value) -> String {
     let (folder, name) = service["environment"]["OUTRIGGER_CONFIG"].as_str().unwrap().rsplit_once('/').unwrap();
-    let (_, from) = mounts_of(service).into_iter().find(|(to, _)| *to == folder).unwrap();
+    let (_, from) = service_mounts(service).into_iter().find(|(to, _)| *to == folder).unwrap();
     fs::read_to_string(Path::new(from).join(name)).unwrap()
 }
 
@@ -141,7 +141,7 @@ mod suite_compose {
         for name in ["collector", "cache-proxy", "queue-bridge"] {
             let service = &compose["services"][name];
             let command = texts(&service["command"]);
-            let config = config_of(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
+            let config = service_config(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
             let config = config.replace("/run/secrets", &secrets.display().to_string());
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
             let path = dir.path().join("outrigger.yaml");
@@ -204,7 +204,8 @@ mod suite_compose {
     #[test]
     fn the_collector_finds_clickhouse_where_the_first_lines_say() {
         let compose = compose_with(&["--profile", "clickhouse"]);
-        let (collector, server) = (&compose["services"]["collector"], &compose["services"]["clickhouse"]);
+        let collector = &compose["services"]["collector"];
+        let server = &compose["services"]["clickhouse"];
         assert!(file("docker-compose.yml").contains(
             "COMPOSE_PROFILES=clickhouse CLICKHOUSE_URL=http://clickhouse:8123
 "
@@ -213,7 +214,7 @@ mod suite_compose {
         assert!(server["ports"].is_null(), "it has no password");
         assert_eq!(collector["environment"]["CLICKHOUSE_URL"], "");
         assert!(collector["environment"]["NO_PROXY"].as_str().unwrap().contains(",clickhouse,"));
-        assert_eq!(yaml(&config_of(collector))["collector"]["clickhouse"]["url"], "${env:CLICKHOUSE_URL:-}");
+        assert_eq!(yaml(&service_config(collector))["collector"]["clickhouse"]["url"], "${env:CLICKHOUSE_URL:-}");
     }
 
     /// The arguments of the container are tried on the server that the tests have.
@@ -236,19 +237,21 @@ mod suite_compose {
     #[test]
     fn the_queue_bridge_keeps_its_messages_in_rabbitmq_and_needs_no_volume() {
         let compose = compose();
-        let (bridge, service) = (&compose["services"]["queue-bridge"], &compose["services"]["rabbitmq"]);
+        let bridge = &compose["services"]["queue-bridge"];
+        let service = &compose["services"]["rabbitmq"];
         assert!(service["image"].as_str().unwrap().starts_with("rabbitmq:4"), "{service}");
         assert!(service["ports"].is_null(), "everybody knows its password");
         assert!(bridge["depends_on"].to_string().contains("rabbitmq"));
-        assert_eq!(mounts_of(bridge).len(), texts(&bridge["volumes"]).len(), "{bridge}");
+        assert_eq!(service_mounts(bridge).len(), texts(&bridge["volumes"]).len(), "{bridge}");
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("rabbitmq.conf"), file("docker/rabbitmq.conf")).unwrap();
         let broker = RabbitMq::start(dir.path()).unwrap();
         let users = broker.control(&["eval", "application:get_env(rabbit, loopback_users)."]).unwrap();
         assert_eq!(users.trim(), "{ok,[]}", "guests may come from the other containers");
 
-        let config = config_of(bridge).replace("@rabbitmq:5672/", &format!("@127.0.0.1:{}/", broker.port));
-        let (token, secrets) = (make_secrets(dir.path()), dir.path().join("secrets"));
+        let config = service_config(bridge).replace("@rabbitmq:5672/", &format!("@127.0.0.1:{}/", broker.port));
+        let token = make_secrets(dir.path());
+        let secrets = dir.path().join("secrets");
         let config = config.replace("/run/secrets/token", "/run/secrets/fleet.token");
         let mut config = yaml(&config.replace("/run/secrets", secrets.to_str().unwrap()));
         // Each replica gets a new, empty directory.
@@ -256,7 +259,8 @@ mod suite_compose {
         let post_to_new_replica = |path: &str, body: &str| {
             let replica = Replica::start_at(reserve_address().unwrap(), config.clone());
             replica.wait_until_ready();
-            let (path, bearer) = (format!("/api/v1/queue/topics/orders/{path}"), format!("Bearer {token}"));
+            let path = format!("/api/v1/queue/topics/orders/{path}");
+            let bearer = format!("Bearer {token}");
             eventually("the request succeeds", || {
                 let mut connection = HttpConnection::connect(replica.address(), DEADLINE).unwrap();
                 let response =
@@ -278,7 +282,8 @@ mod suite_compose {
         let address = rest.lines().next().unwrap();
         let (name, port) = address.split_once(':').unwrap();
         let compose = compose_with(&["--profile", "kafka"]);
-        let (service, bridge) = (&compose["services"][name], &compose["services"]["queue-bridge"]);
+        let service = &compose["services"][name];
+        let bridge = &compose["services"]["queue-bridge"];
         assert!(service["image"].as_str().unwrap().starts_with("apache/kafka:4."), "{service}");
         assert_eq!(texts(&service["profiles"]), ["kafka"]);
         assert!(service["ports"].is_null(), "it has no password");
@@ -288,7 +293,7 @@ mod suite_compose {
         assert_eq!(texts(&service["volumes"]), [format!("kafka-data:{}:rw", variable("LOG_DIRS"))]);
         assert!(!bridge["depends_on"].to_string().contains(name), "the profile is optional");
         assert!(bridge["environment"]["QUEUE_BACKEND_URL"].is_string());
-        assert!(config_of(bridge).contains("url: \"${env:QUEUE_BACKEND_URL:-"));
+        assert!(service_config(bridge).contains("url: \"${env:QUEUE_BACKEND_URL:-"));
     }
 
     #[test]
@@ -303,14 +308,14 @@ mod suite_compose {
             }
             // What is mounted from the repository, and everything that names a path in the container.
             let (hashes, mounts): (Vec<_>, Vec<_>) =
-                mounts_of(service).into_iter().partition(|(_, from)| from.ends_with("/secrets/hashes"));
+                service_mounts(service).into_iter().partition(|(_, from)| from.ends_with("/secrets/hashes"));
             assert!(mounts.iter().all(|(_, from)| Path::new(from).exists()), "{name}: {mounts:?}");
             let mut given: BTreeSet<String> =
                 service["secrets"].as_array().into_iter().flatten().map(secret_path).collect();
             given.extend(hashes.iter().map(|(to, _)| format!("{to}/tokens.yaml")));
             let mut words = service["command"].to_string() + &service["environment"].to_string();
             if service["image"] == "outrigger" {
-                words.push_str(&config_of(service));
+                words.push_str(&service_config(service));
             } else {
                 words.extend(mounts.iter().map(|(_, from)| all_yaml_below(Path::new(from))));
             }
@@ -339,9 +344,9 @@ mod suite_compose {
     fn the_token_file_is_in_a_mounted_folder() {
         let compose = compose();
         for service in compose["services"].as_object().unwrap().values().filter(|it| it["image"] == "outrigger") {
-            let config = yaml(&config_of(service));
+            let config = yaml(&service_config(service));
             let (folder, _) = config["security"]["token_file"].as_str().unwrap().rsplit_once('/').unwrap();
-            assert!(mounts_of(service).iter().any(|(to, _)| *to == folder), "{service}");
+            assert!(service_mounts(service).iter().any(|(to, _)| *to == folder), "{service}");
         }
     }
 

@@ -31,8 +31,8 @@ fn doctor_names_an_event_loop_that_stood_still() {
     let mut doctor = Command::new(binary_path());
     doctor.args(["doctor", "--url", &format!("http://{}", process.web)]).current_dir(dir.path());
     // A stall shows between two samples of the process's own metrics.
-    let own = Prometheus::at(process.web, Some("_self"));
-    eventually("the event loop has a sample", || !own.now("{__name__=~'outrigger_event_loop.*'}").is_empty());
+    let self_metrics = Prometheus::at(process.web, Some("_self"));
+    eventually("the event loop has a sample", || !self_metrics.now("{__name__=~'outrigger_event_loop.*'}").is_empty());
     process.signal(Signal::STOP).unwrap();
     std::thread::sleep(Duration::from_secs(2));
     process.signal(Signal::CONT).unwrap();
@@ -53,8 +53,11 @@ mod suite_limits {
         plan.wrapper = ["sh", "-c", "ulimit -n 1024 && exec \"$0\" \"$@\""].map(str::to_owned).to_vec();
         plan.more_yaml = "memory: { budget: 256MiB }\n".to_owned();
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-        let (resp, cache, queue) = (process.cache_resp(), process.cache_http(), process.queue_http());
-        let (web, otlp) = (process.web, process.otlp_http);
+        let resp = process.cache_resp();
+        let cache = process.cache_http();
+        let queue = process.queue_http();
+        let web = process.web;
+        let otlp = process.otlp_http;
         for port in [resp, cache, queue, web, otlp] {
             let held: Vec<TcpStream> =
                 (0..SILENT).map_while(|_| TcpStream::connect_timeout(&port, AT_ONCE).ok()).collect();

@@ -26,7 +26,8 @@ const PORTS: [(u16, &str, &str); 6] = [
 /// Whether the listener of `port`, reached at `address`, accepts the token. `None` if it gives no clear response.
 fn accepts(port: u16, address: SocketAddr, token: &str) -> Option<bool> {
     if port == 6380 {
-        let (mut stream, mut reply) = (TcpStream::connect(address).ok()?, String::new());
+        let mut stream = TcpStream::connect(address).ok()?;
+        let mut reply = String::new();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
         stream.write_all(format!("AUTH {token}\r\n").as_bytes()).ok()?;
         BufReader::new(stream).read_line(&mut reply).ok()?;
@@ -63,7 +64,8 @@ fn the_image_makes_a_token_once_and_requires_it_on_every_exposed_port() {
     let exposed = PORTS.map(|(port, ..)| port.to_string()).join(" ");
     assert!(file("Dockerfile").contains(&format!("\nEXPOSE {exposed}\n")));
     let dir = tempfile::tempdir().unwrap();
-    let (config, log) = (dir.path().join("image.yaml"), dir.path().join("log"));
+    let config = dir.path().join("image.yaml");
+    let log = dir.path().join("log");
     let mut text = file("docker/outrigger.yaml").replace("/var/lib/outrigger", dir.path().to_str().unwrap());
     for (port, ..) in PORTS {
         assert!(text.contains(&format!("0.0.0.0:{port}")), "{port}");
@@ -92,11 +94,12 @@ fn the_image_makes_a_token_once_and_requires_it_on_every_exposed_port() {
     check_ports(addresses, &token, "otr_wrong");
     drop(second);
 
-    let (own, own_file) = (new_token("own", "ingest,admin,cache", &[]), dir.path().join("own.yaml"));
-    write_tokens(&own_file, &[&own]);
+    let own_token = new_token("own", "ingest,admin,cache", &[]);
+    let own_file = dir.path().join("own.yaml");
+    write_tokens(&own_file, &[&own_token]);
     let (_third, addresses, again) = start(Some(&own_file));
     assert_eq!(again, None);
-    check_ports(addresses, &own.secret, &token);
+    check_ports(addresses, &own_token.secret, &token);
 }
 
 mod suite_containers {
@@ -133,7 +136,8 @@ mod suite_containers {
 
     #[test]
     fn the_image_serves_its_ports_alone_and_under_compose_where_a_token_is_revoked() {
-        let (folder, name) = (tempfile::tempdir().unwrap(), format!("outrigger-test-{}", std::process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let name = format!("outrigger-test-{}", std::process::id());
         let dir = folder.path();
         shell(&repository(), &format!("cp -R docker '{}'", dir.display()));
         let _container = CleanUp(dir, format!("docker rm --force --volumes {name}"));
@@ -150,7 +154,8 @@ mod suite_containers {
             text = text.replace(&format!(":{port}:{port}"), &format!("::{port}"));
         }
         fs::write(dir.join("docker-compose.yml"), text).unwrap();
-        let (token, compose) = (make_secrets(dir), format!("docker compose --project-name {name}"));
+        let token = make_secrets(dir);
+        let compose = format!("docker compose --project-name {name}");
         let _project = CleanUp(dir, format!("{compose} --profile kafka down --volumes"));
         shell(dir, &format!("chmod -R a+rX docker && {compose} up --no-build --wait cache-proxy queue-bridge"));
         let addresses =

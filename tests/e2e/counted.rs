@@ -21,11 +21,15 @@ pub(crate) fn api(process: &OutriggerProcess, path: &str) -> Value {
 
 /// After `outrigger demo`: the dashboard's rates and p95 are those of `outrigger services`, for each quarter of the past hour.
 pub(crate) fn check_past_hour(process: &OutriggerProcess) {
-    let (ours, dashboard) =
-        (Prometheus::at(process.web, None), panel_queries(&repository().join("dashboards/services.json")));
+    let ours = Prometheus::at(process.web, None);
+    let dashboard = panel_queries(&repository().join("dashboards/services.json"));
     let of_dashboard = |beginning: &str| {
-        let is_meant = |expression: &&String| expression.starts_with(beginning) && expression.contains("[4m]");
-        dashboard.iter().map(|panel_query| &panel_query.expression).find(is_meant).unwrap().replace("[4m]", "[735s]")
+        dashboard
+            .iter()
+            .map(|panel_query| &panel_query.expression)
+            .find(|expression| expression.starts_with(beginning) && expression.contains("[4m]"))
+            .unwrap()
+            .replace("[4m]", "[735s]")
     };
     let rate = of_dashboard("sum by (service) (rate(traces_spanmetrics_calls_total");
     let p95 = of_dashboard("histogram_quantile(0.95, sum by (service) (rate(traces_spanmetrics_latency");
@@ -47,14 +51,14 @@ pub(crate) fn check_past_hour(process: &OutriggerProcess) {
                     .as_array()
                     .unwrap()
                     .iter()
-                    .find(|one| one["metric"]["service"] == row["service"]);
+                    .find(|series| series["metric"]["service"] == row["service"]);
                 found.unwrap_or_else(|| panic!("{row} is not in {response}"))["value"][1]
                     .as_str()
                     .unwrap()
                     .parse::<f64>()
                     .unwrap()
             });
-            let [requests, p95] = ["requests", "p95_nano"].map(|figure| row[figure].as_f64().unwrap());
+            let [requests, p95] = ["requests", "p95_nano"].map(|statistic| row[statistic].as_f64().unwrap());
             assert!((rate * 720.0 / requests - 1.0).abs() < 0.02, "{rate} a second for {row}");
             assert!((low * 0.98..high * 1.02).contains(&(p95 / 1e9)), "{low} to {high} for {row}");
         }
@@ -95,7 +99,8 @@ fn the_graph_jaeger_and_the_series_have_the_same_edges_also_after_a_crash() {
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let end = now() - Duration::from_secs(600);
     let link = |trace: u8, id: u8| json!({ "traceId": format!("{trace:032x}"), "spanId": format!("{id:016x}") });
-    let (plain, kafka) = (json!({}), [text("messaging.system", "kafka"), text("messaging.destination.name", "orders")]);
+    let plain = json!({});
+    let kafka = [text("messaging.system", "kafka"), text("messaging.destination.name", "orders")];
     let spans = [
         span("web", 3, (1, 1, 0), &plain, end),
         span("order", 2, (1, 2, 1), &plain, end),

@@ -40,7 +40,7 @@ fn dashboard_files() -> Vec<PathBuf> {
 /// A query of a panel, or of a variable.
 pub(crate) struct PanelQuery {
     /// Dashboard and panel.
-    pub(crate) place: String,
+    pub(crate) location: String,
     /// The title of the row that the panel is in.
     pub(crate) row: String,
     pub(crate) expression: String,
@@ -67,7 +67,9 @@ pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
     let names: Vec<String> = variables.iter().map(|variable| format!("${}", text(&variable["name"]))).collect();
     let filled = |expression: &str| {
         let mut filled = expression.replace("$__rate_interval", "1m").replace("$__range", "4m");
-        names.iter().for_each(|name| filled = filled.replace(name, ".*"));
+        for name in names.iter() {
+            filled = filled.replace(name, ".*");
+        }
         assert!(!filled.replace("\"$1\"", "").contains('$'), "{}: a variable is unknown: {filled}", path.display());
         filled
     };
@@ -77,7 +79,7 @@ pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
         let (metric, label) =
             query.trim_start_matches("label_values(").trim_end_matches(')').rsplit_once(", ").unwrap();
         panel_queries.push(PanelQuery {
-            place: format!("{} / variable {}", text(&dashboard["title"]), text(&variable["name"])),
+            location: format!("{} / variable {}", text(&dashboard["title"]), text(&variable["name"])),
             row: String::new(),
             expression: format!("count by ({label}) ({})", filled(metric)),
             source: text(&variable["datasource"]["uid"]).to_owned(),
@@ -91,12 +93,14 @@ pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
             text(&panel["title"]).clone_into(&mut row);
         }
         let field = &panel["fieldConfig"];
-        let overrides = list(&field["overrides"]).into_iter().flat_map(|one| list(&one["properties"]));
-        let of_columns = overrides.filter(|property| property["id"] == "links").flat_map(|one| list(&one["value"]));
+        let overrides = list(&field["overrides"]).into_iter().flat_map(|entry| list(&entry["properties"]));
+        let of_columns = overrides
+            .filter(|property| property["id"] == "links")
+            .flat_map(|single_override| list(&single_override["value"]));
         let links = list(&field["defaults"]["links"]).into_iter().chain(of_columns);
         let links: Vec<String> = links.map(|link| text(&link["url"]).to_owned()).collect();
         panel_queries.extend(list(&panel["targets"]).into_iter().map(|target| PanelQuery {
-            place: format!("{} / {}", text(&dashboard["title"]), text(&panel["title"])),
+            location: format!("{} / {}", text(&dashboard["title"]), text(&panel["title"])),
             row: row.clone(),
             expression: filled(text(&target["expr"])),
             source: text(&target.get("datasource").unwrap_or(&panel["datasource"])["uid"]).to_owned(),
@@ -111,18 +115,19 @@ pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
 fn span_queries(trace_id: &str) -> Vec<PanelQuery> {
     let sources = fs::read_to_string(repository().join("dashboards/provisioning/datasources/outrigger.yaml")).unwrap();
     let queries = sources.lines().filter_map(|line| line.trim_start().strip_prefix("query: "));
-    let panel_query = |query: &str| PanelQuery {
-        place: "from a span".to_owned(),
-        row: String::new(),
-        expression: query
-            .trim_matches('\'')
-            .replace("$$__tags", "service=\"cart\"")
-            .replace("$${__span.traceId}", trace_id),
-        source: if query.starts_with("'{") { LOGS } else { "" }.to_owned(),
-        is_of_now: false,
-        links: Vec::new(),
-    };
-    let panel_queries: Vec<PanelQuery> = queries.map(panel_query).collect();
+    let panel_queries: Vec<PanelQuery> = queries
+        .map(|query| PanelQuery {
+            location: "from a span".to_owned(),
+            row: String::new(),
+            expression: query
+                .trim_matches('\'')
+                .replace("$$__tags", "service=\"cart\"")
+                .replace("$${__span.traceId}", trace_id),
+            source: if query.starts_with("'{") { LOGS } else { "" }.to_owned(),
+            is_of_now: false,
+            links: Vec::new(),
+        })
+        .collect();
     assert_eq!(panel_queries.len(), 6, "three for each source of traces");
     panel_queries
 }
@@ -195,7 +200,9 @@ fn send_requests(fleet: &Fleet) -> [f64; 3] {
     ] {
         for _ in 0..times {
             assert_eq!(fleet.gateway.get_untraced(path).status, status, "{path}");
-            counts.iter_mut().zip(came_to).for_each(|(count, came)| *count += came);
+            for (count, came) in counts.iter_mut().zip(came_to) {
+                *count += came;
+            }
         }
     }
     counts
@@ -280,7 +287,7 @@ pub(crate) fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
 #[track_caller]
 pub(crate) fn evaluate(prometheus: &Prometheus, query: &PanelQuery) -> Vec<Series> {
     let expression = &query.expression;
-    eventually(&format!("{} has data for {expression}", query.place), || {
+    eventually(&format!("{} has data for {expression}", query.location), || {
         let found = if query.is_of_now { prometheus.now(expression) } else { prometheus.lately(expression) };
         let has_number = found.iter().flat_map(|series| &series.values).any(|value| value.is_finite());
         if has_number { Ok(found) } else { Err(found) }
@@ -290,17 +297,18 @@ pub(crate) fn evaluate(prometheus: &Prometheus, query: &PanelQuery) -> Vec<Serie
 /// Looks until a query about logs finds lines.
 #[track_caller]
 fn finds_lines(process: &OutriggerProcess, query: &PanelQuery) {
-    let has_lines = || !crate::loki::panel_lines(process.web, &query.expression).is_empty();
-    eventually(&format!("{} has lines for {}", query.place, query.expression), has_lines);
+    eventually(&format!("{} has lines for {}", query.location, query.expression), || {
+        !crate::loki::panel_lines(process.web, &query.expression).is_empty()
+    });
 }
 
 /// Follows a link to the web UI as it is for a series: its query must find what it promises.
 #[track_caller]
-fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, String>, place: &str) {
+fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, String>, location: &str) {
     let Some((page, parameters)) =
         link.strip_prefix("${page:raw}/ui/").map(|rest| rest.split_once('?').unwrap_or((rest, "")))
     else {
-        assert!(link.starts_with("/d/outrigger-") || link.starts_with("/explore?"), "{place}: {link}");
+        assert!(link.starts_with("/d/outrigger-") || link.starts_with("/explore?"), "{location}: {link}");
         return;
     };
     let Some(query) = parameters.split('&').find(|parameter| parameter.starts_with("q=")) else { return };
@@ -312,13 +320,13 @@ fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, Stri
             query = query.replace("${__value.text:percentencode}", &percent_encoded(value));
         }
     }
-    assert!(!query.contains("${"), "{place}: {query} with {labels:?}");
+    assert!(!query.contains("${"), "{location}: {query} with {labels:?}");
     let path = format!("/api/v1/{page}/search?since=1h&{query}");
     let response = get(process.web, &path, DEADLINE).unwrap();
-    assert_eq!(response.status, 200, "{place}: {path}: {}", response.text());
+    assert_eq!(response.status, 200, "{location}: {path}: {}", response.text());
     let found = response.json().unwrap();
     let count = ["traces", "records"].iter().filter_map(|list| found[list].as_array()).map(Vec::len).sum::<usize>();
-    assert!(count > 0 || query.contains("status%3Aerror"), "{place}: {path} finds nothing");
+    assert!(count > 0 || query.contains("status%3Aerror"), "{location}: {path} finds nothing");
 }
 
 /// Lets Debian's own reader of metrics read a page. Its advice on names (status 3) is for their senders.
@@ -342,17 +350,20 @@ fn the_dashboards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp
     let collector = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let telemetry =
         format!("telemetry: {{ otlp: {{ endpoint: \"http://{}\", metrics_interval: 1s }} }}\n", collector.otlp_grpc);
-    let (cache, queue) = (CacheProcess::start(&telemetry), QueueProcess::start_with(queue_dir.path(), &telemetry));
+    let cache = CacheProcess::start(&telemetry);
+    let queue = QueueProcess::start_with(queue_dir.path(), &telemetry);
     let bereft = Bereft::start(other_dir.path(), &telemetry);
     bereft.ask_in_vain();
     assert!(use_cache(cache.resp, "").contains("kim"));
     use_queue(queue.address);
     let ours = Prometheus::at(collector.web, None);
     for dashboard in ["cache.json", "queue.json"] {
-        panel_queries(&repository().join("dashboards").join(dashboard))
+        for query in panel_queries(&repository().join("dashboards").join(dashboard))
             .iter()
             .filter(|query| query.row != BROKER_ROW)
-            .for_each(|query| drop(evaluate(&ours, query)));
+        {
+            drop(evaluate(&ours, query));
+        }
     }
     assert!(ours.now("min_over_time(outrigger_queue_wal_limit_bytes[4m]) == 0").is_empty(), "a gauge began at 0");
 }
@@ -405,7 +416,7 @@ mod suite_prometheus {
         ];
         let panel_queries = panel_queries(&repository().join("dashboards/gateway.json"));
         let check = |(panel, value): (&str, f64)| {
-            let query = panel_queries.iter().find(|query| query.place.ends_with(&format!("/ {panel}"))).unwrap();
+            let query = panel_queries.iter().find(|query| query.location.ends_with(&format!("/ {panel}"))).unwrap();
             let samples = json!([{ "labels": "{}", "value": value }]);
             json!({ "expr": format!("round(100 * sum({})) / 100", query.expression), "eval_time": "4m", "exp_samples": samples })
         };
@@ -459,7 +470,7 @@ mod suite_prometheus {
             ("Spooled", "spooled", 6),
         ] {
             let count_before = checks.len();
-            let of_panel = queries.iter().filter(|query| query.place.ends_with(&format!("/ {panel}")));
+            let of_panel = queries.iter().filter(|query| query.location.ends_with(&format!("/ {panel}")));
             checks.extend(
                 of_panel.filter(|query| query.expression.contains(metric)).map(|query| check(&query.expression, value)),
             );
@@ -504,7 +515,8 @@ mod suite_prometheus {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-        let (cache, queue) = (process.cache_resp(), process.queue_http());
+        let cache = process.cache_resp();
+        let queue = process.queue_http();
         let other_dir = tempfile::tempdir().unwrap();
         let bereft = Bereft::start(other_dir.path(), "");
         bereft.ask_in_vain();
@@ -577,7 +589,9 @@ mod suite_prometheus {
                     continue;
                 }
                 let found = evaluate(&prometheus, &query);
-                query.links.iter().for_each(|link| follow(&process, link, &found[0].labels, &query.place));
+                for link in query.links.iter() {
+                    follow(&process, link, &found[0].labels, &query.location);
+                }
                 if is_of_fleet {
                     evaluate(&ours[0], &query);
                 } else if path.ends_with("collector.json") {

@@ -18,9 +18,9 @@ pub(crate) fn run(line: &str) -> String {
     let path = format!("{dir}:{}", std::env::var("PATH").unwrap_or_default());
     let mut command = Command::new("sh");
     command.args(["-eu", "-c", line]).env("PATH", path).stdin(Stdio::null());
-    ["OUTRIGGER_URL", "OUTRIGGER_TOKEN_FILE", "OUTRIGGER_TENANT"].iter().for_each(|name| {
+    for name in ["OUTRIGGER_URL", "OUTRIGGER_TOKEN_FILE", "OUTRIGGER_TENANT"].iter() {
         command.env_remove(name);
-    });
+    }
     let output = command.output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
     let complaints = String::from_utf8_lossy(&output.stderr);
@@ -47,7 +47,8 @@ const INCIDENTS: [(&str, [&str; 2], &str); 3] = [
 /// again in the minutes around it, and in a range that ends a day later. Returns the faults in the order of `ids`.
 #[track_caller]
 fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<Value> {
-    let (otlp, web) = (process.otlp_http, process.web);
+    let otlp = process.otlp_http;
+    let web = process.web;
     let printed =
         run(&format!("outrigger demo --once --seed 7 --rate 2 --otlp http://{otlp} --url http://{web} {options}"));
     assert!(!printed.contains("refused"), "{printed}");
@@ -62,20 +63,24 @@ fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<V
     assert_eq!(found.len(), ids.len(), "{found:#?}");
     let commands: Vec<&str> = printed.lines().map(str::trim).filter(|line| line.starts_with("outrigger ")).collect();
     assert_eq!(commands.len(), 3 * ids.len(), "{printed}");
-    commands.iter().for_each(|command| assert!(!run(command).is_empty(), "{command}"));
-    let check = |id: &&str| {
-        let fault =
-            found.iter().find(|fault| fault["id"] == *id).unwrap_or_else(|| panic!("{id} is not in {found:#?}"));
-        let since = seconds(&fault["since"]).unwrap();
-        let around = seconds(&fault["until"]).map_or_else(String::new, |until| format!("&end={}", until + 300));
-        for end in [around, format!("&end={}", since + 25 * 3_600)] {
-            let again = faults(&format!("start={}{end}", since - 300));
-            let is_it = |other: &Value| other["id"] == *id && (seconds(&other["since"]).unwrap() - since).abs() < 60;
-            assert!(again.iter().any(is_it), "{id}{end}: {again:#?}");
-        }
-        fault.clone()
-    };
-    ids.iter().map(check).collect()
+    for command in commands.iter() {
+        assert!(!run(command).is_empty(), "{command}");
+    }
+    ids.iter()
+        .map(|id| {
+            let fault =
+                found.iter().find(|fault| fault["id"] == *id).unwrap_or_else(|| panic!("{id} is not in {found:#?}"));
+            let since = seconds(&fault["since"]).unwrap();
+            let around = seconds(&fault["until"]).map_or_else(String::new, |until| format!("&end={}", until + 300));
+            for end in [around, format!("&end={}", since + 25 * 3_600)] {
+                let again = faults(&format!("start={}{end}", since - 300));
+                let is_it =
+                    |other: &Value| other["id"] == *id && (seconds(&other["since"]).unwrap() - since).abs() < 60;
+                assert!(again.iter().any(is_it), "{id}{end}: {again:#?}");
+            }
+            fault.clone()
+        })
+        .collect()
 }
 
 #[test]
@@ -89,7 +94,8 @@ fn a_demo_without_a_server_says_what_to_start() {
 /// Reads one request of HTTP: its path and its body.
 fn read_request(stream: &mut TcpStream) -> (String, Vec<u8>) {
     let mut reader = BufReader::new(stream);
-    let (mut path, mut length) = (String::new(), 0);
+    let mut path = String::new();
+    let mut length = 0;
     for line in reader.by_ref().lines() {
         let line = line.unwrap().to_ascii_lowercase();
         if line.is_empty() {
@@ -115,7 +121,8 @@ fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
     let address = listener.local_addr().unwrap();
     let demo =
         std::thread::spawn(move || run(&format!("outrigger demo --once --seed 7 --rate 1 --otlp http://{address}")));
-    let (mut busy_with, mut rejected) = (None, 0);
+    let mut busy_with = None;
+    let mut rejected = 0;
     // An hour of one request a second: 26,417 spans and 12,192 records, at most 2,000 in each request.
     while !demo.is_finished() {
         listener.set_nonblocking(true).unwrap();
@@ -155,7 +162,8 @@ mod suite_properties {
     fn each_incident_is_found_by_the_commands_that_the_demo_prints() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
-        let (otlp, web) = (process.otlp_http, process.web);
+        let otlp = process.otlp_http;
+        let web = process.web;
         let printed = run(&format!("outrigger demo --once --seed 7 --otlp http://{otlp} --url http://{web}"));
         balanced_spans(&process);
         let account = balanced(&process);
@@ -202,9 +210,10 @@ mod suite_properties {
         let ids = ["delay:checkout:tenant.id=coral", "failure:thumbs:from:gateway", "failure:mail"];
         let faults = check_found(&process, options, &ids);
         assert!(faults.iter().all(|fault| fault["until"].is_null()), "{faults:#?}");
-        let (leak, poison) = (&faults[1], &faults[2]);
+        let leak = &faults[1];
+        let poison = &faults[2];
         assert_eq!((&leak["release"]["version"], &leak["episodes"]), (&json!("3.3.0"), &json!(4)), "{leak:#}");
-        let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|one| &one["value"]).collect();
+        let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|entry| &entry["value"]).collect();
         assert!(shared.contains(&&json!("88421")) && shared.contains(&&json!("hanul")), "{poison:#}");
         let compared = run(&format!("outrigger compare traces --slowest --url http://{}", process.web));
         let first = compared.lines().skip_while(|line| !line.starts_with("attribute ")).nth(1);

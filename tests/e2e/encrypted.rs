@@ -65,8 +65,7 @@ fn started(fleet: &Fleet, reader: &Token) -> OutriggerProcess {
     );
     let mut process = OutriggerProcess::start(&plan).unwrap();
     let health = format!("https://{}/healthz", process.web);
-    let is_alive = || Ok(fleet.curl(Some("gateway"), &[&health]).status.success());
-    process.wait_until("listened", DEADLINE, is_alive).unwrap();
+    process.wait_until("listened", DEADLINE, || Ok(fleet.curl(Some("gateway"), &[&health]).status.success())).unwrap();
     process
 }
 
@@ -79,8 +78,8 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
     fleet.authority.issue("stranger", "DNS:stranger.test");
     let reader = new_token("reader", "query", &["shop", "_self"]);
     let process = started(&fleet, &reader);
-    let (send, search) =
-        (format!("https://{}/v1/logs", process.otlp_http), format!("https://{}/api/v1/logs/search", process.web));
+    let send = format!("https://{}/v1/logs", process.otlp_http);
+    let search = format!("https://{}/api/v1/logs/search", process.web);
     let post = ["-H", "content-type: application/json", "--data", RECORD, &send];
 
     let without = fleet.curl(None, &post);
@@ -108,12 +107,12 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
         })
     };
     assert_eq!(wait_for(&[&format!("{search}?q=tunnel")])["body"], "through the tunnel");
-    let own = ["-H", "x-scope-orgid: _self", &format!("{search}?q=started")];
-    let record = wait_for(&own);
+    let self_search = ["-H", "x-scope-orgid: _self", &format!("{search}?q=started")];
+    let record = wait_for(&self_search);
     assert_eq!((&record["body"], &record["service"]), (&"started".into(), &"outrigger".into()), "{record}");
     // What was refused above is told to the operator too.
-    let own = ["-H", "x-scope-orgid: _self", &format!("{search}?q=refused")];
-    assert_eq!(wait_for(&own)["level"], "warn");
+    let self_search = ["-H", "x-scope-orgid: _self", &format!("{search}?q=refused")];
+    assert_eq!(wait_for(&self_search)["level"], "warn");
 
     check_command_line(&fleet, &process, &reader);
 
@@ -127,8 +126,9 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
 fn check_command_line(fleet: &Fleet, process: &OutriggerProcess, reader: &Token) {
     let token = fleet.path("reader.token");
     fs::write(&token, &reader.secret).unwrap();
-    let (authority, certificate, key) =
-        (fleet.path("authority.pem"), fleet.path("gateway.pem"), fleet.path("gateway.key"));
+    let authority = fleet.path("authority.pem");
+    let certificate = fleet.path("gateway.pem");
+    let key = fleet.path("gateway.key");
     let run = |scheme: &str, more: &[&str]| {
         let mut command = Command::new(binary_path());
         command.args(["logs", "tunnel", "--token-file", &token, "--url", &format!("{scheme}://{}", process.web)]);

@@ -5,7 +5,7 @@ use testkit::api_client::{LedgerAccount, ledger, ledger_at_rest, search_all};
 use testkit::http_client::get;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
-use tests::oracle::{Kept, check_kept};
+use tests::oracle::{CheckCounts, check_kept};
 use tests::senders::SentRequest;
 
 /// Starts a process and waits until it is ready. Unlike `start_accepting`, this needs no credential.
@@ -13,8 +13,9 @@ use tests::senders::SentRequest;
 pub(crate) fn start_ready(plan: &ProcessPlan) -> OutriggerProcess {
     let mut process = OutriggerProcess::start(plan).unwrap_or_else(|error| panic!("{error}"));
     let web = process.web;
-    let is_ready = || Ok(get(web, "/readyz", DEADLINE)?.status == 200);
-    process.wait_until("become ready", DEADLINE, is_ready).unwrap_or_else(|error| panic!("{error}"));
+    process
+        .wait_until("become ready", DEADLINE, || Ok(get(web, "/readyz", DEADLINE)?.status == 200))
+        .unwrap_or_else(|error| panic!("{error}"));
     process
 }
 
@@ -31,10 +32,10 @@ pub(crate) fn balanced_spans(process: &OutriggerProcess) -> LedgerAccount {
         // Checks the equation of all accounts.
         balanced(process);
         let accounts = ledger(process.web, None).unwrap_or_else(|error| panic!("{error}"));
-        let own = accounts.into_iter().find(|account| account.tenant == "default" && account.signal == "spans");
-        match own {
-            Some(own) if own.in_flight == 0 => Ok(own),
-            own => Err(own),
+        let account = accounts.into_iter().find(|account| account.tenant == "default" && account.signal == "spans");
+        match account {
+            Some(account) if account.in_flight == 0 => Ok(account),
+            account => Err(account),
         }
     })
 }
@@ -44,20 +45,21 @@ pub(crate) fn balanced_spans(process: &OutriggerProcess) -> LedgerAccount {
 pub(crate) fn all_spans(process: &mut OutriggerProcess) -> Vec<Value> {
     let mut spans = Vec::new();
     let address = process.web;
-    let look = || {
-        let response = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
-        spans = response.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
-        // The last line says whether it is all.
-        let end = spans.pop().unwrap_or_default();
-        Ok(end["summary"].is_object() && end["summary"]["cut_short"].is_null())
-    };
-    process.wait_until("given all spans", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
+    process
+        .wait_until("given all spans", DEADLINE, || {
+            let response = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
+            spans = response.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
+            // The last line says whether it is all.
+            let end = spans.pop().unwrap_or_default();
+            Ok(end["summary"].is_object() && end["summary"]["cut_short"].is_null())
+        })
+        .unwrap_or_else(|error| panic!("{error}"));
     spans
 }
 
 /// Checks that the collector kept its word about `history`, requests of spans, and that its ledger counts what is there.
 #[track_caller]
-pub(crate) fn spans_kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]) -> Kept {
+pub(crate) fn spans_kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]) -> CheckCounts {
     // A span is acknowledged before the store writer has made it searchable.
     balanced_spans(process);
     let found = all_spans(process);
@@ -70,7 +72,7 @@ pub(crate) fn spans_kept_whole(process: &mut OutriggerProcess, history: &[SentRe
 /// Checks that the collector kept its word about `history`, once it has replayed its log, and that its ledger counts
 /// what is there.
 #[track_caller]
-pub(crate) fn kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]) -> Kept {
+pub(crate) fn kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]) -> CheckCounts {
     let kept = kept(process, history);
     assert!(kept.is_whole(), "{kept}\n{}", process.printed());
     kept
@@ -78,7 +80,7 @@ pub(crate) fn kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]
 
 /// Compares what the collector holds with `history`.
 #[track_caller]
-pub(crate) fn kept(process: &mut OutriggerProcess, history: &[SentRequest]) -> Kept {
+pub(crate) fn kept(process: &mut OutriggerProcess, history: &[SentRequest]) -> CheckCounts {
     process.wait_replayed(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
     let account = balanced(process);
     let found = search_all(process.web, "").unwrap_or_else(|error| panic!("{error}\n{}", process.printed()));

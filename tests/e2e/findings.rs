@@ -18,8 +18,8 @@ fn run(script: &str, prepare: impl FnOnce(&mut Command) -> &mut Command) -> Stri
 
 /// Replays the labelled incidents into a process of this plan, with more options of replay.py. Returns what that has printed.
 pub(crate) fn replay_incidents(plan: ProcessPlan, options: &[&str]) -> String {
-    let (token, token_file) =
-        (new_token("replay", "ingest,query", &["default", "*"]), plan.work_dir.join("tokens.yaml"));
+    let token = new_token("replay", "ingest,query", &["default", "*"]);
+    let token_file = plan.work_dir.join("tokens.yaml");
     write_tokens(&token_file, &[&token]);
     let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", token_file.display());
     let process = start_ready(&ProcessPlan { more_yaml, ..plan });

@@ -78,7 +78,7 @@ fn what_was_acknowledged_arrives_elsewhere_although_both_sides_are_killed() {
 struct Picky {
     address: SocketAddr,
     taken: Arc<Mutex<Vec<String>>>,
-    is_mended: Arc<AtomicBool>,
+    is_repaired: Arc<AtomicBool>,
     /// Statuses for the next numbered requests; the last one first.
     outage: Arc<Mutex<Vec<u16>>>,
 }
@@ -89,11 +89,12 @@ impl Picky {
         let picky = Picky {
             address: socket.local_addr().unwrap(),
             taken: Arc::default(),
-            is_mended: Arc::default(),
+            is_repaired: Arc::default(),
             outage: Arc::default(),
         };
         let outage = picky.outage.clone();
-        let (taken, is_mended) = (picky.taken.clone(), picky.is_mended.clone());
+        let taken = picky.taken.clone();
+        let is_repaired = picky.is_repaired.clone();
         std::thread::spawn(move || {
             for stream in socket.incoming() {
                 let mut reader = BufReader::new(stream.unwrap());
@@ -118,7 +119,7 @@ impl Picky {
                 }
                 let is_odd = body.contains("forwarded number 1\"")
                     || (body.contains("refused a request") && body.contains("Gone"));
-                let is_refused = is_odd && !is_mended.load(Ordering::Acquire);
+                let is_refused = is_odd && !is_repaired.load(Ordering::Acquire);
                 let response = match is_refused {
                     true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
                     false => "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
@@ -134,11 +135,15 @@ impl Picky {
 
     /// Which of the numbered requests it has taken, in order.
     fn numbers(&self) -> Vec<usize> {
-        let number = |body: &String| {
-            let rest = body.split_once("forwarded number ")?.1;
-            rest.split_once('"')?.0.parse().ok()
-        };
-        self.taken.lock().unwrap().iter().filter_map(number).collect()
+        self.taken
+            .lock()
+            .unwrap()
+            .iter()
+            .filter_map(|body| {
+                let rest = body.split_once("forwarded number ")?.1;
+                rest.split_once('"')?.0.parse().ok()
+            })
+            .collect()
     }
 
     #[track_caller]
@@ -160,7 +165,9 @@ fn what_a_destination_refuses_for_good_is_kept_and_what_came_later_goes_on() {
     let dir = tempfile::tempdir().unwrap();
     let picky = Picky::start();
     let near = edge(dir.path(), picky.address);
-    (0..3).for_each(|number| send(&near, number));
+    for number in 0..3 {
+        send(&near, number);
+    }
     picky.wait_for(&[0, 2]);
     // It outlives the process.
     near.kill().unwrap();
@@ -168,7 +175,7 @@ fn what_a_destination_refuses_for_good_is_kept_and_what_came_later_goes_on() {
     let shown = forwarded(&near);
     assert_eq!(shown["kept"], 1, "{shown}");
     assert_eq!(shown["kept_requests"][0]["reason"], "400 Bad Request too odd!");
-    picky.is_mended.store(true, Ordering::Release);
+    picky.is_repaired.store(true, Ordering::Release);
     picky.taken.lock().unwrap().clear();
     let retry = |query: &str| {
         let mut connection = HttpConnection::connect(near.web, DEADLINE).unwrap();
@@ -184,14 +191,16 @@ fn what_a_destination_refuses_for_good_is_kept_and_what_came_later_goes_on() {
 fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     let dir = tempfile::tempdir().unwrap();
     let picky = Picky::start();
-    picky.is_mended.store(true, Ordering::Release);
+    picky.is_repaired.store(true, Ordering::Release);
     let near = edge(dir.path(), picky.address);
     send(&near, 0);
     picky.wait_for(&[0]);
     assert!(near.terminate(DEADLINE).unwrap().success());
     let path = dir.path().join("data/forward/central-logs");
     let mut bytes = std::fs::read(&path).unwrap();
-    bytes.iter_mut().for_each(|byte| *byte ^= 1);
+    for byte in bytes.iter_mut() {
+        *byte ^= 1;
+    }
     std::fs::write(&path, bytes).unwrap();
     let near = edge(dir.path(), picky.address);
     picky.wait_for(&[0, 0]);

@@ -36,7 +36,8 @@ impl Fleet {
         command.args(["-eu", "-c", script]).env_clear().env("PATH", path).current_dir(self.dir.path());
         command.env("OUTRIGGER_URL", format!("http://{}", self.process.web));
         let output = command.env("OTLP", self.process.otlp_http.to_string()).stdin(Stdio::null()).output().unwrap();
-        let (printed, notes) = (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
+        let printed = String::from_utf8(output.stdout).unwrap();
+        let notes = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(code), "{script}\n{printed}{notes}");
         assert!(printed.contains(part) || notes.contains(part), "{part} is not in:\n{printed}{notes}");
         printed
@@ -141,15 +142,16 @@ mod suite_sdks {
         gate.args(["gate", "pay", "2", "--for", "20s", "--wait", "2m", "--url", &url]).current_dir(dir.path());
         let gate = gate.env_clear().stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         // The first look is answered, the second breaks off, and the version is there for the third.
-        for look in 0..3 {
+        for check in 0..3 {
             let (mut client, _) = front.accept().unwrap();
-            if look == 1 {
+            if check == 1 {
                 fleet.check(&format!("{SERVE} serve 2 -75 -50 0 1"), 0, "");
                 crate::endings::balanced_spans(&fleet.process);
                 continue;
             }
             let mut server = std::net::TcpStream::connect(fleet.process.web).unwrap();
-            let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            let mut from = server.try_clone().unwrap();
+            let mut to = client.try_clone().unwrap();
             let back = std::thread::spawn(move || std::io::copy(&mut from, &mut to).is_ok());
             basics::ignore_error(std::io::copy(&mut client, &mut server), "the client may reset its connection");
             server.shutdown(std::net::Shutdown::Both).unwrap();

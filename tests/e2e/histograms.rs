@@ -52,8 +52,12 @@ fn check_percentiles(server: &Prometheus, histogram: &str, values: &[f64]) {
 fn check_ledger(process: &OutriggerProcess, rejected: u64) -> u64 {
     let account = || {
         let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
-        let is_meant = |account: &&Value| account["signal"] == "metrics" && account["tenant"] == "default";
-        let account = ledger["accounts"].as_array().unwrap().iter().find(is_meant).unwrap();
+        let account = ledger["accounts"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|account| account["signal"] == "metrics" && account["tenant"] == "default")
+            .unwrap();
         ["received", "stored"].map(|count| account[count].as_u64().unwrap())
     };
     eventually("the ledger is balanced", || matches!(account(), [received, stored] if received == stored + rejected));
@@ -140,23 +144,25 @@ fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
     ];
     let end = now().as_nanos();
     let resource_spans = (0u64..).zip(groups).map(|(group, (service, role, kind, parent, seconds))| {
-        let span = |(number, seconds): (u64, f64)| {
-            let id = |group: u64| format!("{:016x}", (group + 1) << 32 | number);
-            json!({
-                "traceId": format!("{:032x}", number + 1),
-                "spanId": id(group),
-                "parentSpanId": parent.map(id).unwrap_or_default(),
-                "name": "work",
-                "kind": kind,
-                "startTimeUnixNano": (end - Duration::from_secs_f64(seconds).as_nanos()).to_string(),
-                "endTimeUnixNano": end.to_string(),
-            })
-        };
         let attributes =
             [("service.name", service), ("outrigger.proxy", role)].into_iter().filter(|(_, text)| !text.is_empty());
         let attributes: Vec<Value> =
             attributes.map(|(key, text)| json!({ "key": key, "value": { "stringValue": text } })).collect();
-        let spans: Vec<Value> = (0..).zip(latencies(seconds)).map(span).collect();
+        let spans: Vec<Value> = (0..)
+            .zip(latencies(seconds))
+            .map(|(number, seconds)| {
+                let id = |group: u64| format!("{:016x}", (group + 1) << 32 | number);
+                json!({
+                    "traceId": format!("{:032x}", number + 1),
+                    "spanId": id(group),
+                    "parentSpanId": parent.map(id).unwrap_or_default(),
+                    "name": "work",
+                    "kind": kind,
+                    "startTimeUnixNano": (end - Duration::from_secs_f64(seconds).as_nanos()).to_string(),
+                    "endTimeUnixNano": end.to_string(),
+                })
+            })
+            .collect();
         json!({ "resource": { "attributes": attributes }, "scopeSpans": [{ "spans": spans }] })
     });
     let request = json!({ "resourceSpans": resource_spans.collect::<Vec<_>>() }).to_string();
@@ -173,14 +179,15 @@ fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
         if services["services"].as_array().unwrap().is_empty() { Err(services) } else { Ok(services) }
     });
     let dashboard = panel_queries(&repository().join("dashboards/services.json"));
-    for (share, figure) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
+    for (share, statistic) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
         let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");
-        let found = ours.now(&dashboard.iter().find(|one| one.expression.starts_with(&beginning)).unwrap().expression);
+        let found =
+            ours.now(&dashboard.iter().find(|panel| panel.expression.starts_with(&beginning)).unwrap().expression);
         assert_eq!(found.len(), 4, "{found:?}");
         for series in found {
             let name = &series.labels["service"];
             let row = services["services"].as_array().unwrap().iter().find(|row| row["service"] == **name).unwrap();
-            assert_near(series.values[0] * 1e9, row[figure].as_f64().unwrap(), &format!("{figure} of {name}"));
+            assert_near(series.values[0] * 1e9, row[statistic].as_f64().unwrap(), &format!("{statistic} of {name}"));
         }
     }
     let edge = "rate(traces_service_graph_request_client_seconds{client='web',server='cart'}[5m])";
@@ -199,7 +206,9 @@ fn second_version(time_ms: u64) -> Vec<u8> {
     let mut body = Vec::new();
     let out = &mut MessageWriter::new(&mut body);
     let symbols = ["", "__name__", "orders_total", "wait", "token", "hunter2", "trace_id", "abcd", "Orders so far."];
-    symbols.iter().for_each(|symbol| out.bytes(4, symbol.as_bytes()));
+    for symbol in symbols.iter() {
+        out.bytes(4, symbol.as_bytes());
+    }
     nested(out, 5, |out| {
         out.bytes(1, &[1, 2, 4, 5]);
         nested(out, 2, |out| {
@@ -225,7 +234,9 @@ fn second_version(time_ms: u64) -> Vec<u8> {
                 out.bytes(11, &[8, 2, 16, 1]);
                 out.zigzag(12, 4);
                 out.varint(15, time_ms);
-                [1f64, 3.0].iter().for_each(|bound| out.fixed64(16, bound.to_bits()));
+                for bound in [1f64, 3.0].iter() {
+                    out.fixed64(16, bound.to_bits());
+                }
             });
         }
     });
@@ -302,7 +313,7 @@ mod suite_prometheus {
     #[test]
     fn percentiles_of_an_sdk_are_within_2_percent_here_in_a_scraping_prometheus_and_after_its_remote_write() {
         let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let [edge, central] = [0, 1].map(|place| start(dirs[place].path(), ""));
+        let [edge, central] = [0, 1].map(|index| start(dirs[index].path(), ""));
         let config = json!({
             "global": { "scrape_interval": "1s" },
             "remote_write": [{
@@ -324,7 +335,7 @@ mod suite_prometheus {
 
         // The first export has all slow requests, and a finer scale than the later ones.
         let mut values = latencies(0.09);
-        values.sort_by(|one, other| other.total_cmp(one));
+        values.sort_by(|left, right| right.total_cmp(left));
         let mut sdk = Command::new(real_input_dir().join("venv/bin/python"));
         sdk.arg(repository().join("tests/real-input/python-service/latencies.py"))
             .arg(format!("http://{}", edge.otlp_http));

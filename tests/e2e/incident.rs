@@ -61,16 +61,22 @@ impl Shop {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs().cast_signed();
         let end = (now / 60 - 2) * 60 * SECOND;
         let resource = json!({ "attributes": attributes(&[("service.name", "shop"), ("db.password", "inresource")]) });
-        let (mut spans, mut logs, mut points, mut histograms) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut spans = Vec::new();
+        let mut logs = Vec::new();
+        let mut points = Vec::new();
+        let mut histograms = Vec::new();
         for step in 1..=840 {
-            let (time, fails) = (end - step * 5 * SECOND, step <= 72);
-            let (at, until, trace) = (time.to_string(), (time + 5 * SECOND).to_string(), format!("{step:032x}"));
+            let time = end - step * 5 * SECOND;
+            let fails = step <= 72;
+            let at = time.to_string();
+            let until = (time + 5 * SECOND).to_string();
+            let trace = format!("{step:032x}");
             let user = if fails { "kimminsu@example.kr" } else { "lee@example.kr" };
-            let own = attributes(&[("user.email", user), ("http.request.header.authorization", "inheader")]);
+            let secrets = attributes(&[("user.email", user), ("http.request.header.authorization", "inheader")]);
             let event =
                 json!({ "timeUnixNano": at, "name": "retry", "attributes": attributes(&[("api_key", "inevent")]) });
             spans.push(json!({
-                "traceId": trace, "spanId": format!("{step:016x}"), "name": "POST /orders", "kind": 2, "attributes": own,
+                "traceId": trace, "spanId": format!("{step:016x}"), "name": "POST /orders", "kind": 2, "attributes": secrets,
                 "startTimeUnixNano": at, "endTimeUnixNano": (time + SECOND / 10).to_string(), "events": [event],
                 "status": if fails { json!({ "code": 2, "message": "password=instatus" }) } else { json!({}) },
             }));
@@ -120,8 +126,9 @@ impl Shop {
         }
         let web = process.web;
         send_exemplar(web, end / 1_000_000 - 1);
-        let is_stored = || Ok(ask(web, "/api/v1/query_exemplars?query=up")["data"][0].is_object());
-        process.wait_until("stored", DEADLINE, is_stored).unwrap();
+        process
+            .wait_until("stored", DEADLINE, || Ok(ask(web, "/api/v1/query_exemplars?query=up")["data"][0].is_object()))
+            .unwrap();
         let deleted = outrigger(
             dir.path(),
             &["delete", "logs", "erasedline", "--since", "1h", "--yes", "--url", &format!("http://{web}")],
@@ -132,7 +139,9 @@ impl Shop {
 
     /// Returns what the command printed.
     fn save(&self, name: &str, options: &[&str]) -> String {
-        let (url, start, end) = (format!("http://{}", self.process.web), self.start.to_string(), self.end.to_string());
+        let url = format!("http://{}", self.process.web);
+        let start = self.start.to_string();
+        let end = self.end.to_string();
         let common = ["incident", "save", name, "--url", &url, "--since", &start, "--until", &end];
         let saved = outrigger(self.dir.path(), &[&common, options].concat());
         assert!(saved.status.success(), "{saved:?}");
@@ -174,14 +183,14 @@ fn outrigger(dir: &Path, arguments: &[&str]) -> Output {
 }
 
 /// A running `outrigger incident open`.
-struct Opened {
+struct OpenIncident {
     child: Child,
     web: SocketAddr,
     view: String,
 }
 
-impl Opened {
-    fn of(file: &Path) -> Opened {
+impl OpenIncident {
+    fn from_file(file: &Path) -> OpenIncident {
         let temporary = tempfile::tempdir().unwrap();
         let mut command = Command::new(binary_path());
         command.args(["incident", "open"]).arg(file).env("TMPDIR", temporary.path()).stdout(Stdio::piped());
@@ -189,13 +198,13 @@ impl Opened {
         let mut lines = BufReader::new(child.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
         let link = lines.find_map(|line| Some(line.strip_prefix("open     http://")?.to_owned())).expect("a link");
         let (web, view) = link.split_at(link.find('/').unwrap());
-        let opened = Opened { child, web: web.parse().unwrap(), view: view.to_owned() };
+        let opened = OpenIncident { child, web: web.parse().unwrap(), view: view.to_owned() };
         assert_eq!(temporary.path().read_dir().unwrap().count(), 0, "nothing can be left behind");
         opened
     }
 }
 
-impl Drop for Opened {
+impl Drop for OpenIncident {
     fn drop(&mut self) {
         basics::ignore_error(self.child.kill().and_then(|()| self.child.wait()), "it has ended already");
     }
@@ -208,9 +217,15 @@ fn comparable(mut response: Value) -> Value {
             entries.retain(|key, _| {
                 !["id", "sequence", "newest_sequence", "next", "took_ms", "scanned"].contains(&key.as_str())
             });
-            entries.values_mut().for_each(|value| *value = comparable(value.take()));
+            for value in entries.values_mut() {
+                *value = comparable(value.take());
+            }
         }
-        Value::Array(items) => items.iter_mut().for_each(|value| *value = comparable(value.take())),
+        Value::Array(items) => {
+            for value in items.iter_mut() {
+                *value = comparable(value.take());
+            }
+        }
         _ => {}
     }
     response
@@ -220,7 +235,7 @@ fn comparable(mut response: Value) -> Value {
 fn a_file_answers_as_the_collector_did_and_is_read_only() {
     let shop = Shop::start();
     shop.save("plain.incident", &["--keep-secrets"]);
-    let opened = Opened::of(&shop.dir.path().join("plain.incident"));
+    let opened = OpenIncident::from_file(&shop.dir.path().join("plain.incident"));
     let range = format!("start={}&end={}", shop.start, shop.end);
     assert_eq!(opened.view, format!("/ui/services?{range}"));
     let chart = |query| format!("/api/v1/query_range?query={}&step=60&{range}", percent_encoded(query));
@@ -301,7 +316,7 @@ fn a_chosen_value_is_masked_in_every_shape_and_other_numbers_stay() {
     let view = format!("/ui/logs?start={}&q=Bearer+intheview0123456789", shop.start);
     shop.save("clinic.incident", &["--mask", "customer,order.id,msg", "--view", &view]);
 
-    let opened = Opened::of(&dir.path().join("clinic.incident"));
+    let opened = OpenIncident::from_file(&dir.path().join("clinic.incident"));
     let [records, findings] = [search, "/api/v1/findings"].map(|target| ask(opened.web, target));
     let all = format!("{records} {findings} {}", opened.view);
     for secret in ["Jisoo", "inlogfmt", "48213377", "59324488", "_1000", "diagnosis", "intheview"] {
@@ -352,8 +367,9 @@ fn a_value_is_followed_from_every_place_where_its_field_is_masked() {
         assert_eq!(post(process.otlp_http, path, "", &body), 200, "{path}");
     }
     let web = process.web;
-    let is_stored = || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][12].is_object());
-    process.wait_until("stored", DEADLINE, is_stored).unwrap();
+    process
+        .wait_until("stored", DEADLINE, || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][12].is_object()))
+        .unwrap();
 
     let file = get(web, "/api/v1/incident/file?mask=email&keep_secrets=true", DEADLINE).unwrap();
     let archive = String::from_utf8_lossy(&zstd::decode_all(&*file.body).unwrap()).into_owned();
@@ -378,14 +394,17 @@ fn a_secret_that_a_preset_has_found_is_masked_wherever_else_it_occurs() {
     ];
     let headers = attributes(&[("authorization", "Bearer mF9B5f41JqM"), ("cookie", "theme=dark; sid=s3ss10nid77")]);
     let sentences = secrets.map(|secret| format!("the server rejected {secret} today"));
-    let record =
-        |text: &String| json!({ "timeUnixNano": time, "body": { "stringValue": text }, "attributes": headers });
-    let logs: Value = sentences.iter().chain(&lines).map(record).collect();
+    let logs: Value = sentences
+        .iter()
+        .chain(&lines)
+        .map(|text| json!({ "timeUnixNano": time, "body": { "stringValue": text }, "attributes": headers }))
+        .collect();
     let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": logs }] }] });
     assert_eq!(post(process.otlp_http, "/v1/logs", "", &body), 200);
     let web = process.web;
-    let is_stored = || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][10].is_object());
-    process.wait_until("stored", DEADLINE, is_stored).unwrap();
+    process
+        .wait_until("stored", DEADLINE, || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][10].is_object()))
+        .unwrap();
 
     let file = get(web, "/api/v1/incident/file", DEADLINE).unwrap();
     let archive = String::from_utf8_lossy(&zstd::decode_all(&*file.body).unwrap()).into_owned();
@@ -399,7 +418,7 @@ fn sample() -> std::path::PathBuf {
 }
 
 fn check_orders(file: &Path) {
-    let opened = Opened::of(file);
+    let opened = OpenIncident::from_file(file);
     let summary = ask(opened.web, "/api/v1/incident");
     assert_eq!(summary["about"], "orders of [masked] fail");
     assert_eq!(summary["alerts"][0]["labels"]["alertname"], "OrdersFail");
@@ -416,7 +435,8 @@ fn the_sample_of_format_1_opens() {
 
 #[test]
 fn half_a_file_is_refused() {
-    let (dir, whole) = (tempfile::tempdir().unwrap(), std::fs::read(sample()).unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let whole = std::fs::read(sample()).unwrap();
     std::fs::write(dir.path().join("half.incident"), &whole[..whole.len() / 2]).unwrap();
     for command in ["show", "open"] {
         let refused = outrigger(dir.path(), &["incident", command, "half.incident"]);

@@ -74,7 +74,8 @@ mod suite_proofs {
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         let during = LoadPlan { name: "during".to_owned(), requests_max: 5, records_per_request: 10, ..load };
         let senders = Senders::start(process.otlp_http, &during, &history);
-        let (begun, mut replaying_responses) = (Instant::now(), 0);
+        let begun = Instant::now();
+        let mut replaying_responses = 0;
         let last = eventually("the replay has ended", || {
             let last = search_all(process.web, "load.id=\"before-s1-199999\"").unwrap();
             let Some(reason) = &last.cut_short else { return Some(last) };

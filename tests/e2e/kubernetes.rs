@@ -23,10 +23,12 @@ fn manifests() -> Vec<Value> {
 }
 
 fn one<'a>(objects: &'a [Value], kinds: &[&str], name: &str) -> &'a Value {
-    let is_meant = |object: &&Value| {
-        kinds.contains(&object["kind"].as_str().unwrap_or_default()) && object["metadata"]["name"] == name
-    };
-    objects.iter().find(is_meant).unwrap_or_else(|| panic!("there is no {kinds:?} {name}"))
+    objects
+        .iter()
+        .find(|object| {
+            kinds.contains(&object["kind"].as_str().unwrap_or_default()) && object["metadata"]["name"] == name
+        })
+        .unwrap_or_else(|| panic!("there is no {kinds:?} {name}"))
 }
 
 /// Values that differ from the chart's defaults: the first file sets all that it can, and the second switches off all that it can.
@@ -55,7 +57,8 @@ fn check_configuration(name: &str, text: &str) {
     let made = Command::new(binary_path()).args(["token", "new", "fleet"]).output().unwrap();
     fs::write(dir.path().join("tokens.yaml"), &made.stderr).unwrap();
     fs::write(dir.path().join("token"), &made.stdout).unwrap();
-    let (here, path) = (dir.path().display().to_string(), dir.path().join("outrigger.yaml"));
+    let here = dir.path().display().to_string();
+    let path = dir.path().join("outrigger.yaml");
     fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
     let mut check = Command::new(binary_path());
     check.env("QUEUE_BACKEND_URL", "amqp://rabbitmq").env("POD_IP", "192.0.2.7");
@@ -92,11 +95,9 @@ mod suite_kubernetes {
         check_schemas([full.clone(), least.clone()].concat());
         let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
         for files in [configurations(&full), configurations(&least)] {
-            files
-                .as_object()
-                .unwrap()
-                .iter()
-                .for_each(|(name, text)| check_configuration(name, text.as_str().unwrap()));
+            for (name, text) in files.as_object().unwrap().iter() {
+                check_configuration(name, text.as_str().unwrap());
+            }
         }
 
         let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
@@ -106,7 +107,8 @@ mod suite_kubernetes {
         let merged = yaml(configurations(&full)["cache-proxy.yaml"].as_str().unwrap());
         assert_eq!((&merged["cache"]["durable_databases"], &merged["cache"]["memory"]), (&json!([1]), &json!("40%")));
         let collector = &one(&full, &["StatefulSet"], "collector")["spec"];
-        let (claim, pod) = (&collector["volumeClaimTemplates"][0]["spec"], &collector["template"]["spec"]);
+        let claim = &collector["volumeClaimTemplates"][0]["spec"];
+        let pod = &collector["template"]["spec"];
         let cache = &one(&full, &["Deployment"], "cache-proxy")["spec"];
         for (rendered, wanted) in [
             (&collector["replicas"], json!(5)),
@@ -219,7 +221,7 @@ mod suite_kubernetes {
             assert_eq!(container["env"][0]["name"], "OUTRIGGER_CONFIG");
             let path = container["env"][0]["value"].as_str().unwrap();
             let mounts = container["volumeMounts"].as_array().unwrap();
-            let mounted = |place: &str| mounts.iter().any(|mount| mount["mountPath"] == place);
+            let mounted = |location: &str| mounts.iter().any(|mount| mount["mountPath"] == location);
             assert!(mounted("/etc/outrigger") && mounted("/run/secrets") && mounted("/var/lib/outrigger"), "{name}");
             let config = path.replace("/etc/outrigger/", "config/");
             assert!(configs.contains(&&*config), "{config} is not in {configs:?}");
@@ -240,7 +242,7 @@ mod suite_kubernetes {
             for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
                 let port = &container[probe]["httpGet"]["port"];
                 assert!(
-                    container["ports"].as_array().unwrap().iter().any(|one| one["name"] == *port),
+                    container["ports"].as_array().unwrap().iter().any(|candidate| candidate["name"] == *port),
                     "{name}: {probe}"
                 );
             }
@@ -268,7 +270,8 @@ mod suite_kubernetes {
     fn a_collector_with_a_bucket_gets_it_from_the_secret_that_the_readme_creates() {
         let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
         let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
-        let (arguments, variable) = (texts(&container["args"]), &container["env"][0]);
+        let arguments = texts(&container["args"]);
+        let variable = &container["env"][0];
         check_arguments(&arguments);
         assert_eq!(arguments[1..3], ["--bucket", &format!("$({})", variable["name"].as_str().unwrap())]);
         let [name, key] = ["name", "key"].map(|field| variable["valueFrom"]["secretKeyRef"][field].as_str().unwrap());
@@ -330,7 +333,8 @@ mod suite_kubernetes {
             assert!(rule["ports"].as_array().unwrap().iter().any(|port| port["port"] == name), "{name}");
             &ports.iter().find(|port| port["name"] == name).unwrap()["port"]
         };
-        let (http, grpc) = (open("otlp-http"), open("otlp-grpc"));
+        let http = open("otlp-http");
+        let grpc = open("otlp-grpc");
         let read = |path: &str| yaml(&file(&format!("kubernetes/{path}.yaml")));
         for role in ["logs", "events"] {
             let exporter = &read(&format!("agents/opentelemetry/config/{role}"))["exporters"]["otlp_http"];

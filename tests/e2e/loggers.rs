@@ -55,7 +55,7 @@ fn send(process: &OutriggerProcess, path: &str, request: &Value) {
     assert_eq!(response.unwrap().text(), "{}");
 }
 
-fn services_of(records: &Value) -> BTreeSet<String> {
+fn collect_services(records: &Value) -> BTreeSet<String> {
     records.as_array().unwrap().iter().map(|record| record["service"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -70,10 +70,10 @@ fn check_results(process: &OutriggerProcess) {
     let is_access_log = |name: &str| name.starts_with("nginx") || name.starts_with("lograge");
 
     let errors = found("level:error k8s.namespace.name=shop k8s.node.name=node-1");
-    assert_eq!(services_of(&errors), loggers());
+    assert_eq!(collect_services(&errors), loggers());
     assert_eq!(errors.as_array().unwrap().len(), loggers().len() * 2 * ROUNDS);
     let findings = ask("/api/v1/findings?since=1h&limit=50");
-    let mut named = services_of(&findings["patterns"]);
+    let mut named = collect_services(&findings["patterns"]);
     named.remove("kubernetes-events");
     assert_eq!(named, loggers(), "{findings}");
     for finding in findings["patterns"].as_array().unwrap() {
@@ -86,23 +86,26 @@ fn check_results(process: &OutriggerProcess) {
     let with_message = found(&format!("message={}", json!(FAILED)));
     // These two append the error to the message.
     let appends = |name: &str| ["winston", "log4j-google"].contains(&name);
-    assert_eq!(services_of(&with_message), all_but(&|name| is_plain(name) || is_access_log(name) || appends(name)));
+    assert_eq!(
+        collect_services(&with_message),
+        all_but(&|name| is_plain(name) || is_access_log(name) || appends(name))
+    );
     assert!(
         with_message.as_array().unwrap().iter().all(|record| record["message"] == FAILED && record["body"] != FAILED)
     );
     assert_eq!(
-        services_of(&found("exception.message=\"card expired\"")),
+        collect_services(&found("exception.message=\"card expired\"")),
         all_but(&|name| name.starts_with("nginx") || ["klog-text", "rails-text"].contains(&name))
     );
     let trace = ask(&format!("/api/v1/traces/{TRACE}"));
-    assert_eq!(services_of(&trace["logs"]), all_but(&is_plain), "{}", trace["trace"]);
+    assert_eq!(collect_services(&trace["logs"]), all_but(&is_plain), "{}", trace["trace"]);
 
     // The agent joined a line that the runtime had split, and the lines of stack traces.
     assert_eq!(
-        services_of(&found("level:warn message:\"basket is large\" body.basket:article")),
+        collect_services(&found("level:warn message:\"basket is large\" body.basket:article")),
         BTreeSet::from(["pino".to_owned()])
     );
-    let joined = services_of(&found("level:error body:/(?s)failed.*\\n.*card expired/"));
+    let joined = collect_services(&found("level:error body:/(?s)failed.*\\n.*card expired/"));
     assert_eq!(joined, ["log4j-text", "logback-text", "python-text"].map(str::to_owned).into());
     assert_eq!(found("service=kubernetes-events level:warn Back-off").as_array().unwrap().len(), ROUNDS);
 }
@@ -137,9 +140,11 @@ mod suite_properties {
         let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), DEADLINE).unwrap();
         process.wait_replayed(DEADLINE).unwrap();
         let web = process.web;
-        let is_sealed =
-            || Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
-        process.wait_until("sealed its head", DEADLINE, is_sealed).unwrap();
+        process
+            .wait_until("sealed its head", DEADLINE, || {
+                Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"))
+            })
+            .unwrap();
         balanced(&process);
         check_results(&process);
         stopped_cleanly(process);

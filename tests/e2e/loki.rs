@@ -104,7 +104,7 @@ impl Shop {
     }
 
     /// The one figure of a query with pipes.
-    fn our_figure(&self, query: &str) -> f64 {
+    fn our_statistic(&self, query: &str) -> f64 {
         self.ours("query", &[("q", query)])["rows"][0][0].as_f64().unwrap()
     }
 }
@@ -128,10 +128,10 @@ fn text(value: &Value) -> String {
 }
 
 /// The times and lines of all streams, newest first.
-fn lines_of(streams: &Value) -> Vec<(String, String)> {
+fn collect_lines(streams: &Value) -> Vec<(String, String)> {
     let values = list(streams).iter().flat_map(|stream| list(&stream["values"]));
     let mut lines: Vec<_> = values.map(|value| (text(&value[0]), text(&value[1]))).collect();
-    lines.sort_by(|one, other| other.cmp(one));
+    lines.sort_by(|left, right| right.cmp(left));
     lines
 }
 
@@ -140,7 +140,7 @@ pub(crate) fn panel_lines(web: SocketAddr, query: &str) -> Vec<(String, String)>
     let response =
         ask(web, "GET", &format!("/loki/api/v1/query_range?query={}", percent_encoded(query)), &[CATEGORIZED], "");
     assert_eq!(response.status, 200, "{query}: {}", response.text());
-    lines_of(&response.json().unwrap()["data"]["result"])
+    collect_lines(&response.json().unwrap()["data"]["result"])
 }
 
 #[test]
@@ -158,8 +158,8 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
         "{{service_name=\"payment\"}} | label_format log_line_contains_trace_id=`{{{{ contains \"{TRACE_ID}\" __line__  }}}}` \
          | log_line_contains_trace_id=\"true\" OR trace_id=\"{TRACE_ID}\""
     );
-    let (by_trace, of_trace) =
-        (format!("{{service_name=~\".+\"}} | trace_id=\"{TRACE_ID}\""), format!("trace_id={TRACE_ID}"));
+    let by_trace = format!("{{service_name=~\".+\"}} | trace_id=\"{TRACE_ID}\"");
+    let of_trace = format!("trace_id={TRACE_ID}");
     for (logql, ours) in [
         ("{service_name=~\".+\"} |= ``", ""),
         ("{service_name=\"payment\", host_name!=\"x\"} |= \"Timeout\" != `0 `", "'Timeout'"),
@@ -180,7 +180,7 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
         assert!(!want.is_empty(), "{ours}");
         let lines = |limit, direction| {
             let parameters = [("query", logql), ("limit", limit), ("step", "60000ms"), ("direction", direction)];
-            lines_of(&shop.loki("query_range", &parameters, &[CATEGORIZED])["data"]["result"])
+            collect_lines(&shop.loki("query_range", &parameters, &[CATEGORIZED])["data"]["result"])
         };
         assert_eq!(lines("1000", "backward"), want, "{logql}");
         assert_eq!(lines("3", "backward"), want[..want.len().min(3)], "{logql}");
@@ -236,7 +236,7 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
         assert_eq!(values.collect::<Vec<_>>(), counts, "{range}");
     }
 
-    let errors = shop.our_figure("level=error | stats count()");
+    let errors = shop.our_statistic("level=error | stats count()");
     let bytes: usize = shop.our_lines("service=cart").iter().map(|(_, line)| line.len()).sum();
     for (query, labels, want) in [
         ("sum(rate({detected_level=`error`}[10m])) * 600", json!({}), errors),
@@ -256,7 +256,7 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
         (
             "count(sum by (order_id) (count_over_time({order_id!=``}[10m])))",
             json!({}),
-            shop.our_figure("| stats count_distinct(order.id)"),
+            shop.our_statistic("| stats count_distinct(order.id)"),
         ),
         ("quantile_over_time(0.25, {service_name=`payment`} | unwrap order_id [10m]) by ()", json!({}), 149.5),
         ("last_over_time({} | unwrap order_id [10m]) by (host_name)", json!({ "host_name": "payment-1" }), 598.0),
@@ -269,7 +269,7 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
         (
             "avg_over_time({} | json | unwrap status | __error__=`` [10m]) by ()",
             json!({}),
-            shop.our_figure("| stats avg(body.status)"),
+            shop.our_statistic("| stats avg(body.status)"),
         ),
     ] {
         let response = shop.loki("query", &[("query", query), ("time", &shop.end.to_string())], &[]);
@@ -324,12 +324,15 @@ fn a_metric_query_that_is_cut_short_is_an_error() {
 fn logs_drilldown_gets_volumes_fields_and_patterns() {
     let shop = Shop::start();
     let bytes_of = |query| shop.our_lines(query).iter().map(|(_, line)| line.len()).sum::<usize>();
-    let (cart, payment, end) = (bytes_of("service=cart"), bytes_of("service=payment"), shop.end / SECOND);
+    let cart = bytes_of("service=cart");
+    let payment = bytes_of("service=payment");
+    let end = shop.end / SECOND;
     let all = ("query", "{service_name=~`.+`}");
     let volumes = shop.loki("index/volume", &[all], &[])["data"]["result"].take();
     let volume = |name, bytes: usize| (json!({ "service_name": name }), Some(end), bytes.to_string());
-    let got =
-        list(&volumes).iter().map(|one| (one["metric"].clone(), one["value"][0].as_i64(), text(&one["value"][1])));
+    let got = list(&volumes)
+        .iter()
+        .map(|volume| (volume["metric"].clone(), volume["value"][0].as_i64(), text(&volume["value"][1])));
     assert_eq!(got.collect::<Vec<_>>(), [volume("cart", cart), volume("payment", payment)]);
     let by_name = shop.loki("index/volume", &[all, ("aggregateBy", "labels"), ("targetLabels", "trace_id")], &[]);
     assert_eq!(by_name["data"]["result"][0]["metric"], json!({ "trace_id": "" }));
@@ -358,12 +361,14 @@ fn logs_drilldown_gets_volumes_fields_and_patterns() {
     assert_eq!(shop.loki("detected_field/status/values", &[all], &[])["values"], json!(["200", "350", "500"]));
 
     // Each pattern has the count of ours, and finds its lines as a filter.
-    let (patterns, ours) = (shop.loki("patterns", &[all, ("step", "1m")], &[]), shop.ours("patterns", &[]));
+    let patterns = shop.loki("patterns", &[all, ("step", "1m")], &[]);
+    let ours = shop.ours("patterns", &[]);
     assert_eq!(list(&patterns["data"]).len(), 3, "{patterns}");
     for (pattern, ours) in list(&patterns["data"]).iter().zip(list(&ours["patterns"])) {
         let count: u64 = list(&pattern["samples"]).iter().map(|at| at[1].as_u64().unwrap()).sum();
         let query = format!("{{}} |> `{}`", text(&pattern["pattern"]));
-        let lines = lines_of(&shop.loki("query_range", &[("query", &query), ("limit", "1000")], &[])["data"]["result"]);
+        let lines =
+            collect_lines(&shop.loki("query_range", &[("query", &query), ("limit", "1000")], &[])["data"]["result"]);
         assert_eq!((json!(count), lines.len() as u64), (ours["count"].clone(), count), "{pattern}");
     }
     assert_eq!(shop.loki("drilldown-limits", &[], &[])["limits"]["volume_enabled"], true);
@@ -381,7 +386,8 @@ fn logcli_gets_a_response_to_each_of_its_commands() {
         assert_eq!(response.status, 200, "{target}: {}", response.text());
         response.json().unwrap()
     };
-    let (all, payment) = ("query=%7Bservice_name%3D~%22.%2B%22%7D", "query=%7Bservice_name%3D%22payment%22%7D");
+    let all = "query=%7Bservice_name%3D~%22.%2B%22%7D";
+    let payment = "query=%7Bservice_name%3D%22payment%22%7D";
     let rate = "query=sum+by+%28detected_level%29+%28rate%28%7Bdetected_level%3D%22error%22%7D%5B5m%5D%29%29";
     let oldest = shop.our_lines("service=payment").pop().unwrap();
     for (target, pointer, want) in [
@@ -415,9 +421,12 @@ fn logcli_gets_a_response_to_each_of_its_commands() {
     }
 
     // It reads in batches, each of which ends a nanosecond after the last line, and drops the line that comes twice.
-    let (mut lines, mut end) = (Vec::new(), shop.end);
+    let mut lines = Vec::new();
+    let mut end = shop.end;
     for _ in 0..3 {
-        lines.extend(lines_of(&get(&format!("query_range?direction=BACKWARD&limit=250&{all}"), end)["data"]["result"]));
+        lines.extend(collect_lines(
+            &get(&format!("query_range?direction=BACKWARD&limit=250&{all}"), end)["data"]["result"],
+        ));
         end = lines.last().unwrap().0.parse::<i64>().unwrap() + 1;
     }
     assert_eq!(lines.len(), 602);
@@ -470,7 +479,8 @@ fn the_tail_sends_the_newest_lines_and_then_each_arrival_and_does_not_hold_up_a_
     let query = "{service_name=`payment`} | detected_level=`error` or new_key=`1` | logfmt | skip!=`yes`";
     let (head, mut reader) = open_tail(shop.process.web, query, shop.start, "");
     assert!(head.contains(" 101 ") && head.contains("s3pPLMBiTxaQ9kYGzzhZRbK+xOo="), "{head}");
-    let mut next_lines = || lines_of(&serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap()["streams"]);
+    let mut next_lines =
+        || collect_lines(&serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap()["streams"]);
     assert_eq!(next_lines(), shop.our_lines("level=error")[..2]);
 
     // It is older than the lines that were sent.
@@ -488,7 +498,7 @@ fn the_tail_reports_records_that_its_query_cannot_be_planned_for_and_goes_on() {
     let shop = Shop::start();
     let (_, mut reader) = open_tail(shop.process.web, "{detected_level=`error`, a_b!=`x`}", shop.start, "");
     let mut next = || serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap();
-    assert_eq!(lines_of(&next()["streams"]).len(), 2);
+    assert_eq!(collect_lines(&next()["streams"]).len(), 2);
     // Seventy keys that are all written `a_b`.
     let keys: Vec<String> = ('\u{2190}'..).take(70).map(|arrow| format!("a{arrow}b")).collect();
     let mut odd = record(shop.end, 17, "odd");

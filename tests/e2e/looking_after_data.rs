@@ -57,7 +57,7 @@ fn data_dir(dir: &Path) -> PathBuf {
 }
 
 /// Names of users and what they do, each in `times` records.
-fn records_of(user: &str, times: usize) -> Vec<String> {
+fn user_records(user: &str, times: usize) -> Vec<String> {
     (0..times).map(|time| format!("user {user} asks for page {time}")).collect()
 }
 
@@ -66,8 +66,8 @@ fn deleted_records_stay_deleted_through_a_kill_and_the_delete_is_in_the_log() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path());
     let url = format!("http://{}", process.web);
-    send(&process, &records_of("anna", 300));
-    send(&process, &records_of("bob", 200));
+    send(&process, &user_records("anna", 300));
+    send(&process, &user_records("bob", 200));
     let dry = printed(&run(&["delete", "logs", "anna", "--dry-run", "--url", &url]));
     assert!(dry.starts_with("300 records matched, from ") && dry.ends_with("nothing was deleted\n"), "{dry}");
     let unsure = run(&["delete", "logs", "anna", "--url", &url]);
@@ -85,7 +85,7 @@ fn deleted_records_stay_deleted_through_a_kill_and_the_delete_is_in_the_log() {
     let mut process = start(dir.path());
     process.wait_replayed(DEADLINE).unwrap();
     assert_eq!((count(&process, "anna"), count(&process, "bob")), (0, 200));
-    send(&process, &records_of("anna", 1));
+    send(&process, &user_records("anna", 1));
     assert_eq!(count(&process, "anna"), 1, "what comes later is not hidden");
     assert_eq!(balanced(&process).stored, 501, "what was stored stays counted");
     stopped_cleanly(process);
@@ -194,7 +194,9 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     let senders = Senders::start(process.otlp_http, &load("during"), &others);
     let to = dir.path().join("backup-1");
     let data = data_dir(dir.path());
-    let (url, data, to_text) = (format!("http://{}", process.web), data.to_str().unwrap(), to.to_str().unwrap());
+    let url = format!("http://{}", process.web);
+    let data = data.to_str().unwrap();
+    let to_text = to.to_str().unwrap();
     let arguments = ["data", "backup", to_text, "--data-dir", data, "--url", &url];
     let told = printed(&run(&arguments));
     assert!(told.starts_with("backed up ") && told.contains("--data-dir"), "{told}");
@@ -223,7 +225,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     assert!(kept.acknowledged > 100 && [kept.lost, kept.doubled, kept.altered] == [0; 3], "{kept}");
     assert_eq!(collector_of(&process), collector, "records keep their ids");
     // It is a data directory like any other: what comes is kept beside what was restored.
-    send(&process, &records_of("carol", 3));
+    send(&process, &user_records("carol", 3));
     assert_eq!(count(&process, "carol"), 3);
     process.kill().unwrap();
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
@@ -247,7 +249,8 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
     Senders::start(process.otlp_http, &load, &history).join();
     // Killed: much of it is in the write-ahead log alone.
     process.kill().unwrap();
-    let (data, to) = (data_dir(dir.path()), dir.path().join("backup-2"));
+    let data = data_dir(dir.path());
+    let to = dir.path().join("backup-2");
     printed(&run(&["data", "backup", to.to_str().unwrap(), "--data-dir", data.to_str().unwrap()]));
     fs::remove_dir_all(&data).unwrap();
     let mut plan = ProcessPlan::in_dir(dir.path());
@@ -261,11 +264,12 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
 fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path());
-    let records: Vec<String> = (0..200).flat_map(|user| records_of(&format!("anna{user}"), 50)).collect();
+    let records: Vec<String> = (0..200).flat_map(|user| user_records(&format!("anna{user}"), 50)).collect();
     for request in records.chunks(500) {
         send(&process, request);
     }
-    let (all, some) = (count(&process, ""), count(&process, "anna7"));
+    let all = count(&process, "");
+    let some = count(&process, "anna7");
     assert_eq!((all, some), (10_000, 50));
     let parts = data_dir(dir.path()).join("logs/parts");
     let is_there = || fs::read_dir(&parts).unwrap().any(|part| part.unwrap().path().join("index").exists());

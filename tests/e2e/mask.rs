@@ -32,7 +32,7 @@ const CARD: &str = "4111111111111111";
 const RESIDENT: &str = "900101-1234567";
 
 /// One request.
-struct Sent {
+struct SentRequest {
     path: String,
     content_type: &'static str,
     coding: Coding,
@@ -83,7 +83,8 @@ fn otlp_json(signal: Telemetry, secret: &str, nanos: u128) -> Value {
 }
 
 fn protobuf(signal: Telemetry, json: &[u8]) -> Vec<u8> {
-    let (oldest, newest) = (Timestamp::MIN, Timestamp::MAX);
+    let oldest = Timestamp::MIN;
+    let newest = Timestamp::MAX;
     let limits = RecordLimits {
         signal,
         records_max: 9,
@@ -108,9 +109,9 @@ fn remote_write(secret: &str, nanos: u128) -> Vec<u8> {
     field(1, &[label("__name__", "logins"), label("token", secret), field(2, &sample)].concat())
 }
 
-fn requests() -> Vec<Sent> {
+fn requests() -> Vec<SentRequest> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos();
-    let mut all: Vec<Sent> = Vec::new();
+    let mut all: Vec<SentRequest> = Vec::new();
     let next = |count: usize| {
         (format!("hunter{}{}x", char::from(b'a' + u8::try_from(count / 10).unwrap()), count % 10), now - count as u128)
     };
@@ -129,20 +130,26 @@ fn requests() -> Vec<Sent> {
                     "application/grpc" => format!("/opentelemetry.proto.collector.{service}Service/Export"),
                     _ => format!("/v1/{name}"),
                 };
-                all.push(Sent { path, content_type, coding, body, secret });
+                all.push(SentRequest { path, content_type, coding, body, secret });
             }
         }
     }
     for coding in [Coding::Snappy, Coding::Zstd] {
         let (secret, nanos) = next(all.len());
         let body = remote_write(&secret, nanos);
-        all.push(Sent { path: "/api/v1/write".into(), content_type: "application/x-protobuf", coding, body, secret });
+        all.push(SentRequest {
+            path: "/api/v1/write".into(),
+            content_type: "application/x-protobuf",
+            coding,
+            body,
+            secret,
+        });
     }
     all
 }
 
-fn send(process: &OutriggerProcess, request: &Sent) {
-    let Sent { path, content_type, coding, .. } = request;
+fn send(process: &OutriggerProcess, request: &SentRequest) {
+    let SentRequest { path, content_type, coding, .. } = request;
     let body = deflate(*coding, &request.body).unwrap_or_else(|| request.body.clone());
     if *content_type != "application/grpc" {
         let headers = [("content-type", *content_type), ("content-encoding", coding.name())];
@@ -184,7 +191,8 @@ fn send(process: &OutriggerProcess, request: &Sent) {
 /// An endpoint that refuses everything, so that each forwarded request is also kept in the data directory.
 fn destination() -> (SocketAddr, Arc<Mutex<Vec<Vec<u8>>>>) {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (address, bodies) = (socket.local_addr().unwrap(), Arc::<Mutex<Vec<Vec<u8>>>>::default());
+    let address = socket.local_addr().unwrap();
+    let bodies = Arc::<Mutex<Vec<Vec<u8>>>>::default();
     let taken = bodies.clone();
     std::thread::spawn(move || {
         for stream in socket.incoming() {
@@ -220,35 +228,41 @@ fn unpacked(bytes: &[u8]) -> String {
 }
 
 /// Adds the text of each file to that of its top folder.
-fn read_files(root: &Path, dir: &Path, places: &mut BTreeMap<String, String>) {
+fn read_files(root: &Path, dir: &Path, locations: &mut BTreeMap<String, String>) {
     for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {
-            read_files(root, &path, places);
+            read_files(root, &path, locations);
         } else {
             let top = path.strip_prefix(root).unwrap().iter().next().unwrap().to_string_lossy().into_owned();
-            places.entry(top).or_default().push_str(&unpacked(&std::fs::read(&path).unwrap()));
+            locations.entry(top).or_default().push_str(&unpacked(&std::fs::read(&path).unwrap()));
         }
     }
 }
 
 /// Sends all requests, and again after a crash. Returns the secrets that each place has.
 fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTreeSet<String>> {
-    let (dir, (address, forwarded), requests) = (tempfile::tempdir().unwrap(), destination(), requests());
+    let dir = tempfile::tempdir().unwrap();
+    let (address, forwarded) = destination();
+    let requests = requests();
     let collector_yaml =
         format!("{rules}  forward: [{{ name: far, endpoint: \"http://{address}\", tenants: [default] }}]\n");
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_segments("1MiB");
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    requests.iter().for_each(|request| send(&process, request));
+    for request in requests.iter() {
+        send(&process, request);
+    }
     process.wait_until("forwarded all", DEADLINE, || Ok(forwarded.lock().unwrap().len() >= requests.len())).unwrap();
     check(&process);
     let before = balanced(&process);
     process.kill().unwrap();
-    let mut places = BTreeMap::new();
-    read_files(&plan.data_dir, &plan.data_dir, &mut places);
+    let mut locations = BTreeMap::new();
+    read_files(&plan.data_dir, &plan.data_dir, &mut locations);
 
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     process.wait_replayed(DEADLINE).unwrap();
-    requests.iter().for_each(|request| send(&process, request));
+    for request in requests.iter() {
+        send(&process, request);
+    }
     let after = balanced(&process);
     assert_eq!((after.received, after.stored, after.dropped), (before.received, before.stored, before.dropped));
     let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
@@ -257,23 +271,23 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
     assert_eq!(retries, requests.len() as u64);
     let names = get(process.web, "/api/v1/names?q=hunter", DEADLINE).unwrap();
     assert_eq!(names.status, 200, "{}", names.text());
-    places.insert("names".into(), names.text());
+    locations.insert("names".into(), names.text());
     // A backup seals all stores.
     let mut backup = Command::new(binary_path());
     backup.args(["data", "backup"]).arg(dir.path().join("backup")).arg("--data-dir").arg(&plan.data_dir);
     let backup = backup.args(["--url", &format!("http://{}", process.web)]).output().unwrap();
     assert!(backup.status.success(), "{}", String::from_utf8_lossy(&backup.stderr));
     assert!(process.terminate(DEADLINE).unwrap().success());
-    read_files(&plan.data_dir, &plan.data_dir, &mut places);
-    places.insert("log".into(), std::fs::read_to_string(dir.path().join("outrigger.log")).unwrap());
-    places.insert("forwarded".into(), forwarded.lock().unwrap().iter().map(|body| unpacked(body)).collect());
+    read_files(&plan.data_dir, &plan.data_dir, &mut locations);
+    locations.insert("log".into(), std::fs::read_to_string(dir.path().join("outrigger.log")).unwrap());
+    locations.insert("forwarded".into(), forwarded.lock().unwrap().iter().map(|body| unpacked(body)).collect());
 
     let secrets: Vec<&str> = requests.iter().map(|request| &*request.secret).chain([CARD, RESIDENT]).collect();
     let found = |text: &str| {
         secrets.iter().filter(|secret| text.contains(**secret)).map(|secret| (*secret).to_owned()).collect()
     };
-    let places = places.into_iter().map(|(place, text)| (place, found(&text)));
-    places.filter(|(_, found): &(_, BTreeSet<_>)| !found.is_empty()).collect()
+    let locations = locations.into_iter().map(|(location, text)| (location, found(&text)));
+    locations.filter(|(_, found): &(_, BTreeSet<_>)| !found.is_empty()).collect()
 }
 
 #[test]
@@ -310,7 +324,10 @@ fn check_reports_each_error_in_the_rules_with_its_place() {
         (15, "query"),
     ];
     for (line, key) in errors {
-        assert!(told.lines().any(|own| own.contains(&format!(":{line}:")) && own.contains(key)), "{key}: {told}");
+        assert!(
+            told.lines().any(|candidate| candidate.contains(&format!(":{line}:")) && candidate.contains(key)),
+            "{key}: {told}"
+        );
     }
 }
 
@@ -331,7 +348,7 @@ mod suite_sdks {
                 "outrigger_masked_values_total{tenant=\"default\",signal=\"spans\",rule=\"email\"} 9",
                 "outrigger_rule_dropped_records_total{tenant=\"default\",signal=\"logs\",rule=\"health\"} 9",
             ] {
-                assert!(metrics.lines().any(|own| own == line), "{line} is not in {metrics}");
+                assert!(metrics.lines().any(|candidate| candidate == line), "{line} is not in {metrics}");
             }
             // Rules that have matched nothing are listed too, but only for their signal.
             let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
@@ -356,7 +373,7 @@ mod suite_sdks {
     #[test]
     fn without_rules_the_same_search_finds_the_secrets() {
         let found = leaks("", |_| {});
-        let count = |place: &str| found.get(place).map_or(0, BTreeSet::len);
+        let count = |location: &str| found.get(location).map_or(0, BTreeSet::len);
         assert_eq!([count("wal"), count("forward"), count("forwarded")], [31; 3], "{found:?}");
         assert!(count("logs") >= 9 && count("spans") >= 9 && count("metrics") >= 9, "{found:?}");
     }

@@ -57,7 +57,8 @@ mod suite_sdks {
         let process = start_ready(&plan);
         let address = process.web;
 
-        let (web, otlp) = (format!("http://{address}"), format!("http://{}", process.otlp_http));
+        let web = format!("http://{address}");
+        let otlp = format!("http://{}", process.otlp_http);
         let lasting = ["--incident", "slow-tenant", "--incident", "memory-leak", "--incident", "poison-message"];
         for (tenant, incidents) in [("mill", &lasting[..]), ("shop", &[])] {
             let mut demo = Command::new(binary_path());

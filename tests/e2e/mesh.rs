@@ -41,17 +41,18 @@ impl Spans {
         tags: &[(&str, &str)],
     ) -> Parent {
         let step = Duration::from_millis(1);
-        let own = Parent { span: self.0.len() + 1, start: parent.start + step, took: parent.took - 2 * step, ..parent };
+        let this_span =
+            Parent { span: self.0.len() + 1, start: parent.start + step, took: parent.took - 2 * step, ..parent };
         let attributes = |pairs: &[(&str, &str)]| -> Vec<Value> {
             pairs.iter().map(|(key, value)| json!({ "key": key, "value": { "stringValue": value } })).collect()
         };
         let span = json!({
-            "traceId": format!("{:032x}", own.trace), "spanId": format!("{:016x}", own.span), "parentSpanId": format!("{:016x}", parent.span),
+            "traceId": format!("{:032x}", this_span.trace), "spanId": format!("{:016x}", this_span.span), "parentSpanId": format!("{:016x}", parent.span),
             "name": name, "kind": kind, "attributes": attributes(tags),
-            "startTimeUnixNano": own.start.as_nanos().to_string(), "endTimeUnixNano": (own.start + own.took).as_nanos().to_string(),
+            "startTimeUnixNano": this_span.start.as_nanos().to_string(), "endTimeUnixNano": (this_span.start + this_span.took).as_nanos().to_string(),
         });
         self.0.push(json!({ "resource": { "attributes": attributes(resource) }, "scopeSpans": [{ "spans": [span] }] }));
-        own
+        this_span
     }
 
     /// Adds the span of a proxy that sends no more than it must.
@@ -73,28 +74,35 @@ impl Spans {
 #[track_caller]
 fn wait_for(process: &mut OutriggerProcess, signal: &str, count: usize) {
     let web = process.web;
-    let look = || {
-        let accounts = testkit::api_client::ledger(web, None)?;
-        Ok(accounts.iter().any(|own| own.tenant == "default" && own.signal == signal && own.stored >= count as u64))
-    };
-    process.wait_until("stored all that was sent", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
+    process
+        .wait_until("stored all that was sent", DEADLINE, || {
+            let accounts = testkit::api_client::ledger(web, None)?;
+            Ok(accounts.iter().any(|account| {
+                account.tenant == "default" && account.signal == signal && account.stored >= count as u64
+            }))
+        })
+        .unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// Each node or edge as `name requests/errors`, with what its proxy retried and refused.
 fn lines(graph: &Value, list: &str) -> Vec<String> {
-    let line = |row: &Value| {
-        let names: Vec<&str> = ["name", "from", "to"].iter().filter_map(|key| row[key].as_str()).collect();
-        let mut line = format!("{} {}/{}", names.join(" > "), row["requests"], row["errors"]);
-        let proxy = &row["proxy"];
-        if proxy["retries"].as_u64().is_some_and(|retries| retries > 0) {
-            line += &format!(" retries={}", proxy["retries"]);
-        }
-        for refused in proxy["refused"].as_array().into_iter().flatten() {
-            line += &format!(" {}={}", refused["reason"].as_str().unwrap(), refused["requests"]);
-        }
-        line + if proxy["is_only_source"] == true { " (sidecar only)" } else { "" }
-    };
-    graph[list].as_array().unwrap().iter().map(line).collect()
+    graph[list]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|row| {
+            let names: Vec<&str> = ["name", "from", "to"].iter().filter_map(|key| row[key].as_str()).collect();
+            let mut line = format!("{} {}/{}", names.join(" > "), row["requests"], row["errors"]);
+            let proxy = &row["proxy"];
+            if proxy["retries"].as_u64().is_some_and(|retries| retries > 0) {
+                line += &format!(" retries={}", proxy["retries"]);
+            }
+            for refused in proxy["refused"].as_array().into_iter().flatten() {
+                line += &format!(" {}={}", refused["reason"].as_str().unwrap(), refused["requests"]);
+            }
+            line + if proxy["is_only_source"] == true { " (sidecar only)" } else { "" }
+        })
+        .collect()
 }
 
 #[track_caller]
@@ -119,7 +127,9 @@ fn sixty_services_with_sidecars_and_a_gateway_are_61_nodes() {
             spans.add_proxy(spans.begin(Duration::from_mins(1)), "istio-ingressgateway.istio-system", CLIENT, "any");
         for number in first..first + 6 {
             let (name, namespace) = service(number);
-            let (of_istio, has_sdk, is_last) = (format!("{name}.{namespace}"), number % 3 != 0, number == first + 5);
+            let of_istio = format!("{name}.{namespace}");
+            let has_sdk = number % 3 != 0;
+            let is_last = number == first + 5;
             let of_linkerd = [
                 ("service.name", "linkerd-proxy"),
                 ("linkerd.io/proxy-deployment", &name),
@@ -156,10 +166,10 @@ fn sixty_services_with_sidecars_and_a_gateway_are_61_nodes() {
         (name, _) => name,
     };
     let graph = ask(&process, "/api/v1/services/graph");
-    let node = |number: usize| {
-        format!("{} 1/0{}", label(number), if number.is_multiple_of(3) { " (sidecar only)" } else { "" })
-    };
-    let mut nodes: Vec<String> = (0..60).map(node).chain([format!("{GATEWAY} 10/0")]).collect();
+    let mut nodes: Vec<String> = (0..60)
+        .map(|number| format!("{} 1/0{}", label(number), if number.is_multiple_of(3) { " (sidecar only)" } else { "" }))
+        .chain([format!("{GATEWAY} 10/0")])
+        .collect();
     nodes.sort();
     assert_eq!(lines(&graph, "nodes"), nodes);
     let caller = |number: usize| if number.is_multiple_of(6) { GATEWAY.to_owned() } else { label(number - 1) };
@@ -200,7 +210,8 @@ mod suite_sdks {
             );
             calm.add_proxy(gateway, "stock.shop", SERVER, "stock");
         }
-        let (mut spans, mut access_lines) = (calm.0.len(), 0);
+        let mut spans = calm.0.len();
+        let mut access_lines = 0;
         calm.send(&mut process);
 
         let mesh = Mesh::start(dir.path(), &process);
@@ -215,8 +226,11 @@ mod suite_sdks {
             (2, "/stock/secret", 403, 3, 2),
             (1, "/nowhere", 404, 1, 1),
         ] {
-            (0..times).for_each(|_| assert_eq!(mesh.get(path, status == 403), status, "{path}"));
-            (spans, access_lines) = (spans + times * spans_each, access_lines + times * lines_each);
+            for _ in 0..times {
+                assert_eq!(mesh.get(path, status == 403), status, "{path}");
+            }
+            spans = spans + times * spans_each;
+            access_lines = access_lines + times * lines_each;
         }
         wait_for(&mut process, "spans", spans);
         // Each SDK logs two records for a request.
@@ -291,12 +305,12 @@ mod suite_sdks {
         ] {
             // The spans of the calm time count before the graph's ten minutes.
             let path = query(&format!("sum({series}) - (sum({series} offset 10m) or vector(0))"));
-            let look = || {
-                Ok(testkit::http_client::get(web, &path, DEADLINE)?.json().unwrap()["data"]["result"][0]["value"][1]
-                    == want)
-            };
             process
-                .wait_until("counted the spans", DEADLINE, look)
+                .wait_until("counted the spans", DEADLINE, || {
+                    Ok(testkit::http_client::get(web, &path, DEADLINE)?.json().unwrap()["data"]["result"][0]["value"]
+                        [1]
+                        == want)
+                })
                 .unwrap_or_else(|error| panic!("{series} is not {want}: {error}"));
         }
         mesh.stop();

@@ -30,8 +30,12 @@ fn check(process: &OutriggerProcess, token: &Token, text: &str, want: &[&str]) {
     let path = format!("/api/v1/names?q={}", percent_encoded(text));
     eventually(&format!("{text} finds {want:?}"), || {
         let response = request(process.web, "GET", &path, token, &Value::Null).json().unwrap();
-        let show = |hit: &Value| format!("{} {}", hit["kind"].as_str().unwrap(), hit["name"].as_str().unwrap());
-        let found: Vec<String> = response["names"].as_array().into_iter().flatten().map(show).collect();
+        let found: Vec<String> = response["names"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|hit| format!("{} {}", hit["kind"].as_str().unwrap(), hit["name"].as_str().unwrap()))
+            .collect();
         let is_right = found == want && response["cut_short"].is_null() && response["error"].is_null();
         if is_right { Ok(()) } else { Err(response.to_string()) }
     });
@@ -88,14 +92,19 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
         file.display()
     );
     let process = start_ready(&plan);
-    let (cache, queue) = (process.cache_http(), process.queue_http());
+    let cache = process.cache_http();
+    let queue = process.queue_http();
     check(&process, &member, "refund", &[]);
     send_telemetry(&process, &owner);
     send(queue, "POST", "/api/v1/queue/topics/refund-requests/messages", &owner, &json!("hello"));
     send(cache, "PUT", "/v1/cache/refund-limits/7", &owner, &json!(1));
 
-    let (service, metric, field) = ("service refunds", "metric refund_backlog", "field refund.reason");
-    let (topic, namespace, operation) = ("topic refund-requests", "namespace refund-limits", "operation POST /refund");
+    let service = "service refunds";
+    let metric = "metric refund_backlog";
+    let field = "field refund.reason";
+    let topic = "topic refund-requests";
+    let namespace = "namespace refund-limits";
+    let operation = "operation POST /refund";
     check(&process, &owner, "refund", &[service, namespace, metric, topic, field, operation]);
     check(&process, &reader, "refund", &[service, metric, field, operation]);
     check(&process, &stranger, "refund", &[]);

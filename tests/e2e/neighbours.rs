@@ -34,7 +34,7 @@ const BIG_SERIES: usize = 10_000;
 
 /// Where everything listens, and what each caller shows.
 #[derive(Clone)]
-pub(crate) struct Place {
+pub(crate) struct Endpoints {
     otlp_http: SocketAddr,
     web: SocketAddr,
     cache: SocketAddr,
@@ -52,7 +52,7 @@ pub(crate) struct Place {
     responses: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
-impl Place {
+impl Endpoints {
     fn count_response(&self, status: String) {
         *self.responses.lock().unwrap().entry(status).or_default() += 1;
     }
@@ -87,7 +87,7 @@ struct Lengths {
     record_count: u64,
 }
 
-struct Figures {
+struct Stats {
     quiet_ms: u128,
     worst_ms: u128,
     peak_mib: u64,
@@ -102,20 +102,20 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
     };
     let dir = tempfile::tempdir().unwrap();
     let refusers = Refusers::start();
-    let (process, place) = start(dir.path(), &refusers);
-    prepare(&place, &refusers);
-    let senders = crowds::send_records(&place, lengths.record_count);
+    let (process, endpoints) = start(dir.path(), &refusers);
+    prepare(&endpoints, &refusers);
+    let senders = crowds::send_records(&endpoints, lengths.record_count);
     println!(
         "ack_wait_ms_max {}\nack_refused {} of {}",
         senders.worst_wait.as_millis(),
         senders.refusals.len(),
         senders.requests
     );
-    let dashboard = crowds::open_dashboard(&place);
+    let dashboard = crowds::open_dashboard(&endpoints);
     println!("board_refused {} of {}", dashboard.refusals.len(), dashboard.requests);
-    let figures = run(&process, &place, &lengths);
-    let Figures { quiet_ms, worst_ms, peak_mib, unanswered } = figures;
-    let lost = refusers.lost(&place, dir.path());
+    let stats = run(&process, &endpoints, &lengths);
+    let Stats { quiet_ms, worst_ms, peak_mib, unanswered } = stats;
+    let lost = refusers.lost(&endpoints, dir.path());
     println!(
         "worst_wait_ms {} (quiet: {quiet_ms})\npeak_rss_mib {peak_mib}\nlost {}",
         worst_ms.saturating_sub(quiet_ms),
@@ -136,10 +136,10 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
     assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
-fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place) {
+fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Endpoints) {
     let witness = new_token("witness", "ingest,query,cache,queue,admin", &["good"]);
-    let one = |scope: &str| new_token(&format!("only-{scope}"), scope, &["bad"]);
-    let [ingest, query, cache_token, queue_token] = ["ingest", "query", "cache", "queue"].map(one);
+    let [ingest, query, cache_token, queue_token] =
+        ["ingest", "query", "cache", "queue"].map(|scope| new_token(&format!("only-{scope}"), scope, &["bad"]));
     let file = dir.join("tokens.yaml");
     write_tokens(&file, &[&witness, &ingest, &query, &cache_token, &queue_token]);
     let mut plan = ProcessPlan::in_dir(dir);
@@ -162,7 +162,7 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
             Ok(HttpConnection::connect(web, DEADLINE)?.request("GET", "/healthz", &[], &[])?.status == 200)
         })
         .unwrap();
-    let place = Place {
+    let endpoints = Endpoints {
         otlp_http: process.otlp_http,
         web,
         cache: process.cache_resp(),
@@ -176,51 +176,54 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
         is_over: Arc::default(),
         responses: Arc::default(),
     };
-    (process, place)
+    (process, endpoints)
 }
 
 /// What attacks ask about.
-fn prepare(place: &Place, refusers: &Refusers) {
+fn prepare(endpoints: &Endpoints, refusers: &Refusers) {
     let now =
         basics::Timestamp(i64::try_from(std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_nanos()).unwrap());
     for round in 0..4 {
         let time = (now.0 - (4 - round) * 15_000_000_000).to_string();
-        let point = |id: usize| {
-            json!({ "asInt": round.to_string(), "timeUnixNano": time,
+        let points: Vec<Value> = (0..BIG_SERIES)
+            .map(|id| {
+                json!({ "asInt": round.to_string(), "timeUnixNano": time,
                     "attributes": [{ "key": "id", "value": { "stringValue": id.to_string() } }] })
-        };
-        let points: Vec<Value> = (0..BIG_SERIES).map(point).collect();
+            })
+            .collect();
         let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [{ "name": "big", "gauge": { "dataPoints": points } }] }] }] });
-        let response = ask(place.otlp_http, &place.ingest, "POST", "/v1/metrics", body.to_string().as_bytes()).unwrap();
+        let response =
+            ask(endpoints.otlp_http, &endpoints.ingest, "POST", "/v1/metrics", body.to_string().as_bytes()).unwrap();
         assert_eq!(response.status, 200, "{}", response.text());
     }
-    crowds::send_spans(place);
-    refusers.subscribe(place);
+    crowds::send_spans(endpoints);
+    refusers.subscribe(endpoints);
 }
 
-fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths) -> Figures {
-    let witnesses = Witnesses::begin(place);
+fn run(process: &OutriggerProcess, endpoints: &Endpoints, lengths: &Lengths) -> Stats {
+    let witnesses = Witnesses::begin(endpoints);
     thread::sleep(lengths.quiet);
     let quiet = witnesses.take();
     println!("{:<34} {}", "quiet", quiet);
-    let (mut worst_ms, mut unanswered) = (0, quiet.unanswered());
+    let mut worst_ms = 0;
+    let mut unanswered = quiet.unanswered();
     for (name, threads, attack) in ATTACKS {
-        let place = Place { is_over: Arc::default(), responses: Arc::default(), ..place.clone() };
+        let endpoints = Endpoints { is_over: Arc::default(), responses: Arc::default(), ..endpoints.clone() };
         let begun = Instant::now();
         thread::scope(|scope| {
             for number in 0..*threads {
-                let place = place.clone();
+                let endpoints = endpoints.clone();
                 scope.spawn(move || {
-                    while !place.is_over() {
-                        attack(&place, number);
+                    while !endpoints.is_over() {
+                        attack(&endpoints, number);
                     }
                 });
             }
             thread::sleep(lengths.attack.saturating_sub(begun.elapsed()));
-            place.is_over.store(true, Ordering::Release);
+            endpoints.is_over.store(true, Ordering::Release);
         });
         let seen = witnesses.take();
-        let responses = place.responses.lock().unwrap();
+        let responses = endpoints.responses.lock().unwrap();
         println!("{name:<34} {seen}{} MiB  {responses:?}", peak_mib(process));
         if is_soak() && name.ends_with("generated") {
             assert!(responses.contains_key("200") || responses.contains_key("+OK"), "{name}: no input was valid");
@@ -231,7 +234,7 @@ fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths) -> Figures 
     let last = witnesses.end();
     worst_ms = worst_ms.max(last.worst_ms());
     unanswered.extend(last.unanswered());
-    Figures { quiet_ms: quiet.worst_ms(), worst_ms, peak_mib: peak_mib(process), unanswered }
+    Stats { quiet_ms: quiet.worst_ms(), worst_ms, peak_mib: peak_mib(process), unanswered }
 }
 
 /// The most that was resident so far. The id is that of the process itself: `prlimit` becomes what it starts.

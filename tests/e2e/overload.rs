@@ -93,7 +93,8 @@ fn check_hurtful(status_wanted: u16, headers: &[(&str, &str)], body: &[u8], grow
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let before = begin_peak(&process);
-    let (address, stop) = (process.otlp_http, std::sync::atomic::AtomicBool::new(false));
+    let address = process.otlp_http;
+    let stop = std::sync::atomic::AtomicBool::new(false);
     std::thread::scope(|scope| {
         let served = scope.spawn(|| {
             let mut load = LogLoad::new("good", 1, start_time());
@@ -221,13 +222,14 @@ mod suite_limits {
 
     /// Opens connections that each send `start`, as far as it is read, and then wait.
     fn stalled_connections(at: SocketAddr, count: usize, start: &[u8]) -> Vec<TcpStream> {
-        let stall = |_| {
-            let mut stream = TcpStream::connect(at).unwrap();
-            stream.set_write_timeout(Some(Duration::from_millis(100))).unwrap();
-            basics::ignore_error(stream.write_all(start), "a listener without memory stops reading");
-            stream
-        };
-        (0..count).map(stall).collect()
+        (0..count)
+            .map(|_| {
+                let mut stream = TcpStream::connect(at).unwrap();
+                stream.set_write_timeout(Some(Duration::from_millis(100))).unwrap();
+                basics::ignore_error(stream.write_all(start), "a listener without memory stops reading");
+                stream
+            })
+            .collect()
     }
 
     #[test]

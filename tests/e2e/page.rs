@@ -15,7 +15,7 @@ const KEPT_PICTURES: &str = "OUTRIGGER_PICTURES";
 
 /// Runs the browser tests of one file against a server, with more variables for them.
 #[track_caller]
-fn look(process: &OutriggerProcess, file: &str, variables: &[(&str, &str)]) {
+fn run_browser(process: &OutriggerProcess, file: &str, variables: &[(&str, &str)]) {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/web/ui/web");
     let is_ready = sources.join("node_modules/vitest").is_dir();
     assert!(is_ready, "the page's packages are not installed; run `cargo xtask test browser`");
@@ -30,7 +30,8 @@ fn look(process: &OutriggerProcess, file: &str, variables: &[(&str, &str)]) {
         .stdin(Stdio::null())
         .output()
         .unwrap();
-    let (told, complained) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let told = String::from_utf8_lossy(&output.stdout);
+    let complained = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{told}\n{complained}\n{}", process.printed());
 }
 
@@ -51,7 +52,7 @@ fn demo(process: &OutriggerProcess, more: &[&str]) {
 fn check(file: &str) {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
-    look(&process, file, &[]);
+    run_browser(&process, file, &[]);
     stopped_cleanly(process);
 }
 
@@ -68,10 +69,10 @@ mod suite_browser {
             demo(server, &["--rate", "2", "--incident", incident]);
         }
         let [_, leak, poison] = servers.each_ref().map(|server| format!("http://{}", server.web));
-        look(&servers[0], "tasks", &[("OUTRIGGER_MEMORY_LEAK", &leak), ("OUTRIGGER_POISON_MESSAGE", &poison)]);
-        servers.into_iter().for_each(|server| {
+        run_browser(&servers[0], "tasks", &[("OUTRIGGER_MEMORY_LEAK", &leak), ("OUTRIGGER_POISON_MESSAGE", &poison)]);
+        for server in servers {
             stopped_cleanly(server);
-        });
+        }
     }
 
     #[test]
@@ -99,7 +100,7 @@ mod suite_browser {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
         demo(&process, &["--rate", "2"]);
-        look(&process, "tests/file", &[("OUTRIGGER_BIN", &binary_path().to_string_lossy())]);
+        run_browser(&process, "tests/file", &[("OUTRIGGER_BIN", &binary_path().to_string_lossy())]);
         stopped_cleanly(process);
     }
 
@@ -118,7 +119,7 @@ mod suite_browser {
         let rules = r#"{ files: [alerts.yml], interval: 1s, webhooks: ["http://127.0.0.1:1/hook"] }"#;
         let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-        look(&process, "tests/alerts", &[]);
+        run_browser(&process, "tests/alerts", &[]);
         stopped_cleanly(process);
     }
 
@@ -136,7 +137,7 @@ mod suite_browser {
         let mut plan = ProcessPlan::in_dir(dir.path());
         plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
         let process = start_ready(&plan);
-        look(
+        run_browser(
             &process,
             "token",
             &[("OUTRIGGER_TOKEN", &reader.secret), ("OUTRIGGER_TOKEN_FILE", file.to_str().unwrap())],

@@ -7,7 +7,7 @@ use std::time::Duration;
 use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::{require_program, rounds};
-use tests::oracle::Kept;
+use tests::oracle::CheckCounts;
 use tests::power_cut::{CutDisk, CutImage};
 use tests::senders::{History, LoadPlan, Senders, SentRequest};
 use tests::syscall_faults::lying_sync_wrapper;
@@ -19,7 +19,7 @@ struct Cut {
 }
 
 /// Runs a collector under `wrapper` on a disk, cuts the power `count` times under load, and says what each cut left.
-fn cut_and_check(wrapper: Vec<String>, count: usize) -> Vec<Kept> {
+fn cut_and_check(wrapper: Vec<String>, count: usize) -> Vec<CheckCounts> {
     let dir = tempfile::tempdir().unwrap();
     let disk_dir = dir.path().join("disk");
     std::fs::create_dir(&disk_dir).unwrap();
@@ -54,7 +54,7 @@ fn cut_and_check(wrapper: Vec<String>, count: usize) -> Vec<Kept> {
 }
 
 /// Starts a collector on what the cut left and compares.
-fn check_after(plan: &ProcessPlan, cut: Cut, all_sent: &[SentRequest], dir: &Path) -> Kept {
+fn check_after(plan: &ProcessPlan, cut: Cut, all_sent: &[SentRequest], dir: &Path) -> CheckCounts {
     // Requests sent between the reading of the history and the cut may be present: they were not acknowledged before it.
     let mut history = all_sent.to_vec();
     for (index, request) in history.iter_mut().enumerate() {

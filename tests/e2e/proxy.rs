@@ -30,7 +30,8 @@ struct Proxy {
 impl Proxy {
     fn start() -> Proxy {
         require_program("tinyproxy");
-        let (dir, address) = (tempfile::tempdir().unwrap(), reserve_address().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let address = reserve_address().unwrap();
         let [hosts, config] = ["hosts", "tinyproxy.conf"].map(|name| dir.path().join(name));
         fs::write(&hosts, HOSTS).unwrap();
         // `Bind` keeps its outgoing connections on this machine.
@@ -107,7 +108,8 @@ fn https_is_forwarded_through_a_tunnel() {
 
 #[test]
 fn plain_http_is_proxied_except_for_no_proxy_and_loopback_and_waits_out_an_outage() {
-    let (proxy, address) = (Proxy::start(), reserve_address().unwrap());
+    let proxy = Proxy::start();
+    let address = reserve_address().unwrap();
     let hosts = [("central", "central.test"), ("direct", "direct.test"), ("local", "127.0.0.1")];
     let forward =
         hosts.map(|(name, host)| json!({ "name": name, "endpoint": format!("http://{host}:{}", address.port()) }));

@@ -48,8 +48,9 @@ impl QueueProcess {
         process.address = eventually("the queue is ready", || {
             let printed = fs::read_to_string(dir.join("log")).unwrap_or_default();
             assert!(process.child.try_wait().unwrap().is_none(), "it ended; it printed:\n{printed}");
-            let is_ready = |at: &SocketAddr| get(*at, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
-            listening_address(&printed, "queue HTTP").filter(is_ready).ok_or(printed)
+            listening_address(&printed, "queue HTTP")
+                .filter(|at| get(*at, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200))
+                .ok_or(printed)
         });
         process
     }
@@ -127,7 +128,8 @@ fn a_waiting_pull_gets_no_message_after_its_token_is_revoked() {
 #[test]
 fn no_acknowledged_message_is_lost_or_settled_one_comes_back_when_the_queue_is_killed_under_load() {
     let dir = tempfile::tempdir().unwrap();
-    let (answered, stop) = (Arc::new(Mutex::new(BTreeSet::new())), AtomicBool::new(false));
+    let answered = Arc::new(Mutex::new(BTreeSet::new()));
+    let stop = AtomicBool::new(false);
     let mut settled = BTreeSet::new();
     for round in 0..rounds(6, 200) {
         let mut process = QueueProcess::start(dir.path());
@@ -140,7 +142,9 @@ fn no_acknowledged_message_is_lost_or_settled_one_comes_back_when_the_queue_is_k
         let wanted = answered.lock().unwrap().len() + 20;
         std::thread::scope(|scope| {
             for publisher in 0..4 {
-                let (answered, stop, address) = (&answered, &stop, process.address);
+                let answered = &answered;
+                let stop = &stop;
+                let address = process.address;
                 scope.spawn(move || publish_until_killed(address, &format!("{round}-{publisher}"), stop, answered));
             }
             eventually("messages are published", || answered.lock().unwrap().len() >= wanted);

@@ -27,8 +27,8 @@ mod suite_docs {
         let dir = tempfile::tempdir().unwrap();
         let collector = Collector::start(dir.path(), "");
         assert!(collector.shell("outrigger demo --once --seed 7").output().unwrap().status.success());
-        let run = |page: &String| collector.run_page(page, tempfile::tempdir().unwrap().path());
-        let block_count: usize = documentation().iter().map(run).sum();
+        let block_count: usize =
+            documentation().iter().map(|page| collector.run_page(page, tempfile::tempdir().unwrap().path())).sum();
         assert!(block_count >= 100, "the pages show only {block_count} blocks of commands");
     }
 }

@@ -3,14 +3,14 @@
 
 use crate::endings::{balanced, stopped_cleanly};
 use serde_json::Value;
-use testkit::api_client::{Found, search_all};
+use testkit::api_client::{SearchHits, search_all};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
 use tests::real_input::{Encoding, Fleet};
 
 /// Searches until `count` records are found.
 #[track_caller]
-fn find(process: &OutriggerProcess, query: &str, count: usize) -> Found {
+fn find(process: &OutriggerProcess, query: &str, count: usize) -> SearchHits {
     let found = eventually(&format!("{query} finds {count} records"), || {
         let found = search_all(process.web, query).unwrap();
         if found.records.len() >= count { Ok(found) } else { Err(found) }
@@ -19,7 +19,7 @@ fn find(process: &OutriggerProcess, query: &str, count: usize) -> Found {
     found
 }
 
-fn bodies_of(found: &Found, service: &str) -> Vec<Value> {
+fn service_bodies(found: &SearchHits, service: &str) -> Vec<Value> {
     let of_service = found.records.iter().filter(|record| record["service"] == service);
     of_service.map(|record| record["body"].clone()).collect()
 }
@@ -39,10 +39,10 @@ fn check(python: Encoding, node: Encoding) {
 
     // One line of the gateway and two of the service.
     let found = find(&process, &format!("trace_id:{checkout_trace}"), 3);
-    let access = bodies_of(&found, "edge");
+    let access = service_bodies(&found, "edge");
     assert!(access.len() == 1 && access[0].as_str().unwrap().starts_with("GET /checkout/7 200 "), "{access:?}");
     assert_eq!(
-        bodies_of(&found, "checkout"),
+        service_bodies(&found, "checkout"),
         ["payment provider answered late, order o-4711 kept open", "checkout of basket /checkout/7 started"],
         "newest first"
     );
@@ -53,8 +53,8 @@ fn check(python: Encoding, node: Encoding) {
     assert!(warning["span_id"].as_str().is_some_and(|id| id.len() == 16));
 
     let found = find(&process, &format!("trace_id:{cart_trace}"), 3);
-    assert_eq!(bodies_of(&found, "edge").len(), 1);
-    let cart = bodies_of(&found, "cart");
+    assert_eq!(service_bodies(&found, "edge").len(), 1);
+    let cart = service_bodies(&found, "cart");
     assert!(cart.contains(&serde_json::json!("cart /cart/9 opened")), "{cart:?}");
     let structured = serde_json::json!({ "message": "stock service refused", "article": "a-17", "attempts": 3 });
     assert!(cart.contains(&structured), "{cart:?}");
@@ -67,7 +67,7 @@ fn check(python: Encoding, node: Encoding) {
     // The gateway began a trace of its own for the third request; its service continued it.
     let untraced = find(&process, "service:checkout \"/checkout/8\"", 1);
     let trace = untraced.records[0]["trace_id"].as_str().unwrap().to_owned();
-    assert_eq!(bodies_of(&find(&process, &format!("trace_id:{trace}"), 3), "edge").len(), 1);
+    assert_eq!(service_bodies(&find(&process, &format!("trace_id:{trace}"), 3), "edge").len(), 1);
 
     fleet.stop();
     let account = balanced(&process);

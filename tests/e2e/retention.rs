@@ -22,11 +22,10 @@ const RULES: &str = r#"  logs:
 fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let of_service = |service: &str| {
-        let record = |(age, level): (&u64, &str)| {
+        let records: Vec<Value> = ages.iter().flat_map(|age| [(age, "debug"), (age, "info")]).map(|(age, level)| {
             let time = format!("{}000000000", now - age * 86_400);
             json!({ "timeUnixNano": time, "severityText": level, "body": { "stringValue": format!("{service} {level} {age}") } })
-        };
-        let records: Vec<Value> = ages.iter().flat_map(|age| [(age, "debug"), (age, "info")]).map(record).collect();
+        }).collect();
         let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": service } }] });
         json!({ "resource": resource, "scopeLogs": [{ "logRecords": records }] })
     };
@@ -41,7 +40,8 @@ fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
 
 #[track_caller]
 fn wait_for(process: &mut OutriggerProcess, wanted: &[&str]) {
-    let (web, mut found) = (process.web, BTreeSet::new());
+    let web = process.web;
+    let mut found = BTreeSet::new();
     let waited = process.wait_until("expired the records", DEADLINE, || {
         let response = get(web, "/api/v1/logs/search?since=1000d&limit=100", DEADLINE)?.json()?;
         let records = response["records"].as_array().cloned().unwrap_or_default();
@@ -58,8 +58,11 @@ fn new_rules_expire_stored_records_by_service_and_level() {
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     assert_eq!(send(&process, &[1, 5, 20]), json!({}));
     let web = process.web;
-    let parts = || Ok(get(web, "/api/v1/ingest", DEADLINE)?.json()?["parts"]["records"].as_u64() >= Some(12));
-    process.wait_until("sealed the records", DEADLINE, parts).unwrap();
+    process
+        .wait_until("sealed the records", DEADLINE, || {
+            Ok(get(web, "/api/v1/ingest", DEADLINE)?.json()?["parts"]["records"].as_u64() >= Some(12))
+        })
+        .unwrap();
     assert!(process.terminate(DEADLINE).unwrap().success());
 
     let plan = ProcessPlan { collector_yaml: RULES.to_owned(), ..plan };
@@ -124,7 +127,8 @@ fn a_failed_trace_is_kept_whole_although_its_spans_are_in_several_parts() {
     let midnight = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() / 86_400 - 10) * 86_400;
     let span = |(name, trace, second, status): (&str, u8, u64, u8)| {
         let time = format!("{second}000000000");
-        let (trace, id) = (format!("{trace:032x}"), format!("{second:016x}"));
+        let trace = format!("{trace:032x}");
+        let id = format!("{second:016x}");
         json!({ "name": name, "traceId": trace, "spanId": id, "startTimeUnixNano": time, "endTimeUnixNano": time, "status": { "code": status } })
     };
     let spans = [
@@ -139,7 +143,8 @@ fn a_failed_trace_is_kept_whole_although_its_spans_are_in_several_parts() {
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes()).unwrap();
     let wait_for = |process: &mut OutriggerProcess, wanted: &[&str]| {
-        let (web, mut names) = (process.web, Vec::new());
+        let web = process.web;
+        let mut names = Vec::new();
         let waited = process.wait_until("kept these spans", DEADLINE, || {
             let found = get(web, "/api/v1/spans/search?since=100d", DEADLINE)?.json()?;
             names = found["records"].as_array().into_iter().flatten().map(|span| span["name"].clone()).collect();
@@ -149,8 +154,11 @@ fn a_failed_trace_is_kept_whole_although_its_spans_are_in_several_parts() {
     };
     wait_for(&mut process, &["child", "healthy child", "failed", "healthy parent", "parent", "too old"]);
     let log = dir.path().join("outrigger.log");
-    let is_sealed = || Ok(std::fs::read_to_string(&log)?.contains("written to parts signal=spans"));
-    process.wait_until("sealed the spans", DEADLINE, is_sealed).unwrap();
+    process
+        .wait_until("sealed the spans", DEADLINE, || {
+            Ok(std::fs::read_to_string(&log)?.contains("written to parts signal=spans"))
+        })
+        .unwrap();
     // Each start examines the parts anew.
     for _ in 0..2 {
         assert!(process.terminate(DEADLINE).unwrap().success());

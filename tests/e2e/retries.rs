@@ -29,11 +29,13 @@ fn check_kills(kill_count: usize) {
     let target = reserve_address().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB").with_small_heads();
     let plan = ProcessPlan { otlp_http: Some(target), ..plan };
-    let (is_over, repeated) = (AtomicBool::new(false), AtomicU64::new(0));
+    let is_over = AtomicBool::new(false);
+    let repeated = AtomicU64::new(0);
     let answered: Vec<AtomicU64> = (0..SENDERS).map(|_| AtomicU64::new(0)).collect();
     let (mut process, history) = thread::scope(|scope| {
         let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-        let (is_over, repeated) = (&is_over, &repeated);
+        let is_over = &is_over;
+        let repeated = &repeated;
         let run = |(number, answered)| move || Sender::new(target, number).run(is_over, answered, repeated);
         let senders: Vec<_> = (0..).zip(&answered).map(|sender| scope.spawn(run(sender))).collect();
         for round in 0..kill_count {

@@ -210,9 +210,11 @@ fn the_shipped_rules_work_in_the_default_tenant_and_name_metrics_that_exist() {
     let collector_yaml = format!("  rules: {{ files: [{}], interval: 1s }}\n", json!(rules));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_fast_timers();
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    let (web, mut queue) = (process.web, HttpConnection::connect(process.queue_http(), DEADLINE).unwrap());
+    let web = process.web;
+    let mut queue = HttpConnection::connect(process.queue_http(), DEADLINE).unwrap();
     let mut post = |path: &str, body: &Value| {
-        let (path, kind) = (format!("/api/v1/queue/topics/orders/{path}"), [("content-type", "application/json")]);
+        let path = format!("/api/v1/queue/topics/orders/{path}");
+        let kind = [("content-type", "application/json")];
         let response = queue.request("POST", &path, &kind, body.to_string().as_bytes()).unwrap();
         assert!(response.status < 300, "{}", response.text());
         response.json().unwrap_or_default()
@@ -223,9 +225,11 @@ fn the_shipped_rules_work_in_the_default_tenant_and_name_metrics_that_exist() {
     let mut cache = HttpConnection::connect(process.cache_http(), DEADLINE).unwrap();
     assert_eq!(cache.request("GET", "/v1/cache/user/7", &[], &[]).unwrap().status, 404);
     let shown = |path: &str| get(web, path, DEADLINE).unwrap().text();
-    let are_well =
-        || Ok(shown("/api/v1/rules").matches(r#""health":"ok""#).count() == text.matches("- alert:").count());
-    process.wait_until("evaluated all rules", DEADLINE, are_well).unwrap();
+    process
+        .wait_until("evaluated all rules", DEADLINE, || {
+            Ok(shown("/api/v1/rules").matches(r#""health":"ok""#).count() == text.matches("- alert:").count())
+        })
+        .unwrap();
     process
         .wait_until("alerted", DEADLINE, || {
             Ok(shown("/api/v1/alerting").contains("orders / billing has dead letters (1)"))
@@ -254,8 +258,9 @@ groups:
 fn a_rule_has_the_limits_of_a_query_and_needs_no_memory_of_queries() {
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(0);
-    let grow = |inner, _| format!("label_replace({inner}, `job`, `{}`, `job`, `(.*)`)", "$1".repeat(10));
-    let growing = (0..4).fold("queue_length".to_owned(), grow);
+    let growing = (0..4).fold("queue_length".to_owned(), |inner, _| {
+        format!("label_replace({inner}, `job`, `{}`, `job`, `(.*)`)", "$1".repeat(10))
+    });
     let rules = dir.path().join("rules.yml");
     // More than queries have memory for.
     let large = "count_over_time(vector(1)[15m:1ms])";
@@ -281,13 +286,12 @@ fn a_rule_has_the_limits_of_a_query_and_needs_no_memory_of_queries() {
 
 /// Sends errors of the service `cart` with an `order.type`, each this long ago.
 fn send_errors(process: &OutriggerProcess, errors: &[(&str, Duration)]) {
-    let record = |(kind, age): &(&str, Duration)| {
+    let service = json!([{ "key": "service.name", "value": { "stringValue": "cart" } }]);
+    let records: Vec<Value> = errors.iter().map(|(kind, age)| {
         let nanos = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() - *age).as_nanos().to_string();
         let attributes = json!([{ "key": "order.type", "value": { "stringValue": kind } }]);
         json!({ "timeUnixNano": nanos, "severityNumber": 17, "body": { "stringValue": "no" }, "attributes": attributes })
-    };
-    let service = json!([{ "key": "service.name", "value": { "stringValue": "cart" } }]);
-    let records: Vec<Value> = errors.iter().map(record).collect();
+    }).collect();
     let of_cart = json!({ "resource": { "attributes": service }, "scopeLogs": [{ "logRecords": records }] });
     let body = json!({ "resourceLogs": [of_cart] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
@@ -311,7 +315,8 @@ groups:
 "#;
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(0);
-    let (rules, url_file) = (dir.path().join("rules.yml"), dir.path().join("url"));
+    let rules = dir.path().join("rules.yml");
+    let url_file = dir.path().join("url");
     fs::write(&rules, SEARCHES).unwrap();
     fs::write(&url_file, format!("http://{hook}/hooks/T0SECRET?key=1\n")).unwrap();
     let chats = json!([{ "format": "discord", "url_file": url_file }]);
@@ -411,11 +416,13 @@ fn check_and_doctor_say_why_no_alert_arrives() {
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let web = process.web;
-    let is_failing = || Ok(get(web, "/api/v1/alerts/receivers", DEADLINE)?.text().contains(r#""failing":true"#));
-    process.wait_until("failed to deliver", DEADLINE, is_failing).unwrap();
+    process
+        .wait_until("failed to deliver", DEADLINE, || {
+            Ok(get(web, "/api/v1/alerts/receivers", DEADLINE)?.text().contains(r#""failing":true"#))
+        })
+        .unwrap();
     let no_sender = "the rules read the tenant `shop`, but no token or certificate may send to it";
-    let warned = || Ok(other.printed().contains(no_sender));
-    process.wait_until("saw the other one warn", DEADLINE, warned).unwrap();
+    process.wait_until("saw the other one warn", DEADLINE, || Ok(other.printed().contains(no_sender))).unwrap();
     assert!(!process.printed().contains("may send to it"), "{}", process.printed());
 
     // Both commands take the address from the configuration.

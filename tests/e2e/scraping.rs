@@ -70,7 +70,8 @@ fn the_samples_of_a_slow_exporter_have_the_time_at_which_it_answered() {
 #[test]
 fn no_list_error_log_or_label_shows_a_secret_of_a_target() {
     let dir = tempfile::tempdir().unwrap();
-    let (up, down) = (exporter(|| "carts 1\n".to_owned()), reserve_address().unwrap());
+    let up = exporter(|| "carts 1\n".to_owned());
+    let down = reserve_address().unwrap();
     let probe = json!({
         "job_name": "probe", "scrape_interval": "200ms", "params": { "module": ["http"], "api_key": ["hush-1"] },
         "static_configs": [{ "targets": [
@@ -134,8 +135,9 @@ mod suite_limits {
         let dir = tempfile::tempdir().unwrap();
         // It accepts nothing: the first connections wait in its backlog, and the others are never established.
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-        let hanging = |number| json!({ "targets": [silent.local_addr().unwrap()], "labels": { "n": number } });
-        let mut groups: Vec<Value> = (0..2_000).map(hanging).collect();
+        let mut groups: Vec<Value> = (0..2_000)
+            .map(|number| json!({ "targets": [silent.local_addr().unwrap()], "labels": { "n": number } }))
+            .collect();
         groups.push(json!({ "targets": [exporter(clock_page)] }));
         let job = json!({ "job_name": "a", "scrape_interval": "3s", "scrape_timeout": "2s", "static_configs": groups });
         let process = start_scraping(dir.path(), &json!([job]), "");

@@ -133,18 +133,18 @@ fn no_error_of_the_command_line_shows_a_secret() {
 #[test]
 fn the_start_text_the_log_check_and_doctor_show_no_secret_of_a_valid_configuration() {
     let dir = tempfile::tempdir().unwrap();
-    let away = reserve_address().unwrap();
+    let unreachable = reserve_address().unwrap();
     let rules = "groups: [{ name: a, interval: 1s, rules: [{ alert: Always, expr: vector(1) }] }]";
     std::fs::write(dir.path().join("rules.yml"), rules).unwrap();
     let collector_yaml = format!(
-        "  rules:\n    files: [{:?}]\n    alertmanagers: ['http://{away}/{MARKER}']\n    \
-         webhooks: ['http://{away}/{MARKER}?key={MARKER}']\n    chats: [{{ format: slack, url: 'http://{away}/{MARKER}' }}]\n  \
-         forward: [{{ name: central, endpoint: 'http://{away}/{MARKER}' }}]\n  \
-         bridges: {{ caches: [{{ name: shop, url: 'http://{away}/{MARKER}' }}] }}\n",
+        "  rules:\n    files: [{:?}]\n    alertmanagers: ['http://{unreachable}/{MARKER}']\n    \
+         webhooks: ['http://{unreachable}/{MARKER}?key={MARKER}']\n    chats: [{{ format: slack, url: 'http://{unreachable}/{MARKER}' }}]\n  \
+         forward: [{{ name: central, endpoint: 'http://{unreachable}/{MARKER}' }}]\n  \
+         bridges: {{ caches: [{{ name: shop, url: 'http://{unreachable}/{MARKER}' }}] }}\n",
         dir.path().join("rules.yml"),
     );
     let bridges = format!(
-        "cache: {{ backend: {{ url: 'redis://kim:{MARKER}@{away}' }} }}\nqueue: {{ backend: {{ url: 'amqp://kim:{MARKER}@{away}' }} }}\n"
+        "cache: {{ backend: {{ url: 'redis://kim:{MARKER}@{unreachable}' }} }}\nqueue: {{ backend: {{ url: 'amqp://kim:{MARKER}@{unreachable}' }} }}\n"
     );
     std::fs::write(dir.path().join("all.yaml"), format!("collector:\n{collector_yaml}{bridges}")).unwrap();
     let process = start_ready(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });

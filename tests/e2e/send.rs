@@ -166,9 +166,9 @@ impl Writer<'_> {
     /// Rotates as logrotate does with `compress` and `delaycompress`.
     fn rotate(&self, copies: bool) {
         let path = |suffix: &str| self.dir.join(format!("app.log{suffix}"));
-        (2..9).rev().for_each(|number| {
-            fs::rename(path(&format!(".{number}.gz")), path(&format!(".{}.gz", number + 1))).unwrap_or_default()
-        });
+        for number in (2..9).rev() {
+            fs::rename(path(&format!(".{number}.gz")), path(&format!(".{}.gz", number + 1))).unwrap_or_default();
+        }
         if let Ok(text) = fs::read(path(".1")) {
             fs::write(path(".2.gz"), gzip(&text)).unwrap();
             File::open(path(".2.gz"))
@@ -186,9 +186,10 @@ impl Writer<'_> {
     /// Waits until each line is stored, and checks that none is stored twice.
     #[track_caller]
     fn check(&self, process: &OutriggerProcess) {
-        let number =
-            |record: &serde_json::Value| record["body"].as_str().unwrap().split(' ').nth(1).unwrap().parse().unwrap();
-        let mut numbers: Vec<usize> = found(process, "line", self.count).iter().map(number).collect();
+        let mut numbers: Vec<usize> = found(process, "line", self.count)
+            .iter()
+            .map(|record| record["body"].as_str().unwrap().split(' ').nth(1).unwrap().parse().unwrap())
+            .collect();
         numbers.sort_unstable();
         assert!(numbers.into_iter().eq(1..=self.count));
     }
@@ -214,8 +215,8 @@ fn check_following(rotation: Rotation) {
     let copies = rotation == Rotation::CopyAndTruncate;
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");
-    let (mut writer, follow) =
-        (Writer { dir: dir.path(), count: 0 }, || Sender::start(&process, dir.path(), "-f app.log"));
+    let mut writer = Writer { dir: dir.path(), count: 0 };
+    let follow = || Sender::start(&process, dir.path(), "-f app.log");
     let sender = follow();
     writer.write();
     writer.check(&process);
@@ -281,8 +282,8 @@ fn files_that_begin_alike_are_told_apart() {
 fn following_loses_nothing_when_either_side_is_killed() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan { otlp_http: reserve_address().ok(), ..ProcessPlan::in_dir(dir.path()) };
-    let (process, mut writer) =
-        (OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap(), Writer { dir: dir.path(), count: 0 });
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let mut writer = Writer { dir: dir.path(), count: 0 };
     // Only this port stays the same after the restart.
     let arguments = format!("-f app.log --otlp http://{}", process.otlp_http);
     let sender = Sender::start(&process, dir.path(), &arguments);
@@ -319,11 +320,16 @@ mod suite_limits {
         let mut file = File::create(dir.path().join("large.log")).unwrap();
         let lines: String =
             (0..10_000).map(|order| format!("level=info msg=paid order={order} note={}\n", "x".repeat(60))).collect();
-        (0..200).for_each(|_| file.write_all(lines.as_bytes()).unwrap());
+        for _ in 0..200 {
+            file.write_all(lines.as_bytes()).unwrap();
+        }
         // One line without an end, and then one stack trace without an end.
         file.write_all(&vec![b'y'; 100 << 20]).unwrap();
-        (0..1_000).for_each(|_| file.write_all("\n\tat a.B(B.java:1)".repeat(5_000).as_bytes()).unwrap());
-        let (mut sender, mut peak_kib) = (Sender::start(&process, dir.path(), "large.log"), 0);
+        for _ in 0..1_000 {
+            file.write_all("\n\tat a.B(B.java:1)".repeat(5_000).as_bytes()).unwrap();
+        }
+        let mut sender = Sender::start(&process, dir.path(), "large.log");
+        let mut peak_kib = 0;
         while sender.0.try_wait().unwrap().is_none() {
             let status = fs::read_to_string(format!("/proc/{}/status", sender.0.id())).unwrap_or_default();
             let peak =

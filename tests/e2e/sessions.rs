@@ -60,7 +60,7 @@ impl Setup {
 
     /// Returns the key in the cookie.
     fn sign_in(&self) -> String {
-        key_of(&self.try_sign_in(&self.kim.secret, &[("origin", &self.origin())]))
+        response_key(&self.try_sign_in(&self.kim.secret, &[("origin", &self.origin())]))
     }
 
     fn cookie(&self, key: &str) -> String {
@@ -76,7 +76,8 @@ impl Setup {
     fn tail(&self, key: &str) -> impl Iterator<Item = String> + use<> {
         let mut stream = TcpStream::connect(self.process.web).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
-        let (host, cookie) = (self.process.web, self.cookie(key));
+        let host = self.process.web;
+        let cookie = self.cookie(key);
         write!(stream, "GET /api/v1/logs/tail HTTP/1.1\r\nhost: {host}\r\ncookie: {cookie}\r\n\r\n").unwrap();
         let begun = Instant::now();
         let mut lines =
@@ -92,7 +93,7 @@ fn ask(at: SocketAddr, method: &str, path: &str, headers: &[(&str, &str)], body:
 }
 
 #[track_caller]
-fn key_of(response: &HttpResponse) -> String {
+fn response_key(response: &HttpResponse) -> String {
     let line = response.header("set-cookie").unwrap_or_else(|| panic!("{}", response.text()));
     line.split(['=', ';']).nth(1).unwrap().to_owned()
 }
@@ -110,7 +111,8 @@ fn files_below(dir: &Path) -> Vec<PathBuf> {
 #[test]
 fn a_session_survives_a_crash_and_so_does_signing_out() {
     let setup = Setup::new("");
-    let (staying, leaving) = (setup.sign_in(), setup.sign_in());
+    let staying = setup.sign_in();
+    let leaving = setup.sign_in();
     let state = setup.ask(&staying, "GET", SESSION).json().unwrap();
     assert_eq!(state["signed_in"], json!({ "name": "kim", "tenants": ["shop", "bank"], "any_tenant": false }));
     let mut tail = setup.tail(&leaving);
@@ -157,7 +159,8 @@ fn a_session_ends_at_its_maximum_age() {
 #[test]
 fn other_sites_can_neither_use_a_session_nor_begin_or_end_one() {
     let setup = Setup::new("");
-    let (key, web) = (setup.sign_in(), setup.process.web);
+    let key = setup.sign_in();
+    let web = setup.process.web;
     let cookie = setup.cookie(&key);
     let with = |method: &str, path: &str, headers: &[(&str, &str)], body: &str| {
         ask(web, method, path, &[headers, &[("cookie", cookie.as_str())]].concat(), body)
@@ -207,7 +210,8 @@ fn other_sites_can_neither_use_a_session_nor_begin_or_end_one() {
 #[test]
 fn behind_a_proxy_with_https_only_a_cookie_that_no_other_host_can_set_counts() {
     let setup = Setup::new("");
-    let (web, port) = (setup.process.web, setup.process.web.port());
+    let web = setup.process.web;
+    let port = setup.process.web.port();
     let plain = setup.try_sign_in(&setup.kim.secret, &[("origin", &setup.origin())]);
     assert!(plain.header("set-cookie").unwrap().ends_with("; HttpOnly; SameSite=Strict"));
     let secure = setup.try_sign_in(&setup.kim.secret, &[("origin", &format!("https://{web}"))]);
@@ -216,10 +220,10 @@ fn behind_a_proxy_with_https_only_a_cookie_that_no_other_host_can_set_counts() {
 
     let status =
         |cookie: &str, proto| ask(web, "GET", SEARCH, &[("cookie", cookie), ("x-forwarded-proto", proto)], "").status;
-    let planted = setup.cookie(&key_of(&plain));
-    assert_eq!(status(&format!("__Host-outrigger-{port}={}", key_of(&secure)), "https"), 200);
+    let planted = setup.cookie(&response_key(&plain));
+    assert_eq!(status(&format!("__Host-outrigger-{port}={}", response_key(&secure)), "https"), 200);
     assert_eq!([status(&planted, "http"), status(&planted, "https")], [200, 401]);
-    assert_eq!(status(&format!("{planted}; {}", setup.cookie(&key_of(&secure))), "http"), 401);
+    assert_eq!(status(&format!("{planted}; {}", setup.cookie(&response_key(&secure))), "http"), 401);
 }
 
 #[test]

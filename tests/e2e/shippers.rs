@@ -75,7 +75,8 @@ fn check_relay(name: &'static str, ways: usize, command: impl FnOnce(&Path, Path
     );
     let secure = OutriggerProcess::start(&ProcessPlan { more_yaml, ..secure_plan }).unwrap();
     let process = start(dir.path(), UDP_AND_TCP);
-    let (input, ports) = (reserve_address().unwrap(), [syslog_addresses(&process), syslog_addresses(&secure)].concat());
+    let input = reserve_address().unwrap();
+    let ports = [syslog_addresses(&process), syslog_addresses(&secure)].concat();
     let [udp, tcp, tls, http, input_port] =
         [ports[0], ports[1], ports[2], process.otlp_http, input].map(|address| address.port());
     let values: [(&str, &dyn ToString); 5] =
@@ -147,7 +148,8 @@ fn syslog_ng_delivers() {
 
 #[test]
 fn nginx_and_haproxy_log_their_requests() {
-    let (dir, begun) = (tempfile::tempdir().unwrap(), now());
+    let dir = tempfile::tempdir().unwrap();
+    let begun = now();
     let process = start(dir.path(), UDP_AND_TCP);
     let [udp, tcp] = syslog_addresses(&process)[..] else { panic!("two listeners") };
     let [nginx, haproxy, nothing] = [(); 3].map(|()| reserve_address().unwrap());
@@ -178,9 +180,11 @@ fn nginx_and_haproxy_log_their_requests() {
 #[test]
 fn client_libraries_deliver() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut process, begun) = (start(dir.path(), UDP_AND_TCP), now());
-    let (installed, web, otlp) =
-        (real_input_dir().join("shippers"), format!("http://{}", process.web), format!("http://{}", process.otlp_http));
+    let mut process = start(dir.path(), UDP_AND_TCP);
+    let begun = now();
+    let installed = real_input_dir().join("shippers");
+    let web = format!("http://{}", process.web);
+    let otlp = format!("http://{}", process.otlp_http);
     let syslog: Vec<String> = syslog_addresses(&process).iter().map(|address| address.port().to_string()).collect();
     run(Command::new(installed.join("venv/bin/python"))
         .arg(source("clients.py"))
@@ -221,7 +225,8 @@ fn client_libraries_deliver() {
         .unwrap()
         .json()
         .unwrap();
-    let (client, server) = (&trace["spans"][0], &trace["spans"][1]);
+    let client = &trace["spans"][0];
+    let server = &trace["spans"][1];
     assert_eq!(
         (&server["parent_span_id"], &server["status_message"]),
         (&client["span_id"], &"no card".into()),
@@ -232,15 +237,18 @@ fn client_libraries_deliver() {
 }
 
 /// The series of a server, with their values if they do not depend on the moment.
-fn series_of(server: &Prometheus) -> BTreeMap<BTreeMap<String, String>, String> {
-    let steady = |series: tests::prometheus::Series| {
-        let name = series.labels["__name__"].as_str();
-        let is_steady = ["up", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"].contains(&name)
-            || series.labels["job"].starts_with("odd") && !name.starts_with("scrape_");
-        let value = if is_steady { format!("{:?}", series.values) } else { String::new() };
-        (series.labels, value)
-    };
-    server.now(r#"{job=~".+",job!="outrigger"}"#).into_iter().map(steady).collect()
+fn server_series(server: &Prometheus) -> BTreeMap<BTreeMap<String, String>, String> {
+    server
+        .now(r#"{job=~".+",job!="outrigger"}"#)
+        .into_iter()
+        .map(|series| {
+            let name = series.labels["__name__"].as_str();
+            let is_steady = ["up", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"].contains(&name)
+                || series.labels["job"].starts_with("odd") && !name.starts_with("scrape_");
+            let value = if is_steady { format!("{:?}", series.values) } else { String::new() };
+            (series.labels, value)
+        })
+        .collect()
 }
 
 #[test]
@@ -288,22 +296,26 @@ fn the_stored_series_equal_those_of_prometheus() {
     let ours = Prometheus::at(process.web, None);
     let check_equal = |present: &str| {
         eventually("both have the same series", || {
-            let (theirs, own) = (series_of(&prometheus), series_of(&ours));
-            let only = |one: &BTreeMap<_, _>, other: &BTreeMap<_, _>| {
+            let theirs = server_series(&prometheus);
+            let our_series = server_series(&ours);
+            let only = |left: &BTreeMap<_, _>, right: &BTreeMap<_, _>| {
                 format!(
                     "{:?}",
-                    one.iter().filter(|(labels, value)| other.get(*labels) != Some(*value)).take(5).collect::<Vec<_>>()
+                    left.iter()
+                        .filter(|(labels, value)| right.get(*labels) != Some(*value))
+                        .take(5)
+                        .collect::<Vec<_>>()
                 )
             };
-            let is_equal = theirs == own && own.len() > 300 && !ours.now(present).is_empty();
+            let is_equal = theirs == our_series && our_series.len() > 300 && !ours.now(present).is_empty();
             if is_equal {
                 Ok(())
             } else {
                 Err(format!(
                     "{} series; only theirs: {}; only ours: {}",
-                    own.len(),
-                    only(&theirs, &own),
-                    only(&own, &theirs)
+                    our_series.len(),
+                    only(&theirs, &our_series),
+                    only(&our_series, &theirs)
                 ))
             }
         });

@@ -56,13 +56,13 @@ fn spans_are_in_a_backup_and_damage_to_them_is_named() {
     spans_kept_whole(&mut process, &history.so_far());
     // Some of them are in parts by now, others in the log alone.
     let parts = plan.data_dir.join("spans/parts");
-    let sealed = || Ok(fs::read_dir(&parts)?.next().is_some());
-    process.wait_until("written spans to parts", DEADLINE, sealed).unwrap();
+    process.wait_until("written spans to parts", DEADLINE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
     Senders::start_spans(process.otlp_http, &load("late", 1), &history).join();
 
     let backup = dir.path().join("backup");
     let run = |arguments: &[&str]| Command::new(binary_path()).args(arguments).output().unwrap();
-    let (data, to) = (plan.data_dir.to_str().unwrap(), backup.to_str().unwrap());
+    let data = plan.data_dir.to_str().unwrap();
+    let to = backup.to_str().unwrap();
     let made = run(&["data", "backup", to, "--data-dir", data, "--url", &format!("http://{}", process.web)]);
     assert!(made.status.success(), "{made:?}");
     process.kill().unwrap();
@@ -88,7 +88,8 @@ fn deleted_spans_are_gone_from_everything_that_shows_them_also_after_a_kill() {
     let dir = tempfile::tempdir().unwrap();
     let plan = plan(dir.path());
     let process = start(&plan);
-    let (gone, kept) = (send_trace(&process, "gone", 6), send_trace(&process, "kept", 4));
+    let gone = send_trace(&process, "gone", 6);
+    let kept = send_trace(&process, "kept", 4);
     let query = json!({ "q": format!("trace_id:{gone}") }).to_string();
     let response = post(&process, process.web, "/api/v1/spans/delete", query.as_bytes());
     assert_eq!((response.status, &response.json().unwrap()["deleted"]), (200, &json!(6)), "{}", response.text());
@@ -128,7 +129,8 @@ fn grafana_reads_services_traces_and_dependencies_as_from_jaeger() {
     assert_eq!(ask("/api/services/stock/operations"), json!(["step 2 of 4", "step 3 of 4"]));
 
     let micros = |seconds: i64| (start_time().0 / 1_000 + seconds * 1_000_000).to_string();
-    let (from, to) = (micros(-600), micros(600));
+    let from = micros(-600);
+    let to = micros(600);
     // With all that its form has.
     let found = ask(&format!(
         "/api/traces?service=stock&operation=step%202%20of%204&tags=%7B%22span.kind%22%3A%22server%22%7D&minDuration=500us\
@@ -141,7 +143,8 @@ fn grafana_reads_services_traces_and_dependencies_as_from_jaeger() {
     assert_eq!(traces[0], trace);
     check_trace(&trace, &id);
 
-    let (now, day) = (start_time().0 / 1_000_000 + 120_000, 24 * 3_600_000);
+    let now = start_time().0 / 1_000_000 + 120_000;
+    let day = 24 * 3_600_000;
     let calls = ask(&format!("/api/dependencies?endTs={now}&lookback={day}"));
     let call = &calls[0];
     assert_eq!((&call["parent"], &call["child"], &call["callCount"]), (&json!("shop"), &json!("stock"), &json!(1)));
@@ -155,18 +158,18 @@ fn check_trace(trace: &Value, id: &str) {
     assert!(trace["traceID"] == id && trace["warnings"].is_null(), "{trace:#}");
     let spans = trace["spans"].as_array().unwrap();
     assert_eq!(spans.len(), 4);
-    for (place, span) in spans.iter().enumerate() {
+    for (index, span) in spans.iter().enumerate() {
         assert_eq!(span["traceID"], id);
-        assert_eq!(span["operationName"], format!("step {place} of 4"));
+        assert_eq!(span["operationName"], format!("step {index} of 4"));
         let process = &trace["processes"][span["processID"].as_str().unwrap()];
-        assert_eq!(process["serviceName"], if place < 2 { "shop" } else { "stock" });
+        assert_eq!(process["serviceName"], if index < 2 { "shop" } else { "stock" });
         assert!(are_tags(&process["tags"]) && are_tags(&span["tags"]), "{trace:#}");
         assert!(span["flags"].is_u64() && span["logs"].is_array(), "{span:#}");
-        let steps = i64::try_from(place).unwrap();
+        let steps = i64::try_from(index).unwrap();
         assert_eq!(span["startTime"].as_i64().unwrap() - spans[0]["startTime"].as_i64().unwrap(), steps * 1_000);
         assert_eq!(span["duration"], (8 - 2 * steps) * 1_000);
         let parents: Vec<&Value> = span["references"].as_array().unwrap().iter().collect();
-        let wanted = place
+        let wanted = index
             .checked_sub(1)
             .map(|parent| json!({ "refType": "CHILD_OF", "traceID": id, "spanID": spans[parent]["spanID"] }));
         assert_eq!(parents, wanted.iter().collect::<Vec<_>>());

@@ -59,7 +59,8 @@ fn attributes(map: &Value) -> Vec<Value> {
 }
 
 fn body(request: usize, number: usize, time: Timestamp, trace_id: &str) -> Value {
-    let (status, late) = (200 + number * 2, if request == 8 || number == 12 { r#""late":7,"# } else { "" });
+    let status = 200 + number * 2;
+    let late = if request == 8 || number == 12 { r#""late":7,"# } else { "" };
     match number % 4 {
         _ if number < ODD_LINES.len() && (request < 9 || number == 0) => json!(ODD_LINES[number]),
         _ if request == 9 => json!("a part without frequent fields"),
@@ -75,9 +76,10 @@ fn body(request: usize, number: usize, time: Timestamp, trace_id: &str) -> Value
 /// Serves as a log record and as a span, since OTLP ignores unknown fields.
 fn record(request: usize, number: usize) -> Value {
     let ordinal = request * RECORDS + number;
-    let (time, trace_id) = (Timestamp(START.0 + i64::try_from(ordinal).unwrap()), format!("{:032x}", ordinal + 0xabc));
+    let time = Timestamp(START.0 + i64::try_from(ordinal).unwrap());
+    let trace_id = format!("{:032x}", ordinal + 0xabc);
     let took = [json!(-5), json!(number), json!(number as f64 + 0.5), json!(number.to_string()), json!(true)];
-    let own = match number {
+    let extra = match number {
         0..5 => json!({ "took": took[number], "User": "upper", "context": { "id": number } }),
         5 => json!({ "share": "NaN", "zone": "of the record", "": 1, "line\nbreak\0": 1, "\u{1}".repeat(600): 1 }),
         _ => {
@@ -89,7 +91,7 @@ fn record(request: usize, number: usize) -> Value {
         "timeUnixNano": time.0, "severityNumber": number % 25, "body": any_value(&body(request, number, time, &trace_id)),
         "startTimeUnixNano": time.0, "endTimeUnixNano": time.0 + 1_000, "name": "GET /", "kind": number % 6,
         "status": { "code": number % 3, "message": "why" },
-        "traceId": trace_id, "spanId": trace_id[16..], "attributes": attributes(&own),
+        "traceId": trace_id, "spanId": trace_id[16..], "attributes": attributes(&extra),
     })
 }
 
@@ -160,12 +162,15 @@ impl Tenant<'_> {
     fn check(&self, signal: &str, search: &str, sql: &str) {
         let texts = |rows: &Value| {
             let text = |cell: &Value| cell.as_str().map_or_else(|| cell.to_string(), str::to_owned);
-            let row = |row: &Value| row.as_array().unwrap().iter().map(text).collect::<Vec<_>>();
-            rows.as_array().unwrap().iter().map(row).collect::<Vec<_>>()
+            rows.as_array()
+                .unwrap()
+                .iter()
+                .map(|row| row.as_array().unwrap().iter().map(text).collect::<Vec<_>>())
+                .collect::<Vec<_>>()
         };
         let target = format!("/api/v1/{signal}/query?limit=10000&q={}", percent_encoded(search));
-        let (ours, theirs) =
-            (texts(&self.request(self.process.web, &target, None)["rows"]), texts(&self.duckdb(sql).unwrap()));
+        let ours = texts(&self.request(self.process.web, &target, None)["rows"]);
+        let theirs = texts(&self.duckdb(sql).unwrap());
         assert!(!ours.is_empty() && ours.len() == theirs.len(), "{search}: {} and {} rows", ours.len(), theirs.len());
         let differences: Vec<_> = ours.iter().zip(&theirs).filter(|(ours, theirs)| ours != theirs).take(10).collect();
         assert!(differences.is_empty(), "{search}: {differences:?}");
@@ -196,9 +201,13 @@ fn duckdb_shows_the_same_fields_as_a_search_after_merges_and_deletes() {
     let process = start_ready(&plan);
     let [red, blue] = tokens.map(|(name, token)| Tenant { name, token, plan: &plan, process: &process });
     blue.send(0);
-    (0..8).for_each(|request| red.send(request));
+    for request in 0..8 {
+        red.send(request);
+    }
     eventually("the parts are merged", || red.views().matches(": 1 in the view").count() == 2);
-    (8..10).for_each(|request| red.send(request));
+    for request in 8..10 {
+        red.send(request);
+    }
 
     for (signal, own_fields) in [("spans", SPAN_FIELDS), ("logs", LOG_FIELDS)] {
         red.request(process.web, &format!("/api/v1/{signal}/delete"), Some(json!({ "q": "user=u3", "since": "1h" })));

@@ -99,7 +99,8 @@ fn a_data_directory_has_one_process() {
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let work_dir = tempfile::tempdir().unwrap();
     let second = ProcessPlan { work_dir: work_dir.path().to_owned(), ..plan.clone() };
-    let (data_dir, owner) = (plan.data_dir.display().to_string(), process.id().to_string());
+    let data_dir = plan.data_dir.display().to_string();
+    let owner = process.id().to_string();
     check_refusal(&second, 69, &[&data_dir, "in use", &owner, "data_dir"]);
     stopped_cleanly(process);
 }
@@ -152,10 +153,10 @@ fn all_errors_of_a_configuration_are_named_at_once_with_their_places() {
     let output = outrigger(dir.path(), &["check", "--config", "mistaken.yaml"]);
     let printed = all_printed(&output);
     assert_eq!(output.status.code(), Some(78), "{printed}");
-    for (place, word) in ERRORS {
-        let place = format!("mistaken.yaml:{place}");
-        let line = printed.lines().find(|line| line.contains(&place));
-        let line = line.unwrap_or_else(|| panic!("nothing at {place} in:\n{printed}"));
+    for (index, word) in ERRORS {
+        let location = format!("mistaken.yaml:{index}");
+        let line = printed.lines().find(|line| line.contains(&location));
+        let line = line.unwrap_or_else(|| panic!("nothing at {location} in:\n{printed}"));
         assert!(line.contains(word) && line.contains("allowed"), "{word:?} is not in {line:?}");
     }
 }

@@ -39,12 +39,12 @@ struct Fleet {
 }
 
 impl Fleet {
-    fn of_one_server() -> Fleet {
+    fn for_one_server() -> Fleet {
         let dir = tempfile::tempdir().unwrap();
         Fleet { clickhouse: start_servers(dir.path(), 1), dir }
     }
 
-    fn of_three_shards() -> Fleet {
+    fn for_three_shards() -> Fleet {
         let dir = tempfile::tempdir().unwrap();
         Fleet { clickhouse: three_shards(dir.path()), dir }
     }
@@ -52,7 +52,7 @@ impl Fleet {
     /// The first letter of the name chooses the server.
     fn plan(&self, name: &str) -> ProcessPlan {
         let nodes = &self.clickhouse.nodes;
-        plan_of(self.dir.path(), name, nodes[usize::from(name.as_bytes()[0] - b'a') % nodes.len()].http)
+        build_plan(self.dir.path(), name, nodes[usize::from(name.as_bytes()[0] - b'a') % nodes.len()].http)
     }
 
     /// Starts a collector, or starts it again on its old disk.
@@ -63,10 +63,10 @@ impl Fleet {
 }
 
 /// What the other collectors call this one.
-fn name_of(process: &OutriggerProcess) -> String {
+fn process_name(process: &OutriggerProcess) -> String {
     testkit::eventually("the collector lists itself", || {
         let listed = ask(process, "/api/v1/collectors")["collectors"].take();
-        Some(listed.as_array()?.iter().find(|one| one["is_self"] == true)?["name"].as_str()?.to_owned())
+        Some(listed.as_array()?.iter().find(|entry| entry["is_self"] == true)?["name"].as_str()?.to_owned())
     })
 }
 
@@ -79,17 +79,21 @@ fn start_servers(dir: &Path, count: usize) -> ClickHouse {
 /// Starts three shards, and gives them the tables that the command prints.
 fn three_shards(dir: &Path) -> ClickHouse {
     let cluster = start_servers(dir, 3);
-    cluster.nodes.iter().for_each(|node| create_tables(node, CLUSTER));
+    for node in cluster.nodes.iter() {
+        create_tables(node, CLUSTER);
+    }
     cluster
 }
 
 fn create_tables(node: &ClickHouseNode, cluster: &str) {
     let schema = run(&format!("outrigger data clickhouse-schema --cluster {cluster}"));
-    schema.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
+    for sql in schema.split_terminator(";\n") {
+        node.sql(sql).unwrap();
+    }
 }
 
 /// A collector in a directory of this name that stores at this address.
-fn plan_of(dir: &Path, name: &str, clickhouse: SocketAddr) -> ProcessPlan {
+fn build_plan(dir: &Path, name: &str, clickhouse: SocketAddr) -> ProcessPlan {
     std::fs::create_dir_all(dir.join(name)).unwrap();
     let collector_yaml = format!("  clickhouse: {{ url: \"http://{clickhouse}\" }}\n");
     ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(&dir.join(name)) }

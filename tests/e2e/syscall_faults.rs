@@ -150,8 +150,11 @@ fn the_metrics_of_the_process_need_no_new_kernel_and_no_file_of_root() {
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let web = process.web;
     let metrics = || testkit::http_client::get(web, "/metrics", DEADLINE);
-    let has_memory = || Ok(metrics()?.text().contains("\nprocess_resident_memory_bytes "));
-    process.wait_until("reported its memory", DEADLINE, has_memory).unwrap();
+    process
+        .wait_until("reported its memory", DEADLINE, || {
+            Ok(metrics()?.text().contains("\nprocess_resident_memory_bytes "))
+        })
+        .unwrap();
     let trace = fs::read_to_string(trace).unwrap();
     assert!(trace.contains("statm") && !trace.contains("/proc/self/auxv"), "{trace}");
 }

@@ -26,7 +26,8 @@ pub(crate) fn new_token(name: &str, scope: &str, tenants: &[&str]) -> Token {
     arguments.extend(tenants.iter().flat_map(|tenant| ["--tenant", *tenant]));
     let output = Command::new(binary_path()).args(arguments).stdin(Stdio::null()).output().unwrap();
     assert!(output.status.success(), "{output:?}");
-    let (secret, explanation) = (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
+    let secret = String::from_utf8(output.stdout).unwrap();
+    let explanation = String::from_utf8(output.stderr).unwrap();
     assert!(secret.starts_with("otr_") && !explanation.contains(secret.trim()), "{explanation}");
     let below = explanation.lines().skip_while(|line| *line != "tokens:").skip(1);
     let entry: Vec<&str> = below.take_while(|line| line.starts_with(' ')).collect();

@@ -35,14 +35,18 @@ pub(crate) fn printed(process: &OutriggerProcess, arguments: &[&str]) -> String 
 #[track_caller]
 fn wait_stored(process: &mut OutriggerProcess, spans: u64, logs: u64) {
     let web = process.web;
-    let look = || {
-        let accounts = testkit::api_client::ledger(web, None)?;
-        let stored = |signal: &str| {
-            accounts.iter().find(|own| own.tenant == "default" && own.signal == signal).map_or(0, |own| own.stored)
-        };
-        Ok(stored("spans") >= spans && stored("logs") >= logs)
-    };
-    process.wait_until("stored all that the services sent", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
+    process
+        .wait_until("stored all that the services sent", DEADLINE, || {
+            let accounts = testkit::api_client::ledger(web, None)?;
+            let stored = |signal: &str| {
+                accounts
+                    .iter()
+                    .find(|account| account.tenant == "default" && account.signal == signal)
+                    .map_or(0, |account| account.stored)
+            };
+            Ok(stored("spans") >= spans && stored("logs") >= logs)
+        })
+        .unwrap_or_else(|error| panic!("{error}"));
     assert_eq!((balanced_spans(process).received, balanced(process).received), (spans, logs));
 }
 

@@ -59,13 +59,13 @@ impl Collector {
             let output = self.shell(&command.script).current_dir(dir).output().unwrap();
             let printed = String::from_utf8_lossy(&output.stdout);
             let complaints = String::from_utf8_lossy(&output.stderr);
-            let place = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
-            assert!(output.status.success(), "{place}\nended with {}", output.status);
-            assert_eq!(command.first_missing(&printed), None, "{place}");
+            let location = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
+            assert!(output.status.success(), "{location}\nended with {}", output.status);
+            assert_eq!(command.first_missing(&printed), None, "{location}");
             // curl and redis-cli end well even when the response is an error.
             let has_error = [r#"{"error":{"#, r#""isError":true"#].iter().any(|mark| printed.contains(mark))
                 || printed.lines().any(|line| line.starts_with("ERR "));
-            assert!(!has_error || !command.printed.is_empty(), "{place}");
+            assert!(!has_error || !command.printed.is_empty(), "{location}");
         }
         commands.len()
     }
@@ -115,9 +115,10 @@ impl Drop for Collector {
 /// The pages of a folder of the repository, sorted.
 pub(crate) fn pages_in(folder: &str) -> Vec<String> {
     let paths = fs::read_dir(repository().join(folder)).unwrap().map(|entry| entry.unwrap().path());
-    let name = |path: PathBuf| format!("{folder}/{}", path.file_name().unwrap().display());
-    let mut pages: Vec<String> =
-        paths.filter(|path| path.extension().is_some_and(|end| end == "md")).map(name).collect();
+    let mut pages: Vec<String> = paths
+        .filter(|path| path.extension().is_some_and(|end| end == "md"))
+        .map(|path| format!("{folder}/{}", path.file_name().unwrap().display()))
+        .collect();
     pages.sort();
     pages
 }

@@ -128,7 +128,8 @@ fn requests_of_all_protocols_share_one_store() {
 fn a_request_of_which_a_part_is_stored_succeeds_and_the_rest_is_counted() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");
-    let (old, line) = (Timestamp::from_seconds(1_600_000_000), format!("POST {PUSH}"));
+    let old = Timestamp::from_seconds(1_600_000_000);
+    let line = format!("POST {PUSH}");
     let partly = request(process.web, &line, &[], &push(json!({}), &[old, now()]));
     assert!(partly.status == 204 && partly.header("warning").unwrap().contains("older than the retention"));
     assert_eq!(request(process.web, &line, &[], &push(json!({}), &[old])).status, 400);
@@ -183,7 +184,8 @@ fn a_sender_waits_out_a_quota_and_is_refused_with_503_only_then() {
 #[test]
 fn the_token_may_be_a_password_or_an_api_key() {
     let dir = tempfile::tempdir().unwrap();
-    let (sender, reader) = (new_token("shop", "ingest", &[]), new_token("anna", "query", &[]));
+    let sender = new_token("shop", "ingest", &[]);
+    let reader = new_token("anna", "query", &[]);
     write_tokens(&dir.path().join("tokens.yaml"), &[&sender, &reader]);
     let more_yaml = "security: { token_file: tokens.yaml }\n".to_owned();
     let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
@@ -311,9 +313,10 @@ fn a_listener_that_the_network_reaches_must_name_its_senders() {
 
 /// Serves the file `page` of a folder at `/metrics/`, to callers that know the password. Without the file it answers 500.
 pub(crate) fn exporter(dir: &Path) -> SocketAddr {
-    let (listener, page) = (TcpListener::bind("127.0.0.1:0").unwrap(), dir.join("page"));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let page = dir.join("page");
     let address = listener.local_addr().unwrap();
-    let answer = move |mut stream: TcpStream| {
+    let response = move |mut stream: TcpStream| {
         let mut head = vec![0; 4_096];
         let length = stream.read(&mut head)?;
         let head = String::from_utf8_lossy(&head[..length]);
@@ -325,7 +328,11 @@ pub(crate) fn exporter(dir: &Path) -> SocketAddr {
         };
         write!(stream, "HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len())
     };
-    std::thread::spawn(move || listener.incoming().flatten().for_each(|stream| answer(stream).unwrap_or_default()));
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            response(stream).unwrap_or_default();
+        }
+    });
     address
 }
 
@@ -338,9 +345,11 @@ pub(crate) fn replace(path: &Path, text: &str) {
 #[test]
 fn series_end_when_they_leave_their_page_or_their_target_leaves() {
     let dir = tempfile::tempdir().unwrap();
-    let (page, targets) = (dir.path().join("page"), dir.path().join("targets.json"));
+    let page = dir.path().join("page");
+    let targets = dir.path().join("targets.json");
     replace(&page, "# HELP orders_total Orders.\n# TYPE orders_total counter\norders_total{shop=\"a\"} 7\ncarts 2\n");
-    let (exporter, nothing) = (exporter(dir.path()), reserve_address().unwrap());
+    let exporter = exporter(dir.path());
+    let nothing = reserve_address().unwrap();
     replace(&targets, &json!([{ "targets": [exporter, nothing] }]).to_string());
     let job = "{job_name: shop, scrape_interval: 1s, basic_auth: {username: anna, password: open}, file_sd_configs: [{files: [targets.json]}]}";
     replace(&dir.path().join("prometheus.yml"), &format!("scrape_configs: [{job}]"));

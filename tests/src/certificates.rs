@@ -25,14 +25,16 @@ impl Authority {
 
     /// Signs a certificate with this subject alternative name: `NAME.pem` and `NAME.key`.
     pub fn issue(&self, name: &str, subject: &str) {
-        let (authority, key) = (self.path("authority.pem"), self.path("authority.key"));
+        let authority = self.path("authority.pem");
+        let key = self.path("authority.key");
         let subject = format!("subjectAltName={subject}");
         self.make(name, &["-CA", &authority, "-CAkey", &key, "-addext", &subject]);
     }
 
     fn make(&self, name: &str, more: &[&str]) {
-        let (config, key, certificate) =
-            (self.path("openssl.cnf"), self.path(&format!("{name}.key")), self.path(&format!("{name}.pem")));
+        let config = self.path("openssl.cnf");
+        let key = self.path(&format!("{name}.key"));
+        let certificate = self.path(&format!("{name}.pem"));
         let common_name = format!("/CN={name}");
         let mut words =
             vec!["req", "-x509", "-config", &config, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"];

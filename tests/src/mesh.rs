@@ -55,7 +55,7 @@ impl Mesh {
         let cart = ExternalProcess::node_service(work_dir, collector.otlp_http, Encoding::HttpJson);
         let checkout = ExternalProcess::python_service(work_dir, collector.otlp_grpc, Encoding::Grpc, checkout_out);
 
-        let mut of_gateway = Proxy::of("istio-ingressgateway", true);
+        let mut of_gateway = Proxy::new("istio-ingressgateway", true);
         let routes = [
             of_gateway.route("/checkout", ("checkout", ""), Some(checkout_in), ""),
             of_gateway.route("/stock", ("stock", ""), Some(stock_in), RETRY_ONCE),
@@ -97,17 +97,19 @@ impl Mesh {
 
     /// Ends all of them.
     pub fn stop(self) {
-        self.programs.into_iter().for_each(ExternalProcess::stop);
+        for program in self.programs {
+            program.stop();
+        }
     }
 }
 
 impl Proxy {
-    fn of(app: &'static str, is_gateway: bool) -> Proxy {
+    fn new(app: &'static str, is_gateway: bool) -> Proxy {
         Proxy { app, is_gateway, listeners: String::new(), clusters: String::new() }
     }
 
     fn sidecar(app: &'static str, inbound: SocketAddr, service: SocketAddr) -> Proxy {
-        let mut proxy = Proxy::of(app, false);
+        let mut proxy = Proxy::new(app, false);
         proxy.cluster("inbound|80||", Some(service), "");
         proxy.listen(inbound, "INBOUND", &[NO_TOKENS.replace('\n', ""), route("/", app, "inbound|80||", "")]);
         proxy

@@ -59,7 +59,7 @@ impl Network {
             ip(&format!("link add port{machine} master hub up type veth peer name eth0 netns {namespace}"));
             network.on(machine, || {
                 ip("link set lo up");
-                ip(&format!("address add {}/24 dev eth0", address_of(machine)));
+                ip(&format!("address add {}/24 dev eth0", machine_address(machine)));
                 ip("link set eth0 up");
             });
         }
@@ -72,22 +72,24 @@ impl Network {
         work()
     }
 
-    /// Cuts the link of a machine, until [`Network::mend`].
+    /// Cuts the link of a machine, until [`Network::repair`].
     pub fn cut(&self, machine: usize, cut: Cut) {
         let _visit = Visit::to(&self.hub);
         match cut {
             Cut::Down => self.on(machine, || ip("link set eth0 down")),
             Cut::Blackhole => ip(&format!("link set port{machine} nomaster")),
-            Cut::OneWay => ip(&format!("neighbour replace {} lladdr 02:00:00:00:00:02 dev hub", address_of(machine))),
+            Cut::OneWay => {
+                ip(&format!("neighbour replace {} lladdr 02:00:00:00:00:02 dev hub", machine_address(machine)))
+            }
         }
     }
 
     /// Ends all cuts of a machine's link.
-    pub fn mend(&self, machine: usize) {
+    pub fn repair(&self, machine: usize) {
         let _visit = Visit::to(&self.hub);
         self.on(machine, || ip("link set eth0 up"));
         ip(&format!("link set port{machine} master hub"));
-        ip(&format!("neighbour flush to {} dev hub nud all", address_of(machine)));
+        ip(&format!("neighbour flush to {} dev hub nud all", machine_address(machine)));
     }
 }
 
@@ -130,7 +132,7 @@ fn new_namespace() -> File {
 }
 
 /// The address of a machine.
-pub fn address_of(machine: usize) -> String {
+pub fn machine_address(machine: usize) -> String {
     format!("192.0.2.{}", machine + 10)
 }
 

@@ -131,8 +131,8 @@ impl Store for ObjectStore {
         match self {
             ObjectStore::Lying(bucket) => bucket.environment(client),
             ObjectStore::Real(store) => {
-                let place = vec![("AWS_ENDPOINT_URL_S3", store.endpoint()), ("AWS_REGION", "us-east-1".to_owned())];
-                [place, store.keys[usize::from(client == READER)].clone()].concat()
+                let index = vec![("AWS_ENDPOINT_URL_S3", store.endpoint()), ("AWS_REGION", "us-east-1".to_owned())];
+                [index, store.keys[usize::from(client == READER)].clone()].concat()
             }
         }
     }
@@ -149,7 +149,8 @@ impl RealStore {
     fn start(kind: StoreKind, program: &Path) -> RealStore {
         require_program("curl");
         let dir = tempfile::tempdir().expect("a directory can be made");
-        let (mut command, address) = (Command::new(program), SocketAddr::from((HUB, free_port())));
+        let mut command = Command::new(program);
+        let address = SocketAddr::from((HUB, free_port()));
         command.current_dir(dir.path()).env("HOME", dir.path());
         fs::create_dir(dir.path().join("data")).expect("the directory can be written");
         let authority = (kind == StoreKind::Minio).then(|| Authority::new(dir.path()));
@@ -187,7 +188,11 @@ impl RealStore {
         // A new server of SeaweedFS takes one object, and then stalls concurrent writes for up to 20 seconds.
         let put = |name: &str| store.as_root("s3", &format!("{BUCKET}/{name}"), &["--request", "PUT", "--data", name]);
         for names in [&["first"][..], &["second", "third"], &["fourth", "fifth"]] {
-            thread::scope(|threads| names.iter().for_each(|name| drop(threads.spawn(|| put(name)))));
+            thread::scope(|threads| {
+                for name in names.iter() {
+                    drop(threads.spawn(|| put(name)));
+                }
+            });
         }
         if kind == StoreKind::Minio {
             let of_collector = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"];

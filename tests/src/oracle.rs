@@ -6,14 +6,14 @@ use crate::senders::{Outcome, SentRequest};
 use serde_json::Value;
 use std::collections::HashMap;
 use std::fmt;
-use testkit::log_load::check_of;
+use testkit::log_load::check_block;
 
 /// Broken promises that are spelled out; the rest is only counted.
 const SHOWN_MAX: usize = 12;
 
 /// What a check counted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Kept {
+pub struct CheckCounts {
     /// Records of acknowledged requests.
     pub acknowledged: u64,
     /// Acknowledged records that are not there.
@@ -33,7 +33,7 @@ pub struct Kept {
     examples: Vec<String>,
 }
 
-impl Kept {
+impl CheckCounts {
     /// True when no promise is broken.
     pub fn is_whole(&self) -> bool {
         self.broken_count() == 0
@@ -50,7 +50,7 @@ impl Kept {
     }
 }
 
-impl fmt::Display for Kept {
+impl fmt::Display for CheckCounts {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             out,
@@ -64,19 +64,22 @@ impl fmt::Display for Kept {
             self.invented,
             self.unanswered_but_kept
         )?;
-        self.examples.iter().try_for_each(|example| write!(out, "\n  {example}"))
+        for example in self.examples.iter() {
+            write!(out, "\n  {example}")?;
+        }
+        Ok(())
     }
 }
 
 /// Compares what senders were told with the records that a search found.
-pub fn check_kept(history: &[SentRequest], found: &[Value]) -> Kept {
-    let mut kept = Kept::default();
+pub fn check_kept(history: &[SentRequest], found: &[Value]) -> CheckCounts {
+    let mut kept = CheckCounts::default();
     let mut copies = count_copies(found, &mut kept);
     for request in history {
         let numbers = request.first_record..request.first_record + request.record_count;
-        let own = copies.get_mut(request.source.as_str());
-        let counts: Vec<u64> = match own {
-            Some(own) => numbers.clone().map(|number| own.remove(&number).unwrap_or(0)).collect(),
+        let source_copies = copies.get_mut(request.source.as_str());
+        let counts: Vec<u64> = match source_copies {
+            Some(source_copies) => numbers.clone().map(|number| source_copies.remove(&number).unwrap_or(0)).collect(),
             None => numbers.clone().map(|_| 0).collect(),
         };
         check_request(request, &counts, &mut kept);
@@ -90,7 +93,7 @@ pub fn check_kept(history: &[SentRequest], found: &[Value]) -> Kept {
     kept
 }
 
-fn check_request(request: &SentRequest, counts: &[u64], kept: &mut Kept) {
+fn check_request(request: &SentRequest, counts: &[u64], kept: &mut CheckCounts) {
     let there = counts.iter().filter(|count| **count > 0).count() as u64;
     for (number, count) in (request.first_record..).zip(counts) {
         if *count > 1 {
@@ -124,7 +127,7 @@ fn check_request(request: &SentRequest, counts: &[u64], kept: &mut Kept) {
 }
 
 /// How often each record of each source is there. Records that do not come from a load count as invented.
-fn count_copies<'a>(found: &'a [Value], kept: &mut Kept) -> HashMap<&'a str, HashMap<u64, u64>> {
+fn count_copies<'a>(found: &'a [Value], kept: &mut CheckCounts) -> HashMap<&'a str, HashMap<u64, u64>> {
     let mut copies: HashMap<&str, HashMap<u64, u64>> = HashMap::new();
     for record in found {
         let id = record["attributes"]["load.id"].as_str().unwrap_or("");
@@ -138,7 +141,7 @@ fn count_copies<'a>(found: &'a [Value], kept: &mut Kept) -> HashMap<&'a str, Has
         *copies.entry(source).or_default().entry(number).or_default() += 1;
         // What a span says is its name.
         let body = record["body"].as_str().or(record["name"].as_str()).unwrap_or("");
-        if record["attributes"]["load.check"].as_str() != Some(check_of(id, body).as_str()) {
+        if record["attributes"]["load.check"].as_str() != Some(check_block(id, body).as_str()) {
             kept.altered += 1;
             kept.note(|| format!("altered: {record}"));
         }

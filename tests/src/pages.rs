@@ -113,7 +113,8 @@ struct Block<'a> {
 fn fenced_blocks(text: &str) -> Vec<Block<'_>> {
     let mut blocks = Vec::new();
     let mut open: Option<Block<'_>> = None;
-    let (mut follows_a_block, mut file) = (false, None);
+    let mut follows_a_block = false;
+    let mut file = None;
     for (index, line) in text.lines().enumerate() {
         match (&mut open, line.trim().strip_prefix("```")) {
             (None, Some(mark)) => {

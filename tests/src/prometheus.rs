@@ -83,7 +83,8 @@ impl Prometheus {
     /// What a query says over the last minutes, as a panel shows it.
     pub fn lately(&self, query: &str) -> Vec<Series> {
         let end = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is right").as_secs();
-        let (query, start) = (percent_encoded(query), end - PANEL_SECONDS);
+        let query = percent_encoded(query);
+        let start = end - PANEL_SECONDS;
         series(&self.ask(&format!("query_range?query={query}&start={start}&end={end}&step=1")))
     }
 
@@ -97,8 +98,11 @@ impl Prometheus {
         let end = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is right").as_secs() + 1;
         let start = end - PANEL_SECONDS;
         let response = self.ask(&format!("query_exemplars?query={}&start={start}&end={end}", percent_encoded(metric)));
-        let of_series = |series: &Value| series["exemplars"].as_array().cloned().unwrap_or_default();
-        let exemplars = response.as_array().into_iter().flatten().flat_map(of_series);
+        let exemplars = response
+            .as_array()
+            .into_iter()
+            .flatten()
+            .flat_map(|series| series["exemplars"].as_array().cloned().unwrap_or_default());
         exemplars.filter_map(|exemplar| exemplar["labels"]["trace_id"].as_str().map(str::to_owned)).collect()
     }
 
@@ -140,15 +144,19 @@ fn series(response: &Value) -> Vec<Series> {
         let text = sample[1].as_str().or(sample[1]["count"].as_str());
         text.and_then(|text| text.parse().ok()).unwrap_or(f64::NAN)
     };
-    let one = |found: &Value| {
-        let labels = found["metric"].as_object().into_iter().flatten();
-        let labels =
-            labels.map(|(name, value)| (name.clone(), value.as_str().unwrap_or_default().to_owned())).collect();
-        let values = match found["values"].as_array().or(found["histograms"].as_array()) {
-            Some(values) => values.iter().map(number).collect(),
-            None => vec![number(found.get("value").unwrap_or(&found["histogram"]))],
-        };
-        Series { labels, values }
-    };
-    response["result"].as_array().into_iter().flatten().map(one).collect()
+    response["result"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|found| {
+            let labels = found["metric"].as_object().into_iter().flatten();
+            let labels =
+                labels.map(|(name, value)| (name.clone(), value.as_str().unwrap_or_default().to_owned())).collect();
+            let values = match found["values"].as_array().or(found["histograms"].as_array()) {
+                Some(values) => values.iter().map(number).collect(),
+                None => vec![number(found.get("value").unwrap_or(&found["histogram"]))],
+            };
+            Series { labels, values }
+        })
+        .collect()
 }

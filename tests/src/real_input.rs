@@ -83,7 +83,8 @@ impl ExternalProcess {
             Encoding::HttpJson => panic!("the SDK for Python sends no JSON"),
         };
         command.arg(repository().join("tests/real-input/python-service/checkout.py"));
-        let (port, cart_port) = (address.port().to_string(), cart.port().to_string());
+        let port = address.port().to_string();
+        let cart_port = cart.port().to_string();
         command.args([&port, &format!("http://{otlp}"), protocol, &cart_port]);
         ExternalProcess::start("checkout", command, address, work_dir)
     }

@@ -6,7 +6,7 @@
 
 use basics::Timestamp;
 use serde_json::{Value, json};
-use testkit::log_load::{IngestRequest, check_of};
+use testkit::log_load::{IngestRequest, check_block};
 
 /// The name of the gauge. Its label `source` tells the sources apart.
 pub const METRIC: &str = "load_sample";
@@ -37,11 +37,12 @@ impl SampleLoad {
         self.next_sample += record_count;
         let labels = [("source", self.source.clone()), ("start_ms", self.start_ms.to_string())];
         let labels = labels.map(|(key, value)| json!({ "key": key, "value": { "stringValue": value } }));
-        let point = |number: u64| {
-            let time = format!("{}000000", self.start_ms + number);
-            json!({ "attributes": labels, "asInt": number, "timeUnixNano": time })
-        };
-        let points: Vec<Value> = (first_record..self.next_sample).map(point).collect();
+        let points: Vec<Value> = (first_record..self.next_sample)
+            .map(|number| {
+                let time = format!("{}000000", self.start_ms + number);
+                json!({ "attributes": labels, "asInt": number, "timeUnixNano": time })
+            })
+            .collect();
         let metrics = json!([{ "name": METRIC, "gauge": { "dataPoints": points } }]);
         let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] });
         IngestRequest { body: body.to_string().into_bytes(), first_record, record_count }
@@ -58,7 +59,7 @@ pub fn as_records(response: &Value) -> Vec<Value> {
         for sample in series["values"].as_array().into_iter().flatten() {
             let number = ((sample[0].as_f64().unwrap_or_default() * 1e3).round() - start_ms).to_string();
             let id = format!("{}-{number}", label("source"));
-            let attributes = json!({ "load.id": id, "load.check": check_of(&id, &number) });
+            let attributes = json!({ "load.id": id, "load.check": check_block(&id, &number) });
             records.push(json!({ "attributes": attributes, "body": sample[1] }));
         }
     }

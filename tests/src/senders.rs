@@ -188,7 +188,10 @@ impl Senders {
         let stopping = Arc::new(AtomicBool::new(false));
         let threads = (0..plan.senders)
             .map(|number| {
-                let (send, plan, history, stopping) = (send.clone(), plan.clone(), history.clone(), stopping.clone());
+                let send = send.clone();
+                let plan = plan.clone();
+                let history = history.clone();
+                let stopping = stopping.clone();
                 thread::spawn(move || send(number, &format!("{}-s{number}", plan.name), &plan, &history, &stopping))
             })
             .collect();

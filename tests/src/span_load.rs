@@ -8,7 +8,7 @@
 
 use basics::Timestamp;
 use serde_json::{Value, json};
-use testkit::log_load::{IngestRequest, check_of};
+use testkit::log_load::{IngestRequest, check_block};
 
 /// Who takes part, in turn.
 const SERVICES: [&str; 2] = ["shop", "stock"];
@@ -43,12 +43,12 @@ impl SpanLoad {
         let first_record = self.next_span;
         self.next_span += record_count;
         self.time = Timestamp(self.time.0.saturating_add(STEP));
-        let spans: Vec<Value> = (0..record_count).map(|place| self.span(first_record, place, record_count)).collect();
+        let spans: Vec<Value> = (0..record_count).map(|index| self.span(first_record, index, record_count)).collect();
         let resources = SERVICES.iter().enumerate().map(|(number, service)| {
-            let own = spans.iter().enumerate().filter(|(place, _)| place / 2 % SERVICES.len() == number);
+            let share = spans.iter().enumerate().filter(|(index, _)| index / 2 % SERVICES.len() == number);
             json!({
                 "resource": { "attributes": [text("service.name", service)] },
-                "scopeSpans": [{ "spans": own.map(|(_, span)| span).collect::<Vec<_>>() }],
+                "scopeSpans": [{ "spans": share.map(|(_, span)| span).collect::<Vec<_>>() }],
             })
         });
         let body = json!({ "resourceSpans": resources.collect::<Vec<Value>>() }).to_string().into_bytes();
@@ -58,24 +58,25 @@ impl SpanLoad {
     /// The id of the trace whose first span has this number.
     pub fn trace_id(&self, first_span: u64) -> String {
         let id = format!("{}-{first_span}", self.source);
-        format!("{}{}", check_of(&id, "trace"), check_of(&id, "id"))
+        format!("{}{}", check_block(&id, "trace"), check_block(&id, "id"))
     }
 
     /// The span at `place` of a trace of `count`: each is within the one before it.
-    fn span(&self, first: u64, place: u64, count: u64) -> Value {
-        let name_of = |place: u64| format!("{}-{}", self.source, first + place);
-        let span_id = |place: u64| check_of(&name_of(place), "span");
-        let (id, name) = (name_of(place), format!("step {place} of {count}"));
+    fn span(&self, first: u64, index: u64, count: u64) -> Value {
+        let name_of = |index: u64| format!("{}-{}", self.source, first + index);
+        let span_id = |index: u64| check_block(&name_of(index), "span");
+        let id = name_of(index);
+        let name = format!("step {index} of {count}");
         let time = |steps: u64| self.time.0.saturating_add(STEP * i64::try_from(steps).unwrap_or(0)).to_string();
         json!({
             "traceId": self.trace_id(first),
-            "spanId": span_id(place),
-            "parentSpanId": place.checked_sub(1).map(span_id).unwrap_or_default(),
+            "spanId": span_id(index),
+            "parentSpanId": index.checked_sub(1).map(span_id).unwrap_or_default(),
             "name": name,
-            "kind": if place.is_multiple_of(2) { SERVER } else { CLIENT },
-            "startTimeUnixNano": time(place),
-            "endTimeUnixNano": time(2 * count - place),
-            "attributes": [text("load.id", &id), text("load.check", &check_of(&id, &name))],
+            "kind": if index.is_multiple_of(2) { SERVER } else { CLIENT },
+            "startTimeUnixNano": time(index),
+            "endTimeUnixNano": time(2 * count - index),
+            "attributes": [text("load.id", &id), text("load.check", &check_block(&id, &name))],
         })
     }
 }

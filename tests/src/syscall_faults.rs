@@ -149,7 +149,7 @@ pub fn count_calls(trace: &str, data_dir: &Path) -> CallOrdinals {
 }
 
 /// The faults that are tried on a kind of call.
-fn faults_of(call: &str) -> &'static [Fault] {
+fn call_faults(call: &str) -> &'static [Fault] {
     match call {
         "fdatasync" => &[Fault::Eio, Fault::Enospc, Fault::Kill, Fault::EioForEver],
         "pwrite64" | "pwritev" | "pwritev2" => &[Fault::Eio, Fault::Enospc, Fault::Kill],
@@ -161,11 +161,12 @@ fn faults_of(call: &str) -> &'static [Fault] {
 /// The rules to run, at most `rules_max`: the first, a middle and the last call of every kind, each with one fault; then
 /// the other faults at the same calls, kinds with most at stake first.
 pub fn choose_rules(ordinals: &CallOrdinals, rules_max: usize) -> Vec<Rule> {
-    let (mut first, mut further) = (Vec::new(), Vec::new());
+    let mut first = Vec::new();
+    let mut further = Vec::new();
     for (call, list) in by_stake(ordinals) {
         let mut chosen = vec![list[0], list[list.len() / 2], list[list.len() - 1]];
         chosen.dedup();
-        let faults = faults_of(call);
+        let faults = call_faults(call);
         for (index, ordinal) in chosen.into_iter().enumerate() {
             let rule = |fault: &Fault| Rule { call, ordinal, fault: *fault };
             let main = index % faults.len();
@@ -183,7 +184,7 @@ pub fn all_rules(ordinals: &CallOrdinals) -> Vec<Rule> {
     let mut rules = Vec::new();
     for (call, list) in by_stake(ordinals) {
         for ordinal in list {
-            rules.extend(faults_of(call).iter().map(|fault| Rule { call, ordinal: *ordinal, fault: *fault }));
+            rules.extend(call_faults(call).iter().map(|fault| Rule { call, ordinal: *ordinal, fault: *fault }));
         }
     }
     rules

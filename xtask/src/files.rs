@@ -46,7 +46,10 @@ pub(crate) fn copy_executable(from: &Path, to: &Path) -> Result<(), Failure> {
 }
 
 pub(crate) fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
-    below(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name)))
+    for name in below(from)?.iter() {
+        copy(&from.join(name), &to.join(name))?;
+    }
+    Ok(())
 }
 
 pub(crate) fn link(target: &Path, path: &Path) -> Result<(), Failure> {

@@ -39,8 +39,11 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     let found = build_folder.join("found").join(&request.target);
     let seeds = crate::repository().join("tests/fuzz/corpus").join(&request.target);
     for folder in [&found, &seeds] {
-        let failed = |source| Failure::Disk { action: "create", path: folder.display().to_string(), source };
-        fs::create_dir_all(folder).map_err(failed)?;
+        fs::create_dir_all(folder).map_err(|source| Failure::Disk {
+            action: "create",
+            path: folder.display().to_string(),
+            source,
+        })?;
     }
     let binary = build_folder.join(TRIPLE).join("release").join(&request.target);
     // libFuzzer writes new input into the first folder and only reads the others.

@@ -161,7 +161,7 @@ impl Sources {
             if !seen.insert(name) {
                 continue;
             }
-            for path in self.files_of(member) {
+            for path in self.files(member) {
                 if self.rust_files.get(path).is_none_or(|file| !file.is_test) {
                     self.add_file(inputs, path, distance);
                 }
@@ -176,7 +176,7 @@ impl Sources {
 
     fn add_unit_tests(&self, inputs: &mut Inputs, crate_name: &str) {
         let Some(member) = self.member(crate_name) else { return };
-        for path in self.files_of(member) {
+        for path in self.files(member) {
             self.add_file(inputs, path, 1);
         }
         self.add_dependencies(inputs, member, SUPPORT);
@@ -295,11 +295,11 @@ impl Sources {
     }
 
     fn owner(&self, path: &str) -> Option<&Member> {
-        crate::tidy::owner_of(path, &self.members)
+        crate::tidy::owning_member(path, &self.members)
     }
 
     /// The files of a crate, without those of the crates inside its folder.
-    fn files_of(&self, member: &Member) -> impl Iterator<Item = &String> {
+    fn files(&self, member: &Member) -> impl Iterator<Item = &String> {
         let prefix = format!("{}/", member.folder);
         let inner = self.members.iter().filter(|other| other.folder.starts_with(&prefix));
         let inner: Vec<String> = inner.map(|other| format!("{}/", other.folder)).collect();

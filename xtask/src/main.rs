@@ -52,10 +52,10 @@ enum Task {
     },
     /// Run a benchmark; `bench --help` builds and lists them
     #[command(disable_help_flag = true)]
-    Bench(Forwarded),
+    Bench(ForwardedArguments),
     /// Run real programs and test suites against the cache and against Redis; see `judge cache --help`
     #[command(disable_help_flag = true)]
-    Judge(Forwarded),
+    Judge(ForwardedArguments),
     /// Retake the screenshots of the documentation
     Pictures,
     /// Run libFuzzer on a decoder
@@ -66,7 +66,7 @@ enum Task {
 
 /// Arguments that another program parses.
 #[derive(clap::Args)]
-struct Forwarded {
+struct ForwardedArguments {
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     arguments: Vec<String>,
 }
@@ -78,8 +78,8 @@ fn main() -> ExitCode {
         Task::Tidy => tidy::run(),
         Task::Book => book::build(),
         Task::Size { checkout } => size::run(&checkout.unwrap_or_else(repository)),
-        Task::Bench(Forwarded { arguments }) => benching::bench(&arguments),
-        Task::Judge(Forwarded { arguments }) => judging::judge(&arguments),
+        Task::Bench(ForwardedArguments { arguments }) => benching::bench(&arguments),
+        Task::Judge(ForwardedArguments { arguments }) => judging::judge(&arguments),
         Task::Pictures => page::pictures(),
         Task::Fuzz(request) => fuzzing::run(&request),
         Task::Release(request) => release::run(&request, test_command::require_every_pass),

@@ -66,7 +66,7 @@ pub(crate) enum Need {
 
 /// The needs that this user cannot meet on this machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Missing {
+pub(crate) struct MissingNeeds {
     /// Completes the sentence "it needs …".
     pub(crate) description: String,
     /// True when the machine cannot have one of them, so that installing the others would not help.
@@ -89,7 +89,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 }
 
 /// Checks the needs, as [`suites::Suite::needs_in`] lists them. Installs nothing.
-pub(crate) fn missing(needs: &[Need]) -> Option<Missing> {
+pub(crate) fn missing(needs: &[Need]) -> Option<MissingNeeds> {
     let has_apt = holds("command -v apt-get");
     let may_install = has_apt && holds("test \"$(id -u)\" = 0");
     let mut unobtainable = Vec::new();
@@ -112,7 +112,7 @@ pub(crate) fn missing(needs: &[Need]) -> Option<Missing> {
     }
     let is_unobtainable = !unobtainable.is_empty();
     let description = [unobtainable, programs].concat().join(", and ");
-    (!description.is_empty()).then_some(Missing { description, is_unobtainable })
+    (!description.is_empty()).then_some(MissingNeeds { description, is_unobtainable })
 }
 
 /// Installs what the short form of a suite needs, or fails with the needs that cannot be met.
@@ -241,7 +241,8 @@ fn missing_node() -> Option<String> {
 /// Checks what `node --version` printed, such as `v20.19.2`.
 fn node_problem(version: &str) -> Option<String> {
     let numbers: Vec<u32> = version.trim_start_matches('v').split('.').map_while(|part| part.parse().ok()).collect();
-    let ([major, minor], found) = (NODE_OLDEST, if version.is_empty() { "none" } else { version });
+    let [major, minor] = NODE_OLDEST;
+    let found = if version.is_empty() { "none" } else { version };
     (numbers.as_slice() < NODE_OLDEST.as_slice()).then(|| format!("Node {major}.{minor} or newer (found {found})"))
 }
 

@@ -179,7 +179,9 @@ fn make(release: &Release<'_>, request: &Request) -> Result<String, Failure> {
     let names = files::below(&release.out)?;
     let checksums = files::output(stage::program("sha256sum", &[]).args(names).current_dir(&release.out))?;
     files::write(&release.out.join(CHECKSUMS), &checksums)?;
-    downloads.iter().try_for_each(|download| require_small(download))?;
+    for download in downloads.iter() {
+        require_small(download)?;
+    }
     Ok(checksums)
 }
 

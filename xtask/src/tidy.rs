@@ -22,7 +22,7 @@ use std::fmt;
 use crate::failure::Failure;
 pub(crate) use manifest::DependencyKind;
 pub(crate) use rust_source::RustFile;
-pub(crate) use tree::{Member, Tree, owner_of};
+pub(crate) use tree::{Member, Tree, owning_member};
 
 /// A place that breaks a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Finding {
         Finding { path: path.into(), line: Some(line), message: message.into() }
     }
 
-    fn of(path: impl Into<String>, message: impl Into<String>) -> Finding {
+    fn new(path: impl Into<String>, message: impl Into<String>) -> Finding {
         Finding { path: path.into(), line: None, message: message.into() }
     }
 }

@@ -28,7 +28,7 @@ pub struct SharedBytes {
 
 impl SharedBytes {
     /// How much more the holder of `held` bytes may take.
-    pub fn room_for(self, held: u64) -> u64 {
+    pub fn available_for(self, held: u64) -> u64 {
         let free = self.limit.saturating_sub(self.used);
         free.saturating_sub(self.limit / SPARED_SHARE).max(free.saturating_sub(held) / 2)
     }
@@ -142,8 +142,8 @@ impl MemoryBudget {
     /// Bytes that can be reserved at the moment without touching the part that is left to small holders.
     pub fn free_bytes(&self) -> u64 {
         let above = self.shared.parent.as_ref().map_or(u64::MAX, MemoryBudget::free_bytes);
-        let own = (self.limit_bytes() - self.shared.headroom_bytes).saturating_sub(self.used_bytes());
-        own.min(above.saturating_sub(self.shared.leaves_bytes))
+        let available = (self.limit_bytes() - self.shared.headroom_bytes).saturating_sub(self.used_bytes());
+        available.min(above.saturating_sub(self.shared.leaves_bytes))
     }
 
     /// The most that this budget would have held had a refused reservation been granted; 0 when none was refused.

@@ -16,7 +16,8 @@ pub enum GoStringError {
 /// Parses the literal that `text` begins with. Returns its bytes, and the text after it.
 pub fn parse(text: &str) -> Result<(Vec<u8>, &str), GoStringError> {
     let quote = text.chars().next().filter(|quote| matches!(quote, '"' | '\'' | '`')).ok_or(GoStringError::Unclosed)?;
-    let (mut bytes, mut rest) = (Vec::new(), &text[1..]);
+    let mut bytes = Vec::new();
+    let mut rest = &text[1..];
     loop {
         let end = rest.find(|next| next == quote || (next == '\\' && quote != '`')).ok_or(GoStringError::Unclosed)?;
         bytes.extend(rest[..end].bytes());

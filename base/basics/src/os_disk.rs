@@ -83,7 +83,7 @@ impl DiskFile for OsFile {
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
         match slices {
             [] => Ok(0),
-            [one] => self.0.write_at(one, offset),
+            [piece] => self.0.write_at(piece, offset),
             many => {
                 let first = &many[..many.len().min(SLICES_PER_WRITE_MAX)];
                 Ok(rustix::io::pwritev(&self.0, first, offset)?)

@@ -123,7 +123,7 @@ impl StateFormat {
 
     /// Writes and syncs the file that will replace `path`.
     fn write_temporary(&self, disk: &dyn Disk, path: &Path, slot: &NewSlot<'_>) -> Result<OpenFile, StateError> {
-        let path = temporary_of(path);
+        let path = temporary_path(path);
         ignore_error(disk.remove_file(&path), "usually there is none; if one stays, creating it fails below");
         let file = disk.open(&path, OpenMode::CreateNew).map_err(StateError::disk("create", &path))?;
         let (slot_count, slot_bytes) = match self.layout {
@@ -178,7 +178,8 @@ impl StateFile {
         let Some(file) = open_existing(&*self.disk, &self.path, OpenMode::ReadWrite)? else { return Ok(None) };
         let FoundSlot { number, slot_bytes, generation, state, other_damage } =
             slot::read_newest(&self.format, &*file, &self.path)?;
-        (self.generation, self.damaged_copy) = (generation, other_damage);
+        self.generation = generation;
+        self.damaged_copy = other_damage;
         self.open = Some(OpenFile { file, slot_bytes, intact_slot: number, is_inherited: true });
         Ok(Some(state))
     }
@@ -191,12 +192,12 @@ impl StateFile {
 
     /// Makes `state` durable. Needs no free space while it fits its slot. After an error, see [`StateFile::is_in_doubt`].
     pub fn write(&mut self, state: &[u8]) -> Result<(), StateError> {
-        self.write_with_room(state, 0)
+        self.write_with_capacity(state, 0)
     }
 
     /// Like [`StateFile::write`], but fails on a full disk rather than use the spare bytes of the slot.
     pub fn write_keeping_spare(&mut self, state: &[u8]) -> Result<(), StateError> {
-        self.write_with_room(state, self.spare_bytes)
+        self.write_with_capacity(state, self.spare_bytes)
     }
 
     /// Tells whether a restart may find the state of a write that failed. The next successful write ends the doubt.
@@ -204,17 +205,18 @@ impl StateFile {
         self.is_in_doubt
     }
 
-    fn write_with_room(&mut self, state: &[u8], room_bytes: u64) -> Result<(), StateError> {
+    fn write_with_capacity(&mut self, state: &[u8], available_bytes: u64) -> Result<(), StateError> {
         self.generation = self.generation.wrapping_add(1);
         let pieces = [state];
         let slot =
             NewSlot::new(&self.format, self.generation, &pieces).map_err(StateError::disk("write", &self.path))?;
-        let fits = |open: &OpenFile| slot.bytes() + room_bytes <= open.slot_bytes;
+        let fits = |open: &OpenFile| slot.bytes() + available_bytes <= open.slot_bytes;
         let open = match self.open.take_if(|open| fits(open) && !open.is_inherited) {
             Some(open) => self.overwrite(open, &slot)?,
             None => match self.format.write_temporary(&*self.disk, &self.path, &slot) {
                 Ok(new) => {
-                    (self.open, self.is_in_doubt) = (None, true);
+                    self.open = None;
+                    self.is_in_doubt = true;
                     rename_into_place(&*self.disk, &self.path)?;
                     new
                 }
@@ -227,7 +229,8 @@ impl StateFile {
                 }
             },
         };
-        (self.open, self.is_in_doubt) = (Some(open), false);
+        self.open = Some(open);
+        self.is_in_doubt = false;
         Ok(())
     }
 
@@ -266,12 +269,12 @@ fn open_existing(disk: &dyn Disk, path: &Path, mode: OpenMode) -> Result<Option<
     }
 }
 
-fn temporary_of(path: &Path) -> PathBuf {
+fn temporary_path(path: &Path) -> PathBuf {
     path.with_added_extension("new")
 }
 
 fn rename_into_place(disk: &dyn Disk, path: &Path) -> Result<(), StateError> {
-    disk.rename(&temporary_of(path), path).map_err(StateError::disk("replace", path))?;
+    disk.rename(&temporary_path(path), path).map_err(StateError::disk("replace", path))?;
     sync_parent(disk, path)
 }
 

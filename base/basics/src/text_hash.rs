@@ -19,7 +19,7 @@ pub struct TextHasher(u64);
 
 impl TextHash {
     /// The hash of a text alone.
-    pub fn of(&self, text: &str) -> u64 {
+    pub fn hash(&self, text: &str) -> u64 {
         xxh3_64_with_seed(text.as_bytes(), self.seed)
     }
 }

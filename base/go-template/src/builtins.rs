@@ -18,21 +18,21 @@ pub(super) fn call(
     runtime: &dyn Runtime,
     bytes_max: usize,
 ) -> Result<Value, RunError> {
-    let is_less = |one, other| Ok::<_, RunError>(order(one, other)? == Some(Ordering::Less));
-    let is_at_most = |one, other| Ok::<_, RunError>(order(one, other)?.is_some_and(Ordering::is_le));
+    let is_less = |left, right| Ok::<_, RunError>(order(left, right)? == Some(Ordering::Less));
+    let is_at_most = |left, right| Ok::<_, RunError>(order(left, right)?.is_some_and(Ordering::is_le));
     let print = || printf::print(arguments, bytes_max);
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
-        ("eq", [one, others @ ..]) if !others.is_empty() => {
-            let decisive = others.iter().map(|other| is_equal(one, other)).find(|result| *result != Ok(false));
+        ("eq", [first, others @ ..]) if !others.is_empty() => {
+            let decisive = others.iter().map(|other| is_equal(first, other)).find(|result| *result != Ok(false));
             Value::Bool(decisive.unwrap_or(Ok(false))?)
         }
-        ("ne", [one, other]) => Value::Bool(!is_equal(one, other)?),
-        ("lt", [one, other]) => Value::Bool(is_less(one, other)?),
-        ("le", [one, other]) => Value::Bool(is_at_most(one, other)?),
+        ("ne", [left, right]) => Value::Bool(!is_equal(left, right)?),
+        ("lt", [left, right]) => Value::Bool(is_less(left, right)?),
+        ("le", [left, right]) => Value::Bool(is_at_most(left, right)?),
         // As in Go, NaN is greater than every number.
-        ("gt", [one, other]) => Value::Bool(!is_at_most(one, other)?),
-        ("ge", [one, other]) => Value::Bool(!is_less(one, other)?),
+        ("gt", [left, right]) => Value::Bool(!is_at_most(left, right)?),
+        ("ge", [left, right]) => Value::Bool(!is_less(left, right)?),
         ("len", [value]) => {
             let length =
                 value.length().ok_or_else(|| RunError::Invalid(format!("len of type {}", value.type_name())))?;
@@ -58,57 +58,57 @@ pub fn wrong_count(name: &str, arguments: &[Value]) -> RunError {
     RunError::Invalid(format!("wrong number of args for {name}: got {}", arguments.len()))
 }
 
-fn incompatible(one: &Value, other: &Value) -> RunError {
-    RunError::Invalid(format!("incompatible types for comparison: {} and {}", one.type_name(), other.type_name()))
+fn incompatible(value: &Value, other: &Value) -> RunError {
+    RunError::Invalid(format!("incompatible types for comparison: {} and {}", value.type_name(), other.type_name()))
 }
 
-fn is_equal(one: &Value, other: &Value) -> Result<bool, RunError> {
-    match (one, other) {
-        (Value::Nil, _) | (_, Value::Nil) => Ok(one == other),
-        _ if one.type_name() != other.type_name() => Err(incompatible(one, other)),
-        (Value::Struct(record), _) if record.type_name.starts_with('*') => Ok(one == other),
+fn is_equal(value: &Value, other: &Value) -> Result<bool, RunError> {
+    match (value, other) {
+        (Value::Nil, _) | (_, Value::Nil) => Ok(value == other),
+        _ if value.type_name() != other.type_name() => Err(incompatible(value, other)),
+        (Value::Struct(record), _) if record.type_name.starts_with('*') => Ok(value == other),
         (Value::Labels(_) | Value::Map(_) | Value::List(_) | Value::Struct(_), _) => {
-            Err(RunError::Invalid(format!("non-comparable type {}", one.type_name())))
+            Err(RunError::Invalid(format!("non-comparable type {}", value.type_name())))
         }
-        _ => Ok(one == other),
+        _ => Ok(value == other),
     }
 }
 
-fn order(one: &Value, other: &Value) -> Result<Option<Ordering>, RunError> {
-    match (one, other) {
-        (Value::Int(one), Value::Int(other)) | (Value::Duration(one), Value::Duration(other)) => {
-            Ok(Some(one.cmp(other)))
+fn order(value: &Value, other: &Value) -> Result<Option<Ordering>, RunError> {
+    match (value, other) {
+        (Value::Int(left), Value::Int(right)) | (Value::Duration(left), Value::Duration(right)) => {
+            Ok(Some(left.cmp(right)))
         }
-        (Value::Float(one), Value::Float(other)) => Ok(one.partial_cmp(other)),
-        (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
-        _ if one.type_name() == other.type_name() => Err(RunError::Invalid("invalid type for comparison".to_owned())),
-        _ => Err(incompatible(one, other)),
+        (Value::Float(left), Value::Float(right)) => Ok(left.partial_cmp(right)),
+        (Value::Text(left), Value::Text(right)) => Ok(Some(left.cmp(right))),
+        _ if value.type_name() == other.type_name() => Err(RunError::Invalid("invalid type for comparison".to_owned())),
+        _ => Err(incompatible(value, other)),
     }
 }
 
 /// An index below `end`.
-fn place(index: &Value, end: usize) -> Result<usize, RunError> {
+fn position(index: &Value, end: usize) -> Result<usize, RunError> {
     let Value::Int(index) = index else {
         return Err(RunError::Invalid(format!("cannot index with type {}", index.type_name())));
     };
     usize::try_from(*index)
         .ok()
-        .filter(|place| *place < end)
+        .filter(|index| *index < end)
         .ok_or_else(|| RunError::Invalid(format!("index out of range: {index}")))
 }
 
 fn index(value: &Value, key: &Value, runtime: &dyn Runtime) -> Result<Value, RunError> {
     match value {
         Value::Labels(_) | Value::Map(_) => Ok(runtime.field(value, key.as_text()?).unwrap_or(Value::Nil)),
-        Value::List(items) => Ok(items[place(key, items.len())?].clone()),
-        Value::Text(text) => Ok(Value::Int(text.as_bytes()[place(key, text.len())?].into())),
+        Value::List(items) => Ok(items[position(key, items.len())?].clone()),
+        Value::Text(text) => Ok(Value::Int(text.as_bytes()[position(key, text.len())?].into())),
         _ => Err(RunError::Invalid(format!("can't index item of type {}", value.type_name()))),
     }
 }
 
 fn slice(value: &Value, bounds: &[Value]) -> Result<Value, RunError> {
     let length = value.length().unwrap_or(0);
-    let bounds = bounds.iter().map(|bound| place(bound, length + 1)).collect::<Result<Vec<_>, _>>()?;
+    let bounds = bounds.iter().map(|bound| position(bound, length + 1)).collect::<Result<Vec<_>, _>>()?;
     if !bounds.is_sorted() {
         return Err(RunError::Invalid(format!("invalid slice indexes: {bounds:?}")));
     }
@@ -157,11 +157,13 @@ pub fn url_query(text: &str, bytes_max: usize) -> Result<String, RunError> {
 /// Puts the first letter of each word in upper case, as Go's `strings.Title` does.
 pub fn title(text: &str) -> String {
     let mut is_start = true;
-    let change = |letter: char| {
-        let mut upper = letter.to_uppercase();
-        let changed = if is_start && upper.len() == 1 { upper.next().unwrap_or(letter) } else { letter };
-        is_start = letter.is_whitespace() || (letter.is_ascii() && !letter.is_ascii_alphanumeric() && letter != '_');
-        changed
-    };
-    text.chars().map(change).collect()
+    text.chars()
+        .map(|letter: char| {
+            let mut upper = letter.to_uppercase();
+            let changed = if is_start && upper.len() == 1 { upper.next().unwrap_or(letter) } else { letter };
+            is_start =
+                letter.is_whitespace() || (letter.is_ascii() && !letter.is_ascii_alphanumeric() && letter != '_');
+            changed
+        })
+        .collect()
 }

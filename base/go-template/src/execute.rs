@@ -37,8 +37,8 @@ struct Machine<'p> {
 /// Runs a template with `data` as its dot, and returns the output.
 pub fn run(program: &Program, data: &Value, runtime: &mut dyn Runtime, settings: Settings) -> Result<String, RunError> {
     let predefined = program.dialect.variables.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
-    let (variables, out) =
-        (predefined.chain([("$", data.clone())]).collect(), TextBuffer::new(settings.text_bytes_max));
+    let variables = predefined.chain([("$", data.clone())]).collect();
+    let out = TextBuffer::new(settings.text_bytes_max);
     let is_in_string = settings.is_json.then_some(false);
     let mut machine = Machine {
         program,
@@ -167,7 +167,7 @@ impl<'p> Machine<'p> {
             return self.list(&branch.otherwise, dot).map(|flow| if flow == Flow::Break { Flow::Next } else { flow });
         }
         let scope = self.variables.len();
-        for (key, element) in (0..).map_while(|place| over.entry(place)) {
+        for (key, element) in (0..).map_while(|index| over.entry(index)) {
             self.step()?;
             for (name, value) in branch.pipeline.variables.iter().rev().zip([element.clone(), key]) {
                 *self.variable(name)? = value;
@@ -233,13 +233,13 @@ impl<'p> Machine<'p> {
             Term::Pipeline(pipeline) => self.nested(|machine| machine.pipeline(pipeline, dot))?,
         };
         let mut arguments = self.arguments(arguments, piped, dot)?;
-        for (place, name) in operand.fields.iter().enumerate() {
+        for (index, name) in operand.fields.iter().enumerate() {
             value = match value {
                 Value::Nil => Value::Nil,
                 Value::Time(_) | Value::Duration(_) => {
-                    let is_last = place + 1 == operand.fields.len();
-                    let own = if is_last { std::mem::take(&mut arguments) } else { vec![] };
-                    let result = time::method(&value, name, &own, self.out.bytes_max)?;
+                    let is_last = index + 1 == operand.fields.len();
+                    let operands = if is_last { std::mem::take(&mut arguments) } else { vec![] };
+                    let result = time::method(&value, name, &operands, self.out.bytes_max)?;
                     self.charge(result.weight())?;
                     result
                 }
@@ -269,7 +269,9 @@ impl<'p> Machine<'p> {
             values.push(self.operand(operand, &[], None, dot)?);
         }
         values.extend(piped);
-        values.iter().try_for_each(|value| self.charge(value.weight()))?;
+        for value in values.iter() {
+            self.charge(value.weight())?;
+        }
         Ok(values)
     }
 
@@ -294,7 +296,8 @@ impl<'p> Machine<'p> {
         let arguments = self.arguments(operands, piped, dot)?;
         let result = match (name, &arguments[..]) {
             ("tmpl", [template, data]) => {
-                let (outer, is_in_string) = (std::mem::take(&mut self.out.text), self.is_in_string.take());
+                let outer = std::mem::take(&mut self.out.text);
+                let is_in_string = self.is_in_string.take();
                 self.template(template.as_text()?, data)?;
                 self.is_in_string = is_in_string;
                 Ok(Value::Text(std::mem::replace(&mut self.out.text, outer).into()))

@@ -46,8 +46,8 @@ pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<()
         Value::Labels(_) | Value::Map(_) | Value::List(_) => {
             let is_list = matches!(value, Value::List(_));
             out.append(if is_list { "[" } else { "{" })?;
-            for (place, (key, element)) in (0..).map_while(|place| value.entry(place)).enumerate() {
-                out.append(if place > 0 { "," } else { "" })?;
+            for (index, (key, element)) in (0..).map_while(|index| value.entry(index)).enumerate() {
+                out.append(if index > 0 { "," } else { "" })?;
                 if !is_list {
                     quoted(out, key.as_text()?).and_then(|()| out.append(":"))?;
                 }

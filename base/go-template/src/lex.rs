@@ -28,7 +28,8 @@ pub(super) struct Token<'t> {
 }
 
 pub(super) fn tokens(text: &str) -> Result<Vec<Token<'_>>, String> {
-    let (mut tokens, mut rest) = (Vec::new(), text);
+    let mut tokens = Vec::new();
+    let mut rest = text;
     let mut push = |kind, from: &str, to: &str| {
         tokens.push(Token { kind, start: text.len() - from.len(), end: text.len() - to.len() });
     };
@@ -62,8 +63,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token<'_>>, String> {
 
 /// The text after `}}` or ` -}}`.
 fn after_action(text: &str) -> Option<&str> {
-    let trimmed = || Some(text.strip_prefix(SPACES)?.strip_prefix("-}}")?.trim_start_matches(SPACES));
-    text.strip_prefix("}}").or_else(trimmed)
+    text.strip_prefix("}}").or_else(|| Some(text.strip_prefix(SPACES)?.strip_prefix("-}}")?.trim_start_matches(SPACES)))
 }
 
 /// The token that `text` begins with, and its length.
@@ -112,8 +112,8 @@ fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
 fn number(written: &str) -> Option<Value> {
     let text = written.replace('_', "").to_ascii_lowercase();
     if let Some(parts) = text.strip_suffix('i') {
-        let sign = parts.rmatch_indices(['+', '-']).find(|(place, _)| !parts[..*place].ends_with('e'));
-        let (real, imaginary) = parts.split_at(sign.map_or(0, |(place, _)| place));
+        let sign = parts.rmatch_indices(['+', '-']).find(|(index, _)| !parts[..*index].ends_with('e'));
+        let (real, imaginary) = parts.split_at(sign.map_or(0, |(index, _)| index));
         return Some(Value::Complex(if real.is_empty() { 0.0 } else { real.parse().ok()? }, imaginary.parse().ok()?));
     }
     let (sign, size) = text.split_at(usize::from(text.starts_with(['+', '-'])));
@@ -121,8 +121,8 @@ fn number(written: &str) -> Option<Value> {
     match size.split_at_checked(2) {
         Some(("0x", digits)) => {
             let Some((mantissa, exponent)) = digits.split_once('p') else { return whole(digits, 16) };
-            let places = i32::try_from(mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len())).ok()?;
-            let exponent = exponent.parse::<i32>().ok()?.checked_sub(places.checked_mul(4)?)?;
+            let positions = i32::try_from(mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len())).ok()?;
+            let exponent = exponent.parse::<i32>().ok()?.checked_sub(positions.checked_mul(4)?)?;
             let Value::Int(mantissa) = whole(&mantissa.replace('.', ""), 16)? else { return None };
             Some(Value::Float(mantissa as f64 * 2f64.powi(exponent)))
         }

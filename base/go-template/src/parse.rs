@@ -249,7 +249,9 @@ impl<'t> Parser<'t> {
     }
 
     fn branch(&mut self, keyword: &str) -> Result<Branch, String> {
-        let (scope, was_in_range, is_range) = (self.variables.len(), self.is_in_range, keyword == "range");
+        let scope = self.variables.len();
+        let was_in_range = self.is_in_range;
+        let is_range = keyword == "range";
         let pipeline = self.pipeline("}}", if is_range { 2 } else { 1 })?;
         self.is_in_range |= is_range;
         let was_dot_replaced = self.is_dot_replaced;
@@ -305,7 +307,8 @@ impl<'t> Parser<'t> {
 
     fn command(&mut self) -> Result<Command, String> {
         let start = self.tokens.first().map_or(self.end, |token| token.start);
-        let (head, mut arguments) = (self.operand()?, Vec::new());
+        let head = self.operand()?;
+        let mut arguments = Vec::new();
         while let Some(next) = self.tokens.first().filter(|next| !matches!(next.kind, Kind::Sign("|" | ")" | "}}"))) {
             if next.start == self.end {
                 return Err(self.unexpected("a space"));

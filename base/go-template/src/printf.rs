@@ -52,8 +52,8 @@ pub(super) fn println(values: &[Value], bytes_max: usize) -> Result<String, RunE
 
 fn joined(values: &[Value], bytes_max: usize, needs_space: fn(&[Value]) -> bool) -> Result<String, RunError> {
     let mut out = TextBuffer::new(bytes_max);
-    for (place, value) in values.iter().enumerate() {
-        if place > 0 && needs_space(&values[place - 1..=place]) {
+    for (index, value) in values.iter().enumerate() {
+        if index > 0 && needs_space(&values[index - 1..=index]) {
             out.text.push(' ');
         }
         push_value(&mut out, value)?;
@@ -82,8 +82,8 @@ pub(super) fn printf(format: &str, values: &[Value], bytes_max: usize) -> Result
     }
     out.append(format.rest)?;
     if !format.is_reordered && format.next < values.len() {
-        for (place, value) in values[format.next..].iter().enumerate() {
-            out.text.push_str(if place == 0 { "%!(EXTRA " } else { ", " });
+        for (index, value) in values[format.next..].iter().enumerate() {
+            out.text.push_str(if index == 0 { "%!(EXTRA " } else { ", " });
             push_typed(&mut out, value)?;
         }
         out.text.push(')');
@@ -111,7 +111,8 @@ impl<'a> Format<'a> {
     /// Reads `[2]`.
     fn index(&mut self) {
         let Some((index, rest)) = self.rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return };
-        (self.rest, self.is_reordered) = (rest, true);
+        self.rest = rest;
+        self.is_reordered = true;
         match index.parse::<usize>().ok().filter(|index| (1..=self.values.len()).contains(index)) {
             Some(index) => self.next = index - 1,
             None => self.has_bad_index = true,
@@ -133,7 +134,8 @@ impl<'a> Format<'a> {
 
     fn directive(&mut self, out: &mut TextBuffer) -> Option<Directive> {
         let (flags, rest) = self.rest.split_at(self.rest.bytes().take_while(|byte| b"+-# 0".contains(byte)).count());
-        (self.rest, self.has_bad_index) = (rest, false);
+        self.rest = rest;
+        self.has_bad_index = false;
         let [plus, minus, sharp, space, zero] = ['+', '-', '#', ' ', '0'].map(|flag| flags.contains(flag));
         let mut directive = Directive { plus, minus, sharp, space, zero, ..Directive::default() };
         match self.number() {
@@ -178,8 +180,8 @@ impl Directive {
                 let is_map = !matches!(value, Value::List(_));
                 let opening = if is_map { "map[" } else { "[" };
                 out.append(&if is_syntax { format!("{}{{", value.type_name()) } else { opening.to_owned() })?;
-                for (place, (key, element)) in (0..).map_while(|place| value.entry(place)).enumerate() {
-                    if place > 0 {
+                for (index, (key, element)) in (0..).map_while(|index| value.entry(index)).enumerate() {
+                    if index > 0 {
                         out.text.push_str(if is_syntax { ", " } else { " " });
                     }
                     if is_map {
@@ -191,8 +193,8 @@ impl Directive {
                 Some(if is_syntax { "}" } else { "]" }.to_owned())
             }
             (Value::Struct(record), _) => {
-                for (place, (name, field)) in record.fields.iter().enumerate() {
-                    out.text.push(if place == 0 { '{' } else { ' ' });
+                for (index, (name, field)) in record.fields.iter().enumerate() {
+                    out.text.push(if index == 0 { '{' } else { ' ' });
                     if self.verb == 'v' && (self.plus || self.sharp) {
                         out.text.push_str(&format!("{name}:"));
                     }
@@ -256,7 +258,8 @@ impl Directive {
             'U' => return Some(self.padded(&format!("U+{size:04X}"))),
             _ => return None,
         };
-        let (sign, prefix) = (self.sign(number < 0), if self.sharp || self.verb == 'O' { prefix } else { "" });
+        let sign = self.sign(number < 0);
+        let prefix = if self.sharp || self.verb == 'O' { prefix } else { "" };
         let filled = if self.zero && !self.minus { self.width.saturating_sub(sign.len()) } else { 0 };
         let digits = if size == 0 && self.precision == Some(0) { "" } else { &digits };
         let least = self.precision.unwrap_or(filled);
@@ -264,7 +267,8 @@ impl Directive {
     }
 
     fn float(self, number: f64) -> Option<String> {
-        let (size, decimals) = (number.abs(), self.precision.unwrap_or(6));
+        let size = number.abs();
+        let decimals = self.precision.unwrap_or(6);
         if !"vbeEfFgGxX".contains(self.verb) {
             return None;
         }
@@ -303,9 +307,9 @@ impl Directive {
             'q' => quoted(cut, '"', self.plus),
             'x' | 'X' => {
                 let mut hex = String::new();
-                for (place, byte) in text.bytes().take(most).enumerate() {
-                    let gap = if self.space && place > 0 { " " } else { "" };
-                    let prefix = if self.sharp && (self.space || place == 0) { "0x" } else { "" };
+                for (index, byte) in text.bytes().take(most).enumerate() {
+                    let gap = if self.space && index > 0 { " " } else { "" };
+                    let prefix = if self.sharp && (self.space || index == 0) { "0x" } else { "" };
                     hex.push_str(&format!("{gap}{prefix}{byte:02x}"));
                 }
                 if self.verb == 'X' { hex.to_ascii_uppercase() } else { hex }
@@ -347,8 +351,10 @@ fn scientific(text: &str) -> String {
 
 /// `%b` and `%x` of a float: a mantissa and a power of two.
 fn binary(size: f64, directive: Directive) -> String {
-    let (biased, fraction) = (size.to_bits() >> 52, size.to_bits() & ((1 << 52) - 1));
-    let (mut mantissa, mut exponent) = (fraction | u64::from(biased > 0) << 52, biased.max(1).cast_signed() - 1023);
+    let biased = size.to_bits() >> 52;
+    let fraction = size.to_bits() & ((1 << 52) - 1);
+    let mut mantissa = fraction | u64::from(biased > 0) << 52;
+    let mut exponent = biased.max(1).cast_signed() - 1023;
     if directive.verb == 'b' {
         return format!("{mantissa}p{:+}", exponent - 52);
     }
@@ -357,9 +363,11 @@ fn binary(size: f64, directive: Directive) -> String {
         mantissa = (mantissa + (1 << (dropped - 1)) - 1 + (mantissa >> dropped & 1)) >> dropped << dropped;
     }
     if mantissa >> 53 != 0 {
-        (mantissa, exponent) = (mantissa >> 1, exponent + 1);
+        mantissa = mantissa >> 1;
+        exponent = exponent + 1;
     }
-    let (digits, least) = (format!("{:013x}", mantissa & ((1 << 52) - 1)), directive.precision.unwrap_or(0));
+    let digits = format!("{:013x}", mantissa & ((1 << 52) - 1));
+    let least = directive.precision.unwrap_or(0);
     let text = format!("0x{}.{:0<least$}", mantissa >> 52, digits.trim_end_matches('0'));
     format!("{}p{:+03}", text.trim_end_matches('.'), if mantissa == 0 { 0 } else { exponent })
 }
@@ -373,7 +381,7 @@ fn quoted(text: &str, quote: char, is_ascii_only: bool) -> String {
     for letter in text.chars() {
         let code = u32::from(letter);
         match "\x07\x08\x0c\n\r\t\x0b\\".find(letter) {
-            Some(place) => out.push_str(&format!("\\{}", &"abfnrtv\\"[place..=place])),
+            Some(index) => out.push_str(&format!("\\{}", &"abfnrtv\\"[index..=index])),
             None if letter == quote => out.extend(['\\', quote]),
             None if is_printable(letter) && (letter.is_ascii() || !is_ascii_only) => out.push(letter),
             None if letter.is_ascii() => out.push_str(&format!("\\x{code:02x}")),

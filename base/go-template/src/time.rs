@@ -21,7 +21,10 @@ const LAYOUT: &[(&str, &str)] = &[
 ];
 
 pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, RunError> {
-    if let (Value::Time(time), "Format", [layout]) = (of, name, arguments) {
+    if let Value::Time(time) = of
+        && let "Format" = name
+        && let [layout] = arguments
+    {
         return Ok(Value::text(&format_time(*time, layout.as_text()?, bytes_max)?));
     }
     let result = match of {
@@ -94,13 +97,16 @@ pub(super) fn time_text(nanos: i64) -> String {
 
 /// `1h2m3.5s`, `250ms`.
 pub(super) fn duration_text(nanos: i64) -> String {
-    let (sign, size) = (if nanos < 0 { "-" } else { "" }, nanos.unsigned_abs());
+    let sign = if nanos < 0 { "-" } else { "" };
+    let size = nanos.unsigned_abs();
     let in_unit = |size: u64, digits: u32, unit: &str| {
-        let (scale, width) = (10u64.pow(digits), digits as usize);
+        let scale = 10u64.pow(digits);
+        let width = digits as usize;
         let text = format!("{}.{:0width$}", size / scale, size % scale);
         format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
     };
-    let (minutes, seconds) = (size / 60_000_000_000, in_unit(size % 60_000_000_000, 9, "s"));
+    let minutes = size / 60_000_000_000;
+    let seconds = in_unit(size % 60_000_000_000, 9, "s");
     let text = match (size, minutes) {
         (1..1_000, _) => format!("{size}ns"),
         (1_000..1_000_000, _) => in_unit(size, 3, "µs"),
@@ -142,7 +148,8 @@ fn pieces(mut layout: &str) -> impl Iterator<Item = Piece<'_>> {
 
 /// Writes nanoseconds since 1970 in a layout of Go, such as `2006-01-02`. Fails beyond `bytes_max`.
 pub fn format_time(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, RunError> {
-    let (time, mut out) = (DateTime::from_timestamp_nanos(nanos), TextBuffer::new(bytes_max));
+    let time = DateTime::from_timestamp_nanos(nanos);
+    let mut out = TextBuffer::new(bytes_max);
     for piece in pieces(layout) {
         out.append(&match piece {
             Piece::Fraction(separator, digits) => {
@@ -178,7 +185,8 @@ pub fn parse_time(layout: &str, text: &str) -> Option<ParsedTime> {
         Piece::Element(_, form) => form.to_owned(),
         Piece::Literal(letter) => letter.to_string().replace('%', "%%"),
     };
-    let (form, mut parsed) = (pieces(layout).map(form).collect::<String>(), Parsed::new());
+    let form = pieces(layout).map(form).collect::<String>();
+    let mut parsed = Parsed::new();
     chrono::format::parse(&mut parsed, text, StrftimeItems::new(&form)).ok()?;
     let year = parsed.year().or(parsed.year_mod_100().map(|year| year + if year < 69 { 2000 } else { 1900 }));
     let date = match parsed.ordinal() {

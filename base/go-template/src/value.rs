@@ -92,7 +92,7 @@ impl Value {
         Some(match self {
             Value::Labels(labels) => {
                 let found = labels.binary_search_by(|(key, _)| (**key).cmp(name));
-                Value::Text(found.map(|place| labels[place].1.clone()).unwrap_or_default())
+                Value::Text(found.map(|index| labels[index].1.clone()).unwrap_or_default())
             }
             Value::Map(entries) => {
                 entries.iter().find(|(key, _)| **key == *name).map_or(Value::Nil, |(_, value)| value.clone())
@@ -103,15 +103,15 @@ impl Value {
     }
 
     /// The key and the element at a place of a map or a list, or of the numbers below an integer.
-    pub(super) fn entry(&self, place: usize) -> Option<(Value, Value)> {
-        let index = i64::try_from(place).ok()?;
+    pub(super) fn entry(&self, position: usize) -> Option<(Value, Value)> {
+        let index = i64::try_from(position).ok()?;
         match self {
             Value::Int(count) => (index < *count).then_some((Value::Int(index), Value::Int(index))),
             Value::Labels(labels) => {
-                labels.get(place).map(|(name, value)| (Value::Text(name.clone()), Value::Text(value.clone())))
+                labels.get(position).map(|(name, value)| (Value::Text(name.clone()), Value::Text(value.clone())))
             }
-            Value::Map(entries) => entries.get(place).map(|(key, value)| (Value::Text(key.clone()), value.clone())),
-            Value::List(items) => items.get(place).map(|item| (Value::Int(index), item.clone())),
+            Value::Map(entries) => entries.get(position).map(|(key, value)| (Value::Text(key.clone()), value.clone())),
+            Value::List(items) => items.get(position).map(|item| (Value::Int(index), item.clone())),
             _ => None,
         }
     }

@@ -77,7 +77,9 @@ impl AccessControl {
     /// The [`Refusal`] to answer with.
     pub async fn admit(&self, request: &mut Parts, connection: &ConnectionInfo) -> Result<Caller, Refusal> {
         let checked = self.guard.check(request);
-        if let Some(cookies) = Cookies::take(&mut request.headers).filter(|_| self.sessions.is_some()) {
+        if let Some(cookies) = Cookies::take(&mut request.headers)
+            && self.sessions.is_some()
+        {
             request.extensions.insert(cookies);
         }
         checked?;

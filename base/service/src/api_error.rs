@@ -61,7 +61,8 @@ pub struct QuerySpan {
 impl ApiError {
     /// Creates an error whose code is the name of its class. A long message is [`shortened`].
     pub fn new(class: ErrorClass, message: impl Into<String>) -> ApiError {
-        let (name, message) = (Cow::Borrowed(class.name()), shortened(&message.into()));
+        let name = Cow::Borrowed(class.name());
+        let message = shortened(&message.into());
         let details =
             ErrorDetails { class: name.clone(), code: name, message, parameter: None, span: None, suggestion: None };
         ApiError { class, details: Box::new(details) }
@@ -119,7 +120,7 @@ impl<E: ClientError> From<E> for ApiError {
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let class = self.class;
-        let mut response = (status_of(class), Json(self.into_body())).into_response();
+        let mut response = (status_for_class(class), Json(self.into_body())).into_response();
         if class.is_retryable() {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
         }
@@ -137,7 +138,7 @@ pub fn shortened(message: &str) -> String {
     format!("{}…{}", &message[..head], &message[tail..])
 }
 
-fn status_of(class: ErrorClass) -> StatusCode {
+fn status_for_class(class: ErrorClass) -> StatusCode {
     match class {
         ErrorClass::Invalid => StatusCode::BAD_REQUEST,
         ErrorClass::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,

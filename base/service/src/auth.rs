@@ -20,7 +20,7 @@ use base64::engine::general_purpose::STANDARD;
 use basics::TenantName;
 use http::{HeaderMap, header};
 
-use crate::caller::{Caller, Proof, Revocable, Standing, Tenants};
+use crate::caller::{Caller, CredentialCheck, Proof, Revocable, Tenants};
 use crate::connection_info::ConnectionInfo;
 use crate::limits::CREDENTIAL_BYTES_MAX;
 use crate::refusal::Refusal;
@@ -90,9 +90,9 @@ pub struct Auth {
 impl Auth {
     /// Takes a token file and certificate rules; with neither, every caller is local.
     pub fn new(tokens: Option<Arc<TokenFile>>, certificates: Vec<CertificateRule>) -> Auth {
-        let own = tokens::random_token();
-        let own_digest = digest(own.expose());
-        Auth { tokens, certificates, own, own_digest, failures: Failures::default() }
+        let token = tokens::random_token();
+        let own_digest = digest(token.expose());
+        Auth { tokens, certificates, own: token, own_digest, failures: Failures::default() }
     }
 
     /// Tells whether callers need a credential.
@@ -106,7 +106,7 @@ impl Auth {
     }
 
     /// Looks a token up in the token file as it is now. The caller must [`Auth::punish`] a wrong guess.
-    pub fn rights_of(&self, token: &str) -> Option<TokenRights> {
+    pub fn rights(&self, token: &str) -> Option<TokenRights> {
         let entry = self.tokens.as_ref()?.find(&digest(token))?;
         Some(TokenRights { name: entry.name, scopes: entry.scopes, tenants: entry.tenants })
     }
@@ -148,7 +148,7 @@ impl Auth {
                 scopes: [Scope::Ingest].into_iter().collect(),
                 proof: Proof::Own,
                 peer: connection.peer,
-                standing: Standing::default(),
+                standing: CredentialCheck::default(),
             });
         }
         if !self.is_configured() {
@@ -157,8 +157,9 @@ impl Auth {
         let file = self.tokens.as_ref().ok_or(Refusal::UnknownCredential)?;
         let entry = file.find(&presented).ok_or(Refusal::UnknownCredential)?;
         let tenant = entry.tenants.choose(named.as_ref()).ok_or(Refusal::Tenant)?;
-        let standing = Standing::of(HeldToken { file: Arc::clone(file), digest: presented });
-        let (name, peer) = (Arc::clone(&entry.name), connection.peer);
+        let standing = CredentialCheck::from_credential(HeldToken { file: Arc::clone(file), digest: presented });
+        let name = Arc::clone(&entry.name);
+        let peer = connection.peer;
         Ok(Caller { tenant, name, scopes: entry.scopes, proof: Proof::Token, peer, standing })
     }
 
@@ -172,7 +173,7 @@ impl Auth {
             | Refusal::HeaderTooLarge
             | Refusal::NoCredential
             | Refusal::SessionEnded(_)
-            | Refusal::ProviderAway
+            | Refusal::ProviderUnreachable
             | Refusal::Scope(_)
             | Refusal::Tenant
             | Refusal::Closed
@@ -198,7 +199,9 @@ impl Auth {
         let rule = rule.ok_or(Refusal::UnmappedCertificate)?;
         let tenant = rule.tenants.choose(named).ok_or(Refusal::Tenant)?;
         let name = rule.subject.as_str().into();
-        let (proof, peer, standing) = (Proof::Certificate, connection.peer, Standing::default());
+        let proof = Proof::Certificate;
+        let peer = connection.peer;
+        let standing = CredentialCheck::default();
         Ok(Caller { tenant, name, scopes: rule.scopes, proof, peer, standing })
     }
 }
@@ -229,8 +232,8 @@ pub fn named_tenant(headers: &HeaderMap) -> Result<Option<TenantName>, Refusal> 
 
 /// Parses a tenant name, including our own.
 pub fn parse_tenant(text: &str) -> Option<TenantName> {
-    let own = TenantName::self_tenant();
-    if text == own.as_str() { Some(own) } else { text.parse().ok() }
+    let self_tenant = TenantName::self_tenant();
+    if text == self_tenant.as_str() { Some(self_tenant) } else { text.parse().ok() }
 }
 
 /// The token in `authorization`; a header of another kind, or one too long, is an unknown token.
@@ -262,13 +265,13 @@ fn subject_names(certificate: &[u8]) -> Vec<String> {
         GeneralName::DNSName(name) => Some(format!("dns:{name}")),
         GeneralName::URI(uri) => Some(format!("uri:{uri}")),
         GeneralName::RFC822Name(name) => Some(format!("email:{name}")),
-        GeneralName::IPAddress(bytes) => ip_of(bytes).map(|ip| format!("ip:{ip}")),
+        GeneralName::IPAddress(bytes) => ip_from_bytes(bytes).map(|ip| format!("ip:{ip}")),
         _ => None,
     });
     written.collect()
 }
 
-fn ip_of(bytes: &[u8]) -> Option<IpAddr> {
+fn ip_from_bytes(bytes: &[u8]) -> Option<IpAddr> {
     if let Ok(four) = <[u8; 4]>::try_from(bytes) {
         return Some(IpAddr::from(four));
     }

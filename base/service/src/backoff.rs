@@ -15,7 +15,7 @@ pub struct Backoff {
     first: Duration,
     min: Duration,
     max: Duration,
-    /// Built at the first failure, because its seed takes a system call and most first attempts succeed.
+    /// Built at the first failure, because most first attempts succeed and need no seed.
     pauses: Option<ExponentialBackoff>,
 }
 

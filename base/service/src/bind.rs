@@ -105,7 +105,7 @@ impl BindError {
 /// # Errors
 /// [`BindError`]; an address that is open to the network without credentials is one.
 pub fn bind(request: BindRequest<'_>) -> Result<Listener, BindError> {
-    let address = judge(&request)?;
+    let address = evaluate(&request)?;
     let cannot = |source: io::Error| explain(request.key, address, source);
     let socket = listen(address).map_err(cannot)?;
     Listener::new(socket, request.tls.clone()).map_err(cannot)
@@ -116,7 +116,7 @@ pub fn bind(request: BindRequest<'_>) -> Result<Listener, BindError> {
 /// # Errors
 /// As for [`bind`].
 pub fn bind_udp(request: &BindRequest<'_>, buffer_bytes: usize) -> Result<tokio::net::UdpSocket, BindError> {
-    let address = judge(request)?;
+    let address = evaluate(request)?;
     let open = || {
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
         basics::ignore_error(socket.set_recv_buffer_size(buffer_bytes), "the system's own size is smaller");
@@ -131,7 +131,7 @@ pub fn bind_udp(request: &BindRequest<'_>, buffer_bytes: usize) -> Result<tokio:
 ///
 /// # Errors
 /// `Unresolvable` and `Open`.
-pub fn judge(request: &BindRequest<'_>) -> Result<SocketAddr, BindError> {
+pub fn evaluate(request: &BindRequest<'_>) -> Result<SocketAddr, BindError> {
     let key = request.key.to_owned();
     let unresolvable =
         |source| BindError::Unresolvable { key: key.clone(), address: request.address.to_string(), source };

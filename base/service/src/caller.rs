@@ -59,12 +59,12 @@ pub struct Caller {
     /// Where it calls from.
     pub peer: SocketAddr,
     /// For checking whether the credential is still valid.
-    pub standing: Standing,
+    pub standing: CredentialCheck,
 }
 
 /// Checks whether a credential is still valid: a stream may outlive the token that it was opened with.
 #[derive(Debug, Clone, Default)]
-pub struct Standing(Option<Arc<dyn Revocable>>);
+pub struct CredentialCheck(Option<Arc<dyn Revocable>>);
 
 /// A credential that can end while a request is being answered.
 pub trait Revocable: fmt::Debug + Send + Sync {
@@ -72,10 +72,10 @@ pub trait Revocable: fmt::Debug + Send + Sync {
     fn permits(&self, scope: Scope, tenant: &TenantName) -> bool;
 }
 
-impl Standing {
+impl CredentialCheck {
     /// The standing of this credential.
-    pub fn of(credential: impl Revocable + 'static) -> Standing {
-        Standing(Some(Arc::new(credential)))
+    pub fn from_credential(credential: impl Revocable + 'static) -> CredentialCheck {
+        CredentialCheck(Some(Arc::new(credential)))
     }
 }
 
@@ -88,7 +88,7 @@ impl Caller {
             scopes: Scopes::all(),
             proof: Proof::None,
             peer,
-            standing: Standing::default(),
+            standing: CredentialCheck::default(),
         }
     }
 

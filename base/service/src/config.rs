@@ -58,7 +58,9 @@ pub fn load<T: Config>(path: &Path, env: Lookup<'_>) -> Result<T, ValidationErro
     let name = path.display().to_string();
     match read_bounded(path) {
         Ok(text) => parse(&name, &text, env),
-        Err(message) => Err(ValidationErrors::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
+        Err(message) => {
+            Err(ValidationErrors::from_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB"))
+        }
     }
 }
 
@@ -72,10 +74,10 @@ pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, Va
     let schema = json_schema::<T>();
     let mut walker = Walker::new(&schema, &mut errors);
     let value = walker.walk(&tree);
-    let places = walker.into_places();
+    let locations = walker.into_places();
     let config = match serde_json::from_value::<T>(value) {
         Ok(config) => {
-            config.check(&mut Check::new(&places, &mut errors));
+            config.check(&mut Check::new(&locations, &mut errors));
             Some(config)
         }
         Err(error) => {
@@ -110,7 +112,9 @@ pub(crate) fn load_edited<T: Config>(path: &Path, edit: impl Fn(String) -> Strin
     let name = path.display().to_string();
     match read_bounded(path) {
         Ok(text) => parse(&name, &edit(text), &|_| None),
-        Err(message) => Err(ValidationErrors::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
+        Err(message) => {
+            Err(ValidationErrors::from_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB"))
+        }
     }
 }
 

@@ -102,13 +102,13 @@ impl Connections {
         let peer = counted_address(peer.ip());
         let mut open = self.lock();
         let of_peer = open.by_peer.get(&peer).map_or(0, HashMap::len);
-        let scope = if of_peer >= self.max_of(peer) {
+        let scope = if of_peer >= self.max_for(peer) {
             Some(EvictionScope::Peer(peer))
         } else {
             (open.total >= self.total_max).then_some(EvictionScope::All)
         };
         if let Some(scope) = scope {
-            self.make_room(&mut open, scope)?;
+            self.free_capacity(&mut open, scope)?;
         }
         let standing = Arc::new(SlotState {
             began: self.began,
@@ -156,7 +156,7 @@ impl Connections {
         self.evicted.load(Ordering::Relaxed)
     }
 
-    fn max_of(&self, peer: IpAddr) -> usize {
+    fn max_for(&self, peer: IpAddr) -> usize {
         if peer.is_loopback() {
             return (self.total_max * 3).div_ceil(4);
         }
@@ -164,7 +164,7 @@ impl Connections {
     }
 
     /// Evicts one connection and frees its slot.
-    fn make_room(&self, open: &mut Open, scope: EvictionScope) -> Option<()> {
+    fn free_capacity(&self, open: &mut Open, scope: EvictionScope) -> Option<()> {
         if open.leaving >= LEAVING_CONNECTIONS_MAX {
             return None;
         }
@@ -172,7 +172,7 @@ impl Connections {
         let (peer, id) = open
             .newest_of_greedy_tenant(scope, now)
             .or_else(|| open.victim(scope, now).map(|victim| (victim.peer, victim.id)))?;
-        let standing = open.remove_place(peer, id)?;
+        let standing = open.remove_position(peer, id)?;
         open.leaving += 1;
         self.evicted.fetch_add(1, Ordering::Relaxed);
         standing.is_evicted.store(true, Ordering::Release);
@@ -243,7 +243,7 @@ impl Open {
         Some((peer, id))
     }
 
-    fn remove_place(&mut self, peer: IpAddr, id: u64) -> Option<Arc<SlotState>> {
+    fn remove_position(&mut self, peer: IpAddr, id: u64) -> Option<Arc<SlotState>> {
         let slots = self.by_peer.get_mut(&peer)?;
         let standing = slots.remove(&id)?;
         if slots.is_empty() {
@@ -343,7 +343,7 @@ impl SlotNotes {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut open = self.connections.lock();
-        if open.remove_place(self.peer, self.id).is_none() {
+        if open.remove_position(self.peer, self.id).is_none() {
             open.leaving -= 1;
         }
     }

@@ -30,7 +30,8 @@ impl ConnectionPlan {
         let rest = all.saturating_sub((all / 4).min(OWN_FILES_MAX) + leaving);
         // The cache gets two shares: it has more clients than any other port.
         let share = rest / (HTTP_PORTS - 1 + PAGE_SHARES + 2);
-        let [per_port, page] = [share, share * PAGE_SHARES].map(|places| places.clamp(1, CONNECTIONS_PER_PORT_MAX));
+        let [per_port, page] =
+            [share, share * PAGE_SHARES].map(|positions| positions.clamp(1, CONNECTIONS_PER_PORT_MAX));
         let clients = rest.saturating_sub(per_port * (HTTP_PORTS - 1) + page) / per_cache_client.max(1);
         ConnectionPlan { per_port, page, cache_clients: clients.clamp(1, CACHE_CLIENTS_MAX) }
     }

@@ -47,7 +47,7 @@ impl ExitCode {
     }
 
     /// The code for an error of this class at start-up.
-    pub fn of(class: ErrorClass) -> ExitCode {
+    pub fn from_class(class: ErrorClass) -> ExitCode {
         match class {
             ErrorClass::Invalid => ExitCode::Config,
             ErrorClass::Forbidden | ErrorClass::NotFound => ExitCode::Forbidden,

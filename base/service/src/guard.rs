@@ -53,7 +53,7 @@ impl Guard {
     /// [`Refusal::Host`].
     pub fn check_host(&self, request: &Parts) -> Result<(), Refusal> {
         let authority = authority(request).ok_or(Refusal::Host)?;
-        let host = host_of(authority);
+        let host = authority_host(authority);
         if is_local_name(host) || self.hosts.iter().any(|allowed| allowed.eq_ignore_ascii_case(host)) {
             return Ok(());
         }
@@ -112,7 +112,7 @@ pub fn authority(request: &Parts) -> Option<&str> {
 }
 
 /// The host of `host:port`, without the brackets of IPv6.
-fn host_of(authority: &str) -> &str {
+fn authority_host(authority: &str) -> &str {
     let without_user = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     if let Some(rest) = without_user.strip_prefix('[') {
         return rest.split_once(']').map_or("", |(host, _)| host);

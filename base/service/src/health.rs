@@ -75,7 +75,7 @@ impl Health {
     }
 
     /// The response to `/healthz` and `/readyz`; `None` for other paths.
-    pub fn answer(&self, path: &str) -> Option<Response<ResponseBody>> {
+    pub fn respond(&self, path: &str) -> Option<Response<ResponseBody>> {
         match path {
             "/healthz" => Some(json(StatusCode::OK, &serde_json::json!({ "status": "alive" }))),
             "/readyz" => Some(self.readiness()),
@@ -99,7 +99,7 @@ impl Health {
 
 /// The status pages of every service: `/healthz`, `/readyz`, `/metrics`; `None` for other paths.
 pub fn status_page(health: &Health, registry: &Registry, path: &str) -> Option<Response<ResponseBody>> {
-    if path == "/metrics" { Some(registry.answer()) } else { health.answer(path) }
+    if path == "/metrics" { Some(registry.respond()) } else { health.respond(path) }
 }
 
 fn json(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {

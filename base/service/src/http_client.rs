@@ -110,7 +110,7 @@ impl HttpClient {
         // Credentials in a URL are not used, and a proxy would log them.
         let url = request.url_mut();
         url.set_password(None).and(url.set_username("")).unwrap_or_default();
-        let proxy = PROXIES.for_url(url).filter(|_| self.may_use_proxy);
+        let proxy = if self.may_use_proxy { PROXIES.for_url(url) } else { None };
         if let Some(invalid) = proxy.filter(|proxy| proxy.url.is_none()) {
             return Err(HttpClientError::InvalidProxy(invalid.variable));
         }

@@ -40,13 +40,13 @@ pub struct Time(Text<Timestamp>);
 
 impl Time {
     /// Wraps a timestamp.
-    pub fn of(time: Timestamp) -> Time {
+    pub fn new(time: Timestamp) -> Time {
         Time(Text(time))
     }
 
     /// Converts milliseconds since 1970.
-    pub fn of_unix_ms(time_ms: i64) -> Time {
-        Time::of(Timestamp(time_ms.saturating_mul(1_000_000)))
+    pub fn from_unix_ms(time_ms: i64) -> Time {
+        Time::new(Timestamp(time_ms.saturating_mul(1_000_000)))
     }
 
     /// Returns the timestamp.
@@ -64,7 +64,7 @@ impl Display for Time {
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Time, D::Error> {
         let text = String::deserialize(deserializer)?;
-        Timestamp::parse_rfc3339(&text).map(Time::of).ok_or_else(|| D::Error::custom("expected an RFC 3339 time"))
+        Timestamp::parse_rfc3339(&text).map(Time::new).ok_or_else(|| D::Error::custom("expected an RFC 3339 time"))
     }
 }
 
@@ -72,6 +72,6 @@ impl<'de> Deserialize<'de> for Time {
 pub type Labels<'a> = BTreeMap<Cow<'a, str>, Cow<'a, str>>;
 
 /// Sorts pairs of a name and a value.
-pub fn labels_of<'a, S: AsRef<str> + 'a>(pairs: impl Iterator<Item = &'a (S, S)>) -> Labels<'a> {
+pub fn labels_from_pairs<'a, S: AsRef<str> + 'a>(pairs: impl Iterator<Item = &'a (S, S)>) -> Labels<'a> {
     pairs.map(|(name, value)| (name.as_ref().into(), value.as_ref().into())).collect()
 }

@@ -61,7 +61,7 @@ pub use access_control::{AccessControl, ShownCredential};
 pub use api_error::ApiError;
 pub use backoff::Backoff;
 pub use bind::{BindError, BindRequest, bind};
-pub use caller::{Access, Caller, Proof, Revocable, Standing, Tenants};
+pub use caller::{Access, Caller, CredentialCheck, Proof, Revocable, Tenants};
 pub use clock::{SystemClock, fill_random};
 pub use connection_info::ConnectionInfo;
 pub use connections::{Activity, ConnectionSlot, Connections};

@@ -29,8 +29,8 @@ pub async fn watch_loop(name: &'static str, registry: Registry, shutdown: Shutdo
             () = shutdown.requested() => return,
         }
         let now = Instant::now();
-        let workers = (0..runtime.num_workers()).map(|worker| Progress::of(&runtime, worker));
-        watch.look(now - begun, now - planned, workers);
+        let workers = (0..runtime.num_workers()).map(|worker| Progress::new(&runtime, worker));
+        watch.check(now - begun, now - planned, workers);
         planned = now + LOOP_CHECK_INTERVAL;
     }
 }
@@ -45,7 +45,7 @@ struct Progress {
 }
 
 impl Progress {
-    fn of(runtime: &RuntimeMetrics, worker: usize) -> Progress {
+    fn new(runtime: &RuntimeMetrics, worker: usize) -> Progress {
         Progress { pauses: runtime.worker_park_unpark_count(worker), busy: runtime.worker_total_busy_duration(worker) }
     }
 }
@@ -70,7 +70,7 @@ impl LoopWatch {
     }
 
     /// Checks the loop, `now` after the watch began. A stall is counted when it ends, and logged as soon as it is long.
-    fn look(&mut self, now: Duration, late: Duration, workers: impl Iterator<Item = Progress>) {
+    fn check(&mut self, now: Duration, late: Duration, workers: impl Iterator<Item = Progress>) {
         let all_stood = late >= LOOP_CHECK_INTERVAL;
         if all_stood {
             self.count(late);
@@ -94,7 +94,9 @@ impl LoopWatch {
                 is_long = Some(stood);
             }
         }
-        ended.into_iter().for_each(|stood| self.count(stood));
+        for stood in ended {
+            self.count(stood);
+        }
         if let Some(stood) = is_long {
             self.tell(stood, "one worker");
         }

@@ -31,7 +31,8 @@ pub(crate) fn describe_process(id: u32) -> String {
 
 /// Reads the name and the memory of one process.
 pub(crate) fn read_process(system: &mut System, id: u32) -> Option<&Process> {
-    let (pid, memory) = (Pid::from_u32(id), ProcessRefreshKind::nothing().without_tasks().with_memory());
+    let pid = Pid::from_u32(id);
+    let memory = ProcessRefreshKind::nothing().without_tasks().with_memory();
     system.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, memory);
     system.process(pid)
 }

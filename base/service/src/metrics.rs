@@ -304,7 +304,7 @@ impl Registry {
     }
 
     /// The response to `/metrics`.
-    pub fn answer(&self) -> Response<ResponseBody> {
+    pub fn respond(&self) -> Response<ResponseBody> {
         let mut response = Response::new(full(self.exposition()));
         let content_type = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
         response.headers_mut().insert(header::CONTENT_TYPE, content_type);
@@ -317,12 +317,15 @@ impl Registry {
         let family = families.entry(def.name).or_insert_with(|| Family { def: *def, series: BTreeMap::new() });
         assert_eq!(family.def, *def, "two metrics share a name");
         let labels = bounded_labels(labels, family.series.len(), |labels| family.series.contains_key(labels));
-        let make = || match def.kind {
-            MetricKind::Counter => Instrument::Counter(Counter::default()),
-            MetricKind::Gauge => Instrument::Gauge(Gauge::default()),
-            MetricKind::Histogram(bounds) => Instrument::Histogram(Histogram::new(bounds)),
-        };
-        family.series.entry(labels).or_insert_with(make).clone()
+        family
+            .series
+            .entry(labels)
+            .or_insert_with(|| match def.kind {
+                MetricKind::Counter => Instrument::Counter(Counter::default()),
+                MetricKind::Gauge => Instrument::Gauge(Gauge::default()),
+                MetricKind::Histogram(bounds) => Instrument::Histogram(Histogram::new(bounds)),
+            })
+            .clone()
     }
 }
 
@@ -374,11 +377,13 @@ const OTHER: &str = "other";
 
 /// The label values to use: as given when the series is known or there is room, else `other`.
 fn bounded_labels(labels: &[&str], count: usize, is_known: impl Fn(&LabelValues) -> bool) -> LabelValues {
-    let cut = |label: &&str| {
-        let end = label.char_indices().map(|(at, _)| at).find(|at| *at >= LABEL_BYTES_MAX).unwrap_or(label.len());
-        label.get(..end).unwrap_or_default().to_owned()
-    };
-    let given: LabelValues = labels.iter().map(cut).collect();
+    let given: LabelValues = labels
+        .iter()
+        .map(|label| {
+            let end = label.char_indices().map(|(at, _)| at).find(|at| *at >= LABEL_BYTES_MAX).unwrap_or(label.len());
+            label.get(..end).unwrap_or_default().to_owned()
+        })
+        .collect();
     // One series is reserved for `other` itself.
     if labels.is_empty() || count + 1 < SERIES_PER_METRIC_MAX || is_known(&given) {
         return given;

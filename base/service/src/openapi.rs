@@ -60,7 +60,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         self.add(operation, move || serve_document(text.clone(), generate));
     }
 
-    /// Splits the table into the router and the input of [`Document::generate`] and [`access_of`].
+    /// Splits the table into the router and the input of [`Document::generate`] and [`required_access`].
     pub fn into_parts(self) -> (Router<S>, Vec<Operation>) {
         (self.router, self.operations)
     }
@@ -74,7 +74,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
 /// Returns the access that a request needs, or `None` if no operation has its path.
 ///
 /// A method that the path does not take gets the access of the path's first operation, so the router can report the error.
-pub fn access_of(operations: &[Operation], method: &http::Method, path: &str) -> Option<Access> {
+pub fn required_access(operations: &[Operation], method: &http::Method, path: &str) -> Option<Access> {
     let matching = operations.iter().filter(|operation| operation.matches(path));
     // As in the router, a literal segment wins over a parameter.
     matching.min_by_key(|operation| (operation.path_parameters().count(), operation.method != method))?.access

@@ -37,7 +37,7 @@ pub enum Refusal {
     SessionEnded(&'static str),
     /// A session cannot be confirmed.
     #[error("cannot verify this session because the identity provider is unavailable; try again later")]
-    ProviderAway,
+    ProviderUnreachable,
     /// The certificate of the client is mapped to nothing.
     #[error("the client certificate is valid, but no rule maps its subject names to scopes")]
     UnmappedCertificate,
@@ -69,7 +69,7 @@ impl Refusal {
             | Refusal::Scope(_)
             | Refusal::Tenant
             | Refusal::Closed => ErrorClass::Forbidden,
-            Refusal::ProviderAway => ErrorClass::Unavailable,
+            Refusal::ProviderUnreachable => ErrorClass::Unavailable,
             Refusal::Internal => ErrorClass::Internal,
         }
     }
@@ -80,7 +80,7 @@ impl Refusal {
             Refusal::Path => StatusCode::BAD_REQUEST,
             Refusal::HeaderTooLarge => StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
             Refusal::NoCredential | Refusal::UnknownCredential | Refusal::SessionEnded(_) => StatusCode::UNAUTHORIZED,
-            Refusal::ProviderAway => StatusCode::SERVICE_UNAVAILABLE,
+            Refusal::ProviderUnreachable => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::Host
             | Refusal::Origin
             | Refusal::UnmappedCertificate
@@ -101,7 +101,7 @@ impl Refusal {
             Refusal::NoCredential => "no_credential",
             Refusal::UnknownCredential => "unknown_credential",
             Refusal::SessionEnded(_) => "session_ended",
-            Refusal::ProviderAway => "provider_away",
+            Refusal::ProviderUnreachable => "provider_away",
             Refusal::UnmappedCertificate => "unmapped_certificate",
             Refusal::Scope(_) => "scope",
             Refusal::Tenant => "tenant",

@@ -4,7 +4,7 @@
 //! - a version counts as read only if reading succeeded, so a transient error is retried at the next check;
 //! - a persistent error is reported once per version of the files.
 //!
-//! Start at [`Reload::look`].
+//! Start at [`Reload::check`].
 
 use parking_lot::Mutex;
 use std::fmt;
@@ -48,7 +48,7 @@ impl Reload {
     }
 
     /// Reads the files again when they are not the version in use; `None` when there is nothing new.
-    pub(crate) fn look<T, E: fmt::Display>(
+    pub(crate) fn check<T, E: fmt::Display>(
         &self,
         paths: &[&Path],
         read: impl FnOnce() -> Result<T, E>,

@@ -80,7 +80,7 @@ impl RequestMetrics {
     pub fn note(&self, status: StatusCode, headers: &HeaderMap, took: Duration) {
         self.seconds.observe(took.as_secs_f64());
         let [ok, moved, refused, failed] = &self.responses;
-        let counter = match status_of(status, headers) {
+        let counter = match refusal_status(status, headers) {
             300..=399 => moved,
             400..=499 => refused,
             500..=599 => failed,
@@ -92,7 +92,7 @@ impl RequestMetrics {
 
 /// The status, or the HTTP equivalent of a gRPC status in the header. (gRPC answers everything with 200; a refusal has
 /// no body, so its status is in the header.)
-fn status_of(status: StatusCode, headers: &HeaderMap) -> u16 {
+fn refusal_status(status: StatusCode, headers: &HeaderMap) -> u16 {
     match headers.get("grpc-status").map(http::HeaderValue::as_bytes) {
         None | Some(b"0") => status.as_u16(),
         // UNKNOWN, INTERNAL, UNAVAILABLE, DATA_LOSS.

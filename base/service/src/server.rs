@@ -130,15 +130,16 @@ impl Server {
 
 /// Exposes values that are counted anyway.
 fn register_metrics(registry: &Registry, server: &Arc<Server>, budget: &MemoryBudget) {
-    let (server, budget) = (Arc::clone(server), budget.clone());
+    let server = Arc::clone(server);
+    let budget = budget.clone();
     registry.source(move |samples| {
         let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let counts = &server.counts;
-        let (open, made_room) = server.connection_counts();
+        let (open, freed_capacity) = server.connection_counts();
         let open = u64::try_from(open).unwrap_or(u64::MAX);
         samples.count(&Metric::Connections.def(), &[], open);
         samples.count(&Metric::AcceptedConnections.def(), &[], count(&counts.accepted));
-        samples.count(&Metric::ClosedConnections.def(), &["made_room"], made_room);
+        samples.count(&Metric::ClosedConnections.def(), &["made_room"], freed_capacity);
         samples.count(&Metric::ClosedConnections.def(), &["over_cap"], count(&counts.over_cap));
         samples.count(&Metric::ClosedConnections.def(), &["deadline"], count(&counts.timed_out));
         samples.count(&Metric::ClosedConnections.def(), &["failed_handshake"], count(&counts.failed_handshakes));

@@ -75,11 +75,11 @@ pub enum ThreadKind {
 /// The tasks and threads of a process.
 #[derive(Debug, Clone, Default)]
 pub struct Tasks {
-    running: Arc<Mutex<Vec<Running>>>,
+    running: Arc<Mutex<Vec<RunningTask>>>,
 }
 
 #[derive(Debug)]
-struct Running {
+struct RunningTask {
     name: &'static str,
     handle: Handle,
 }
@@ -104,7 +104,7 @@ impl Tasks {
     /// Not generic, so that tokio's task machinery is compiled once.
     #[expect(clippy::disallowed_methods, reason = "this is the place where tasks start")]
     fn spawn_boxed(&self, name: &'static str, work: BoxFuture<'static, ()>) {
-        self.keep(Running { name, handle: Handle::Task(tokio::spawn(work)) });
+        self.keep(RunningTask { name, handle: Handle::Task(tokio::spawn(work)) });
     }
 
     /// Starts a thread. It can reach the runtime's tasks if the caller runs inside a runtime.
@@ -120,7 +120,7 @@ impl Tasks {
             let _entered = runtime.as_ref().map(tokio::runtime::Handle::enter);
             work();
         })?;
-        self.keep(Running { name, handle: Handle::Thread(handle) });
+        self.keep(RunningTask { name, handle: Handle::Thread(handle) });
         Ok(())
     }
 
@@ -138,7 +138,7 @@ impl Tasks {
         loop {
             // One at a time, because a task may start others while it is joined.
             let next = self.lock().pop();
-            let Some(Running { name, handle }) = next else { break };
+            let Some(RunningTask { name, handle }) = next else { break };
             match handle {
                 Handle::Task(mut task) => match tokio::time::timeout_at(deadline, &mut task).await {
                     Ok(Ok(())) => {}
@@ -159,13 +159,13 @@ impl Tasks {
         late
     }
 
-    fn keep(&self, running: Running) {
+    fn keep(&self, running: RunningTask) {
         let mut all = self.lock();
         all.retain(|running| !running.handle.is_finished());
         all.push(running);
     }
 
-    fn lock(&self) -> parking_lot::MutexGuard<'_, Vec<Running>> {
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Vec<RunningTask>> {
         self.running.lock()
     }
 }
@@ -210,11 +210,13 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
             .map(|text| (*text).to_owned())
             .or_else(|| info.payload().downcast_ref::<String>().cloned())
             .unwrap_or_default();
-        let place = info.location().map(ToString::to_string).unwrap_or_default();
+        let location = info.location().map(ToString::to_string).unwrap_or_default();
         let thread = std::thread::current();
-        let (panic, place, thread) = (message.as_str(), place.as_str(), thread.name().unwrap_or("unnamed"));
+        let panic = message.as_str();
+        let location = location.as_str();
+        let thread = thread.name().unwrap_or("unnamed");
         if basics::is_panic_contained() {
-            tracing::warn!(panic, place, thread, "recovered from a panic; a later message says what was affected");
+            tracing::warn!(panic, location, thread, "recovered from a panic; a later message says what was affected");
             return;
         }
         let is_the_end = THREAD_KIND.get() == ThreadKind::Writer;
@@ -222,12 +224,12 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
         if is_the_end {
             tracing::error!(
                 panic,
-                place,
+                location,
                 thread,
                 "a writer thread panicked (this is a bug); exiting, and the next start will replay the log"
             );
         } else {
-            tracing::error!(panic, place, thread, "panic (this is a bug)");
+            tracing::error!(panic, location, thread, "panic (this is a bug)");
         }
         if is_the_end {
             let last_words = Arc::clone(&last_words);

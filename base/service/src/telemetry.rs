@@ -151,12 +151,16 @@ fn assemble(
         _ => Some(Endpoint::configured(&config.otlp)?),
     };
     let (logs, inbox) = optional(endpoint.is_some(), || outbox(EXPORT_QUEUE_RECORDS, counts.logs.queue_full.clone()));
-    if let (Some(endpoint), Some(inbox)) = (&endpoint, inbox) {
+    if let Some(endpoint) = &endpoint
+        && let Some(inbox) = inbox
+    {
         let health = health("logs", endpoint, &counts.logs);
         tasks.spawn("log export", send_logs(inbox, endpoint.log_exporter(&resource)?, health));
     }
     let (spans, inbox) = optional(endpoint.is_some(), || outbox(EXPORT_QUEUE_SPANS, counts.spans.queue_full.clone()));
-    if let (Some(endpoint), Some(inbox)) = (&endpoint, inbox) {
+    if let Some(endpoint) = &endpoint
+        && let Some(inbox) = inbox
+    {
         let health = health("spans", endpoint, &counts.spans);
         tasks.spawn("span export", send_spans(inbox, endpoint.span_exporter(&resource)?, health));
     }
@@ -329,22 +333,27 @@ impl ExportThread {
         let (speak, dispatch) = oneshot::channel::<Dispatch>();
         let (stop, is_stopped) = oneshot::channel::<()>();
         // Made and dropped on its own thread: a runtime must not be dropped inside another, as a failing start would.
-        let work = move || {
-            let made = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let given = give.send(made.as_ref().map(|runtime| runtime.handle().clone()).map_err(|error| error.kind()));
-            let (Ok(runtime), Ok(())) = (made, given) else { return };
-            quietly(|| {
-                runtime.block_on(async {
-                    let Ok(dispatch) = dispatch.await else { return };
-                    let _speaks_as_the_process = tracing::dispatcher::set_default(&dispatch);
-                    basics::ignore_error(is_stopped.await, "dropped without a shutdown is stopped as well");
+        let thread = std::thread::Builder::new()
+            .name("telemetry".to_owned())
+            .spawn(move || {
+                let made = tokio::runtime::Builder::new_current_thread().enable_all().build();
+                let given =
+                    give.send(made.as_ref().map(|runtime| runtime.handle().clone()).map_err(|error| error.kind()));
+                let Ok(runtime) = made else { return };
+                let Ok(()) = given else { return };
+                quietly(|| {
+                    runtime.block_on(async {
+                        let Ok(dispatch) = dispatch.await else { return };
+                        let _speaks_as_the_process = tracing::dispatcher::set_default(&dispatch);
+                        basics::ignore_error(is_stopped.await, "dropped without a shutdown is stopped as well");
+                    });
                 });
-            });
-        };
-        let thread =
-            std::thread::Builder::new().name("telemetry".to_owned()).spawn(work).map_err(TelemetryError::Thread)?;
-        let gone = |_| TelemetryError::Thread(io::ErrorKind::BrokenPipe.into());
-        let runtime = given.recv().map_err(gone)?.map_err(|kind| TelemetryError::Thread(kind.into()))?;
+            })
+            .map_err(TelemetryError::Thread)?;
+        let runtime = given
+            .recv()
+            .map_err(|_| TelemetryError::Thread(io::ErrorKind::BrokenPipe.into()))?
+            .map_err(|kind| TelemetryError::Thread(kind.into()))?;
         Ok((ExportThread { runtime, tasks: Tasks::new(), stop, thread }, speak))
     }
 
@@ -386,9 +395,9 @@ async fn say_what_was_held_back(repeats: Arc<Repeats>, clock: Arc<dyn Clock>) {
     loop {
         ticks.tick().await;
         for summary in repeats.summaries(clock.monotonic()) {
-            let place = format!("{}:{}", summary.site.file, summary.site.line);
+            let location = format!("{}:{}", summary.site.file, summary.site.line);
             let suppressed = summary.suppressed;
-            aloud(|| tracing::warn!(suppressed, place = place.as_str(), "repeated log records were suppressed"));
+            aloud(|| tracing::warn!(suppressed, location = location.as_str(), "repeated log records were suppressed"));
         }
     }
 }

@@ -97,11 +97,13 @@ pub struct TenantFile<T> {
 impl<T: Entry> TenantFile<T> {
     /// A missing file has no entries.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> TenantFile<T> {
-        let (path, entries) = (dir.join(T::FILE), read::<T>(&*disk, dir).map(Arc::new));
+        let path = dir.join(T::FILE);
+        let entries = read::<T>(&*disk, dir).map(Arc::new);
         if let Err(error) = &entries {
             tracing::error!(file = %path.display(), %error, "cannot read a file; its entries are ignored");
         }
-        let (shared, changed) = (OnceLock::new(), watch::Sender::new(()));
+        let shared = OnceLock::new();
+        let changed = watch::Sender::new(());
         TenantFile { disk, path, entries: Mutex::new(entries), writing: Mutex::new(()), shared, changed }
     }
 
@@ -115,7 +117,7 @@ impl<T: Entry> TenantFile<T> {
     }
 
     /// Returns the entries of one tenant. Fails if the file is damaged.
-    pub fn of(&self, tenant: &TenantName) -> Result<Arc<Vec<T>>, ApiError> {
+    pub fn for_tenant(&self, tenant: &TenantName) -> Result<Arc<Vec<T>>, ApiError> {
         Ok(self.all()?.get(tenant).cloned().unwrap_or_default())
     }
 
@@ -130,8 +132,9 @@ impl<T: Entry> TenantFile<T> {
         if let Some(shared) = self.shared.get() {
             let mut outcome = Ok(());
             let saved = shared.change(self, &mut |bytes| {
-                let unreadable = || ApiError::new(ErrorClass::Corrupt, format!("the bucket has malformed {}", T::FILE));
-                let all = parse(bytes).ok_or_else(unreadable).and_then(|all| altered(all, tenant, &alter));
+                let all = parse(bytes)
+                    .ok_or_else(|| ApiError::new(ErrorClass::Corrupt, format!("the bucket has malformed {}", T::FILE)))
+                    .and_then(|all| altered(all, tenant, &alter));
                 all.map(|all| render(&all)).map_err(|error| outcome = Err(error)).ok()
             });
             return saved.and(outcome);
@@ -168,12 +171,12 @@ impl<T: Entry> TenantEntries for TenantFile<T> {
 
     fn merged_into(&self, bytes: Option<&[u8]>) -> Option<Vec<u8>> {
         let mut all = bytes.map_or(Some(Entries::<T>::new()), parse)?;
-        for (tenant, own) in self.all().unwrap_or_default().iter() {
+        for (tenant, entries) in self.all().unwrap_or_default().iter() {
             let shared = Arc::make_mut(all.entry(tenant.clone()).or_default());
-            for entry in own.iter() {
+            for entry in entries.iter() {
                 match shared.iter().find(|other| other.name() == entry.name()) {
                     None => shared.push(entry.clone()),
-                    Some(other) if bytes_of(other) == bytes_of(entry) => {}
+                    Some(other) if entry_bytes(other) == entry_bytes(entry) => {}
                     Some(_) => tracing::warn!(
                         file = T::FILE,
                         %tenant,
@@ -183,7 +186,7 @@ impl<T: Entry> TenantEntries for TenantFile<T> {
                 }
             }
             if T::IS_SORTED {
-                shared.sort_by(|one, other| one.name().cmp(other.name()));
+                shared.sort_by(|left, right| left.name().cmp(right.name()));
             }
         }
         Some(render(&all))
@@ -201,7 +204,7 @@ impl<T: Entry> TenantEntries for TenantFile<T> {
     }
 }
 
-fn bytes_of<T: Entry>(entry: &T) -> Vec<u8> {
+fn entry_bytes<T: Entry>(entry: &T) -> Vec<u8> {
     let mut out = Vec::new();
     entry.write(&mut out);
     out
@@ -213,12 +216,12 @@ fn altered<T: Entry>(
     tenant: &TenantName,
     alter: &dyn Fn(&mut Vec<T>) -> Result<(), ApiError>,
 ) -> Result<Entries<T>, ApiError> {
-    let mut own = all.remove(tenant).map(Arc::unwrap_or_clone).unwrap_or_default();
+    let mut entries = all.remove(tenant).map(Arc::unwrap_or_clone).unwrap_or_default();
     let size_of = |entries: &[T]| entries.iter().map(T::bytes).sum::<usize>();
-    let bytes_before = size_of(&own);
-    alter(&mut own)?;
-    let has_grown = size_of(&own) > bytes_before;
-    all.extend((!own.is_empty()).then(|| (tenant.clone(), Arc::new(own))));
+    let bytes_before = size_of(&entries);
+    alter(&mut entries)?;
+    let has_grown = size_of(&entries) > bytes_before;
+    all.extend((!entries.is_empty()).then(|| (tenant.clone(), Arc::new(entries))));
     if has_grown && all.values().map(|entries| size_of(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
         let message = format!("the file `{}`, which all tenants share, is full; remove some entries", T::FILE);
         return Err(ApiError::new(ErrorClass::TooLarge, message));
@@ -236,13 +239,13 @@ pub fn read<T: Entry>(disk: &dyn Disk, dir: &Path) -> Result<Entries<T>, ReadErr
     bytes.map_or(Some(Entries::new()), |bytes| parse(&bytes)).ok_or(ReadError::MalformedEntry)
 }
 
-fn count_of<T>(all: &Entries<T>) -> u32 {
+fn wire_count<T>(all: &Entries<T>) -> u32 {
     u32::try_from(all.values().map(|entries| entries.len()).sum::<usize>()).expect("a file has less than 4 GiB")
 }
 
 /// Encodes entries as the contents of their file.
 pub fn render<T: Entry>(all: &Entries<T>) -> Vec<u8> {
-    let mut out = if T::IS_COUNTED { count_of(all).to_le_bytes().to_vec() } else { Vec::new() };
+    let mut out = if T::IS_COUNTED { wire_count(all).to_le_bytes().to_vec() } else { Vec::new() };
     for (tenant, entries) in all {
         for entry in entries.iter() {
             put_text(&mut out, tenant.as_str());
@@ -254,17 +257,18 @@ pub fn render<T: Entry>(all: &Entries<T>) -> Vec<u8> {
 
 /// Decodes what [`render`] wrote. Returns `None` for malformed bytes.
 pub fn parse<T: Entry>(bytes: &[u8]) -> Option<Entries<T>> {
-    let (mut input, mut all) = (ByteReader(bytes), Entries::<T>::new());
+    let mut input = ByteReader(bytes);
+    let mut all = Entries::<T>::new();
     let count = if T::IS_COUNTED { Some(input.u32()?) } else { None };
     while !input.0.is_empty() {
         Arc::make_mut(all.entry(tenant_named(input.text()?)?).or_default()).push(T::read(&mut input)?);
     }
-    count.is_none_or(|count| count == count_of(&all)).then_some(all)
+    count.is_none_or(|count| count == wire_count(&all)).then_some(all)
 }
 
 /// Parses a name that we wrote, which may be that of the process's own tenant.
 pub fn tenant_named(name: &str) -> Option<TenantName> {
-    name.parse().ok().or_else(|| Some(TenantName::self_tenant()).filter(|own| own.as_str() == name))
+    name.parse().ok().or_else(|| Some(TenantName::self_tenant()).filter(|tenant| tenant.as_str() == name))
 }
 
 /// Writes what [`ByteReader::text`] reads.

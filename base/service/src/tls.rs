@@ -101,7 +101,7 @@ impl Tls {
     /// What is wrong with the changed files; reported once per change.
     pub fn reload_if_changed(&self) -> Result<bool, TlsError> {
         let Some((files, reload)) = &self.files else { return Ok(false) };
-        let Some(config) = reload.look(&paths(files), || read(files))? else { return Ok(false) };
+        let Some(config) = reload.check(&paths(files), || read(files))? else { return Ok(false) };
         self.config.store(Arc::new(config));
         Ok(true)
     }

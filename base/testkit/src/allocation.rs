@@ -12,11 +12,11 @@ use std::cell::Cell;
 
 /// The system's allocator, with a look at every call.
 #[derive(Debug)]
-pub struct Counting;
+pub struct CountingAllocator;
 
 /// What a piece of work took.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Taken {
+pub struct AllocationStats {
     /// Most bytes held at one moment, beyond those held before.
     pub peak_bytes: u64,
     /// Bytes held when it was done, beyond those held before: those of its result.
@@ -33,12 +33,12 @@ thread_local! {
 }
 
 /// Runs `work` and says what it took on this thread. The result is given back, so that what it holds is still held.
-pub fn measure<T>(work: impl FnOnce() -> T) -> (T, Taken) {
+pub fn measure<T>(work: impl FnOnce() -> T) -> (T, AllocationStats) {
     let before = HELD.get();
     let calls = CALLS.get();
     PEAK.set(before);
     let result = work();
-    let taken = Taken {
+    let taken = AllocationStats {
         peak_bytes: u64::try_from(PEAK.get() - before).unwrap_or(0),
         held_bytes: u64::try_from(HELD.get() - before).unwrap_or(0),
         calls: CALLS.get() - calls,
@@ -69,14 +69,16 @@ fn note(added: usize, removed: usize) {
         held.set(held.get() + change);
         held.get()
     });
-    if let (Ok(held), true) = (held, added > 0) {
+    if let Ok(held) = held
+        && added > 0
+    {
         basics::ignore_error(PEAK.try_with(|peak| peak.set(peak.get().max(held))), "the thread is going away");
         basics::ignore_error(CALLS.try_with(|calls| calls.set(calls.get() + 1)), "the thread is going away");
     }
 }
 
 // SAFETY: every call is handed to the system's allocator as it came, and its response back as it is.
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         note(layout.size(), 0);
         // SAFETY: the caller keeps the promises of `alloc`, which are those of the system's.

@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What a search found.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Found {
+pub struct SearchHits {
     /// The records as the API shows them, newest first.
     pub records: Vec<Value>,
     /// Why the response is not whole, when it is not.
@@ -27,9 +27,9 @@ pub struct Found {
 /// Searches all of the last 30 days and follows the cursor to the last page.
 ///
 /// Fails when a response is not 200, or when a page brings nothing new.
-pub fn search_all(web: SocketAddr, query: &str) -> io::Result<Found> {
+pub fn search_all(web: SocketAddr, query: &str) -> io::Result<SearchHits> {
     let mut connection = HttpConnection::connect(web, DEADLINE)?;
-    let mut found = Found { records: Vec::new(), cut_short: None };
+    let mut found = SearchHits { records: Vec::new(), cut_short: None };
     let mut cursor: Option<String> = None;
     loop {
         let mut target = format!("/api/v1/logs/search?since=30d&limit={PAGE_RECORDS}&q={}", percent_encoded(query));
@@ -122,13 +122,13 @@ pub fn ledger_at_rest_as(
         if let Some(broken) = accounts.iter().find(|account| !account.is_balanced()) {
             return Err(io::Error::other(format!("the ledger's equation does not hold: {broken:?}")));
         }
-        let own = accounts.into_iter().find(|account| account.tenant == tenant && account.signal == "logs");
-        let own = own.unwrap_or_else(|| LedgerAccount::empty(tenant));
-        if own.in_flight == 0 {
-            return Ok(own);
+        let account = accounts.into_iter().find(|account| account.tenant == tenant && account.signal == "logs");
+        let account = account.unwrap_or_else(|| LedgerAccount::empty(tenant));
+        if account.in_flight == 0 {
+            return Ok(account);
         }
         if begun.elapsed() > deadline {
-            return Err(io::Error::other(format!("records are still in flight after {deadline:?}: {own:?}")));
+            return Err(io::Error::other(format!("records are still in flight after {deadline:?}: {account:?}")));
         }
         thread::sleep(POLL_INTERVAL);
     }

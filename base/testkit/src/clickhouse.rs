@@ -59,14 +59,16 @@ impl ClickHouse {
             Ok(ClickHouseNode { dir, http: reserve_address()?, native: reserve_address()?, settings, running: None })
         };
         let mut nodes = (0..count).map(node).collect::<io::Result<Vec<_>>>()?;
-        let shard = |node: &ClickHouseNode| {
-            format!(
-                "<shard><replica><host>{}</host><port>{}</port></replica></shard>",
-                node.native.ip(),
-                node.native.port()
-            )
-        };
-        let shards: String = nodes.iter().map(shard).collect();
+        let shards: String = nodes
+            .iter()
+            .map(|node| {
+                format!(
+                    "<shard><replica><host>{}</host><port>{}</port></replica></shard>",
+                    node.native.ip(),
+                    node.native.port()
+                )
+            })
+            .collect();
         let cluster = if count > 1 {
             format!("<remote_servers><{CLUSTER}>{shards}</{CLUSTER}></remote_servers>")
         } else {

@@ -3,7 +3,7 @@
 use model::{AttributeRows, DecodedRecords, Record, Value};
 
 /// The records of one request. Sequences are not kept: the store makes them from position and ordinal.
-pub fn log_batch_of(records: &[Record]) -> DecodedRecords {
+pub fn to_log_batch(records: &[Record]) -> DecodedRecords {
     let mut batch = DecodedRecords::default();
     for record in records {
         let known = batch.streams.iter().position(|stream| exact(stream) == exact(&record.stream));
@@ -36,11 +36,11 @@ fn exact(stream: &model::Stream) -> String {
 fn push_attributes(rows: &mut AttributeRows, record: &Record) {
     for (key, value) in &record.attributes {
         let known = rows.keys.iter().position(|known| known == key);
-        let place = known.unwrap_or(rows.keys.len());
+        let index = known.unwrap_or(rows.keys.len());
         if known.is_none() {
             rows.keys.push(key.clone());
         }
-        rows.key.push(u32::try_from(place).expect("tests make few keys"));
+        rows.key.push(u32::try_from(index).expect("tests make few keys"));
         rows.kind.push(value.kind());
         rows.bits.push(match value {
             Value::Bool(flag) => u64::from(*flag),

@@ -7,7 +7,7 @@
 //! Always true:
 //! - the same seed and the same calls give the same bytes, so a failure that was found once is found again;
 //! - every call of the [`Disk`] trait is counted, in order, so a test can go through all of them in turn;
-//! - what the test itself asks ([`FaultyDisk::bytes_of`], [`FaultyDisk::flip`]) is not counted and never fails.
+//! - what the test itself asks ([`FaultyDisk::bytes`], [`FaultyDisk::flip`]) is not counted and never fails.
 //!
 //! Harsher than most file systems in three ways: names of one directory become durable in any combination; the length
 //! of a file is lost like its bytes; after a failed sync the bytes that it should have written are gone for good
@@ -137,7 +137,7 @@ impl Fault {
 
 /// What a power cut does to what was not synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unsynced {
+pub enum UnsyncedFate {
     /// All of it is gone.
     Lost,
     /// All of it had reached the disk.
@@ -243,7 +243,7 @@ impl FaultyDisk {
     }
 
     /// Cuts the power and switches it on again. Files that were open cannot be used any more.
-    pub fn cut_power(&self, unsynced: Unsynced) {
+    pub fn cut_power(&self, unsynced: UnsyncedFate) {
         let mut world = self.world();
         let World { files, names, chance, .. } = &mut *world;
         for file in files.iter_mut() {
@@ -265,7 +265,7 @@ impl FaultyDisk {
     }
 
     /// What a program sees in a file; empty when there is none.
-    pub fn bytes_of(&self, path: &Path) -> Vec<u8> {
+    pub fn bytes(&self, path: &Path) -> Vec<u8> {
         let world = self.world();
         match world.names.find(path) {
             Some(Node::File(file)) => world.files[file].seen().to_vec(),
@@ -326,8 +326,12 @@ impl World {
         }
         let number = self.calls.len();
         self.calls.push(call);
-        let is_due = |plan: &&Plan| plan.from == number || (plan.is_lasting && plan.from < number);
-        let fault = self.plans.iter().filter(is_due).map(|plan| plan.fault).find(|fault| fault.befalls(call));
+        let fault = self
+            .plans
+            .iter()
+            .filter(|plan| plan.from == number || (plan.is_lasting && plan.from < number))
+            .map(|plan| plan.fault)
+            .find(|fault| fault.befalls(call));
         let Some(fault) = fault else { return Ok(None) };
         self.faults.push((number, fault));
         match fault {
@@ -512,7 +516,8 @@ impl DiskFile for OpenFile {
         let (mut world, fault) = self.begin(Call::Read)?;
         let count = world.files[self.file].read(buffer, offset)?;
         if fault == Some(Fault::FlippedRead) && count > 0 {
-            let (byte, bit) = (world.chance.index(count), world.chance.index(8));
+            let byte = world.chance.index(count);
+            let bit = world.chance.index(8);
             buffer[byte] ^= 1 << bit;
         }
         world.end(fault, count)
@@ -528,12 +533,13 @@ impl DiskFile for OpenFile {
             bytes.truncate(bytes.len() / 2);
         }
         if fault == Some(Fault::FlippedWrite) && !bytes.is_empty() {
-            let (byte, bit) = (world.chance.index(bytes.len()), world.chance.index(8));
+            let byte = world.chance.index(bytes.len());
+            let bit = world.chance.index(8);
             bytes[byte] ^= 1 << bit;
         }
         let file_bytes = world.files[self.file].seen().len() as u64;
-        let room = world.free_bytes() + file_bytes.saturating_sub(offset);
-        let fitting = usize::try_from(room).unwrap_or(usize::MAX).min(bytes.len());
+        let available = world.free_bytes() + file_bytes.saturating_sub(offset);
+        let fitting = usize::try_from(available).unwrap_or(usize::MAX).min(bytes.len());
         if fitting == 0 && !bytes.is_empty() {
             return Err(os_error(ENOSPC));
         }

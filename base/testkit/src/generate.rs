@@ -133,7 +133,8 @@ pub fn text() -> impl Strategy<Value = String> {
 pub fn term_for(text: &str) -> BoxedStrategy<Term> {
     let characters: Vec<char> = text.chars().collect();
     let cut = (any::<Index>(), any::<Index>()).prop_map(move |(start, end)| {
-        let (start, end) = (start.index(characters.len() + 1), end.index(characters.len() + 1));
+        let start = start.index(characters.len() + 1);
+        let end = end.index(characters.len() + 1);
         characters[start.min(end)..start.max(end)].iter().collect::<String>()
     });
     let origin = prop_oneof![6 => cut.boxed(), 1 => self::text().boxed()];
@@ -170,7 +171,8 @@ pub fn text_and_wildcard() -> impl Strategy<Value = (String, Wildcard)> {
             }
             // Short ones meet without white space between them.
             let pieces = pieces.iter().map(|piece| piece.chars().take(3).collect::<String>().into()).collect();
-            let (is_open_start, is_open_end) = (terms[0].is_open_start, terms[0].is_open_end);
+            let is_open_start = terms[0].is_open_start;
+            let is_open_end = terms[0].is_open_end;
             (text, Wildcard { pieces, is_open_start, is_open_end })
         },
     )
@@ -315,7 +317,7 @@ pub fn field() -> impl Strategy<Value = Field> {
         // Ways into the maps and lists among the values.
         2 => select(&["code.x", "code.0", "path.timeout", "body.x.5", "user_id.x.0.x", "http.status.$y"][..])
             .prop_map(|path| Field::Attribute(path.into())),
-        2 => select(RecordField::of(Signal::Logs)).prop_map(Field::Record),
+        2 => select(RecordField::from_signal(Signal::Logs)).prop_map(Field::Record),
         4 => select(&[
             Field::Body, Field::Service, Field::Level, Field::TraceId, Field::SpanId, Field::EventName, Field::ScopeName,
         ][..]),

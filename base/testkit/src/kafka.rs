@@ -83,7 +83,8 @@ impl Kafka {
         let controllers = (0..=plan.more_nodes).map(|_| reserve_address()).collect::<io::Result<Vec<_>>>()?;
         let mut nodes = Vec::new();
         for id in 0..controllers.len() {
-            let (client, internal) = (reserve_address()?, reserve_address()?);
+            let client = reserve_address()?;
+            let internal = reserve_address()?;
             let wire = plan.has_wires.then(|| Wire::to(client)).transpose()?;
             let address = wire.as_ref().map_or(client, |wire| wire.address);
             let options: &[&str] = if plan.is_full_speed { &["-Xmx1g"] } else { &SMALL };
@@ -95,7 +96,9 @@ impl Kafka {
             node.spawn()?;
             nodes.push(node);
         }
-        nodes.iter_mut().try_for_each(KafkaNode::wait_until_up)?;
+        for node in nodes.iter_mut() {
+            node.wait_until_up()?;
+        }
         Ok(Kafka { nodes })
     }
 
@@ -109,7 +112,10 @@ impl KafkaNode {
     fn properties(&self, id: usize, client: SocketAddr, controllers: &[SocketAddr], plan: &KafkaPlan) -> String {
         let voters =
             Vec::from_iter(controllers.iter().enumerate().map(|(id, address)| format!("{id}@{address}"))).join(",");
-        let (address, internal, controller, count) = (self.address, self.internal, controllers[id], controllers.len());
+        let address = self.address;
+        let internal = self.internal;
+        let controller = controllers[id];
+        let count = controllers.len();
         let protocol = if plan.security.is_some() { "SASL_SSL" } else { "PLAINTEXT" };
         let mut text = format!(
             "process.roles=broker,controller\nnode.id={id}\ncontroller.quorum.voters={voters}\nlog.dirs=data\n\
@@ -171,7 +177,8 @@ impl KafkaNode {
 
     /// A broker takes requests only once the controller has let it in.
     fn wait_until_up(&mut self) -> io::Result<()> {
-        let (begun, internal) = (Instant::now(), self.internal);
+        let begun = Instant::now();
+        let internal = self.internal;
         let greet = || {
             let mut stream = TcpStream::connect(internal)?;
             stream.set_read_timeout(Some(Duration::from_secs(2)))?;

@@ -34,18 +34,20 @@ pub mod http_client;
 pub mod log_load;
 
 pub use ports::reserve_address;
-pub use waiting::{DEADLINE, NEVER, Polled, eventually, eventually_async};
+pub use waiting::{DEADLINE, NEVER, PollResult, eventually, eventually_async};
 
 /// The stack of a query or script thread. Unoptimised code needs far more.
 pub const WORKER_STACK_BYTES: usize = if cfg!(debug_assertions) { 64 << 20 } else { 2 << 20 };
 
 /// The folder into which the suites install outside programs.
 pub fn real_input_dir() -> std::path::PathBuf {
-    let usual = || {
-        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).map(|root| root.join("target/real-input"))
-    };
     std::env::var_os("OUTRIGGER_REAL_INPUT")
         .map(Into::into)
-        .or_else(usual)
+        .or_else(|| {
+            std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+                .ancestors()
+                .nth(2)
+                .map(|root| root.join("target/real-input"))
+        })
         .expect("this crate is two folders below the root")
 }

@@ -81,11 +81,13 @@ impl LogLoad {
         put_message(&mut record, 6, &attribute("http.response.status_code", &number_value(status)));
         let route = ["/api/v1/carts/{id}", "/api/v1/orders", "/api/v1/users/{id}", "/healthz"][self.pick(4)];
         put_message(&mut record, 6, &attribute("http.route", &text_value(route)));
-        let check = check_of(&id, &text);
+        let check = check_block(&id, &text);
         put_message(&mut record, 6, &attribute("load.check", &text_value(&check)));
         let wait = self.random() % 10_000;
         put_message(&mut record, 6, &attribute("duration_ms", &double_value(wait)));
-        let (high, low, span) = (self.random(), self.random(), self.random() | 1);
+        let high = self.random();
+        let low = self.random();
+        let span = self.random() | 1;
         put_bytes(&mut record, 9, &[high.to_be_bytes(), low.to_be_bytes()].concat());
         put_bytes(&mut record, 10, &span.to_be_bytes());
         put_fixed64(&mut record, 11, nanos);
@@ -93,7 +95,9 @@ impl LogLoad {
     }
 
     fn message(&mut self) -> (u64, &'static str, String) {
-        let (a, b, c) = (self.random() % 100_000, self.random() % 256, self.random() % 5_000);
+        let a = self.random() % 100_000;
+        let b = self.random() % 256;
+        let c = self.random() % 5_000;
         match self.pick(8) {
             0 => {
                 (9, "INFO", format!("GET /api/v1/carts/{a}/items 200 {c} bytes in {b} ms, upstream cart-{b} answered"))
@@ -142,7 +146,7 @@ impl LogLoad {
 
 /// What stands in `load.check` of a record: a hash (FNV-1a) of its identity and its text, so that an altered or
 /// exchanged text shows wherever the record is read.
-pub fn check_of(id: &str, text: &str) -> String {
+pub fn check_block(id: &str, text: &str) -> String {
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;
     for byte in id.bytes().chain([0]).chain(text.bytes()) {
         hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);

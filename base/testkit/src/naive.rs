@@ -30,12 +30,12 @@ pub fn matches(filter: &Filter, record: &Record) -> bool {
         Filter::Or(filters) => filters.iter().any(|filter| matches(filter, record)),
         Filter::Not(filter) => !matches(filter, record),
         Filter::Text { target, term } => {
-            is_found(target, record, &Sought { test: &|text| term_matches(term, text), number: number_of(term) })
+            is_found(target, record, &Sought { test: &|text| term_matches(term, text), number: parse_number(term) })
         }
         Filter::Exact { target, term } => {
             let test =
                 |text: &str| readings(text).iter().any(|text| occurs(term, &composed(&term.text), &composed(text)));
-            is_found(target, record, &Sought { test: &test, number: number_of(term) })
+            is_found(target, record, &Sought { test: &test, number: parse_number(term) })
         }
         Filter::Wildcard { target, wildcard } => {
             is_found(target, record, &Sought { test: &|text| wildcard_matches(wildcard, text), number: None })
@@ -45,18 +45,18 @@ pub fn matches(filter: &Filter, record: &Record) -> bool {
             is_found(target, record, &Sought { test: &|text| regex::matches(&regex, text), number: None })
         }
         Filter::OneOf { field, values } => {
-            let found = values_of(field, record);
+            let found = field_values(field, record);
             values.iter().any(|value| found.iter().any(|found| equals(found, value)))
         }
         Filter::InIpRange { field, range } => {
-            values_of(field, record).iter().flat_map(strings).any(|text| match field {
+            field_values(field, record).iter().flat_map(strings).any(|text| match field {
                 Field::Body => ip::addresses_in(text).into_iter().any(|address| range.contains(address)),
                 _ => text.parse().is_ok_and(|address| range.contains(address)),
             })
         }
-        Filter::Equals { field, value } => values_of(field, record).iter().any(|found| equals(found, value)),
+        Filter::Equals { field, value } => field_values(field, record).iter().any(|found| equals(found, value)),
         Filter::Exists(Field::Time) => true,
-        Filter::Exists(field) => !values_of(field, record).is_empty(),
+        Filter::Exists(field) => !field_values(field, record).is_empty(),
         Filter::Compare { field, comparison, literal } => compares(field, *comparison, literal, record),
     }
 }
@@ -72,14 +72,15 @@ fn has_service_label(filter: &Filter, record: &Record) -> bool {
     };
     let stream = &record.stream;
     let name = stream.service().unwrap_or("unknown_service");
-    let (own, of_k8s) = (stream.resource_text("service.namespace"), stream.resource_text("k8s.namespace.name"));
+    let namespace = stream.resource_text("service.namespace");
+    let of_k8s = stream.resource_text("k8s.namespace.name");
     let labels = [
         stream.service().is_none().then(|| name.to_owned()),
-        own.map(|own| format!("{name}.{own}")),
+        namespace.map(|namespace| format!("{name}.{namespace}")),
         of_k8s.map(|of_k8s| format!("{name}.{of_k8s}")),
         of_k8s.map(|of_k8s| format!("{name}.{of_k8s}.svc")),
-        own.zip(of_k8s).map(|(own, of_k8s)| format!("{name}.{own}.{of_k8s}")),
-        own.map(|own| format!("{own}/{name}")),
+        namespace.zip(of_k8s).map(|(namespace, of_k8s)| format!("{name}.{namespace}.{of_k8s}")),
+        namespace.map(|namespace| format!("{namespace}/{name}")),
         of_k8s.map(|of_k8s| format!("{of_k8s}/{name}")),
     ];
     let folded = |text: &str| if is_case_ignored { text.to_lowercase() } else { text.to_owned() };
@@ -87,7 +88,7 @@ fn has_service_label(filter: &Filter, record: &Record) -> bool {
 }
 
 /// What a field holds; nothing when the record lacks it. A level has up to two texts. Time is only compared.
-fn values_of(field: &Field, record: &Record) -> Vec<Value> {
+fn field_values(field: &Field, record: &Record) -> Vec<Value> {
     let text = |text: &str| Value::Str(text.into());
     let nonempty = |value: &str| if value.is_empty() { vec![] } else { vec![text(value)] };
     match field {
@@ -116,7 +117,7 @@ pub fn shown_value(field: &Field, record: &Record) -> Option<Value> {
     if let Field::BodyPath(path) = field {
         return shown_body_value(&record.body, path.as_str());
     }
-    let mut values = values_of(field, record);
+    let mut values = field_values(field, record);
     let is_of_lists = matches!(field, Field::Attribute(key) if record.attribute(key).is_none());
     if values.len() > 1 && is_of_lists {
         Some(Value::Array(values))
@@ -148,23 +149,23 @@ fn own_value(field: RecordField, record: &Record) -> Option<Value> {
 
 /// All values of a key in the first place that has it; else what it names as a path.
 fn attribute(key: &str, record: &Record) -> Vec<Value> {
-    let places = [&record.attributes, &record.stream.scope, &record.stream.resource];
-    let of_key = |place: &Attributes| -> Vec<Value> {
-        place.iter().filter(|(name, _)| **name == *key).map(|(_, value)| value.clone()).collect()
+    let positions = [&record.attributes, &record.stream.scope, &record.stream.resource];
+    let of_key = |index: &Attributes| -> Vec<Value> {
+        index.iter().filter(|(name, _)| **name == *key).map(|(_, value)| value.clone()).collect()
     };
-    let in_values = |place: &Attributes| structured::inside(place, key);
-    let found = places.iter().map(|place| of_key(place)).chain(places.iter().map(|place| in_values(place)));
+    let in_values = |index: &Attributes| structured::inside(index, key);
+    let found = positions.iter().map(|index| of_key(index)).chain(positions.iter().map(|index| in_values(index)));
     found.into_iter().find(|values| !values.is_empty()).unwrap_or_default()
 }
 
 /// What a path names in a structured body.
 pub fn body_values(body: &Value, path: &str) -> Vec<Value> {
-    structured::fields_of(body).map(|fields| structured::at_path(&fields, path)).unwrap_or_default()
+    structured::body_fields(body).map(|fields| structured::at_path(&fields, path)).unwrap_or_default()
 }
 
 /// The one value that stands for a path into a structured body in a table.
 pub fn shown_body_value(body: &Value, path: &str) -> Option<Value> {
-    structured::shown_at_path(&structured::fields_of(body)?, path)
+    structured::shown_at_path(&structured::body_fields(body)?, path)
 }
 
 /// All strings of a value, at any depth. Map keys do not count.
@@ -185,21 +186,22 @@ struct Sought<'a> {
 }
 
 /// A term without stars also finds a number that equals it.
-fn number_of(term: &Term) -> Option<&str> {
-    Some(&*term.text).filter(|_| !term.is_open_start && !term.is_open_end)
+fn parse_number(term: &Term) -> Option<&str> {
+    if !term.is_open_start && !term.is_open_end { Some(&*term.text) } else { None }
 }
 
 fn is_found(target: &TextTarget, record: &Record, sought: &Sought<'_>) -> bool {
     match target {
         TextTarget::Anywhere => {
-            let own = record.attributes.iter().map(|(_, value)| value);
-            let is_number = |value: &Value| sought.number.is_some_and(|number| has_number(value, number));
+            let attribute_values = record.attributes.iter().map(|(_, value)| value);
             value_has(&record.body, sought)
-                || own.clone().flat_map(strings).any(|text| (sought.test)(text))
-                || own.into_iter().any(is_number)
+                || attribute_values.clone().flat_map(strings).any(|text| (sought.test)(text))
+                || attribute_values
+                    .into_iter()
+                    .any(|value| sought.number.is_some_and(|number| has_number(value, number)))
         }
-        TextTarget::Field(field) => values_of(field, record).iter().any(|value| value_has(value, sought)),
-        TextTarget::Printed(field) => values_of(field, record).iter().any(|value| match value {
+        TextTarget::Field(field) => field_values(field, record).iter().any(|value| value_has(value, sought)),
+        TextTarget::Printed(field) => field_values(field, record).iter().any(|value| match value {
             Value::Bytes(_) | Value::Array(_) | Value::Map(_) => (sought.test)(&value.to_string()),
             Value::Empty | Value::Str(_) | Value::Bool(_) | Value::Int(_) | Value::Double(_) => {
                 value_has(value, sought)
@@ -254,8 +256,10 @@ fn is_same_number(value: &Value, text: &str) -> bool {
 /// Whether one of the field's values stands so to the literal. What cannot be compared does not.
 fn compares(field: &Field, comparison: Comparison, literal: &Literal, record: &Record) -> bool {
     let is_so = |ordering: Option<Ordering>| ordering.is_some_and(|ordering| stands_in(ordering, comparison));
-    let elements = |value| if let Value::Array(elements) = value { elements } else { vec![value] };
-    let values: Vec<Value> = values_of(field, record).into_iter().flat_map(elements).collect();
+    let values: Vec<Value> = field_values(field, record)
+        .into_iter()
+        .flat_map(|value| if let Value::Array(elements) = value { elements } else { vec![value] })
+        .collect();
     match (field, literal) {
         (Field::Time, Literal::Time(time)) => is_so(Some(record.position.time.cmp(time))),
         (Field::Record(RecordField::ObservedTime), Literal::Time(time)) => is_so(Some(record.observed.cmp(time))),
@@ -329,7 +333,7 @@ pub fn term_matches_as_written(term: &Term, text: &str) -> bool {
 /// Tells whether the needle, which is the term in another form, occurs in the text.
 fn occurs(term: &Term, needle: &[char], text: &[char]) -> bool {
     (0..=text.len()).any(|start| {
-        let Some(end) = end_of(needle, text, start) else { return false };
+        let Some(end) = match_end(needle, text, start) else { return false };
         let goes_on_before = !term.is_open_start && goes_on_before(needle, text, start);
         let goes_on_behind = !term.is_open_end && goes_on_behind(needle, text, end);
         !goes_on_before && !goes_on_behind
@@ -355,17 +359,18 @@ pub fn wildcard_matches(wildcard: &Wildcard, text: &str) -> bool {
 fn wildcard_matches_as_written(wildcard: &Wildcard, text: &str) -> bool {
     let text = comparable(text);
     let pieces: Vec<Vec<char>> = wildcard.pieces.iter().map(|piece| comparable(piece)).collect();
-    let (Some(first), Some(last)) = (pieces.first(), pieces.last()) else { return true };
+    let Some(first) = pieces.first() else { return true };
+    let Some(last) = pieces.last() else { return true };
     let mut ends: Vec<usize> = (0..=text.len())
         .filter(|start| wildcard.is_open_start || !goes_on_before(first, &text, *start))
-        .filter_map(|start| end_of(first, &text, start))
+        .filter_map(|start| match_end(first, &text, start))
         .collect();
     for piece in pieces.iter().skip(1) {
         let starts = ends.iter().flat_map(|end| {
             let free = text[*end..].iter().take_while(|character| !character.is_whitespace()).count();
             *end..=*end + free
         });
-        ends = starts.filter_map(|start| end_of(piece, &text, start)).collect();
+        ends = starts.filter_map(|start| match_end(piece, &text, start)).collect();
         ends.sort_unstable();
         ends.dedup();
     }
@@ -390,7 +395,7 @@ fn comparable(text: &str) -> Vec<char> {
 }
 
 /// Where the needle ends when it begins at `start`: character for character, white space run for white space run.
-fn end_of(needle: &[char], text: &[char], start: usize) -> Option<usize> {
+fn match_end(needle: &[char], text: &[char], start: usize) -> Option<usize> {
     let mut at = start;
     let mut index = 0;
     while let Some(want) = needle.get(index) {

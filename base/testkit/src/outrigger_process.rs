@@ -220,10 +220,10 @@ impl OutriggerProcess {
         &mut self,
         awaited: &'static str,
         deadline: Duration,
-        mut look: impl FnMut() -> io::Result<bool>,
+        mut check: impl FnMut() -> io::Result<bool>,
     ) -> Result<Duration, ProcessError> {
         self.poll(awaited, deadline, |process| {
-            if look().unwrap_or(false) {
+            if check().unwrap_or(false) {
                 return Ok(Some(process.age()));
             }
             match process.child.try_wait().map_err(failed("look after the process"))? {
@@ -238,11 +238,11 @@ impl OutriggerProcess {
         &mut self,
         awaited: &'static str,
         deadline: Duration,
-        mut look: impl FnMut(&mut OutriggerProcess) -> Result<Option<T>, ProcessError>,
+        mut check: impl FnMut(&mut OutriggerProcess) -> Result<Option<T>, ProcessError>,
     ) -> Result<T, ProcessError> {
         let begun = Instant::now();
         loop {
-            if let Some(value) = look(self)? {
+            if let Some(value) = check(self)? {
                 return Ok(value);
             }
             if begun.elapsed() > deadline {
@@ -269,9 +269,9 @@ impl OutriggerProcess {
 
     fn address(&self, name: &str) -> SocketAddr {
         let all = fs::read(&self.log_path).unwrap_or_default();
-        let own = usize::try_from(self.earlier_bytes).ok().and_then(|start| all.get(start..)).unwrap_or_default();
+        let latest = usize::try_from(self.earlier_bytes).ok().and_then(|start| all.get(start..)).unwrap_or_default();
         // Benchmarks also start earlier builds, which name this row differently.
-        listening_address(&String::from_utf8_lossy(own).replace("page, API", "web UI, API"), name)
+        listening_address(&String::from_utf8_lossy(latest).replace("page, API", "web UI, API"), name)
             .unwrap_or(NOT_LISTENING)
     }
 

@@ -83,7 +83,9 @@ impl RabbitMq {
             nodes.push(node);
         }
         // The server of names can be ended only with the last node.
-        nodes.iter_mut().rev().skip(1).for_each(|node| node.ends_names = false);
+        for node in nodes.iter_mut().rev().skip(1) {
+            node.ends_names = false;
+        }
         Ok(nodes)
     }
 

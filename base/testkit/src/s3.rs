@@ -63,7 +63,7 @@ pub struct Requests {
 
 /// A request that has arrived.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Seen {
+pub struct SeenRequest {
     /// The access key.
     pub client: String,
     /// `GET`, `PUT`, `POST`, `DELETE`, or `LIST`.
@@ -75,12 +75,12 @@ pub struct Seen {
 /// The server. It stops when it is dropped.
 pub struct LyingBucket {
     address: SocketAddr,
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     acceptor: Option<JoinHandle<()>>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct SharedState {
     state: Mutex<State>,
     lies_changed: Condvar,
 }
@@ -91,7 +91,7 @@ struct State {
     /// Each with the number of writes before it was told.
     lies: Vec<(Lie, Requests, u64)>,
     late: Vec<Request>,
-    seen: Vec<Seen>,
+    seen: Vec<SeenRequest>,
     connections: BTreeMap<usize, TcpStream>,
     is_stopped: bool,
 }
@@ -103,11 +103,11 @@ impl Requests {
     }
 
     /// Those with this access key.
-    pub fn of(client: &str) -> Requests {
+    pub fn from_client(client: &str) -> Requests {
         Requests { client: Some(client.to_owned()), ..Requests::default() }
     }
 
-    /// Only those with this [`Seen::method`].
+    /// Only those with this [`SeenRequest::method`].
     pub fn method(self, method: &'static str) -> Requests {
         Requests { method: Some(method), ..self }
     }
@@ -122,7 +122,7 @@ impl Requests {
         Requests { count: Some(count), ..self }
     }
 
-    fn contains(&self, seen: &Seen) -> bool {
+    fn contains(&self, seen: &SeenRequest) -> bool {
         self.client.as_ref().is_none_or(|client| *client == seen.client)
             && self.method.is_none_or(|method| method == seen.method)
             && seen.key.contains(&self.key_part)
@@ -139,7 +139,8 @@ impl LyingBucket {
     /// The same on a given address.
     pub fn start_on(address: &str) -> LyingBucket {
         let listener = TcpListener::bind(address).expect("the address of the bucket is free");
-        let (address, shared) = (listener.local_addr().expect("it is bound"), Arc::<Shared>::default());
+        let address = listener.local_addr().expect("it is bound");
+        let shared = Arc::<SharedState>::default();
         let served = shared.clone();
         LyingBucket { address, shared, acceptor: Some(thread::spawn(move || served.accept(&listener))) }
     }
@@ -194,7 +195,7 @@ impl LyingBucket {
         self.shared.lies_changed.notify_all();
     }
 
-    /// Ends the lies that were told to [`Requests::of`] this client.
+    /// Ends the lies that were told to [`Requests::from_client`] this client.
     pub fn stop_lying_to(&self, client: &str) {
         self.shared.state().lies.retain(|(_, requests, _)| requests.client.as_deref() != Some(client));
         self.shared.lies_changed.notify_all();
@@ -204,12 +205,14 @@ impl LyingBucket {
     pub fn apply_late(&self) -> usize {
         let mut state = self.shared.state();
         let late = std::mem::take(&mut state.late);
-        late.iter().for_each(|request| drop(state.store.serve(request, &[])));
+        for request in late.iter() {
+            drop(state.store.serve(request, &[]));
+        }
         late.len()
     }
 
     /// These requests among all that have arrived, in their order.
-    pub fn seen(&self, requests: &Requests) -> Vec<Seen> {
+    pub fn seen(&self, requests: &Requests) -> Vec<SeenRequest> {
         self.shared.state().seen.iter().filter(|seen| requests.contains(seen)).cloned().collect()
     }
 
@@ -243,7 +246,9 @@ impl Drop for LyingBucket {
     fn drop(&mut self) {
         let mut state = self.shared.state();
         state.is_stopped = true;
-        state.connections.values().for_each(|connection| drop(connection.shutdown(Shutdown::Both)));
+        for connection in state.connections.values() {
+            drop(connection.shutdown(Shutdown::Both));
+        }
         drop(state);
         self.shared.lies_changed.notify_all();
         // A connection wakes the acceptor. Without one it cannot be joined.
@@ -253,7 +258,7 @@ impl Drop for LyingBucket {
     }
 }
 
-impl Shared {
+impl SharedState {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock()
     }
@@ -287,9 +292,9 @@ impl Shared {
                 }
             }
             if is(Lie::Silent) {
-                let is_silent =
-                    |state: &mut State| !state.is_stopped && state.lies.iter().any(|(lie, ..)| *lie == Lie::Silent);
-                self.lies_changed.wait_while(&mut self.state(), is_silent);
+                self.lies_changed.wait_while(&mut self.state(), |state: &mut State| {
+                    !state.is_stopped && state.lies.iter().any(|(lie, ..)| *lie == Lie::Silent)
+                });
             }
             if is(Lie::Silent) || is(Lie::Down) {
                 return None;
@@ -297,7 +302,7 @@ impl Shared {
                 self.state().late.push(request);
                 return None;
             }
-            let response = self.answer(&request, &lies);
+            let response = self.respond(&request, &lies);
             let bytes = response.encode();
             if is(Lie::HalfBody) {
                 let cut = if response.body.is_empty() { bytes.len() / 2 } else { response.body.len().div_ceil(2) };
@@ -310,7 +315,7 @@ impl Shared {
         }
     }
 
-    fn lies_for(&self, seen: &Seen) -> Vec<(Lie, u64)> {
+    fn lies_for(&self, seen: &SeenRequest) -> Vec<(Lie, u64)> {
         let mut state = self.state();
         state.seen.push(seen.clone());
         let told = state.lies.iter_mut().filter(|(_, requests, _)| requests.contains(seen));
@@ -321,7 +326,7 @@ impl Shared {
         .collect()
     }
 
-    fn answer(&self, request: &Request, lies: &[(Lie, u64)]) -> Response {
+    fn respond(&self, request: &Request, lies: &[(Lie, u64)]) -> Response {
         let mut state = self.state();
         for (lie, _) in lies {
             match lie {

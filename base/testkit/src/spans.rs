@@ -1,6 +1,6 @@
 //! Spans to test with, and what the decoder would make of them.
 
-use crate::decoded_records::log_batch_of;
+use crate::decoded_records::to_log_batch;
 use basics::Timestamp;
 use model::{
     AddedAttributes, DecodedRecords, PROXY_ROLE_KEY, ProxyRole, Record, RecordPosition, Severity, Span, SpanColumns,
@@ -36,13 +36,13 @@ pub fn span(service: &str, name: &str, (trace, id, parent): (u8, u8, u8), start:
 
 /// Sets the kind of the span.
 #[must_use]
-pub fn of_kind(kind: SpanKind, record: Record) -> Record {
+pub fn with_kind(kind: SpanKind, record: Record) -> Record {
     Record { span: record.span.map(|span| Span { kind, ..span }), ..record }
 }
 
 /// Marks the span as reported by a proxy of its service.
 #[must_use]
-pub fn of_proxy(role: ProxyRole, record: Record) -> Record {
+pub fn with_proxy_role(role: ProxyRole, record: Record) -> Record {
     let mut stream = Stream::clone(&record.stream);
     stream.resource.push((PROXY_ROLE_KEY.into(), Value::Str(role.name().into())));
     Record { stream: Arc::new(stream), ..record }
@@ -63,7 +63,7 @@ pub fn with(mut record: Record, key: &str, value: &str) -> Record {
 }
 
 /// The spans of one request as the decoder hands them over.
-pub fn span_batch_of(spans: &[Record]) -> DecodedRecords {
+pub fn to_span_batch(spans: &[Record]) -> DecodedRecords {
     let mut columns = SpanColumns::default();
     for span in spans.iter().map(|record| record.span.expect("a span")) {
         columns.duration.push(span.duration_nanos);
@@ -83,7 +83,7 @@ pub fn span_batch_of(spans: &[Record]) -> DecodedRecords {
         dropped_attributes,
         attributes,
         ..
-    } = log_batch_of(spans);
+    } = to_log_batch(spans);
     DecodedRecords {
         streams,
         stream,

@@ -1,6 +1,6 @@
 //! Proofs of state files on a faulty disk. They are here because `basics` cannot use this crate.
 
-use crate::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use crate::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 use basics::{Disk, StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 use std::path::Path;
 use std::sync::Arc;
@@ -9,14 +9,15 @@ const SINGLE: StateFormat =
     StateFormat { magic: *b"ORPROOFS", version: 1, bytes_max: 20_000, layout: StateLayout::Single };
 const MIRRORED: StateFormat = StateFormat { layout: StateLayout::Mirrored { spare_bytes: 100 }, ..SINGLE };
 const STATES: u8 = 9;
-const CUTS: [Unsynced; 3] = [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot];
+const CUTS: [UnsyncedFate; 3] = [UnsyncedFate::Lost, UnsyncedFate::Kept, UnsyncedFate::ByLot];
 
 fn path() -> &'static Path {
     Path::new("/data/store/state")
 }
 
 fn new_disk(seed: usize) -> FaultyDisk {
-    let (disk, dir) = (FaultyDisk::new(seed as u64), path().parent().unwrap());
+    let disk = FaultyDisk::new(seed as u64);
+    let dir = path().parent().unwrap();
     disk.create_dir_all(dir).unwrap();
     sync_ancestors(&disk, dir).unwrap();
     disk
@@ -35,7 +36,8 @@ fn state(number: u8) -> Vec<u8> {
 
 /// Writes states, with a restart in the middle, until `more` writes after the first fault. Returns those that may be found.
 fn work(disk: &FaultyDisk, format: StateFormat, mut more: usize) -> Vec<u8> {
-    let (mut possible, mut file) = (vec![0], open(disk));
+    let mut possible = vec![0];
+    let mut file = open(disk);
     for number in 1..=STATES {
         if number == 5 {
             file = open(disk);
@@ -66,7 +68,7 @@ fn check(disk: &FaultyDisk, format: StateFormat, possible: &[u8], case: &str) {
 }
 
 /// Runs the workload once for each call and each of `faults` that can hit it.
-fn for_each_fault(format: StateFormat, faults: &[Fault], more: usize, judge: impl Fn(FaultyDisk, Vec<u8>, &str)) {
+fn for_each_fault(format: StateFormat, faults: &[Fault], more: usize, evaluate: impl Fn(FaultyDisk, Vec<u8>, &str)) {
     let quiet = new_disk(0);
     let first = quiet.call_count();
     work(&quiet, format, 0);
@@ -75,7 +77,7 @@ fn for_each_fault(format: StateFormat, faults: &[Fault], more: usize, judge: imp
             let disk = new_disk(call);
             disk.fail_at(call, *fault);
             let possible = work(&disk, format, more);
-            judge(disk, possible, &format!("{:?}: {fault:?} at call {call} ({kind:?})", format.layout));
+            evaluate(disk, possible, &format!("{:?}: {fault:?} at call {call} ({kind:?})", format.layout));
         }
     }
 }
@@ -100,7 +102,7 @@ fn the_last_state_survives_a_crash_and_then_a_power_cut_on_a_full_disk() {
             if is_killed {
                 disk.start_again()
             } else {
-                disk.cut_power(Unsynced::ByLot)
+                disk.cut_power(UnsyncedFate::ByLot)
             }
             disk.set_capacity(Some(0));
             let mut file = open(&disk);
@@ -109,7 +111,7 @@ fn the_last_state_survives_a_crash_and_then_a_power_cut_on_a_full_disk() {
                 possible.clear();
             }
             possible.push(100);
-            disk.cut_power(Unsynced::ByLot);
+            disk.cut_power(UnsyncedFate::ByLot);
             check(&disk, MIRRORED, &possible, case);
         });
     }
@@ -134,7 +136,7 @@ fn a_flipped_bit_in_either_slot_costs_nothing_and_one_in_both_is_damage() {
     let mut file = open(&disk);
     file.write(b"older").unwrap();
     file.write(b"newer").unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     for (first, second) in (0..37).flat_map(|byte| [(byte, 4096 + byte), (4096 + byte, byte)]) {
         for bit in 0..8 {
             let copy = disk.copy();
@@ -154,7 +156,7 @@ fn every_flipped_bit_and_every_cut_of_a_single_copy_is_damage_and_a_misread_bit_
         disk.fail_at(disk.call_count() + later, Fault::FlippedRead);
         assert_eq!(SINGLE.read(&disk, path()).unwrap().unwrap(), b"two pieces");
     }
-    let whole = disk.bytes_of(path());
+    let whole = disk.bytes(path());
     assert_eq!(whole[..28], *b"ORPROOFS\x01\0\0\0\x01\0\0\0\0\0\0\0\x0a\0\0\0\0\0\0\0", "as it is drawn");
     for bit in 0..whole.len() * 8 {
         let mut flipped = whole.clone();

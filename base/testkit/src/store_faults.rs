@@ -3,7 +3,7 @@
 //!
 //! Start at [`check_every_fault`].
 
-use crate::faulty_disk::{Call, Fault, FaultyDisk, Unsynced};
+use crate::faulty_disk::{Call, Fault, FaultyDisk, UnsyncedFate};
 use crate::random_cases::cases;
 
 const STOPS: [Fault; 2] = [Fault::StopBefore, Fault::StopAfter];
@@ -14,16 +14,16 @@ pub trait StoreWorkload {
     /// The store as the workload left it, if it could be opened.
     type Store;
     /// What was written to the store.
-    type Written;
+    type Writes;
 
     /// Opens the store and runs the workload. Errors of the store are expected; a failed step may be retried.
-    fn run(&self, disk: &FaultyDisk) -> (Option<Self::Store>, Self::Written);
+    fn run(&self, disk: &FaultyDisk) -> (Option<Self::Store>, Self::Writes);
 
     /// Checks a store that is still running, after the disk has recovered.
-    fn check_running(&self, store: &Self::Store, written: &Self::Written);
+    fn check_running(&self, store: &Self::Store, written: &Self::Writes);
 
     /// Opens the store after a power cut, replays what it had not sealed, and checks it.
-    fn check_restart(&self, disk: &FaultyDisk, written: &Self::Written);
+    fn check_restart(&self, disk: &FaultyDisk, written: &Self::Writes);
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,7 +31,7 @@ struct Scenario {
     fault: Fault,
     /// All later calls fail too.
     is_lasting: bool,
-    unsynced: Unsynced,
+    unsynced: UnsyncedFate,
 }
 
 /// Names the scenario of a failed assertion.
@@ -60,7 +60,9 @@ pub fn check_every_fault(workload: &impl StoreWorkload, first_call: usize) {
             }
             let (store, written) = workload.run(&disk);
             disk.fail_no_more();
-            if let Some(store) = store.filter(|_| !disk.is_stopped()) {
+            if let Some(store) = store
+                && !disk.is_stopped()
+            {
                 workload.check_running(&store, &written);
             }
             disk.cut_power(scenario.unsynced);
@@ -73,15 +75,17 @@ pub fn check_every_fault(workload: &impl StoreWorkload, first_call: usize) {
 /// Every single fault that the call can have, each with two kinds of power cut. A soak adds all rarer scenarios; a normal run adds
 /// one stop and one error, which differ from call to call.
 fn scenarios(number: usize, call: Call) -> Vec<Scenario> {
-    let of = |faults: &[Fault], is_lasting: bool, cuts: &[Unsynced]| -> Vec<Scenario> {
-        let with_cuts = |&fault| cuts.iter().map(move |&unsynced| Scenario { fault, is_lasting, unsynced });
-        faults.iter().flat_map(with_cuts).collect()
+    let of = |faults: &[Fault], is_lasting: bool, cuts: &[UnsyncedFate]| -> Vec<Scenario> {
+        faults
+            .iter()
+            .flat_map(|&fault| cuts.iter().map(move |&unsynced| Scenario { fault, is_lasting, unsynced }))
+            .collect()
     };
-    let mut all = of(&[&STOPS[..], &ERRORS].concat(), false, &[Unsynced::Lost, Unsynced::ByLot]);
-    all.extend(of(&[Fault::LostSync], false, &[Unsynced::ByLot]));
+    let mut all = of(&[&STOPS[..], &ERRORS].concat(), false, &[UnsyncedFate::Lost, UnsyncedFate::ByLot]);
+    all.extend(of(&[Fault::LostSync], false, &[UnsyncedFate::ByLot]));
     all.retain(|scenario| scenario.fault.befalls(call));
-    let kept = of(if call.alters() { &STOPS } else { &[] }, false, &[Unsynced::Kept]);
-    let lasting = of(&[&ERRORS[..], &[Fault::LostSync]].concat(), true, &[Unsynced::ByLot]);
+    let kept = of(if call.alters() { &STOPS } else { &[] }, false, &[UnsyncedFate::Kept]);
+    let lasting = of(&[&ERRORS[..], &[Fault::LostSync]].concat(), true, &[UnsyncedFate::ByLot]);
     let is_soak = cases(1).cases > 1;
     for rare in [kept, lasting] {
         let chosen = rare.iter().enumerate().filter(|(index, _)| is_soak || *index == number % rare.len());

@@ -19,7 +19,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
 /// The result of one poll: a `bool`, an `Option`, or a `Result` whose last error is shown at the deadline.
-pub trait Polled {
+pub trait PollResult {
     /// What [`eventually`] returns.
     type Value;
 
@@ -27,7 +27,7 @@ pub trait Polled {
     fn into_value(self) -> Result<Self::Value, String>;
 }
 
-impl Polled for bool {
+impl PollResult for bool {
     type Value = ();
 
     fn into_value(self) -> Result<(), String> {
@@ -35,7 +35,7 @@ impl Polled for bool {
     }
 }
 
-impl<T> Polled for Option<T> {
+impl<T> PollResult for Option<T> {
     type Value = T;
 
     fn into_value(self) -> Result<T, String> {
@@ -43,7 +43,7 @@ impl<T> Polled for Option<T> {
     }
 }
 
-impl<T, E: Debug> Polled for Result<T, E> {
+impl<T, E: Debug> PollResult for Result<T, E> {
     type Value = T;
 
     fn into_value(self) -> Result<T, String> {
@@ -56,7 +56,7 @@ impl<T, E: Debug> Polled for Result<T, E> {
 /// # Panics
 /// After [`DEADLINE`], with `awaited`: a claim such as "the part is sealed".
 #[track_caller]
-pub fn eventually<P: Polled>(awaited: &str, mut poll: impl FnMut() -> P) -> P::Value {
+pub fn eventually<P: PollResult>(awaited: &str, mut poll: impl FnMut() -> P) -> P::Value {
     let begun = Instant::now();
     loop {
         match poll().into_value() {
@@ -67,7 +67,7 @@ pub fn eventually<P: Polled>(awaited: &str, mut poll: impl FnMut() -> P) -> P::V
 }
 
 /// Like [`eventually`], for tests on a tokio runtime, which must not block their thread.
-pub async fn eventually_async<P: Polled>(awaited: &str, mut poll: impl AsyncFnMut() -> P) -> P::Value {
+pub async fn eventually_async<P: PollResult>(awaited: &str, mut poll: impl AsyncFnMut() -> P) -> P::Value {
     let begun = Instant::now();
     loop {
         let pause = match poll().await.into_value() {

@@ -63,7 +63,9 @@ impl Wire {
         for (from, to) in [(&client, &server), (&server, &client)] {
             from.set_nodelay(true)?;
             open.push(from.try_clone()?);
-            let (from, to, is_silent) = (from.try_clone()?, to.try_clone()?, self.is_silent.clone());
+            let from = from.try_clone()?;
+            let to = to.try_clone()?;
+            let is_silent = self.is_silent.clone();
             thread::spawn(move || pass_on(from, to, &is_silent));
         }
         Ok(())

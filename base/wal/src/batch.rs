@@ -5,7 +5,7 @@
 
 use crate::format::{BATCH_HEADER_BYTES, BatchHeader, ChecksumContext, ENTRY_HEADER_BYTES, PAGE, entry_header, padded};
 use crate::limits::COPIED_SLICE_BYTES_MAX;
-use crate::{Done, NewEntry};
+use crate::{Completion, NewEntry};
 use bytes::Bytes;
 use std::io::IoSlice;
 use std::ops::Range;
@@ -13,14 +13,14 @@ use std::ops::Range;
 static ZEROES: [u8; PAGE] = [0; PAGE];
 
 /// An entry that waits for its batch.
-pub(crate) struct Queued {
+pub(crate) struct QueuedEntry {
     pub(crate) entry: NewEntry,
     pub(crate) body_bytes: u32,
     pub(crate) body_crc: u32,
-    pub(crate) done: Done,
+    pub(crate) done: Completion,
 }
 
-impl Queued {
+impl QueuedEntry {
     /// Its size inside a batch.
     pub(crate) fn cost(&self) -> u64 {
         u64::from(self.body_bytes) + ENTRY_HEADER_BYTES as u64
@@ -28,13 +28,13 @@ impl Queued {
 }
 
 /// The size of a batch in the file, page padding included.
-pub(crate) fn batch_bytes(entries: &[Queued]) -> u64 {
-    padded(BATCH_HEADER_BYTES as u64 + entries.iter().map(Queued::cost).sum::<u64>())
+pub(crate) fn batch_bytes(entries: &[QueuedEntry]) -> u64 {
+    padded(BATCH_HEADER_BYTES as u64 + entries.iter().map(QueuedEntry::cost).sum::<u64>())
 }
 
 /// Where a batch will be written.
 #[derive(Clone, Copy)]
-pub(crate) struct BatchPlace {
+pub(crate) struct BatchPosition {
     pub(crate) segment_id: u64,
     pub(crate) salt: u64,
     pub(crate) first: u64,
@@ -57,23 +57,24 @@ pub(crate) struct EncodedBatch {
 
 impl EncodedBatch {
     /// Lays out `entries` for `place`.
-    pub(crate) fn encode(&mut self, entries: &[Queued], place: BatchPlace) {
+    pub(crate) fn encode(&mut self, entries: &[QueuedEntry], index: BatchPosition) {
         self.copied.clear();
         self.pieces.clear();
-        let length = BATCH_HEADER_BYTES as u64 + entries.iter().map(Queued::cost).sum::<u64>();
+        let length = BATCH_HEADER_BYTES as u64 + entries.iter().map(QueuedEntry::cost).sum::<u64>();
         let header = BatchHeader {
             length: u32::try_from(length).expect("a batch is capped far below 4 GiB"),
             count: u32::try_from(entries.len()).expect("a batch is capped far below 4 G entries"),
-            segment_id: place.segment_id,
-            salt: place.salt,
-            first: place.first,
-            chain_seed: place.chain,
+            segment_id: index.segment_id,
+            salt: index.salt,
+            first: index.first,
+            chain_seed: index.chain,
         };
         self.copied.extend_from_slice(&header.encode());
-        let (mut chain, mut piece_from) = (place.chain, 0);
-        for (sequence, queued) in (place.first..).zip(entries) {
-            let place = ChecksumContext { chain, salt: place.salt, sequence };
-            let (head, crc) = entry_header(queued.entry.kind, queued.body_bytes, queued.body_crc, place);
+        let mut chain = index.chain;
+        let mut piece_from = 0;
+        for (sequence, queued) in (index.first..).zip(entries) {
+            let index = ChecksumContext { chain, salt: index.salt, sequence };
+            let (head, crc) = entry_header(queued.entry.kind, queued.body_bytes, queued.body_crc, index);
             self.copied.extend_from_slice(&head);
             for slice in &queued.entry.slices {
                 if slice.len() <= COPIED_SLICE_BYTES_MAX {

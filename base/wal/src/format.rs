@@ -204,13 +204,13 @@ pub(crate) fn entry_header(
     kind: u8,
     body_bytes: u32,
     body_crc: u32,
-    place: ChecksumContext,
+    index: ChecksumContext,
 ) -> ([u8; ENTRY_HEADER_BYTES], u32) {
     let mut bytes = [0u8; ENTRY_HEADER_BYTES];
     bytes[0..4].copy_from_slice(&body_bytes.to_le_bytes());
     bytes[4] = kind;
     bytes[8..12].copy_from_slice(&body_crc.to_le_bytes());
-    let crc = entry_crc(&bytes, place);
+    let crc = entry_crc(&bytes, index);
     bytes[12..16].copy_from_slice(&crc.to_le_bytes());
     (bytes, crc)
 }
@@ -223,17 +223,17 @@ pub(crate) struct ChecksumContext {
     pub(crate) sequence: u64,
 }
 
-fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], place: ChecksumContext) -> u32 {
+fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], index: ChecksumContext) -> u32 {
     let mut bound = [0u8; 28];
-    bound[0..8].copy_from_slice(&place.salt.to_le_bytes());
-    bound[8..16].copy_from_slice(&place.sequence.to_le_bytes());
+    bound[0..8].copy_from_slice(&index.salt.to_le_bytes());
+    bound[8..16].copy_from_slice(&index.sequence.to_le_bytes());
     bound[16..28].copy_from_slice(&header[..12]);
-    crc32c_append(place.chain, &bound)
+    crc32c_append(index.chain, &bound)
 }
 
 /// One entry inside a whole batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct EntryPlace {
+pub(crate) struct EntryPosition {
     pub(crate) kind: u8,
     /// Where its body begins, from the start of the batch.
     pub(crate) body_at: usize,
@@ -243,12 +243,12 @@ pub(crate) struct EntryPlace {
 }
 
 /// Reads the entry whose header begins at `at`; `None` when it does not fit into `batch`.
-pub(crate) fn entry_at(batch: &[u8], at: usize) -> Option<EntryPlace> {
+pub(crate) fn entry_at(batch: &[u8], at: usize) -> Option<EntryPosition> {
     let header = batch.get(at..)?.first_chunk::<ENTRY_HEADER_BYTES>()?;
     let body_bytes = usize::try_from(u32::from_le_bytes(array(header, 0))).ok()?;
     let body_at = at + ENTRY_HEADER_BYTES;
     batch.get(body_at..)?.get(..body_bytes)?;
-    Some(EntryPlace {
+    Some(EntryPosition {
         kind: header[4],
         body_at,
         body_bytes,

@@ -4,20 +4,20 @@
 //! joins the groups. It is futile when the missing senders wait for the pending entries, like a client that sends sixteen
 //! requests and then awaits them all. Futile waits are therefore rationed.
 //!
-//! Decides only; the writer waits. Start at [`Gathering::wanted`].
+//! Decides only; the writer waits. Start at [`GatherPolicy::wanted`].
 
 use crate::limits::{FUTILE_WAITS_IN_A_ROW_MAX, GATHER_SENDERS_MIN, SYNCS_PER_FUTILE_WAIT};
 
 /// What the writer has learned about its senders.
 #[derive(Debug, Default)]
-pub(crate) struct Gathering {
+pub(crate) struct GatherPolicy {
     /// Estimates the concurrent senders. It falls gradually, because requests arrive in bursts.
     senders: usize,
     /// The syncs that must still pass to make up for futile waits.
     owed_syncs: usize,
 }
 
-impl Gathering {
+impl GatherPolicy {
     /// The number of pending entries to wait for; `None` when the next sync should begin at once.
     ///
     /// The last eighth of the senders is not waited for, because some do not return at once.

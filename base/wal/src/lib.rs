@@ -35,10 +35,10 @@ mod writer;
 use std::fmt;
 
 pub use error::WalError;
-pub use log::{Done, NewEntry, RefusalReason, Wal, WalState, WalStats};
+pub use log::{Completion, NewEntry, RefusalReason, Wal, WalState, WalStats};
 pub use preparer::SegmentPreparer;
 pub use reader::{ReadEntry, WalReader};
-pub use recovery::{LostRange, Opened, Recovery, begin_at, copy, open};
+pub use recovery::{LostRange, OpenedLog, Recovery, begin_at, copy, open};
 pub use settings::WalSettings;
 pub use writer::{Step, WalWriter};
 

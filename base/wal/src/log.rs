@@ -7,12 +7,12 @@
 //!
 //! Start at [`Wal::append`].
 
-use crate::batch::Queued;
+use crate::batch::QueuedEntry;
 use crate::error::WalError;
 use crate::format::ENTRY_HEADER_BYTES;
 use crate::limits::{ENTRY_BYTES_MAX, GATHER_BYTES_MAX, PENDING_ENTRIES_MAX, spares_kept_max, unused_bytes_max};
 use crate::lost_ranges::LostRanges;
-use crate::position_file::{PositionFile, Remembered};
+use crate::position_file::{PositionFile, RememberedPositions};
 use crate::protection::{Protection, is_off};
 use crate::quarantine;
 use crate::reader::WalReader;
@@ -36,7 +36,7 @@ pub struct NewEntry {
 }
 
 /// Called once an entry is durable, or has failed.
-pub type Done = Box<dyn FnOnce(Result<Position, WalError>) + Send>;
+pub type Completion = Box<dyn FnOnce(Result<Position, WalError>) + Send>;
 
 /// One segment that holds entries.
 pub(crate) struct Segment {
@@ -134,7 +134,7 @@ pub(crate) enum Health {
 }
 
 pub(crate) struct LogState {
-    pub(crate) pending: Vec<Queued>,
+    pub(crate) pending: Vec<QueuedEntry>,
     pub(crate) pending_bytes: u64,
     pub(crate) health: Health,
     pub(crate) is_closed: bool,
@@ -204,9 +204,13 @@ impl SharedLog {
     }
 
     /// Alters what is remembered beside the segments, durably.
-    pub(crate) fn remember(&self, alter: impl FnOnce(Remembered) -> Remembered) -> Result<(), WalError> {
+    pub(crate) fn remember(
+        &self,
+        alter: impl FnOnce(RememberedPositions) -> RememberedPositions,
+    ) -> Result<(), WalError> {
         let mut file = self.position.lock();
-        let (before, after) = (file.remembered(), alter(file.remembered()));
+        let before = file.remembered();
+        let after = alter(file.remembered());
         if before == after { Ok(()) } else { file.write(after) }
     }
 }
@@ -222,7 +226,7 @@ impl Wal {
     ///
     /// On an error the entry is not written and `done` is dropped uncalled. Otherwise `done` is called exactly once, on
     /// the writer's thread and in the order of positions: after the sync that covers the entry, or after its failure.
-    pub fn append(&self, entry: NewEntry, done: Done) -> Result<(), WalError> {
+    pub fn append(&self, entry: NewEntry, done: Completion) -> Result<(), WalError> {
         let bytes: u64 = entry.slices.iter().map(|slice| slice.len() as u64).sum();
         let too_large = || WalError::EntryTooLarge { bytes, limit_bytes: ENTRY_BYTES_MAX };
         let body_bytes = u32::try_from(bytes).map_err(|_| too_large())?;
@@ -231,7 +235,7 @@ impl Wal {
         }
         // Computed here, on the sender's thread, because all senders wait for the writer's thread.
         let body_crc = entry.slices.iter().fold(0, |crc, slice| crc32c_append(crc, slice));
-        let queued = Queued { entry, body_bytes, body_crc, done };
+        let queued = QueuedEntry { entry, body_bytes, body_crc, done };
         let mut state = self.shared.lock();
         self.refusal(&state, queued.cost()).map_or(Ok(()), Err)?;
         state.pending_bytes += queued.cost();
@@ -283,7 +287,7 @@ impl Wal {
 
     /// Says that everything a replay has read is applied.
     pub fn end_replay(&self) -> Result<(), WalError> {
-        self.shared.remember(Remembered::replay_ended)
+        self.shared.remember(RememberedPositions::replay_ended)
     }
 
     /// Forgets whole segments that hold nothing from `before` on. The position is made durable first.
@@ -327,8 +331,8 @@ impl Wal {
         state.retired = held;
         let mut unwanted = Vec::new();
         for segment in free {
-            let has_room = state.spares.len() < spares_kept_max(settings.segment_bytes, settings.budget_bytes);
-            if has_room && segment.is_usable_again(settings.segment_bytes) {
+            let has_capacity = state.spares.len() < spares_kept_max(settings.segment_bytes, settings.budget_bytes);
+            if has_capacity && segment.is_usable_again(settings.segment_bytes) {
                 state.spares.push(Spare { path: segment.path.clone() });
             } else {
                 unwanted.push(segment);
@@ -366,12 +370,14 @@ impl Wal {
     /// The lowest position that the log can be trimmed to so that at most `bytes` stay in use, or else only its last segment.
     pub fn first_within(&self, bytes: u64) -> Position {
         let state = self.shared.lock();
-        let (mut position, mut used_bytes) = (state.kept_from, state.used_bytes());
+        let mut position = state.kept_from;
+        let mut used_bytes = state.used_bytes();
         for (first, freed_bytes) in state.trim_points() {
             if used_bytes <= bytes {
                 break;
             }
-            (position, used_bytes) = (first, used_bytes.saturating_sub(freed_bytes));
+            position = first;
+            used_bytes = used_bytes.saturating_sub(freed_bytes);
         }
         Position(position)
     }

@@ -12,7 +12,8 @@ impl LostRanges {
         if from >= to {
             return;
         }
-        let (mut from, mut to) = (from, to);
+        let mut from = from;
+        let mut to = to;
         while let Some((&first, &end)) = self.0.range(..=to).next_back()
             && end >= from
         {

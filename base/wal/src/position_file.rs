@@ -20,7 +20,7 @@ const FORMAT: StateFormat = StateFormat {
 
 /// What is remembered beside the segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Remembered {
+pub(crate) struct RememberedPositions {
     /// Everything below is forgotten.
     pub(crate) kept_from: u64,
     /// Segments whose replay panicked.
@@ -35,10 +35,10 @@ pub(crate) struct Attempts {
     pub(crate) count: u32,
 }
 
-impl Remembered {
+impl RememberedPositions {
     /// Nothing is trimmed and nothing has gone wrong.
-    pub(crate) const NOTHING: Remembered =
-        Remembered { kept_from: 1, attempts: [Attempts { segment_id: 0, count: 0 }; ATTEMPTS_KEPT_MAX] };
+    pub(crate) const NOTHING: RememberedPositions =
+        RememberedPositions { kept_from: 1, attempts: [Attempts { segment_id: 0, count: 0 }; ATTEMPTS_KEPT_MAX] };
 
     /// The failed attempts at a segment.
     pub(crate) fn attempts_at(&self, segment_id: u64) -> Option<&Attempts> {
@@ -46,7 +46,7 @@ impl Remembered {
     }
 
     /// Counts a panic during the replay of a segment.
-    pub(crate) fn panicked_in(mut self, segment_id: u64) -> Remembered {
+    pub(crate) fn panicked_in(mut self, segment_id: u64) -> RememberedPositions {
         if is_off(Protection::ReplayGuard) {
             return self;
         }
@@ -60,8 +60,10 @@ impl Remembered {
     }
 
     /// Says that a replay came to its end, so that only what was passed over is remembered.
-    pub(crate) fn replay_ended(mut self) -> Remembered {
-        self.attempts.iter_mut().filter(|kept| !kept.is_given_up()).for_each(Attempts::forget);
+    pub(crate) fn replay_ended(mut self) -> RememberedPositions {
+        for attempt in self.attempts.iter_mut().filter(|kept| !kept.is_given_up()) {
+            attempt.forget();
+        }
         self
     }
 }
@@ -82,15 +84,18 @@ pub(crate) struct PositionFile {
     /// The last write succeeded.
     is_written: bool,
     /// What is durable.
-    remembered: Remembered,
+    remembered: RememberedPositions,
 }
 
 impl PositionFile {
     /// Reads the file. The state is `None` if the file is missing or cannot be trusted.
-    pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(PositionFile, Option<Remembered>), WalError> {
+    pub(crate) fn open(
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+    ) -> Result<(PositionFile, Option<RememberedPositions>), WalError> {
         let mut file = StateFile::new(disk, dir.join(NAME), FORMAT);
         let found = trusted(file.read())?;
-        let mut position = PositionFile { file, is_written: true, remembered: Remembered::NOTHING };
+        let mut position = PositionFile { file, is_written: true, remembered: RememberedPositions::NOTHING };
         match found {
             Some(found) if is_off(Protection::PositionSyncAtOpen) => position.remembered = found,
             // Segments are deleted because of this position, and it may be in the page cache only.
@@ -101,12 +106,12 @@ impl PositionFile {
     }
 
     /// What was last made durable.
-    pub(crate) fn remembered(&self) -> Remembered {
+    pub(crate) fn remembered(&self) -> RememberedPositions {
         self.remembered
     }
 
     /// Makes `remembered` durable. After an error the old or the new one is found at the next start.
-    pub(crate) fn write(&mut self, remembered: Remembered) -> Result<(), WalError> {
+    pub(crate) fn write(&mut self, remembered: RememberedPositions) -> Result<(), WalError> {
         let written = self.file.write(&encode(remembered));
         self.is_written = written.is_ok();
         written?;
@@ -115,7 +120,7 @@ impl PositionFile {
     }
 
     /// Makes the findings of a start durable, unless the disk is full: the next start then finds them again.
-    pub(crate) fn write_unless_disk_is_full(&mut self, remembered: Remembered) -> Result<(), WalError> {
+    pub(crate) fn write_unless_disk_is_full(&mut self, remembered: RememberedPositions) -> Result<(), WalError> {
         if self.remembered == remembered && self.is_written {
             return Ok(());
         }
@@ -130,11 +135,11 @@ impl PositionFile {
 }
 
 /// Reads the position of a log that another process has open, and writes nothing. `None` as for [`PositionFile::open`].
-pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Remembered>, WalError> {
+pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<RememberedPositions>, WalError> {
     trusted(FORMAT.read(disk, &dir.join(NAME)))
 }
 
-fn trusted(read: Result<Option<Vec<u8>>, StateError>) -> Result<Option<Remembered>, WalError> {
+fn trusted(read: Result<Option<Vec<u8>>, StateError>) -> Result<Option<RememberedPositions>, WalError> {
     match read {
         // The headers of the segments know a position too.
         Err(StateError::Damaged { .. } | StateError::Disk { action: "read", .. }) => Ok(None),
@@ -147,7 +152,7 @@ pub(crate) fn is_among(listing: &[DiskEntry]) -> bool {
     listing.iter().any(|entry| entry.name == NAME)
 }
 
-fn encode(remembered: Remembered) -> Vec<u8> {
+fn encode(remembered: RememberedPositions) -> Vec<u8> {
     let mut bytes = remembered.kept_from.to_le_bytes().to_vec();
     for kept in remembered.attempts {
         bytes.extend(kept.segment_id.to_le_bytes());
@@ -156,14 +161,14 @@ fn encode(remembered: Remembered) -> Vec<u8> {
     bytes
 }
 
-fn decode(bytes: &[u8]) -> Option<Remembered> {
+fn decode(bytes: &[u8]) -> Option<RememberedPositions> {
     let mut input = ByteReader(bytes);
     let kept_from = input.u64().filter(|position| *position <= SEQUENCE_MAX)?;
     let mut attempts = [Attempts::default(); ATTEMPTS_KEPT_MAX];
     for kept in &mut attempts {
         *kept = Attempts { segment_id: input.u64()?, count: input.u32()? };
     }
-    Some(Remembered { kept_from: kept_from.max(1), attempts })
+    Some(RememberedPositions { kept_from: kept_from.max(1), attempts })
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, BatchHeader, entry_at};
 use crate::limits::PAGE_BYTES;
 use crate::log::{Segment, SharedLog};
-use crate::position_file::{Attempts, Remembered};
+use crate::position_file::{Attempts, RememberedPositions};
 use crate::protection::{Protection, is_off};
 use crate::scan::{ScanItem, ScanStart, SegmentScan};
 use basics::{OpenMode, ignore_error};
@@ -41,7 +41,7 @@ pub struct WalReader {
     end: u64,
     current: Option<Current>,
     /// For a replay: how the earlier ones went.
-    guard: Option<Remembered>,
+    guard: Option<RememberedPositions>,
     /// The segment that a panic of the replay counts against.
     attempted: Option<u64>,
 }
@@ -125,7 +125,8 @@ impl WalReader {
             let Some(stretch) = self.segments.front() else { return self.end_of_log().map(|()| None) };
             // A gap: where the entries before this file ended is known, and what should follow is not there.
             if stretch.segment.first > self.expected {
-                let (from, to) = (self.expected, stretch.segment.first);
+                let from = self.expected;
+                let to = stretch.segment.first;
                 self.expected = to;
                 self.shared.lock().lost.add(from, to);
                 self.report(&stretch.segment.path, 0, from, to)?;
@@ -137,7 +138,8 @@ impl WalReader {
 
     /// What should have been read by now and was in no file is lost.
     fn end_of_log(&mut self) -> Result<(), WalError> {
-        let (from, to) = (self.expected, self.end);
+        let from = self.expected;
+        let to = self.end;
         if from >= to {
             return Ok(());
         }
@@ -218,7 +220,9 @@ impl WalReader {
 
 impl Drop for WalReader {
     fn drop(&mut self) {
-        if let Some(segment_id) = self.attempted.filter(|_| std::thread::panicking()) {
+        if let Some(segment_id) = self.attempted
+            && std::thread::panicking()
+        {
             let noted = self.shared.remember(|remembered| remembered.panicked_in(segment_id));
             ignore_error(noted, "at worst this panic is not counted, and one more attempt is made");
         }
@@ -239,18 +243,18 @@ impl Batch {
 impl Current {
     fn next_entry(&mut self) -> Option<ReadEntry> {
         let batch = self.batch.as_mut().filter(|batch| batch.sequence < batch.end)?;
-        let place = entry_at(&self.scan.batch, batch.at)?;
-        let body_end = place.body_at + place.body_bytes;
+        let index = entry_at(&self.scan.batch, batch.at)?;
+        let body_end = index.body_at + index.body_bytes;
         let body = if batch.is_single {
             // The longest entries are alone in their batch; its memory becomes theirs instead of a second copy.
             let mut bytes = std::mem::take(&mut self.scan.batch);
             bytes.truncate(body_end);
-            bytes.drain(..place.body_at);
+            bytes.drain(..index.body_at);
             bytes
         } else {
-            self.scan.batch.get(place.body_at..body_end)?.to_vec()
+            self.scan.batch.get(index.body_at..body_end)?.to_vec()
         };
-        let entry = ReadEntry { position: Position(batch.sequence), kind: place.kind, body };
+        let entry = ReadEntry { position: Position(batch.sequence), kind: index.kind, body };
         batch.at = body_end;
         batch.sequence += 1;
         Some(entry)

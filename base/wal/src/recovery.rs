@@ -19,7 +19,7 @@ use crate::format::PAGE;
 use crate::limits::unused_bytes_max;
 use crate::log::{Health, LogState, Segment, SharedLog, Wal};
 use crate::lost_ranges::LostRanges;
-use crate::position_file::{self, PositionFile, Remembered};
+use crate::position_file::{self, PositionFile, RememberedPositions};
 use crate::preparer::SegmentPreparer;
 use crate::protection::{Protection, is_off};
 use crate::quarantine;
@@ -38,7 +38,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The log and its workers.
-pub struct Opened {
+pub struct OpenedLog {
     /// The handle.
     pub wal: Wal,
     /// The body of the writer's thread.
@@ -119,7 +119,7 @@ impl fmt::Display for Recovery {
 /// Opens the log in `settings.dir`, which is created when it is missing.
 ///
 /// `salt_seed` should differ from start to start. The caller ensures that only one process has the directory open.
-pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Result<Opened, WalError> {
+pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Result<OpenedLog, WalError> {
     settings.check()?;
     let dir = &settings.dir;
     make_dir(disk.as_ref(), dir)?;
@@ -147,7 +147,7 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
     if let Some(first) = live.first() {
         recovery.add_lost(kept_from..first.header.first, kept_from, &first.path);
     }
-    let segments: VecDeque<Arc<Segment>> = live.iter().map(segment_of).collect();
+    let segments: VecDeque<Arc<Segment>> = live.iter().map(candidate_segment).collect();
     let mut chain = crc32c::crc32c(&salt_seed.to_le_bytes());
     if let Some(last) = segments.back() {
         let end = find_end(disk.as_ref(), last, kept_from, &mut recovery)?;
@@ -157,7 +157,10 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
         recovery.damaged_files.push(segment.path.clone());
         recovery.quarantined_bytes += segment.file_bytes.load(Ordering::Acquire);
     }
-    position.write_unless_disk_is_full(Remembered { kept_from, ..remembered.unwrap_or(Remembered::NOTHING) })?;
+    position.write_unless_disk_is_full(RememberedPositions {
+        kept_from,
+        ..remembered.unwrap_or(RememberedPositions::NOTHING)
+    })?;
 
     let next = recovery.next.0;
     let mut lost = LostRanges::default();
@@ -195,7 +198,7 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
     let start = Start { next, next_id, chain, salt_seed };
     let writer = WalWriter::new(shared.clone(), start);
     let preparer = SegmentPreparer::new(shared.clone());
-    Ok(Opened { wal: Wal { shared }, writer, preparer, recovery })
+    Ok(OpenedLog { wal: Wal { shared }, writer, preparer, recovery })
 }
 
 /// Makes a log in a new directory that holds nothing and whose first entry gets the position `next`: for a copy of data
@@ -203,7 +206,7 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
 pub fn begin_at(disk: &Arc<dyn Disk>, dir: &Path, next: Position) -> Result<(), WalError> {
     disk.create_dir_all(dir).map_err(WalError::disk("create", dir))?;
     let (mut position, _) = PositionFile::open(disk.clone(), dir)?;
-    position.write(Remembered { kept_from: next.0.max(1), ..Remembered::NOTHING })?;
+    position.write(RememberedPositions { kept_from: next.0.max(1), ..RememberedPositions::NOTHING })?;
     disk.sync_dir(dir).map_err(WalError::disk("sync", dir))
 }
 
@@ -220,13 +223,13 @@ fn make_dir(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
 
 /// Where the log begins. Each header knows a position that was durable when the segment was begun, so that an old or
 /// lost position file does not make what was trimmed look lost.
-fn kept_from(remembered: Option<Remembered>, candidates: &[Candidate]) -> u64 {
+fn kept_from(remembered: Option<RememberedPositions>, candidates: &[Candidate]) -> u64 {
     let known = candidates.iter().map(|candidate| candidate.header.kept_from).max().unwrap_or(1);
     let lowest = candidates.iter().map(|candidate| candidate.header.first).min().unwrap_or(1);
     known.max(remembered.map_or(lowest, |remembered| remembered.kept_from))
 }
 
-fn segment_of(candidate: &Candidate) -> Arc<Segment> {
+fn candidate_segment(candidate: &Candidate) -> Arc<Segment> {
     Arc::new(Segment {
         path: candidate.path.clone(),
         id: candidate.header.id,
@@ -299,7 +302,8 @@ impl Recovery {
     fn add_lost(&mut self, range: Range<u64>, kept_from: u64, path: &Path) {
         let from = range.start.max(kept_from);
         if from < range.end {
-            let (first, last) = (Position(from), Position(range.end - 1));
+            let first = Position(from);
+            let last = Position(range.end - 1);
             self.lost.push(LostRange { first, last, path: path.to_path_buf(), is_upper_bound: false });
         }
     }

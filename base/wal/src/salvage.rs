@@ -30,7 +30,8 @@ impl SalvageFile {
             self.good_at = Some(at);
             return Ok(());
         };
-        let (mut unreadable_bytes, mut good_at) = (0, None);
+        let mut unreadable_bytes = 0;
+        let mut good_at = None;
         for (page, page_at) in buffer.chunks_mut(PAGE).zip((at..).step_by(PAGE)) {
             if self.read_patiently(page, page_at).is_ok() {
                 good_at = Some(page_at);

@@ -1,7 +1,7 @@
 //! The writer's thread: takes all waiting entries, writes them as one batch, syncs once, answers.
 //!
 //! While one batch is synced the next one gathers in memory. The writer adds a short wait only for many concurrent senders
-//! ([`Gathering`]). A batch is never written before the sync of the one before it has returned, so whatever a crash
+//! ([`GatherPolicy`]). A batch is never written before the sync of the one before it has returned, so whatever a crash
 //! tears is at the very end and was never acknowledged.
 //!
 //! A failed write or sync is never repeated on the same file, because the system may have discarded the bytes and
@@ -14,10 +14,10 @@
 //! Start at [`WalWriter::step`].
 
 use crate::Position;
-use crate::batch::{BatchPlace, EncodedBatch, Queued, batch_bytes};
+use crate::batch::{BatchPosition, EncodedBatch, QueuedEntry, batch_bytes};
 use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, SegmentHeader, padded};
-use crate::gathering::Gathering;
+use crate::gathering::GatherPolicy;
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, GATHER_TIME_MAX, PAGE_BYTES, shared_entry_bytes_max, unused_bytes_max,
 };
@@ -53,8 +53,8 @@ pub struct WalWriter {
     salt_seed: u64,
     /// The last segment was abandoned, and no header on disk says so yet.
     is_predecessor_suspect: bool,
-    gathering: Gathering,
-    batch: Vec<Queued>,
+    gathering: GatherPolicy,
+    batch: Vec<QueuedEntry>,
     encoded: EncodedBatch,
 }
 
@@ -90,7 +90,7 @@ impl WalWriter {
             chain: start.chain,
             salt_seed: start.salt_seed,
             is_predecessor_suspect: false,
-            gathering: Gathering::default(),
+            gathering: GatherPolicy::default(),
             batch: Vec::new(),
             encoded: EncodedBatch::default(),
         }
@@ -173,12 +173,12 @@ impl WalWriter {
     }
 
     /// How many of the waiting entries make the next batch: as many as fit, but at least one.
-    fn next_batch(&self, pending: &[Queued]) -> usize {
+    fn next_batch(&self, pending: &[QueuedEntry]) -> usize {
         let settings = &self.shared.settings;
         let shared_max = shared_entry_bytes_max(settings.segment_bytes);
         let fresh_space = settings.segment_bytes - PAGE_BYTES;
         let space = self.active.as_ref().map_or(fresh_space, Active::space);
-        let cost = |queued: &Queued| padded(BATCH_HEADER_BYTES as u64 + queued.cost());
+        let cost = |queued: &QueuedEntry| padded(BATCH_HEADER_BYTES as u64 + queued.cost());
         // An entry that does not fit begins a new segment, and its batch may then use all of that segment.
         let begins_new = pending.first().is_some_and(|queued| cost(queued) > space);
         let most = BATCH_BYTES_MAX.min(if begins_new { fresh_space } else { space });
@@ -199,13 +199,13 @@ impl WalWriter {
     }
 
     /// Makes a batch durable and answers its waiters.
-    fn commit(&mut self, batch: &mut Vec<Queued>) {
+    fn commit(&mut self, batch: &mut Vec<QueuedEntry>) {
         let mut outcome = self.write(batch);
         if outcome.is_err() {
             self.abandon();
             outcome = self.write(batch);
         }
-        let bytes: u64 = batch.iter().map(Queued::cost).sum();
+        let bytes: u64 = batch.iter().map(QueuedEntry::cost).sum();
         match outcome {
             Ok(()) => self.acknowledge(batch, bytes),
             Err(error) => {
@@ -216,7 +216,7 @@ impl WalWriter {
         self.encoded.clear();
     }
 
-    fn acknowledge(&mut self, batch: &mut Vec<Queued>, bytes: u64) {
+    fn acknowledge(&mut self, batch: &mut Vec<QueuedEntry>, bytes: u64) {
         let first = self.next;
         self.next += batch.len() as u64;
         let mut state = self.shared.lock();
@@ -235,11 +235,11 @@ impl WalWriter {
     }
 
     /// Refuses the batch and all entries waiting after it: a later entry must not become durable before an earlier one.
-    fn refuse(&mut self, batch: &mut Vec<Queued>, bytes: u64, error: &WalError) {
+    fn refuse(&mut self, batch: &mut Vec<QueuedEntry>, bytes: u64, error: &WalError) {
         let mut state = self.shared.lock();
         state.health = if error.is_disk_full() { Health::DiskFull } else { Health::ReadOnly };
         let behind = std::mem::take(&mut state.pending);
-        let behind_bytes: u64 = behind.iter().map(Queued::cost).sum();
+        let behind_bytes: u64 = behind.iter().map(QueuedEntry::cost).sum();
         state.pending_bytes = state.pending_bytes.saturating_sub(bytes + behind_bytes);
         drop(state);
         for queued in batch.drain(..) {
@@ -252,7 +252,7 @@ impl WalWriter {
     }
 
     /// Writes and syncs a batch to the active segment, or to a new one.
-    fn write(&mut self, batch: &[Queued]) -> Result<(), WalError> {
+    fn write(&mut self, batch: &[QueuedEntry]) -> Result<(), WalError> {
         let bytes = batch_bytes(batch);
         let shared_max = shared_entry_bytes_max(self.shared.settings.segment_bytes);
         let own_bytes = batch.iter().any(|queued| u64::from(queued.body_bytes) > shared_max).then_some(bytes);
@@ -262,8 +262,8 @@ impl WalWriter {
         }
         let Some(active) = self.active.as_mut() else { return Err(WalError::ReadOnly) };
         let segment = &active.segment;
-        let place = BatchPlace { segment_id: segment.id, salt: segment.salt, first: self.next, chain: self.chain };
-        self.encoded.encode(batch, place);
+        let index = BatchPosition { segment_id: segment.id, salt: segment.salt, first: self.next, chain: self.chain };
+        self.encoded.encode(batch, index);
         assert_eq!(self.encoded.padded_bytes(), bytes, "a batch takes the space that was calculated for it");
         let written = active.file.write_all_at(&mut self.encoded.slices(), active.written_bytes);
         let synced = match written {

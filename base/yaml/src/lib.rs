@@ -102,8 +102,12 @@ struct Open {
 /// Reads all documents of a text.
 pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlError> {
     let Settings { expands_aliases, bytes_max, values_max, depth_max } = settings;
-    let (mut documents, mut open, mut anchors) = (Vec::new(), Vec::<Open>::new(), BTreeMap::<usize, Node>::new());
-    let (mut bytes, mut values, mut document_line) = (0, 0, 1);
+    let mut documents = Vec::new();
+    let mut open = Vec::<Open>::new();
+    let mut anchors = BTreeMap::<usize, Node>::new();
+    let mut bytes = 0;
+    let mut values = 0;
+    let mut document_line = 1;
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
         let (event, span) = next
             .map_err(|error| YamlError::Syntax(error_at(error.marker(), format!("invalid YAML: {}", error.info()))))?;
@@ -200,14 +204,14 @@ fn node_at(at: &Marker, content: Content, weight: usize, height: usize) -> Node 
 
 /// Pairs keys with values, and adds the entries under `<<` whose keys are not there yet.
 fn merged(children: &[Node], settings: Settings) -> Result<Content, LocatedError> {
-    let (merges, own): (Vec<_>, Vec<_>) = children
+    let (merges, others): (Vec<_>, Vec<_>) = children
         .as_chunks()
         .0
         .iter()
         .partition(|[key, _]| settings.expands_aliases && key.text().is_ok_and(|key| key == "<<"));
     // `{{ $value }}` without quotes has a mapping as its key. The caller reports that.
-    let mut keys: BTreeSet<_> = own.iter().filter_map(|[key, _]| key.text().ok()).collect();
-    let mut entries: Vec<_> = own.iter().map(|[key, value]| (key.clone(), value.clone())).collect();
+    let mut keys: BTreeSet<_> = others.iter().filter_map(|[key, _]| key.text().ok()).collect();
+    let mut entries: Vec<_> = others.iter().map(|[key, value]| (key.clone(), value.clone())).collect();
     for source in merges.iter().flat_map(|[_, sources]| sources.list().unwrap_or(std::slice::from_ref(sources))) {
         for (key, value) in source.entries()? {
             if keys.insert(key.text()?) {
@@ -268,17 +272,17 @@ impl Node {
     }
 
     /// The text under a key; empty if it is missing.
-    pub fn text_of(&self, key: &str) -> Result<&str, LocatedError> {
+    pub fn text_for(&self, key: &str) -> Result<&str, LocatedError> {
         self.get(key).map_or(Ok(""), Node::text)
     }
 
     /// The list under a key; empty if it is missing.
-    pub fn list_of(&self, key: &str) -> Result<&[Node], LocatedError> {
+    pub fn list_for(&self, key: &str) -> Result<&[Node], LocatedError> {
         self.get(key).map_or(Ok(&[]), Node::list)
     }
 
     /// The mapping under a key, by name; empty if it is missing.
-    pub fn map_of(&self, key: &str) -> Result<BTreeMap<&str, &Node>, LocatedError> {
+    pub fn map_for(&self, key: &str) -> Result<BTreeMap<&str, &Node>, LocatedError> {
         self.get(key).map_or(Ok(BTreeMap::new()), Node::by_name)
     }
 

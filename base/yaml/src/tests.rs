@@ -5,7 +5,7 @@ const SETTINGS: Settings = Settings { expands_aliases: true, bytes_max: 300, val
 #[test]
 fn aliases_and_merge_keys_are_expanded_only_on_request() {
     let read = |settings| documents("a: &a {b: 1}\n<<: *a\n", settings).unwrap().remove(0).root;
-    assert_eq!(read(SETTINGS).text_of("b").unwrap(), "1");
+    assert_eq!(read(SETTINGS).text_for("b").unwrap(), "1");
     let written = read(Settings { expands_aliases: false, ..SETTINGS });
     assert!(written.get("a").unwrap().has_anchor && written.get("b").is_none());
     assert!(matches!(written.get("<<").unwrap().content(), Content::Alias));

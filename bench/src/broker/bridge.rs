@@ -26,24 +26,24 @@ struct Results<R> {
 
 /// A refused message has no sequence, and fails to parse.
 #[derive(Deserialize)]
-struct Stored {
+struct StoredMessage {
     #[serde(rename = "sequence")]
     _sequence: IgnoredAny,
 }
 
 #[derive(Deserialize)]
-struct Settled<'r> {
+struct SettleResult<'r> {
     result: &'r str,
 }
 
 #[derive(Deserialize)]
-struct Pulled<'r> {
+struct PullResponse<'r> {
     #[serde(borrow)]
-    messages: Vec<Leased<'r>>,
+    messages: Vec<LeasedMessage<'r>>,
 }
 
 #[derive(Deserialize)]
-struct Leased<'r> {
+struct LeasedMessage<'r> {
     receipt: &'r str,
 }
 
@@ -82,14 +82,14 @@ impl Bridge {
     fn consume_some(&self, count_max: usize) -> io::Result<usize> {
         let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000}}"#);
         let response = self.request("POST", &format!("{SUBSCRIPTION}/pull"), &pull)?;
-        let Pulled { messages } = serde_json::from_slice(&response.body)?;
+        let PullResponse { messages } = serde_json::from_slice(&response.body)?;
         if messages.is_empty() {
             return Ok(0);
         }
-        let ack = |message: &Leased<'_>| format!(r#"{{"receipt":"{}","action":"ack"}}"#, message.receipt);
+        let ack = |message: &LeasedMessage<'_>| format!(r#"{{"receipt":"{}","action":"ack"}}"#, message.receipt);
         let acks = format!("[{}]", Vec::from_iter(messages.iter().map(ack)).join(","));
         let response = self.request("POST", &format!("{SUBSCRIPTION}/settle"), &acks)?;
-        let Results::<Settled<'_>> { results } = serde_json::from_slice(&response.body)?;
+        let Results::<SettleResult<'_>> { results } = serde_json::from_slice(&response.body)?;
         match results.iter().find(|settled| settled.result != "done") {
             Some(failed) => Err(io::Error::other(format!("an acknowledgement got {}", failed.result))),
             None => Ok(messages.len()),
@@ -105,7 +105,7 @@ impl Side for Bridge {
         let body = format!(r#"{{"messages":[{}]}}"#, vec![format!(r#"{{"data":{}}}"#, payload()); batch].join(","));
         for _ in 0..count / batch {
             let response = self.request("POST", "/messages/batch", &body)?;
-            serde_json::from_slice::<Results<Stored>>(&response.body)?;
+            serde_json::from_slice::<Results<StoredMessage>>(&response.body)?;
         }
         Ok(())
     }

@@ -34,7 +34,8 @@ impl Direct {
             ("queued.max.messages.kbytes", "4096"),
             ("fetch.queue.backoff.ms", "2"),
         ]);
-        let (producer, consumer) = (producer.map_err(io::Error::other)?, consumer.create().map_err(io::Error::other)?);
+        let producer = producer.map_err(io::Error::other)?;
+        let consumer = consumer.create().map_err(io::Error::other)?;
         let direct = Direct { producer, consumer, runtime: Runtime::new()? };
         direct.publish(1, 1)?;
         direct.consumer.subscribe(&[NAME]).map_err(io::Error::other)?;
@@ -64,7 +65,8 @@ impl Side for Direct {
     }
 
     fn consume(&self, count: usize) -> io::Result<()> {
-        let (mut left, begun) = (count, Instant::now());
+        let mut left = count;
+        let begun = Instant::now();
         while left > 0 {
             // A poll also returns nothing after an event of the group.
             match self.consumer.poll(Duration::from_secs(1)).transpose().map_err(io::Error::other)? {

@@ -27,8 +27,10 @@ impl Direct {
         let runtime = Runtime::new()?;
         let open = async {
             let connect = || Connection::connect(url, ConnectionProperties::default());
-            let (publishing, consuming) = (connect().await?, connect().await?);
-            let (channel, none) = (consuming.create_channel().await?, FieldTable::default);
+            let publishing = connect().await?;
+            let consuming = connect().await?;
+            let channel = consuming.create_channel().await?;
+            let none = FieldTable::default;
             let durable = ExchangeDeclareOptions { durable: true, ..ExchangeDeclareOptions::default() };
             channel.exchange_declare(NAME.into(), ExchangeKind::Topic, durable, none()).await?;
             let mut arguments = none();
@@ -55,7 +57,8 @@ impl Direct {
 impl Side for Direct {
     fn publish(&self, count: usize, batch: usize) -> io::Result<()> {
         let channel = self.idle.lock().pop().ok_or_else(|| io::Error::other("more publishers than channels"))?;
-        let (payload, options) = (payload(), BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() });
+        let payload = payload();
+        let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
         let properties = BasicProperties::default().with_delivery_mode(2).with_content_type("application/json".into());
         let properties = properties.with_message_id("0193e3a1-7c1e-7d2a-9f3b-5a6c7d8e9f00".into());
         let publish =

@@ -40,10 +40,12 @@ impl Store {
             |error| io::Error::other(format!("cannot run MinIO as {}: {error}; {INSTALL}", program.display()));
         let version = Command::new(&program).arg("--version").output().map_err(missing)?.stdout;
         let version = String::from_utf8_lossy(&version).split_whitespace().take(3).collect::<Vec<_>>().join(" ");
-        let (address, objects) = (reserve_address()?, dir.join("objects"));
+        let address = reserve_address()?;
+        let objects = dir.join("objects");
         // MinIO takes a folder for a bucket.
         fs::create_dir_all(objects.join(BUCKET))?;
-        let (proxy, log_path) = (delay_calls(address)?, dir.join("minio.log"));
+        let proxy = delay_calls(address)?;
+        let log_path = dir.join("minio.log");
         let log = File::create(&log_path)?;
         let mut command = Command::new(&program);
         command
@@ -101,7 +103,8 @@ fn delay_calls(server: SocketAddr) -> io::Result<SocketAddr> {
 
 /// HTTP/1.1 has one call at a time on a connection, so a call begins with the first bytes after a response.
 fn relay(client: &TcpStream, server: SocketAddr) -> io::Result<()> {
-    let (server, is_answered) = (TcpStream::connect(server)?, AtomicBool::new(true));
+    let server = TcpStream::connect(server)?;
+    let is_answered = AtomicBool::new(true);
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
     thread::scope(|scope| {

@@ -3,7 +3,7 @@
 //! `redis-benchmark` repeats one command, so most of its locks would be neither free nor its own.
 
 use super::sides::{Side, Sides};
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
@@ -29,9 +29,11 @@ pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64
         step(&|key| request(&["evalsha", &digest, "1", key, TOKEN]), ":1\r\n"),
     ];
     let rounds = if pipeline == 1 { 1_000 } else { 250 };
-    let before = cpu_of(sides.process(side))?;
+    let before = process_cpu(sides.process(side))?;
     for (requests, wanted) in (0..rounds).flat_map(|_| &steps) {
-        streams.iter_mut().zip(requests).try_for_each(|(stream, request)| stream.write_all(request.as_bytes()))?;
+        for (stream, request) in streams.iter_mut().zip(requests) {
+            stream.write_all(request.as_bytes())?;
+        }
         let mut replies = vec![0; wanted.len()];
         for stream in &mut streams {
             stream.read_exact(&mut replies)?;
@@ -44,7 +46,7 @@ pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64
             }
         }
     }
-    let cpu = cpu_of(sides.process(side))?.saturating_sub(before);
+    let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
     Ok(cpu.as_secs_f64() * 1e6 / f64::from(rounds * CONNECTIONS * pipeline))
 }
 

@@ -2,7 +2,7 @@
 
 use super::locks::request;
 use super::sides::{Side, Sides};
-use crate::process::peak_memory_kib_of;
+use crate::process::process_peak_memory_kib;
 use crate::report::Report;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -19,12 +19,13 @@ pub(super) fn peak_ratio(dir: &Path, report: &mut Report) -> io::Result<f64> {
         let sides = Sides::start(dir, &[side])?;
         let mut stream = TcpStream::connect(sides.address(side))?;
         for size in SIZES {
-            let (value, keys) = ("x".repeat(size), 0..ROUND_BYTES / size);
+            let value = "x".repeat(size);
+            let keys = 0..ROUND_BYTES / size;
             send(&mut stream, keys.clone().map(|key| request(&["set", &format!("{size}:{key}"), &value])), "+OK\r\n")?;
             let deletes = keys.filter(|key| key % 10 != 0).map(|key| request(&["del", &format!("{size}:{key}")]));
             send(&mut stream, deletes, ":1\r\n")?;
         }
-        let peak = peak_memory_kib_of(sides.process(side))? as f64 / 1024.0;
+        let peak = process_peak_memory_kib(sides.process(side))? as f64 / 1024.0;
         report.line(&format!("values of changing sizes, {:<16} at most {peak:.0} MiB resident", side.name()));
         Ok(peak)
     };

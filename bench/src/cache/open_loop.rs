@@ -1,7 +1,7 @@
 //! Requests at a fixed rate, whether earlier ones are answered or not: a stall delays all that were due meanwhile, and counts for
 //! each of them.
 
-use crate::figures::p99;
+use crate::stats::p99;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
@@ -29,7 +29,9 @@ pub(super) fn p99_at(address: SocketAddr, rate: f64) -> io::Result<Duration> {
 fn delays(address: SocketAddr, begin: Instant, interval: Duration) -> io::Result<Vec<Duration>> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
-    let (mut due, mut delays, mut reply) = (begin, Vec::new(), [0; 256]);
+    let mut due = begin;
+    let mut delays = Vec::new();
+    let mut reply = [0; 256];
     while due < begin + TIME {
         std::thread::sleep(due.saturating_duration_since(Instant::now()));
         stream.write_all(b"*2\r\n$3\r\nGET\r\n$16\r\nkey:000000000001\r\n")?;

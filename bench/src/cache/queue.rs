@@ -5,9 +5,9 @@
 
 use super::sides::{Side, Sides};
 use super::{VALUE, benchmark};
-use crate::figures::median;
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use crate::report::Report;
+use crate::stats::median;
 use std::io;
 use std::path::Path;
 
@@ -27,10 +27,10 @@ pub(super) fn cpu_ratio(dir: &Path, report: &mut Report) -> io::Result<f64> {
     let mut all = [Vec::new(), Vec::new()];
     for round in 1..=ROUNDS {
         for (side, all) in SIDES.into_iter().zip(&mut all) {
-            let before = cpu_of(sides.process(side))?;
+            let before = process_cpu(sides.process(side))?;
             let rate = benchmark(sides.address(side), 1, REQUESTS, &["LPUSH", "jobs", VALUE])?;
             benchmark(sides.address(side), 1, REQUESTS, &["RPOP", "jobs"])?;
-            let cpu = cpu_of(sides.process(side))?.saturating_sub(before);
+            let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
             let cpu_us = cpu.as_secs_f64() * 1e6 / f64::from(REQUESTS * 2);
             let name = side.name();
             report.line(&format!("round {round}, {name:<22} {rate:>9.0} jobs/s, {cpu_us:.2} us of its CPU a change"));

@@ -51,9 +51,9 @@ impl Side {
 }
 
 /// A process that ends with the measurement.
-struct Running(Child);
+struct RunningProcess(Child);
 
-impl Drop for Running {
+impl Drop for RunningProcess {
     fn drop(&mut self) {
         basics::ignore_error(self.0.kill(), "it has ended already");
         basics::ignore_error(self.0.wait(), "it has been waited for already");
@@ -61,7 +61,7 @@ impl Drop for Running {
 }
 
 /// All of them.
-pub(super) struct Sides(Vec<(Side, SocketAddr, Running)>);
+pub(super) struct Sides(Vec<(Side, SocketAddr, RunningProcess)>);
 
 impl Sides {
     pub(super) fn start(dir: &Path, wanted: &[Side]) -> io::Result<Sides> {
@@ -100,23 +100,23 @@ impl Sides {
             };
             let log = File::create(folder.join("log"))?;
             command.current_dir(&folder).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-            let running = Running(command.spawn()?);
+            let running = RunningProcess(command.spawn()?);
             wait_for(address, &folder)?;
             sides.push((side, address, running));
         }
         Ok(Sides(sides))
     }
 
-    fn of(&self, side: Side) -> Option<&(Side, SocketAddr, Running)> {
+    fn get(&self, side: Side) -> Option<&(Side, SocketAddr, RunningProcess)> {
         self.0.iter().find(|(other, ..)| *other == side)
     }
 
     pub(super) fn address(&self, side: Side) -> SocketAddr {
-        self.of(side).map_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)), |(_, address, _)| *address)
+        self.get(side).map_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)), |(_, address, _)| *address)
     }
 
     pub(super) fn process(&self, side: Side) -> u32 {
-        self.of(side).map_or(0, |(_, _, running)| running.0.id())
+        self.get(side).map_or(0, |(_, _, running)| running.0.id())
     }
 }
 

@@ -3,9 +3,9 @@
 use super::{Run, Servers};
 use crate::bucket::{count, wait_count, wait_until};
 use crate::day::{QueryClient, now};
-use crate::figures::{millis, p50, p99};
 use crate::first_page::{FleetPageSettings, check_findings, send_hour};
 use crate::load::{Bodies, OverHttp, Target};
+use crate::stats::{millis, p50, p99};
 use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -24,22 +24,24 @@ const PAGE: [&str; 4] = ["findings", "services/graph", "services", "services/ser
 /// From the yes of one collector until the other has counted the request.
 pub(super) fn seen(run: &mut Run) -> io::Result<()> {
     let servers = Servers::start(3)?;
-    let (a, b) = (servers.collector(0)?, servers.collector(1)?);
-    let (bodies, mut sender) = (Bodies::make(RECORDS_PER_REQUEST, now()), OverHttp::connect(a.otlp_http)?);
+    let a = servers.collector(0)?;
+    let b = servers.collector(1)?;
+    let bodies = Bodies::make(RECORDS_PER_REQUEST, now());
+    let mut sender = OverHttp::connect(a.otlp_http)?;
     let send = |number| {
         thread::sleep(INTERVAL);
         sender.send(&bodies.get(number)).map(|()| Instant::now())
     };
     // One sender keeps the requests in order, so a count says which of them are found.
     let mut found = Vec::new();
-    let look = || {
+    let check = || {
         let requests = usize::try_from(count(&b)?.0 / RECORDS_PER_REQUEST).unwrap_or(REQUESTS);
         found.resize(requests.clamp(found.len(), REQUESTS), Instant::now());
         Ok(found.len() == REQUESTS)
     };
     let acknowledged = thread::scope(|scope| {
         let sending = scope.spawn(|| (0..REQUESTS).map(send).collect::<io::Result<Vec<Instant>>>());
-        let looked = wait_until("all requests are found", POLL_INTERVAL, look);
+        let looked = wait_until("all requests are found", POLL_INTERVAL, check);
         sending.join().expect("the sender does not panic").and_then(|times| looked.map(|_| times))
     })?;
     wait_count(&b, REQUESTS as u64 * RECORDS_PER_REQUEST)?;
@@ -64,7 +66,8 @@ pub(super) fn page(run: &mut Run, spans: u64) -> io::Result<()> {
     writer.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
     servers.settle()?;
 
-    let (reader, mut fetched) = (servers.collector(1)?, 0);
+    let reader = servers.collector(1)?;
+    let mut fetched = 0;
     let ask = |path: &str, query: &str| {
         let before = servers.cpu()?;
         let (took, response) =

@@ -5,7 +5,7 @@ use crate::bucket::wait_count;
 use crate::day::{now, wake_machine};
 use crate::fleet::{Fleet, FleetSettings};
 use crate::load::{Bodies, OverHttp, Patient, open_loop};
-use crate::process::{cpu_of, memory_kib_of, metric_of};
+use crate::process::{process_cpu, process_memory_kib, read_metric};
 use std::io;
 use std::thread;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const PLAIN_COLUMNS: &str = "time DateTime64(9) CODEC(Delta, ZSTD(1)), trace Str
 /// The indexes of such a table, and the names of the figures that compare with it.
 struct PlainTable {
     name: &'static str,
-    figures: [&'static str; 2],
+    stats: [&'static str; 2],
     of_trace: &'static str,
     of_maps: &'static str,
     of_body: &'static str,
@@ -42,14 +42,14 @@ struct PlainTable {
 const PLAIN_TABLES: [PlainTable; 2] = [
     PlainTable {
         name: "with_text_indexes",
-        figures: ["clickhouse_cpu_over_plain_text", "clickhouse_bytes_over_plain_text"],
+        stats: ["clickhouse_cpu_over_plain_text", "clickhouse_bytes_over_plain_text"],
         of_trace: "text(tokenizer = 'array')",
         of_maps: "text(tokenizer = 'array')",
         of_body: "text(tokenizer = 'splitByNonAlpha')",
     },
     PlainTable {
         name: "with_bloom_filters",
-        figures: ["clickhouse_cpu_over_plain_bloom", "clickhouse_bytes_over_plain_bloom"],
+        stats: ["clickhouse_cpu_over_plain_bloom", "clickhouse_bytes_over_plain_bloom"],
         of_trace: "bloom_filter(0.001) GRANULARITY 1",
         of_maps: "bloom_filter(0.01) GRANULARITY 1",
         of_body: "tokenbf_v1(32768, 3, 0) GRANULARITY 8",
@@ -70,11 +70,13 @@ impl PlainTable {
 
 /// Sends records of the last half minute to each collector at a steady rate, and waits until ClickHouse has them.
 fn load(collectors: &[OutriggerProcess], rate: u64) -> io::Result<u64> {
-    let (records, start) = (rate * LOAD_TIME.as_secs(), now().saturating_sub(2 * LOAD_TIME));
+    let records = rate * LOAD_TIME.as_secs();
+    let start = now().saturating_sub(2 * LOAD_TIME);
     let bodies_of = |seed| {
-        let (records_per_request, span) = (RECORDS_PER_REQUEST, LOAD_TIME);
+        let records_per_request = RECORDS_PER_REQUEST;
+        let span = LOAD_TIME;
         let fleet = Fleet::new(FleetSettings { seed, records, records_per_request, start, span, rare_keys: 0 });
-        Bodies::of((0..fleet.requests()).map(|number| fleet.request(number).body.into()).collect())
+        Bodies::new((0..fleet.requests()).map(|number| fleet.request(number).body.into()).collect())
     };
     let all = Vec::from_iter((1..=collectors.len() as u64).map(bodies_of));
     let requests = u32::try_from(records / RECORDS_PER_REQUEST).map_err(io::Error::other)?;
@@ -82,8 +84,10 @@ fn load(collectors: &[OutriggerProcess], rate: u64) -> io::Result<u64> {
         let mut senders =
             [Patient(OverHttp::connect(process.otlp_http)?), Patient(OverHttp::connect(process.otlp_http)?)];
         open_loop(&mut senders, bodies, requests as usize, LOAD_TIME / requests)?;
-        let is_stored = || Ok(metric_of(process, "outrigger_clickhouse_records_total{signal=\"logs\"}")? >= records);
-        crate::bucket::wait_until("ClickHouse has the records", Duration::from_millis(200), is_stored).map(drop)
+        crate::bucket::wait_until("ClickHouse has the records", Duration::from_millis(200), || {
+            Ok(read_metric(process, "outrigger_clickhouse_records_total{signal=\"logs\"}")? >= records)
+        })
+        .map(drop)
     };
     thread::scope(|scope| {
         let senders =
@@ -102,29 +106,32 @@ pub(super) fn scale(run: &mut Run) -> io::Result<()> {
             collectors.iter().map(|process| of(process.id())).sum::<io::Result<f64>>().map(|sum| sum / count as f64)
         };
         wake_machine();
-        let before = mean(&|id| Ok(cpu_of(id)?.as_secs_f64()))?;
+        let before = mean(&|id| Ok(process_cpu(id)?.as_secs_f64()))?;
         let records = load(&collectors, SCALE_RATE)?;
-        let cpu = mean(&|id| Ok(cpu_of(id)?.as_secs_f64()))? - before;
-        let memory = mean(&|id| Ok(memory_kib_of(id)? as f64 / 1024.0))?;
+        let cpu = mean(&|id| Ok(process_cpu(id)?.as_secs_f64()))? - before;
+        let memory = mean(&|id| Ok(process_memory_kib(id)? as f64 / 1024.0))?;
         wait_count(&collectors[0], records * count as u64)?;
         run.report.line(&format!("scale: each of {count} took {cpu:.2} s and {memory:.0} MiB for {records} records"));
         io::Result::Ok((cpu, memory))
     };
-    let (one, six) = (each_of(1)?, each_of(6)?);
-    run.put("cpu_six_over_one", six.0 / one.0, SCALE_GOAL);
-    run.put("memory_six_over_one", six.1 / one.1, SCALE_GOAL);
+    let single = each_of(1)?;
+    let six = each_of(6)?;
+    run.put("cpu_six_over_one", six.0 / single.0, SCALE_GOAL);
+    run.put("memory_six_over_one", six.1 / single.1, SCALE_GOAL);
     Ok(())
 }
 
 /// The time of both sides includes the merges, and ours also the commits and heartbeats.
 pub(super) fn insert(run: &mut Run) -> io::Result<()> {
     let servers = Servers::start(1)?;
-    let (node, collector, before) = (&servers.clickhouse.nodes[0], [servers.collector(0)?], servers.cpu()?[0]);
+    let node = &servers.clickhouse.nodes[0];
+    let collector = [servers.collector(0)?];
+    let before = servers.cpu()?[0];
     let records = load(&collector, INSERT_RATE)?;
-    let collector_cpu = cpu_of(collector[0].id())?;
+    let collector_cpu = process_cpu(collector[0].id())?;
     drop(collector);
     servers.settle()?;
-    let own = servers.cpu()?[0].saturating_sub(before);
+    let own_collector_cpu = servers.cpu()?[0].saturating_sub(before);
 
     let post = |target: &str, body: &[u8]| {
         let response = HttpConnection::connect(node.http, DEADLINE)?.request("POST", target, &[], body)?;
@@ -150,9 +157,9 @@ pub(super) fn insert(run: &mut Run) -> io::Result<()> {
     let own_bytes = merged_bytes("outrigger.logs", "database = 'outrigger' AND table NOT IN ('samples', 'series')")?;
     let sent = inserts.iter().map(|rows| rows.len() as u64).sum::<u64>() / records;
     run.report.line(&format!(
-        "insert: {records} records of {sent} bytes; the collector took {collector_cpu:.1?}; ClickHouse {own:.1?} and {own_bytes:.0} bytes a record"
+        "insert: {records} records of {sent} bytes; the collector took {collector_cpu:.1?}; ClickHouse {own_collector_cpu:.1?} and {own_bytes:.0} bytes a record"
     ));
-    for table @ PlainTable { name, figures: [of_cpu, of_bytes], .. } in PLAIN_TABLES {
+    for table @ PlainTable { name, stats: [of_cpu, of_bytes], .. } in PLAIN_TABLES {
         node.sql(&table.sql())?;
         let before = servers.cpu()?[0];
         for rows in &inserts {
@@ -166,7 +173,7 @@ pub(super) fn insert(run: &mut Run) -> io::Result<()> {
         }
         let bytes = merged_bytes(&format!("default.{name}"), &format!("table = '{name}'"))?;
         run.report.line(&format!("insert: the plain table {name} took {cpu:.1?} and {bytes:.0} bytes a record"));
-        run.put(of_cpu, own.div_duration_f64(cpu), INSERT_GOAL);
+        run.put(of_cpu, own_collector_cpu.div_duration_f64(cpu), INSERT_GOAL);
         run.put(of_bytes, own_bytes / bytes, INSERT_GOAL);
     }
     Ok(())

@@ -6,7 +6,7 @@
 //! Start at [`feed`] and [`wait_rest`].
 
 use super::{CONNECTIONS, Day, TIMEOUT};
-use crate::process::{FilesOf, cpu_of, head_records_of};
+use crate::process::{FilesOf, head_record_count, process_cpu};
 use model::Signal;
 use std::io;
 use std::net::SocketAddr;
@@ -46,7 +46,7 @@ pub(crate) struct Fed {
 /// Sends all batches in the order of their numbers, and fails when not all records can be searched afterwards.
 pub(crate) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fed> {
     let next = AtomicU64::new(0);
-    let cpu_before = cpu_of(process.id())?;
+    let cpu_before = process_cpu(process.id())?;
     let begun = Instant::now();
     let sent = thread::scope(|scope| {
         let senders: Vec<_> =
@@ -62,7 +62,7 @@ pub(crate) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fe
         let message = format!("{} of {} records can be searched: {account:?}", account.stored, day.records());
         return Err(io::Error::other(message));
     }
-    let cpu = cpu_of(process.id())?.saturating_sub(cpu_before);
+    let cpu = process_cpu(process.id())?.saturating_sub(cpu_before);
     let (requests, refused) = sent.into_iter().fold((0, 0), |all, sent| (all.0 + sent.0, all.1 + sent.1));
     Ok(Fed { took, cpu_before, cpu, requests, refused })
 }
@@ -70,7 +70,8 @@ pub(crate) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fe
 /// Says how many requests were taken, and how often one was turned away.
 fn send_all<D: Day>(address: SocketAddr, day: &D, next: &AtomicU64) -> io::Result<(u64, u64)> {
     let mut connection = HttpConnection::connect(address, DEADLINE)?;
-    let (mut requests, mut refused) = (0, 0);
+    let mut requests = 0;
+    let mut refused = 0;
     loop {
         let number = next.fetch_add(1, Ordering::Relaxed);
         if number >= day.batches() {
@@ -114,11 +115,12 @@ fn account_at_rest(process: &OutriggerProcess, signal: Signal) -> io::Result<Led
     let begun = Instant::now();
     loop {
         let accounts = ledger(process.web, None)?;
-        let own = accounts.into_iter().find(|own| own.tenant == "default" && own.signal == signal.name());
-        match own {
-            Some(own) if own.in_flight == 0 => return Ok(own),
-            own if begun.elapsed() > TIMEOUT => {
-                return Err(io::Error::other(format!("records are still in flight: {own:?}")));
+        let account =
+            accounts.into_iter().find(|account| account.tenant == "default" && account.signal == signal.name());
+        match account {
+            Some(account) if account.in_flight == 0 => return Ok(account),
+            account if begun.elapsed() > TIMEOUT => {
+                return Err(io::Error::other(format!("records are still in flight: {account:?}")));
             }
             _ => thread::sleep(POLL_INTERVAL),
         }
@@ -161,16 +163,18 @@ pub(super) fn wait_rest(
 ) -> io::Result<Rest> {
     let begun = Instant::now();
     let mut files = FilesOf::dir(dir)?;
-    let mut cpu = cpu_of(process.id())?;
+    let mut cpu = process_cpu(process.id())?;
     let mut busy = Instant::now();
     loop {
         thread::sleep(POLL_INTERVAL);
-        let (files_now, cpu_now) = (FilesOf::dir(dir)?, cpu_of(process.id())?);
+        let files_now = FilesOf::dir(dir)?;
+        let cpu_now = process_cpu(process.id())?;
         if files_now != files || cpu_now.saturating_sub(cpu) >= WORK {
             busy = Instant::now();
         }
-        (files, cpu) = (files_now, cpu_now);
-        let head_records = head_records_of(process, signal)?;
+        files = files_now;
+        cpu = cpu_now;
+        let head_records = head_record_count(process, signal)?;
         if busy.elapsed() >= QUIET && (head_records <= records / REST_SHARE || begun.elapsed() >= settle) {
             return Ok(Rest { took: begun.elapsed(), cpu, files, head_records });
         }

@@ -2,7 +2,7 @@
 //!
 //! Start at [`take`].
 
-use crate::figures::SizeOf;
+use crate::stats::SizeOf;
 use basics::Timestamp;
 use model::{Signal, TimeRange};
 use std::io::{self, Write};
@@ -43,7 +43,8 @@ pub(super) fn take(web: SocketAddr, signal: Signal, range: TimeRange, wanted: u6
     let wanted = wanted.min(records);
     let mut connection = HttpConnection::connect(web, PAGE_DEADLINE)?;
     let mut encoder = zstd::stream::Encoder::new(Counter::default(), LEVEL)?;
-    let (mut taken, mut text_bytes) = (0, 0);
+    let mut taken = 0;
+    let mut text_bytes = 0;
     let mut end = newest(range, wanted, records);
     let mut cursor: Option<String> = None;
     while taken < wanted {
@@ -71,7 +72,10 @@ pub(super) fn take(web: SocketAddr, signal: Signal, range: TimeRange, wanted: u6
             Some(next) => cursor = Some(next),
             None if taken < wanted && end < range.end => {
                 // The stretch before the middle was shorter than it should be; all of it will do.
-                (end, cursor, taken, text_bytes) = (range.end, None, 0, 0);
+                end = range.end;
+                cursor = None;
+                taken = 0;
+                text_bytes = 0;
                 encoder = zstd::stream::Encoder::new(Counter::default(), LEVEL)?;
             }
             None => break,

@@ -57,23 +57,27 @@ impl FleetLogs {
             trends.iter().map(|(shape, trend)| (Reverse(trend.iter().sum()), shape)).collect();
         known.sort_unstable();
         let shapes: Vec<&str> = known.iter().map(|(_, shape)| shape.as_str()).collect();
-        let summed = |joined: JoinedShapes| {
-            let sum = |minute: usize| joined.shapes.iter().map(|index| trends[shapes[*index]][minute]).sum();
-            let trend: [u64; MINUTES] = std::array::from_fn(sum);
-            (Reverse(trend.iter().sum::<u64>()), joined.pattern, trend)
-        };
-        let mut known: Vec<_> = join_shapes(&shapes).into_iter().map(summed).collect();
+        let mut known: Vec<_> = join_shapes(&shapes)
+            .into_iter()
+            .map(|joined| {
+                let trend: [u64; MINUTES] = std::array::from_fn(|minute: usize| {
+                    joined.shapes.iter().map(|index| trends[shapes[*index]][minute]).sum()
+                });
+                (Reverse(trend.iter().sum::<u64>()), joined.pattern, trend)
+            })
+            .collect();
         known.sort_unstable();
         let matched: u64 = known.iter().map(|(count, ..)| count.0).sum();
         same("the records of all patterns", &response["matched"].as_u64(), &Some(matched))?;
         let found = list(&response["patterns"]);
         same("the number of patterns", &found.len(), &known.len().min(100))?;
-        found.iter().zip(known).try_for_each(|(found, (Reverse(count), shape, wanted))| {
+        for (found, (Reverse(count), shape, wanted)) in found.iter().zip(known) {
             let mut trend: Vec<u64> = list(&found["trend"]).iter().filter_map(Value::as_u64).collect();
             trend.resize(MINUTES, 0);
             let found = (found["count"].as_u64(), found["pattern"].as_str(), &trend[..]);
-            same("patterns", &found, &(Some(count), Some(&shape.replace(PLACEHOLDER, "<_>")), &wanted[..]))
-        })
+            same("patterns", &found, &(Some(count), Some(&shape.replace(PLACEHOLDER, "<_>")), &wanted[..]))?;
+        }
+        Ok(())
     }
 
     /// When the errors that are sent with this request happen; `None` outside the incident.
@@ -83,7 +87,8 @@ impl FleetLogs {
     }
 
     fn count<'a>(&self, records: impl Iterator<Item = (Timestamp, &'a str)>) {
-        let (mut splitter, first_minute) = (Splitter::new(), self.hour.start.0 / MINUTE_NANOS);
+        let mut splitter = Splitter::new();
+        let first_minute = self.hour.start.0 / MINUTE_NANOS;
         let mut trends = self.trends.lock();
         for (time, message) in records.filter(|(time, _)| self.hour.contains(*time)) {
             let shape = splitter.split(message).map_or(message, |split| split.shape);
@@ -94,7 +99,7 @@ impl FleetLogs {
 }
 
 /// The message of a record of the fleet: the field `msg` of JSON and logfmt, else its whole body.
-fn message_of(searched: &str) -> &str {
+fn message_containing(searched: &str) -> &str {
     let body = searched.lines().next().unwrap_or_default();
     let field = body.split_once("\"msg\":\"").or_else(|| body.split_once(" msg=\""));
     field.and_then(|(_, rest)| rest.split_once('"')).map_or(body, |(message, _)| message)
@@ -119,9 +124,10 @@ impl Day for FleetLogs {
 
     fn batch(&self, number: u64) -> Vec<Vec<u8>> {
         let mut request = self.fleet.request(number);
-        self.count(request.records.iter().map(|record| (record.time, message_of(&record.searched))));
+        self.count(request.records.iter().map(|record| (record.time, message_containing(&record.searched))));
         let Some(time) = self.error_time(number) else { return vec![request.body] };
-        let (mut scope_logs, mut resource_logs) = (Vec::new(), Vec::new());
+        let mut scope_logs = Vec::new();
+        let mut resource_logs = Vec::new();
         for error in 0..ERRORS_PER_REQUEST {
             let message = format!("reservation {number}{error} failed: no connection to 10.3.0.17:5432");
             self.count([(time, message.as_str())].into_iter());

@@ -31,7 +31,7 @@ pub struct FleetPageSettings {
 }
 
 impl FleetPageSettings {
-    pub(super) fn of_day() -> DaySettings {
+    pub(super) fn for_day() -> DaySettings {
         DaySettings { settle: SETTLE, ..DaySettings::default() }
     }
 }

@@ -4,7 +4,7 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost::Message;
 use std::collections::HashSet;
 
-fn settings_of(line: &str) -> FleetPageSettings {
+fn parse_settings(line: &str) -> FleetPageSettings {
     clap::Parser::parse_from(["fleet"].into_iter().chain(line.split_whitespace()))
 }
 
@@ -12,7 +12,7 @@ fn settings_of(line: &str) -> FleetPageSettings {
 fn the_requests_hold_the_counted_spans_of_61_services_and_every_parent() {
     let end = Timestamp::from_seconds(1_767_225_600);
     for line in ["--spans 50000", "--sidecars --spans 50000"] {
-        let traces = FleetTraces::new(&settings_of(line), TimeRange { start: end.saturating_sub(HOUR), end });
+        let traces = FleetTraces::new(&parse_settings(line), TimeRange { start: end.saturating_sub(HOUR), end });
         assert_eq!(traces.known.requests.len(), 61, "{line}");
         assert!(traces.known.spans_in_hour.abs_diff(50_000) < 1_500, "{line}: {}", traces.known.spans_in_hour);
         let requests = (0..traces.batches()).flat_map(|number| traces.batch(number));

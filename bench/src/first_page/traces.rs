@@ -43,14 +43,14 @@ const NAMESPACES: [&str; 4] = ["shop", "finance", "platform", "logistics"];
 pub(super) struct FleetTraces {
     pub(super) hour: TimeRange,
     pub(super) has_sidecars: bool,
-    pub(super) known: Known,
+    pub(super) known: ExpectedResults,
     count: u64,
     spans: u64,
 }
 
 /// What the responses about the hour must be.
 #[derive(Default)]
-pub(super) struct Known {
+pub(super) struct ExpectedResults {
     pub(super) spans_in_hour: u64,
     /// By service.
     pub(super) requests: Counts,
@@ -89,7 +89,7 @@ pub(super) fn service_name(service: usize) -> String {
     }
 }
 
-pub(super) fn namespace_of(service: usize) -> &'static str {
+pub(super) fn service_namespace(service: usize) -> &'static str {
     if service == 0 { "istio-system" } else { NAMESPACES[service % NAMESPACES.len()] }
 }
 
@@ -106,14 +106,15 @@ impl FleetTraces {
     /// Plans the traces, and counts them.
     pub(super) fn new(settings: &FleetPageSettings, hour: TimeRange) -> FleetTraces {
         const SAMPLE: u64 = 10_000;
-        let (has_sidecars, known) = (settings.has_sidecars, Known::default());
+        let has_sidecars = settings.has_sidecars;
+        let known = ExpectedResults::default();
         let mut traces = FleetTraces { hour, has_sidecars, known, count: SAMPLE, spans: 0 };
-        let sampled: u64 = (0..SAMPLE).map(|number| traces.spans_of(&traces.trace(number))).sum();
+        let sampled: u64 = (0..SAMPLE).map(|number| traces.spans(&traces.trace(number))).sum();
         traces.count = with_lead(settings.spans) * SAMPLE / sampled;
         let mut counts: BTreeMap<(Option<usize>, usize), [u64; 2]> = BTreeMap::new();
         for number in 0..traces.count {
             let trace = traces.trace(number);
-            let spans = traces.spans_of(&trace);
+            let spans = traces.spans(&trace);
             traces.spans += spans;
             if trace.hops[0].start < hour.start.0 {
                 continue;
@@ -134,7 +135,7 @@ impl FleetTraces {
         traces
     }
 
-    fn spans_of(&self, trace: &Trace) -> u64 {
+    fn spans(&self, trace: &Trace) -> u64 {
         let mut spans = 0;
         written::for_each_span(trace, self.has_sidecars, &mut |_| spans += 1);
         spans
@@ -142,8 +143,8 @@ impl FleetTraces {
 
     fn trace(&self, number: u64) -> Trace {
         let mut random = Random::new(number.wrapping_mul(0x2545_f491_4f6c_dd1d));
-        let place = (number as f64 + random.fraction()) / self.count as f64;
-        let mut start = self.start().saturating_add((HOUR + LEAD).mul_f64(place)).0;
+        let index = (number as f64 + random.fraction()) / self.count as f64;
+        let mut start = self.start().saturating_add((HOUR + LEAD).mul_f64(index)).0;
         // A trace is wholly within the hour or wholly outside, so that its calls are counted without doubt.
         if [self.hour.start, self.hour.end].iter().any(|end| (end.0 - LONGEST_NANOS..=end.0).contains(&start)) {
             start -= LONGEST_NANOS;
@@ -166,7 +167,9 @@ impl FleetTraces {
         random: &mut Random,
     ) -> bool {
         let fails_in = if is_in_incident(service, times.start, self.hour) { FAILS_IN_INCIDENT } else { FAILS_IN };
-        let (own, start, duration) = (hops.len(), times.start, times.end - times.start);
+        let index = hops.len();
+        let start = times.start;
+        let duration = times.end - times.start;
         hops.push(Hop {
             caller,
             service,
@@ -178,7 +181,7 @@ impl FleetTraces {
             has_failed: tier > 0 && random.pick(fails_in) == 0,
             has_function: tier > 0 && random.pick(2) == 0,
         });
-        let Some(callees) = TIERS.get(tier + 1) else { return hops[own].has_failed };
+        let Some(callees) = TIERS.get(tier + 1) else { return hops[index].has_failed };
         let calls = if tier == 0 { 1 } else { random.pick(3) };
         for call in 0..calls {
             let callee = match tier {
@@ -187,10 +190,10 @@ impl FleetTraces {
             };
             let begins = start + scaled(duration, 0.1 + 0.4 * call as f64);
             let times = begins..begins + scaled(duration, 0.15 + 0.2 * random.fraction());
-            let has_failed = self.add_hop(hops, (tier + 1, callees.start + callee), Some(own), times, random);
-            hops[own].has_failed |= has_failed;
+            let has_failed = self.add_hop(hops, (tier + 1, callees.start + callee), Some(index), times, random);
+            hops[index].has_failed |= has_failed;
         }
-        hops[own].has_failed
+        hops[index].has_failed
     }
 }
 

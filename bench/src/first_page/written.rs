@@ -4,7 +4,7 @@
 //!
 //! Start at [`requests`].
 
-use super::traces::{FleetTraces, Hop, ROUTES, Trace, namespace_of, service_name, version_at};
+use super::traces::{FleetTraces, Hop, ROUTES, Trace, service_name, service_namespace, version_at};
 use crate::fleet::protobuf::{attribute, int, put_bytes, put_fixed64, put_message, put_number, put_text, text};
 use std::collections::BTreeMap;
 
@@ -56,16 +56,16 @@ pub(super) fn for_each_span(trace: &Trace, has_sidecars: bool, each: &mut dyn Fn
             (Some(_), true) if is_from_gateway => &[Outbound, Inbound, Server, Function],
             (Some(_), true) => &[Client, Outbound, Inbound, Server, Function],
         };
-        let mut parent = caller.filter(|_| !is_from_gateway).map(|caller| id_of(caller, Server));
+        let mut parent = caller.filter(|_| !is_from_gateway).map(|caller| hop_span_id(caller, Server));
         for layer in layers.iter().copied().filter(|layer| *layer != Function || hop.has_function) {
             let sender = caller.filter(|_| matches!(layer, Client | Outbound)).unwrap_or(hop);
             each(&Span { layer, hop, sender, parent });
-            parent = Some(id_of(hop, layer));
+            parent = Some(hop_span_id(hop, layer));
         }
     }
 }
 
-fn id_of(hop: &Hop, layer: Layer) -> u64 {
+fn hop_span_id(hop: &Hop, layer: Layer) -> u64 {
     hop.id.wrapping_mul(2 * layer as u64 + 1).rotate_left(11 * layer as u32) | 1
 }
 
@@ -82,7 +82,9 @@ pub(super) fn requests(fleet: &FleetTraces, traces: impl Iterator<Item = Trace>)
     }
     let mut requests: BTreeMap<(usize, bool), Vec<u8>> = BTreeMap::new();
     for (exporter @ (service, is_proxy, ..), spans) in exported {
-        let (mut scope, mut scope_spans, mut resource_spans) = (Vec::new(), Vec::new(), Vec::new());
+        let mut scope = Vec::new();
+        let mut scope_spans = Vec::new();
+        let mut resource_spans = Vec::new();
         put_text(&mut scope, 1, if is_proxy { "envoy" } else { "io.opentelemetry.http" });
         put_message(&mut scope_spans, 1, &scope);
         scope_spans.extend(spans);
@@ -93,13 +95,14 @@ pub(super) fn requests(fleet: &FleetTraces, traces: impl Iterator<Item = Trace>)
     requests.into_values().collect()
 }
 
-fn pod_of(service: usize, instance: usize) -> String {
+fn pod_name(service: usize, instance: usize) -> String {
     format!("{}-7d9f6c5b8-{instance:05x}", service_name(service))
 }
 
 /// The resource of a service's instance, or of its proxy.
 pub(super) fn resource((service, is_proxy, instance, version): Exporter) -> Vec<u8> {
-    let (name, namespace) = (service_name(service), namespace_of(service));
+    let name = service_name(service);
+    let namespace = service_namespace(service);
     let mut out = Vec::new();
     let mut put = |key: &str, value: &str| put_message(&mut out, 1, &attribute(key, &text(value)));
     if is_proxy {
@@ -110,7 +113,7 @@ pub(super) fn resource((service, is_proxy, instance, version): Exporter) -> Vec<
         put("service.name", &name);
         put("service.version", version);
         put("k8s.namespace.name", namespace);
-        put("k8s.pod.name", &pod_of(service, instance));
+        put("k8s.pod.name", &pod_name(service, instance));
         put("telemetry.sdk.language", "java");
     }
     out
@@ -119,7 +122,7 @@ pub(super) fn resource((service, is_proxy, instance, version): Exporter) -> Vec<
 fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
     let Span { layer, hop, sender, parent } = *span;
     let (method, route) = PATHS[hop.route];
-    let host = format!("{}.{}.svc.cluster.local", service_name(hop.service), namespace_of(hop.service));
+    let host = format!("{}.{}.svc.cluster.local", service_name(hop.service), service_namespace(hop.service));
     let path = route.replace("{id}", &(hop.id % 200_000).to_string());
     let status = if hop.has_failed { 500 } else { 200 };
     let (name, kind) = match layer {
@@ -131,7 +134,7 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
     };
     let mut out = Vec::with_capacity(640);
     put_bytes(&mut out, 1, trace_id);
-    put_bytes(&mut out, 2, &id_of(hop, layer).to_be_bytes());
+    put_bytes(&mut out, 2, &hop_span_id(hop, layer).to_be_bytes());
     if let Some(parent) = parent {
         put_bytes(&mut out, 4, &parent.to_be_bytes());
     }
@@ -158,7 +161,8 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
             }
         }
         Layer::Outbound | Layer::Inbound => {
-            let (namespace, pod) = (namespace_of(sender.service), pod_of(sender.service, sender.instance));
+            let namespace = service_namespace(sender.service);
+            let pod = pod_name(sender.service, sender.instance);
             let node = if sender.service == 0 { "router" } else { "sidecar" };
             let address = format!("10.3.{}.{}", sender.service, sender.instance + 1);
             let cluster =
@@ -178,7 +182,7 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
             let id = if hop.service % 2 == 0 { "$1".to_owned() } else { (hop.id % 200_000).to_string() };
             put("code.function.name", text(&name));
             put("db.system.name", text("postgresql"));
-            put("db.namespace", text(namespace_of(hop.service)));
+            put("db.namespace", text(service_namespace(hop.service)));
             put(
                 "db.query.text",
                 text(&format!("SELECT id, name, price, updated_at FROM items_{} WHERE id = {id}", hop.route)),
@@ -198,7 +202,8 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
 
 /// The event of an exception with a stack trace of Java.
 fn exception(hop: &Hop, time: i64) -> Vec<u8> {
-    let (kind, message) = ("java.lang.IllegalStateException", format!("item {} is locked", hop.id % 200_000));
+    let kind = "java.lang.IllegalStateException";
+    let message = format!("item {} is locked", hop.id % 200_000);
     let library: String = (0..30)
         .map(|line| format!("\n\tat org.apache.catalina.core.FilterChain.doFilter(FilterChain.java:{line})"))
         .collect();

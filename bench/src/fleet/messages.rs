@@ -18,7 +18,7 @@ pub(super) enum Style {
 }
 
 impl Style {
-    pub(super) fn of(service: usize) -> Style {
+    pub(super) fn from_service(service: usize) -> Style {
         match service % 10 {
             0 | 1 => Style::Access,
             2..=4 => Style::Java,
@@ -312,7 +312,8 @@ impl Template {
             Style::Plain => write!(out, "{}: {message}", self.component),
             Style::Java => write!(out, "[{}] {message}", self.component),
             Style::Access => {
-                let (status, bytes) = ([200, 200, 304, 404, 503][random.pick(5)], random.skewed(90_000));
+                let status = [200, 200, 304, 404, 503][random.pick(5)];
+                let bytes = random.skewed(90_000);
                 write!(
                     out,
                     "{message} \"GET /api/{}/{} HTTP/1.1\" {status} {bytes}",
@@ -358,7 +359,8 @@ impl Slot {
                 )
             }
             Slot::Uuid => {
-                let (high, low) = (random.next(), random.next());
+                let high = random.next();
+                let low = random.next();
                 write!(
                     out,
                     "{:08x}-{:04x}-4{:03x}-a{:03x}-{:012x}",

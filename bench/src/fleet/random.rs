@@ -35,7 +35,8 @@ impl Random {
     }
 
     pub(crate) fn bytes16(&mut self) -> [u8; 16] {
-        let (high, low) = (self.next(), self.next() | 1);
+        let high = self.next();
+        let low = self.next() | 1;
         let mut bytes = [0; 16];
         bytes[..8].copy_from_slice(&high.to_be_bytes());
         bytes[8..].copy_from_slice(&low.to_be_bytes());

@@ -22,9 +22,10 @@ fn contains(bytes: &[u8], text: &str) -> bool {
 
 #[test]
 fn a_request_is_the_same_whenever_it_is_made() {
-    let (one, other) = (fleet(300).request(7), fleet(300).request(7));
-    assert_eq!(one.body, other.body);
-    assert_ne!(one.body, fleet(300).request(8).body);
+    let first = fleet(300).request(7);
+    let other = fleet(300).request(7);
+    assert_eq!(first.body, other.body);
+    assert_ne!(first.body, fleet(300).request(8).body);
 }
 
 /// Figures are comparable only while this is unchanged. After changing the generator, measure again and say so.

@@ -76,10 +76,10 @@ impl Lines {
             let name = path.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
             servers.push(Server::new(name, String::from_utf8_lossy(&fs::read(&path)?).into_owned()));
         }
-        Lines::of(servers, records, start)
+        Lines::new(servers, records, start)
     }
 
-    fn of(mut servers: Vec<Server>, records: u64, start: Timestamp) -> io::Result<Lines> {
+    fn new(mut servers: Vec<Server>, records: u64, start: Timestamp) -> io::Result<Lines> {
         servers.retain(|server| !server.lines.is_empty());
         servers.sort_by(|left, right| left.name.cmp(&right.name));
         if servers.is_empty() {
@@ -93,13 +93,18 @@ impl Lines {
     /// What there is, for people.
     pub(crate) fn describe(&self) -> Vec<String> {
         let mut counts = vec![0u64; self.servers.len()];
-        self.order.iter().for_each(|(server, _)| counts[*server as usize] += 1);
-        let of = |(server, count): (&Server, &u64)| {
-            let bytes: usize = server.lines.iter().map(Range::len).sum();
-            let mean = bytes as f64 / server.lines.len() as f64;
-            format!("{}: {count} records of {} lines, {mean:.0} bytes each", server.name, server.lines.len())
-        };
-        self.servers.iter().zip(&counts).map(of).collect()
+        for (server, _) in self.order.iter() {
+            counts[*server as usize] += 1;
+        }
+        self.servers
+            .iter()
+            .zip(&counts)
+            .map(|(server, count)| {
+                let bytes: usize = server.lines.iter().map(Range::len).sum();
+                let mean = bytes as f64 / server.lines.len() as f64;
+                format!("{}: {count} records of {} lines, {mean:.0} bytes each", server.name, server.lines.len())
+            })
+            .collect()
     }
 
     /// Makes the request of this number.
@@ -114,8 +119,8 @@ impl Lines {
         let host = usize::try_from(number).unwrap_or(0) % HOSTS;
         let mut by_server: Vec<Vec<u8>> = vec![Vec::new(); self.servers.len()];
         let mut traces: Vec<Trace> = self.servers.iter().map(|_| Trace::default()).collect();
-        for (place, (server, line)) in (0u32..).zip(&self.order[first..first + count]) {
-            let time = from.saturating_add(step.mul_f64(f64::from(place) + random.fraction()));
+        for (index, (server, line)) in (0u32..).zip(&self.order[first..first + count]) {
+            let time = from.saturating_add(step.mul_f64(f64::from(index) + random.fraction()));
             let server = *server as usize;
             traces[server].go_on(&mut random);
             let record = record(self.servers[server].line(*line), time, &traces[server], &mut random);
@@ -162,9 +167,10 @@ fn shares(lines: &[u64], records: u64) -> Vec<u64> {
     }
     let mut by_count: Vec<usize> = (0..lines.len()).collect();
     by_count.sort_by_key(|server| lines[*server]);
-    let (mut shares, mut left) = (vec![0; lines.len()], records);
-    for (place, server) in by_count.iter().enumerate() {
-        shares[*server] = lines[*server].min(left.div_ceil((lines.len() - place) as u64));
+    let mut shares = vec![0; lines.len()];
+    let mut left = records;
+    for (index, server) in by_count.iter().enumerate() {
+        shares[*server] = lines[*server].min(left.div_ceil((lines.len() - index) as u64));
         left -= shares[*server];
     }
     shares

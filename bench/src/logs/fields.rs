@@ -11,17 +11,17 @@ mod queries;
 mod sides;
 
 use super::known::fields::KnownFields;
-use super::settings::{Before, Compared};
-use crate::day::{DayRun, range_of};
-use crate::figures::{median, millis, p50, p95};
+use super::settings::{Before, BuildComparison};
+use crate::day::{DayRun, day_range};
 use crate::fleet::Fleet;
+use crate::stats::{median, millis, p50, p95};
 use queries::{KINDS, Kind, Measure, QueryCase};
 use sides::{NAMES, Side, Sides};
 use std::io;
 use std::time::Duration;
 
 /// How long one build took for the queries of a kind.
-struct Taken {
+struct QueryTimes {
     /// Of each query.
     delays: Vec<Duration>,
     /// Of each request of each query.
@@ -34,11 +34,11 @@ struct Taken {
 pub(super) fn compare(run: &mut DayRun<'_>, before: &Before, records: u64) -> io::Result<u64> {
     let sides = Sides::plan(run, &before.binary)?;
     let fleet = match before.compared {
-        Compared::AsStored => sides.stored_fleet()?,
-        Compared::Last | Compared::Alone => sides.fill(run, records)?,
+        BuildComparison::AsStored => sides.stored_fleet()?,
+        BuildComparison::Last | BuildComparison::Alone => sides.fill(run, records)?,
     };
     run.say("going through the fields of the fleet");
-    let known = KnownFields::of(&fleet);
+    let known = KnownFields::from_fleet(&fleet);
     let both = sides.start(run, &fleet)?;
     for kind in &KINDS {
         run.say(&format!("{}, processes {} and {}", kind.name, both[0].process.id(), both[1].process.id()));
@@ -56,9 +56,9 @@ pub(super) fn compare(run: &mut DayRun<'_>, before: &Before, records: u64) -> io
 }
 
 /// Asks all queries of a kind, in turns: what this build took, and what the older one took.
-fn ask_both(kind: &Kind, known: &KnownFields<'_>, fleet: &Fleet, both: &[Side; 2]) -> io::Result<[Taken; 2]> {
-    let queries: Vec<QueryCase> = (kind.cases)(known, range_of(fleet));
-    let mut taken = [Taken::nothing(), Taken::nothing()];
+fn ask_both(kind: &Kind, known: &KnownFields<'_>, fleet: &Fleet, both: &[Side; 2]) -> io::Result<[QueryTimes; 2]> {
+    let queries: Vec<QueryCase> = (kind.cases)(known, day_range(fleet));
+    let mut taken = [QueryTimes::nothing(), QueryTimes::nothing()];
     let cpu_before = [both[0].cpu()?, both[1].cpu()?];
     for (number, query) in queries.iter().enumerate() {
         for turn in [number % 2, (number + 1) % 2] {
@@ -73,9 +73,9 @@ fn ask_both(kind: &Kind, known: &KnownFields<'_>, fleet: &Fleet, both: &[Side; 2
     Ok(taken)
 }
 
-impl Taken {
-    fn nothing() -> Taken {
-        Taken { delays: Vec::new(), requests: Vec::new(), cpu: Duration::ZERO }
+impl QueryTimes {
+    fn nothing() -> QueryTimes {
+        QueryTimes { delays: Vec::new(), requests: Vec::new(), cpu: Duration::ZERO }
     }
 
     /// Processor time of a query.
@@ -99,7 +99,7 @@ impl Taken {
 }
 
 /// Tells what both builds took, and puts the figure.
-fn tell(run: &mut DayRun<'_>, kind: &Kind, taken: &[Taken; 2]) {
+fn tell(run: &mut DayRun<'_>, kind: &Kind, taken: &[QueryTimes; 2]) {
     let [this, before] = taken;
     run.report.line(&format!(
         "{}: {} queries, answered by both builds as expected; the older one took {:.2} times as long, and {:.2} times the \

@@ -3,7 +3,7 @@
 //! Nothing of the product is used for it: records come with their texts, and the patterns of the queries are put to
 //! each.
 //!
-//! Start at [`Known::of`]; what is known of fields stands in [`fields`].
+//! Start at [`ExpectedResults::new`]; what is known of fields stands in [`fields`].
 
 pub(super) mod fields;
 
@@ -27,7 +27,7 @@ const MINUTE: u64 = 60_000_000_000;
 
 /// All answers.
 #[derive(Debug)]
-pub(super) struct Known {
+pub(super) struct ExpectedResults {
     /// In the order of the queries.
     pub(super) words: Vec<KnownWord>,
     /// How many records have each substring.
@@ -74,31 +74,35 @@ struct Patterns {
     regexes: RegexSet,
 }
 
-impl Known {
+impl ExpectedResults {
     /// Goes through the whole fleet, on all cores.
-    pub(super) fn of(fleet: &Fleet, queries: &QueryCases, needles: Vec<Needle>) -> Known {
+    pub(super) fn new(fleet: &Fleet, queries: &QueryCases, needles: Vec<Needle>) -> ExpectedResults {
         let patterns = Patterns {
             words: set(&queries.words),
             substrings: set(&queries.substrings),
             regexes: set(&queries.regexes),
         };
-        let mut known = Known::nothing(queries, needles);
+        let mut known = ExpectedResults::nothing(queries, needles);
         let counted = on_all_cores(
             fleet,
-            || Known::nothing(queries, Vec::new()),
-            |own, request| {
-                own.request_bytes += request.body.len() as u64;
-                request.records.iter().for_each(|record| own.count(record, fleet.start(), &patterns));
+            || ExpectedResults::nothing(queries, Vec::new()),
+            |partial, request| {
+                partial.request_bytes += request.body.len() as u64;
+                for record in request.records.iter() {
+                    partial.count(record, fleet.start(), &patterns);
+                }
             },
         );
-        counted.into_iter().for_each(|own| known.add(own));
+        for partial in counted {
+            known.add(partial);
+        }
         known
     }
 
-    fn nothing(queries: &QueryCases, needles: Vec<Needle>) -> Known {
+    fn nothing(queries: &QueryCases, needles: Vec<Needle>) -> ExpectedResults {
         let users = KnownUsers { later: vec![0; USERS], early: Vec::new(), first_minutes: queries.words.len() };
         let word = KnownWord { minutes: vec![0; MINUTES], newest: BinaryHeap::new() };
-        Known {
+        ExpectedResults {
             words: vec![word; queries.words.len()],
             substrings: vec![0; queries.substrings.len()],
             regexes: vec![0; queries.regexes.len()],
@@ -128,14 +132,24 @@ impl Known {
         }
     }
 
-    fn add(&mut self, other: Known) {
+    fn add(&mut self, other: ExpectedResults) {
         for (word, more) in self.words.iter_mut().zip(other.words) {
-            word.minutes.iter_mut().zip(&more.minutes).for_each(|(count, more)| *count += more);
-            more.newest.into_iter().for_each(|Reverse(time)| word.push(time));
+            for (count, more) in word.minutes.iter_mut().zip(&more.minutes) {
+                *count += more;
+            }
+            for Reverse(time) in more.newest {
+                word.push(time);
+            }
         }
-        self.substrings.iter_mut().zip(&other.substrings).for_each(|(count, more)| *count += more);
-        self.regexes.iter_mut().zip(&other.regexes).for_each(|(count, more)| *count += more);
-        self.users.later.iter_mut().zip(&other.users.later).for_each(|(count, more)| *count += more);
+        for (count, more) in self.substrings.iter_mut().zip(&other.substrings) {
+            *count += more;
+        }
+        for (count, more) in self.regexes.iter_mut().zip(&other.regexes) {
+            *count += more;
+        }
+        for (count, more) in self.users.later.iter_mut().zip(&other.users.later) {
+            *count += more;
+        }
         self.users.early.extend(other.users.early);
         self.request_bytes += other.request_bytes;
     }
@@ -150,7 +164,9 @@ impl KnownUsers {
     /// Records about each user, without those before `minute`, which is one of the first.
     pub(super) fn since_minute(&self, minute: usize) -> Vec<u32> {
         let mut counts = self.later.clone();
-        self.early.iter().filter(|(of, _)| *of >= minute).for_each(|(_, user)| counts[*user] += 1);
+        for (_, user) in self.early.iter().filter(|(of, _)| *of >= minute) {
+            counts[*user] += 1;
+        }
         counts
     }
 }
@@ -169,7 +185,7 @@ impl KnownWord {
     /// The times of the newest records with it, newest first.
     pub(super) fn newest(&self) -> Vec<i64> {
         let mut times: Vec<i64> = self.newest.iter().map(|Reverse(time)| *time).collect();
-        times.sort_unstable_by(|one, other| other.cmp(one));
+        times.sort_unstable_by(|left, right| right.cmp(left));
         times
     }
 }
@@ -182,19 +198,19 @@ fn on_all_cores<T: Send>(
 ) -> Vec<T> {
     let next = AtomicU64::new(0);
     let count = || {
-        let mut own = begin();
+        let mut partial = begin();
         loop {
             let number = next.fetch_add(1, Ordering::Relaxed);
             if number >= fleet.requests() {
-                return own;
+                return partial;
             }
-            add(&mut own, &fleet.request(number));
+            add(&mut partial, &fleet.request(number));
         }
     };
     thread::scope(|scope| {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let counting: Vec<_> = (0..cores).map(|_| scope.spawn(count)).collect();
-        counting.into_iter().map(|own| own.join().expect("counting does not panic")).collect()
+        counting.into_iter().map(|worker| worker.join().expect("counting does not panic")).collect()
     })
 }
 
@@ -230,7 +246,7 @@ fn uuid_needle(records: &[FleetRecord], uuid: &Regex) -> Option<Needle> {
 impl Needle {
     fn new<'a>(query: String, records: impl Iterator<Item = &'a FleetRecord>) -> Needle {
         let mut times: Vec<i64> = records.map(|record| record.time.0).collect();
-        times.sort_unstable_by(|one, other| other.cmp(one));
+        times.sort_unstable_by(|left, right| right.cmp(left));
         Needle { query, times }
     }
 }

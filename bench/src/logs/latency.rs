@@ -1,11 +1,11 @@
 //! Asks one query at a time, measures from its sending to the last byte of its response, and checks the response.
 //!
-//! Start at [`FIGURES`], the list of measurements.
+//! Start at [`STATS`], the list of measurements.
 
-use super::known::{Known, NEWEST, Needle};
+use super::known::{ExpectedResults, NEWEST, Needle};
 use super::queries::{QueryCase, QueryCases};
 use crate::day::{QueryClient, Timings, same};
-use crate::figures::p50;
+use crate::stats::p50;
 use basics::Timestamp;
 use model::TimeRange;
 use serde_json::Value;
@@ -21,25 +21,25 @@ const TOP: usize = 10;
 const MINUTE: i64 = 60_000_000_000;
 
 /// A figure over queries.
-pub(super) struct Figure {
+pub(super) struct Statistic {
     pub(super) name: &'static str,
     pub(super) ask: fn(&Workload<'_>, &mut RangeClient) -> io::Result<Timings>,
 }
 
 /// All of them, in the order in which they run.
-pub(super) const FIGURES: [Figure; 6] = [
-    Figure { name: "q_last100_ms", ask: newest_of_words },
-    Figure { name: "q_needle_ms", ask: needles },
-    Figure { name: "q_histogram_ms", ask: words_by_minute },
-    Figure { name: "q_top_ms", ask: top_users },
-    Figure { name: "q_substring_ms", ask: substrings },
-    Figure { name: "q_regex_ms", ask: regexes },
+pub(super) const STATS: [Statistic; 6] = [
+    Statistic { name: "q_last100_ms", ask: newest_of_words },
+    Statistic { name: "q_needle_ms", ask: needles },
+    Statistic { name: "q_histogram_ms", ask: words_by_minute },
+    Statistic { name: "q_top_ms", ask: top_users },
+    Statistic { name: "q_substring_ms", ask: substrings },
+    Statistic { name: "q_regex_ms", ask: regexes },
 ];
 
 /// The queries and their expected results.
 pub(super) struct Workload<'a> {
     pub(super) cases: &'a QueryCases,
-    pub(super) known: &'a Known,
+    pub(super) known: &'a ExpectedResults,
     pub(super) range: TimeRange,
 }
 
@@ -55,16 +55,17 @@ fn newest_of_words(workload: &Workload<'_>, client: &mut RangeClient) -> io::Res
 
 /// The median time of a search for a word through Loki's API, over that through our own. Each runs first in turn.
 pub(super) fn loki_over_own(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<f64> {
-    let (mut own, mut loki) = (Vec::new(), Vec::new());
+    let mut latencies = Vec::new();
+    let mut loki = Vec::new();
     for (number, query) in workload.cases.words.iter().enumerate() {
         for is_loki in [number % 2 == 0, number % 2 == 1] {
             match is_loki {
                 true => loki.push(client.loki_search(&query.query, NEWEST)?),
-                false => own.push(client.search(&query.query, NEWEST)?.0),
+                false => latencies.push(client.search(&query.query, NEWEST)?.0),
             }
         }
     }
-    Ok(p50(&loki).as_secs_f64() / p50(&own).as_secs_f64())
+    Ok(p50(&loki).as_secs_f64() / p50(&latencies).as_secs_f64())
 }
 
 fn needles(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
@@ -102,7 +103,7 @@ fn top_users(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Ti
 /// The users are those with the highest counts, highest first; who stands first of equal ones is free.
 fn check_top(page: &Value, counts: &[u32]) -> io::Result<()> {
     let mut highest = counts.to_vec();
-    highest.sort_unstable_by(|one, other| other.cmp(one));
+    highest.sort_unstable_by(|left, right| right.cmp(left));
     highest.truncate(TOP);
     let rows = page["rows"].as_array().map(Vec::as_slice).unwrap_or_default();
     same(
@@ -146,11 +147,11 @@ fn counts_by_minute(page: &Value, start: Timestamp, minutes: usize) -> io::Resul
     for bucket in page["buckets"].as_array().into_iter().flatten() {
         let begin = bucket["start"].as_str().and_then(Timestamp::parse_rfc3339);
         let minute = begin.map(|begin| (begin.0 - start.0).div_euclid(MINUTE));
-        let place = minute.and_then(|minute| usize::try_from(minute).ok()).and_then(|minute| counts.get_mut(minute));
-        let (Some(place), Some(count)) = (place, bucket["count"].as_u64()) else {
+        let index = minute.and_then(|minute| usize::try_from(minute).ok()).and_then(|minute| counts.get_mut(minute));
+        let (Some(location), Some(count)) = (index, bucket["count"].as_u64()) else {
             return Err(io::Error::other(format!("this bucket is not one of the day: {bucket}")));
         };
-        *place += count;
+        *location += count;
     }
     Ok(counts)
 }
@@ -186,7 +187,8 @@ impl RangeClient {
 
     /// Searches as Grafana does, and fails unless `limit` lines come that all have the word.
     fn loki_search(&mut self, word: &str, limit: usize) -> io::Result<Duration> {
-        let (query, TimeRange { start, end }) = (format!("{{service_name=~\".+\"}} |= `{word}`"), self.range);
+        let query = format!("{{service_name=~\".+\"}} |= `{word}`");
+        let TimeRange { start, end } = self.range;
         let parameters = format!("start={}&end={}&limit={limit}&query={}", start.0, end.0, percent_encoded(&query));
         let headers = [("x-loki-response-encoding-flags", "categorize-labels")];
         let (delay, page) =
@@ -209,7 +211,9 @@ impl RangeClient {
 
     fn ask(&mut self, page: &str, range: TimeRange, query: &str, more: &str) -> io::Result<(Duration, Value)> {
         let text = |time: Timestamp| percent_encoded(&time.to_string());
-        let (start, end, q) = (text(range.start), text(range.end), percent_encoded(query));
+        let start = text(range.start);
+        let end = text(range.end);
+        let q = percent_encoded(query);
         let target = format!("/api/v1/logs/{page}?start={start}&end={end}&{more}&q={q}");
         self.client.ask(query, &target)
     }

@@ -6,9 +6,9 @@ use super::latency::RangeClient;
 use super::queries::QueryCases;
 use super::{BATCH_RECORDS, RARE_KEYS, SEED};
 use crate::day::TIMEOUT;
-use crate::figures::{millis, p50, p99};
 use crate::fleet::{Fleet, FleetSettings};
 use crate::load::{Bodies, OverHttp, Target, open_loop};
+use crate::stats::{millis, p50, p99};
 use basics::Timestamp;
 use bytes::Bytes;
 use model::TimeRange;
@@ -36,7 +36,7 @@ const PROBES: u64 = 400;
 /// Pause between two of them.
 const PROBE_PAUSE: Duration = Duration::from_millis(25);
 /// Pause between two looks for one.
-const LOOK_PAUSE: Duration = Duration::from_millis(1);
+const CHECK_PAUSE: Duration = Duration::from_millis(1);
 /// Queries asked at the same time: as many as the collector answers at once.
 const QUERY_CLIENTS: usize = 2;
 /// Times of live records begin so long ago, and end half as long ago.
@@ -70,13 +70,14 @@ pub(super) fn measure(
         span: AGE / 2,
         rare_keys: RARE_KEYS,
     });
-    let bodies = Bodies::of((0..fleet.requests()).map(|number| Bytes::from(fleet.request(number).body)).collect());
+    let bodies = Bodies::new((0..fleet.requests()).map(|number| Bytes::from(fleet.request(number).body)).collect());
     let interval = Duration::from_secs_f64(2.0 / per_second);
     let mut senders = connections(process, OPEN_LOOP_SENDERS)?;
 
     let visible = visibility(process, &mut senders, &bodies, interval, now)?;
     ledger_at_rest(process.web, "default", TIMEOUT)?;
-    let (mut quiet, mut queried) = (Vec::new(), Vec::new());
+    let mut quiet = Vec::new();
+    let mut queried = Vec::new();
     let mut answered = 0;
     for _ in 0..SLICES {
         quiet.extend(open_loop(&mut senders, &bodies, SLICE_REQUESTS, interval)?);
@@ -149,7 +150,7 @@ fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io
             if acknowledged.elapsed() > TIMEOUT {
                 return Err(io::Error::other(format!("{query} was acknowledged and is never found")));
             }
-            thread::sleep(LOOK_PAUSE);
+            thread::sleep(CHECK_PAUSE);
         }
         delays.push(acknowledged.elapsed());
         if is_over.load(Ordering::Relaxed) {

@@ -27,12 +27,12 @@ pub struct Before {
     /// Its program.
     pub binary: PathBuf,
     /// When, and on what.
-    pub compared: Compared,
+    pub compared: BuildComparison,
 }
 
 /// When two builds are compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Compared {
+pub enum BuildComparison {
     /// When everything else has been measured.
     Last,
     /// And nothing else is measured.
@@ -44,9 +44,9 @@ pub enum Compared {
 impl LogsSettings {
     pub(super) fn before(&self) -> Option<Before> {
         let compared = match (self.stored, self.only_fields) {
-            (true, _) => Compared::AsStored,
-            (false, true) => Compared::Alone,
-            (false, false) => Compared::Last,
+            (true, _) => BuildComparison::AsStored,
+            (false, true) => BuildComparison::Alone,
+            (false, false) => BuildComparison::Last,
         };
         self.before.clone().map(|binary| Before { binary, compared })
     }

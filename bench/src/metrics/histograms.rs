@@ -24,7 +24,7 @@ const STEPS: usize = 720;
 const PERCENTS: [usize; 3] = [50, 95, 99];
 
 /// What was measured.
-pub(super) struct HistogramFigures {
+pub(super) struct HistogramStats {
     /// For each sample of a native histogram.
     pub(super) native_bytes: f64,
     /// The same with one classic series for each of its buckets.
@@ -38,7 +38,7 @@ pub(super) struct HistogramFigures {
 /// The latencies of one series, by interval.
 type Latencies = Vec<Vec<f64>>;
 
-pub(super) fn measure(dir: &Path, end_ms: i64) -> io::Result<HistogramFigures> {
+pub(super) fn measure(dir: &Path, end_ms: i64) -> io::Result<HistogramStats> {
     let all: Vec<Latencies> = (0..SERIES).map(latencies).collect();
     let (sides, native_bytes) = store(&dir.join("native"), &all, None, end_ms)?;
     let mut errors = [0.0; 3];
@@ -57,7 +57,7 @@ pub(super) fn measure(dir: &Path, end_ms: i64) -> io::Result<HistogramFigures> {
     drop(sides);
     let (_, classic_bytes) = store(&dir.join("classic"), &all, Some(SCALE), end_ms)?;
     let (_, coarse_bytes) = store(&dir.join("coarse"), &all, Some(COARSE_SCALE), end_ms)?;
-    Ok(HistogramFigures { native_bytes, classic_bytes, coarse_bytes, errors })
+    Ok(HistogramStats { native_bytes, classic_bytes, coarse_bytes, errors })
 }
 
 fn latencies(number: usize) -> Latencies {
@@ -66,13 +66,17 @@ fn latencies(number: usize) -> Latencies {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         ((state >> 11) + 1) as f64 / (1u64 << 53) as f64
     };
-    let (median, usual) = (0.01 * (number + 1) as f64, 15 * REQUESTS_PER_SECOND[number % REQUESTS_PER_SECOND.len()]);
-    let interval = |_| {
-        // Each of many possible requests is rare, so their number varies as that of independent arrivals does.
-        let count = (0..16 * usual).filter(|_| uniform() < 1.0 / 16.0).count();
-        (0..count).map(|_| median * (0.6 * (-2.0 * uniform().ln()).sqrt() * (TAU * uniform()).cos()).exp()).collect()
-    };
-    (0..STEPS).map(interval).collect()
+    let median = 0.01 * (number + 1) as f64;
+    let usual = 15 * REQUESTS_PER_SECOND[number % REQUESTS_PER_SECOND.len()];
+    (0..STEPS)
+        .map(|_| {
+            // Each of many possible requests is rare, so their number varies as that of independent arrivals does.
+            let count = (0..16 * usual).filter(|_| uniform() < 1.0 / 16.0).count();
+            (0..count)
+                .map(|_| median * (0.6 * (-2.0 * uniform().ln()).sqrt() * (TAU * uniform()).cos()).exp())
+                .collect()
+        })
+        .collect()
 }
 
 /// Sends all latencies to a new process: as classic buckets of a scale, or as native histograms. Returns the process, and
@@ -91,7 +95,9 @@ fn store(dir: &Path, all: &[Latencies], classic_scale: Option<i8>, end_ms: i64) 
     for step in 0..STEPS {
         let mut body = Vec::new();
         for (total, latencies) in totals.iter_mut().zip(all) {
-            latencies[step].iter().for_each(|seconds| *total.counts.entry(index_of(seconds)).or_default() += 1);
+            for seconds in latencies[step].iter() {
+                *total.counts.entry(index_of(seconds)).or_default() += 1;
+            }
             total.sum += latencies[step].iter().sum::<f64>();
             total.time_ms = end_ms.cast_unsigned() - (STEPS - 1 - step) as u64 * STEP_MS.cast_unsigned();
             match classic_scale {
@@ -123,13 +129,16 @@ impl Total {
                 out.fixed64(3, self.sum.to_bits());
                 out.zigzag(4, SCALE.into());
                 out.varint(15, self.time_ms);
-                let (Some(first), Some(last)) = (self.counts.keys().next(), self.counts.keys().last()) else { return };
+                let Some(first) = self.counts.keys().next() else { return };
+                let Some(last) = self.counts.keys().last() else { return };
                 nested(out, 11, |out| {
                     out.zigzag(1, (*first).into());
                     out.varint(2, u64::from(last.abs_diff(*first)) + 1);
                 });
                 let count_of = |index| self.counts.get(&index).map_or(0, |count| count.cast_signed());
-                (*first..=*last).for_each(|index| out.zigzag(12, count_of(index) - count_of(index - 1)));
+                for index in *first..=*last {
+                    out.zigzag(12, count_of(index) - count_of(index - 1));
+                }
             });
         });
     }

@@ -9,7 +9,7 @@ use super::series::{Day, JOBS};
 use super::sides::{Side, Sides};
 use super::{MANY_SERIES, wait_counted};
 use crate::day::mib;
-use crate::process::{cpu_of, peak_memory_kib_of};
+use crate::process::{process_cpu, process_peak_memory_kib};
 use crate::report::{Report, scratch_dir};
 use codecs::inflate::Coding;
 use std::fmt::Write as _;
@@ -32,7 +32,8 @@ pub fn run() -> io::Result<()> {
     let dir = scratch_dir()?;
     let mut report = Report::begin("metrics-scrape", dir.path());
     report.line(&format!("{TARGETS} targets of {PAGE_SERIES} series, {SCRAPES} scrapes of each, {INTERVAL:?} apart"));
-    let (mut sides, pages) = (Sides::start(dir.path())?, Arc::new(pages()));
+    let mut sides = Sides::start(dir.path())?;
+    let pages = Arc::new(pages());
     let mut measure = |side: Side| -> io::Result<[f64; 2]> {
         let served = Arc::new(AtomicUsize::new(0));
         sides.prometheus_yml = config(serve(pages.clone(), served.clone())?);
@@ -43,26 +44,28 @@ pub fn run() -> io::Result<()> {
                 thread::sleep(INTERVAL / 10);
             }
         }
-        let (id, samples) = (sides.process(side), served.load(Ordering::Relaxed) * PAGE_SERIES);
-        let (cpu_us, memory) = (cpu_of(id)?.as_secs_f64() * 1e6 / samples as f64, mib(peak_memory_kib_of(id)?));
+        let id = sides.process(side);
+        let samples = served.load(Ordering::Relaxed) * PAGE_SERIES;
+        let cpu_us = process_cpu(id)?.as_secs_f64() * 1e6 / samples as f64;
+        let memory = mib(process_peak_memory_kib(id)?);
         wait_counted(sides.address(side))?;
         report.line(&format!("{}: {samples} samples, {cpu_us:.3} us CPU each, {memory:.0} MiB at most", side.name()));
         Ok([cpu_us, memory])
     };
-    let (ours, theirs) = (measure(Side::Outrigger)?, measure(Side::Prometheus)?);
-    let ratio = |figure: usize| format!("{:.3}", ours[figure] / theirs[figure]);
+    let ours = measure(Side::Outrigger)?;
+    let theirs = measure(Side::Prometheus)?;
+    let ratio = |statistic: usize| format!("{:.3}", ours[statistic] / theirs[statistic]);
     report.end(&[("scrape_cpu_ratio_prom", ratio(0)), ("scrape_memory_ratio_prom", ratio(1))], 0)
 }
 
 fn config(exporter: SocketAddr) -> String {
-    let target = |number: usize| {
+    let targets: Vec<String> = (0..TARGETS).map(|number| {
         let job = number % JOBS;
-        let place = format!("cluster: eu-1, namespace: shop, pod: service-{job}-{:x}", number * 7_919);
+        let location = format!("cluster: eu-1, namespace: shop, pod: service-{job}-{:x}", number * 7_919);
         format!(
-            "{{ targets: ['{exporter}'], labels: {{ job: service-{job}, instance: '10.0.0.{number}:9090', {place} }} }}"
+            "{{ targets: ['{exporter}'], labels: {{ job: service-{job}, instance: '10.0.0.{number}:9090', {location} }} }}"
         )
-    };
-    let targets: Vec<String> = (0..TARGETS).map(target).collect();
+    }).collect();
     let job = format!("job_name: all, scrape_interval: {INTERVAL:?}, static_configs: [{}]", targets.join(", "));
     format!("scrape_configs: [{{ {job} }}]\n")
 }
@@ -78,7 +81,9 @@ fn pages() -> Vec<Vec<u8>> {
             if number % FAMILY_SERIES == 0 {
                 text += &format!("# HELP {name} What the benchmark counts.\n# TYPE {name} gauge\n");
             }
-            let (method, route, status) = (["GET", "POST"][number % 2], number % FAMILY_SERIES, 200 + number % 3);
+            let method = ["GET", "POST"][number % 2];
+            let route = number % FAMILY_SERIES;
+            let status = 200 + number % 3;
             writeln!(
                 text,
                 "{name}{{method=\"{method}\",route=\"/api/v1/things/{route}\",status=\"{status}\"}} {value}"
@@ -98,14 +103,15 @@ fn serve(pages: Arc<Vec<Vec<u8>>>, served: Arc<AtomicUsize>) -> io::Result<Socke
     let address = listener.local_addr()?;
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let (pages, served) = (pages.clone(), served.clone());
-            thread::spawn(move || answer(&stream, &pages, &served));
+            let pages = pages.clone();
+            let served = served.clone();
+            thread::spawn(move || respond(&stream, &pages, &served));
         }
     });
     Ok(address)
 }
 
-fn answer(mut stream: &TcpStream, pages: &[Vec<u8>], served: &AtomicUsize) -> io::Result<()> {
+fn respond(mut stream: &TcpStream, pages: &[Vec<u8>], served: &AtomicUsize) -> io::Result<()> {
     for line in BufReader::new(stream).lines() {
         if line?.is_empty() {
             stream.write_all(&pages[served.fetch_add(1, Ordering::Relaxed) / TARGETS % pages.len()])?;

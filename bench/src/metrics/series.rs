@@ -52,7 +52,9 @@ impl Day {
         self.advance();
         let requests = self.series.chunks(batch).map(|some| {
             let mut body = Vec::new();
-            some.iter().for_each(|series| push_series(&mut body, series, time_ms));
+            for series in some.iter() {
+                push_series(&mut body, series, time_ms);
+            }
             snap::raw::Encoder::new().compress_vec(&body).expect("a body is far below 4 GiB")
         });
         requests.collect()

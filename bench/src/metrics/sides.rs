@@ -31,9 +31,9 @@ impl Side {
 }
 
 /// A process that ends with the measurement.
-struct Running(Child);
+struct RunningProcess(Child);
 
-impl Drop for Running {
+impl Drop for RunningProcess {
     fn drop(&mut self) {
         basics::ignore_error(self.0.kill(), "it has ended already");
         basics::ignore_error(self.0.wait(), "it has been waited for already");
@@ -44,7 +44,7 @@ impl Drop for Running {
 pub(super) struct Sides {
     dir: PathBuf,
     addresses: [SocketAddr; 3],
-    running: Vec<(Side, Running)>,
+    running: Vec<(Side, RunningProcess)>,
     /// What Outrigger and Prometheus scrape.
     pub(super) prometheus_yml: String,
 }
@@ -125,7 +125,8 @@ impl Sides {
     }
 
     fn begin(&mut self, side: Side) -> io::Result<()> {
-        let (folder, address) = (self.dir.join(side.name()), self.address(side));
+        let folder = self.dir.join(side.name());
+        let address = self.address(side);
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("prometheus.yml"), &self.prometheus_yml)?;
         let mut command = match side {
@@ -150,7 +151,7 @@ impl Sides {
         };
         let log = File::options().create(true).append(true).open(folder.join("log"))?;
         command.current_dir(&folder).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        let running = Running(command.spawn()?);
+        let running = RunningProcess(command.spawn()?);
         let give_up = Instant::now() + TIMEOUT;
         while TcpStream::connect(address).is_err() {
             if Instant::now() > give_up {
@@ -166,7 +167,8 @@ impl Sides {
 }
 
 fn outrigger(folder: &Path, address: SocketAddr) -> io::Result<Command> {
-    let (grpc, http) = (reserve_address()?, reserve_address()?);
+    let grpc = reserve_address()?;
+    let http = reserve_address()?;
     let settings = format!(
         "data_dir: data\ncollector:\n  scrape: {{ files: [prometheus.yml] }}\n  http: {{ listen: \"{address}\" }}\n  otlp: {{ grpc: {{ listen: \"{grpc}\" }}, http: {{ listen: \"{http}\" }} }}\n"
     );

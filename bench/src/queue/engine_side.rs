@@ -1,13 +1,13 @@
 //! The engine of the queue within this process, with the threads that a queue-bridge gives it.
 
 use super::{PAYLOAD_BYTES, Speed, keep_outstanding};
-use crate::bare_loop::Done;
-use crate::process::cpu_of;
+use crate::bare_loop::Completion;
+use crate::process::process_cpu;
 use basics::{Clock, GIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use bytes::Bytes;
 use queue_engine::{
-    Action, Engine, EngineContext, EngineSettings, Name, NewMessage, PullRequest, Pulled, QueueError, SubscriptionRef,
-    WhenDurable,
+    Action, Engine, EngineContext, EngineSettings, Name, NewMessage, PullBatch, PullRequest, QueueError,
+    SubscriptionRef, WhenDurable,
 };
 use std::io;
 use std::path::Path;
@@ -56,13 +56,15 @@ impl EngineSide {
             on_ready: Box::new(|_| ()),
         };
         let opened = queue_engine::open(EngineSettings::new(dir), context).map_err(io::Error::other)?;
-        let (writer, preparer, maintainer) = (opened.wal_writer, opened.segment_preparer, opened.engine.clone());
+        let writer = opened.wal_writer;
+        let preparer = opened.segment_preparer;
+        let maintainer = opened.engine.clone();
         let (stop, stopped) = sync_channel(1);
         let thread = |name: &str| thread::Builder::new().name(name.to_owned());
         let threads = vec![
             thread("queue-writer").spawn(move || writer.run())?,
             thread("queue-preparer").spawn(move || preparer.run())?,
-            thread("queue-upkeep").spawn(move || look_after(&maintainer, &stopped))?,
+            thread("queue-upkeep").spawn(move || maintain(&maintainer, &stopped))?,
         ];
         Ok(EngineSide { engine: opened.engine, threads, stop, rounds: AtomicU32::new(0) })
     }
@@ -75,14 +77,15 @@ impl EngineSide {
     /// Publishes for a round while a consumer pulls and settles all of it.
     pub(super) fn cycles(&self) -> io::Result<Speed> {
         self.in_new_topic(|topic| {
-            let (begun, cpu) = (Instant::now(), cpu_of(std::process::id())?);
+            let begun = Instant::now();
+            let cpu = process_cpu(std::process::id())?;
             let settled = thread::scope(|scope| {
                 let publisher = scope.spawn(|| keep_outstanding(|done| self.publish(topic, done)));
                 let settled = self.consume(topic, || publisher.is_finished())?;
                 publisher.join().map_err(|_| io::Error::other("the publisher panicked"))??;
                 io::Result::Ok(settled)
             })?;
-            Ok(Speed::of(settled, begun, cpu_of(std::process::id())?.saturating_sub(cpu)))
+            Ok(Speed::new(settled, begun, process_cpu(std::process::id())?.saturating_sub(cpu)))
         })
     }
 
@@ -107,7 +110,7 @@ impl EngineSide {
         Ok(speed)
     }
 
-    fn publish(&self, topic: &Name, done: Done) -> io::Result<()> {
+    fn publish(&self, topic: &Name, done: Completion) -> io::Result<()> {
         let message = NewMessage {
             id: "0193e3a1-5f2b-7c3d-8e4f-5a6b7c8d9e0f".to_owned(),
             is_id_idempotent: false,
@@ -134,27 +137,27 @@ impl EngineSide {
         let subscription = self.engine.subscribe(of).map_err(io::Error::other)?;
         let mut settled = 0;
         loop {
-            let is_last_look = is_over();
+            let is_last_check = is_over();
             let request = PullRequest { messages_max: PULL_MESSAGES, bytes_max: GIB, lease: None };
             let (sender, receiver) = sync_channel(1);
             let pulled = self.engine.pull(subscription, request, told(sender)).map_err(io::Error::other)?;
             match pulled {
-                Pulled::Messages(deliveries) => {
+                PullBatch::Messages(deliveries) => {
                     receiver.recv().map_err(io::Error::other)??;
                     settled += deliveries.len() as u64;
                     let actions = deliveries.iter().map(|delivery| (delivery.receipt, Action::Ack)).collect();
                     durable(|done| self.engine.settle(of, actions, done).map(|_| ()))?;
                 }
-                Pulled::Unread(group) => self.engine.read(&group).map_err(io::Error::other)?,
-                Pulled::Again => {}
-                Pulled::Nothing { .. } if is_last_look => return Ok(settled),
-                Pulled::Nothing { .. } => thread::sleep(IDLE_PAUSE),
+                PullBatch::Unread(group) => self.engine.read(&group).map_err(io::Error::other)?,
+                PullBatch::Again => {}
+                PullBatch::Nothing { .. } if is_last_check => return Ok(settled),
+                PullBatch::Nothing { .. } => thread::sleep(IDLE_PAUSE),
             }
         }
     }
 }
 
-fn look_after(engine: &Engine, stopped: &Receiver<()>) {
+fn maintain(engine: &Engine, stopped: &Receiver<()>) {
     while stopped.recv_timeout(UPKEEP_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if let Err(error) = engine.maintain() {
             eprintln!("a checkpoint of the queue failed and is tried again: {error}");

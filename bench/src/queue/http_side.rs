@@ -1,7 +1,7 @@
 //! A queue-bridge as a process of its own, spoken to over HTTP.
 
 use super::{OUTSTANDING, PAYLOAD_BYTES, ROUND, Speed};
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use std::fs::{self, File};
 use std::io;
 use std::net::SocketAddr;
@@ -60,18 +60,22 @@ impl HttpSide {
 
     /// Publishes for a round, and measures what it costs.
     pub(super) fn publishes(&self) -> io::Result<Speed> {
-        let (begun, cpu) = (Instant::now(), cpu_of(self.process.id())?);
+        let begun = Instant::now();
+        let cpu = process_cpu(self.process.id())?;
         let count = self.publish_for_a_round(begun)?;
-        Ok(Speed::of(count, begun, cpu_of(self.process.id())?.saturating_sub(cpu)))
+        Ok(Speed::new(count, begun, process_cpu(self.process.id())?.saturating_sub(cpu)))
     }
 
     /// Publishes over all connections, one message in each request, and tells how many there were.
     fn publish_for_a_round(&self, begun: Instant) -> io::Result<u64> {
-        let connect = |_| HttpConnection::connect(self.address, DEADLINE);
-        let connections = (0..OUTSTANDING).map(connect).collect::<io::Result<Vec<_>>>()?;
+        let connections = (0..OUTSTANDING)
+            .map(|_| HttpConnection::connect(self.address, DEADLINE))
+            .collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {
-            let publish = |connection| scope.spawn(move || publish_for_a_round(connection, begun));
-            let publishers: Vec<_> = connections.into_iter().map(publish).collect();
+            let publishers: Vec<_> = connections
+                .into_iter()
+                .map(|connection| scope.spawn(move || publish_for_a_round(connection, begun)))
+                .collect();
             let counts = publishers
                 .into_iter()
                 .map(|publisher| publisher.join().map_err(|_| io::Error::other("a publisher panicked"))?);
@@ -81,7 +85,8 @@ impl HttpSide {
 }
 
 fn publish_for_a_round(mut connection: HttpConnection, begun: Instant) -> io::Result<u64> {
-    let (body, headers) = ([b'x'; PAYLOAD_BYTES], [("content-type", "text/plain")]);
+    let body = [b'x'; PAYLOAD_BYTES];
+    let headers = [("content-type", "text/plain")];
     let mut count = 0;
     while begun.elapsed() < ROUND {
         let response = connection.request("POST", "/api/v1/queue/topics/orders/messages", &headers, &body)?;

@@ -2,7 +2,7 @@
 
 use super::PAYLOAD_BYTES;
 use super::http_side::HttpSide;
-use crate::process::memory_kib_of;
+use crate::process::process_memory_kib;
 use serde_json::json;
 use std::io;
 use std::path::Path;
@@ -52,9 +52,10 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
     let response = connection.request("POST", &format!("{SUBSCRIPTION}/pull"), &[], b"{}")?.json()?;
     let seconds = begun.elapsed().as_secs_f64();
     let state = testkit::http_client::get(bridge.address, SUBSCRIPTION, DEADLINE)?.json()?;
-    let (pulled, depth) = (response["messages"].as_array().map_or(0, Vec::len), state["depth"].as_u64());
+    let pulled = response["messages"].as_array().map_or(0, Vec::len);
+    let depth = state["depth"].as_u64();
     if pulled == 0 || depth.is_none_or(|depth| depth < MESSAGES) {
         return Err(io::Error::other(format!("{pulled} messages pulled, {depth:?} of {MESSAGES} are there")));
     }
-    Ok((seconds, memory_kib_of(bridge.process_id())? as f64 / 1024.0))
+    Ok((seconds, process_memory_kib(bridge.process_id())? as f64 / 1024.0))
 }

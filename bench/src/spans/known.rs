@@ -2,7 +2,7 @@
 //!
 //! Queries of one kind differ in their time by minutes, so that no two are the same.
 //!
-//! Start at [`Known::of`].
+//! Start at [`ExpectedResults::new`].
 
 use super::services::SERVICES;
 use super::traces::{Fate, Trace, Traces, Work};
@@ -20,7 +20,7 @@ pub(super) const ROWS: usize = 20;
 const STRETCH: u64 = 1_000;
 
 /// All answers.
-pub(super) struct Known {
+pub(super) struct ExpectedResults {
     /// Of each service the longest durations of each of the first minutes, and in the last place those of the time after.
     slowest: Vec<Vec<BinaryHeap<Reverse<i64>>>>,
     /// Of each service, when a span of it failed, and in which trace.
@@ -31,34 +31,38 @@ pub(super) struct Known {
     first_minutes: usize,
 }
 
-impl Known {
+impl ExpectedResults {
     /// Looks at all traces. Ranges of queries about the slowest begin with one of the `first_minutes`.
-    pub(super) fn of(traces: &Traces, first_minutes: usize) -> Known {
+    pub(super) fn new(traces: &Traces, first_minutes: usize) -> ExpectedResults {
         let next = AtomicU64::new(0);
-        let look = || {
-            let mut known = Known::empty(first_minutes);
+        let check = || {
+            let mut known = ExpectedResults::empty(first_minutes);
             loop {
                 let first = next.fetch_add(STRETCH, Ordering::Relaxed);
                 if first >= traces.count() {
                     return known;
                 }
                 let last = traces.count().min(first + STRETCH);
-                (first..last).for_each(|number| known.add(&traces.trace(number), traces.start.0));
+                for number in first..last {
+                    known.add(&traces.trace(number), traces.start.0);
+                }
             }
         };
         let mut all = thread::scope(|scope| {
             let threads = thread::available_parallelism().map_or(1, usize::from);
-            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(look)).collect();
+            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(check)).collect();
             let mut found = threads.into_iter().map(|thread| thread.join().expect("looking does not panic"));
             let first = found.next().expect("there is a hand");
-            found.fold(first, Known::with)
+            found.fold(first, ExpectedResults::with)
         });
-        all.failed.iter_mut().for_each(|failed| failed.sort_unstable_by(|one, other| other.cmp(one)));
+        for failed in all.failed.iter_mut() {
+            failed.sort_unstable_by(|left, right| right.cmp(left));
+        }
         all
     }
 
-    fn empty(first_minutes: usize) -> Known {
-        Known {
+    fn empty(first_minutes: usize) -> ExpectedResults {
+        ExpectedResults {
             slowest: vec![vec![BinaryHeap::new(); first_minutes + 1]; SERVICES.len()],
             failed: vec![Vec::new(); SERVICES.len()],
             calls: BTreeMap::new(),
@@ -70,7 +74,8 @@ impl Known {
         for span in &trace.spans {
             let minute_of = |time: i64| usize::try_from((time - start) / MINUTE).unwrap_or(0).min(MINUTES - 1);
             // A span is in each range that it overlaps.
-            let (minute, last) = (minute_of(span.start), minute_of(span.start + (span.duration - 1).max(0)));
+            let minute = minute_of(span.start);
+            let last = minute_of(span.start + (span.duration - 1).max(0));
             keep(&mut self.slowest[span.service][last.min(self.first_minutes)], span.duration);
             let has_failed = span.fate != Fate::Fine;
             if has_failed {
@@ -91,13 +96,21 @@ impl Known {
         }
     }
 
-    fn with(mut self, other: Known) -> Known {
+    fn with(mut self, other: ExpectedResults) -> ExpectedResults {
         let heaps = self.slowest.iter_mut().flatten().zip(other.slowest.into_iter().flatten());
-        heaps.for_each(|(own, other)| other.into_iter().for_each(|Reverse(duration)| keep(own, duration)));
-        self.failed.iter_mut().zip(other.failed).for_each(|(own, other)| own.extend(other));
+        for (total, other) in heaps {
+            for Reverse(duration) in other {
+                keep(total, duration);
+            }
+        }
+        for (total, other) in self.failed.iter_mut().zip(other.failed) {
+            total.extend(other);
+        }
         for (call, minutes) in other.calls {
-            let own = self.calls.entry(call).or_insert_with(|| vec![[0; 4]; MINUTES]);
-            own.iter_mut().zip(minutes).for_each(|(own, other)| *own = std::array::from_fn(|at| own[at] + other[at]));
+            let totals = self.calls.entry(call).or_insert_with(|| vec![[0; 4]; MINUTES]);
+            for (total, other) in totals.iter_mut().zip(minutes) {
+                *total = std::array::from_fn(|at| total[at] + other[at]);
+            }
         }
         self
     }

@@ -1,6 +1,6 @@
 //! The queries, each with the check of its response.
 
-use super::known::{Known, MINUTES, ROWS};
+use super::known::{ExpectedResults, MINUTES, ROWS};
 use super::services::SERVICES;
 use super::traces::{Span, Traces};
 use crate::day::{QueryClient, Timings, same};
@@ -14,23 +14,23 @@ use testkit::http_client::percent_encoded;
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// A figure over queries.
-pub(super) struct Figure {
+pub(super) struct Statistic {
     pub(super) name: &'static str,
     pub(super) ask: fn(&Workload<'_>, &mut QueryClient) -> io::Result<Timings>,
 }
 
 /// All of them, in the order in which they run.
-pub(super) const FIGURES: [Figure; 4] = [
-    Figure { name: "q_trace_ms", ask: traces_by_id },
-    Figure { name: "q_spans_top_ms", ask: slowest_spans },
-    Figure { name: "q_traces_ms", ask: failed_traces },
-    Figure { name: "q_services_ms", ask: calls_of_an_hour },
+pub(super) const STATS: [Statistic; 4] = [
+    Statistic { name: "q_trace_ms", ask: traces_by_id },
+    Statistic { name: "q_spans_top_ms", ask: slowest_spans },
+    Statistic { name: "q_traces_ms", ask: failed_traces },
+    Statistic { name: "q_services_ms", ask: calls_of_an_hour },
 ];
 
 /// The queries and their expected results.
 pub(super) struct Workload<'a> {
     pub(super) traces: &'a Traces,
-    pub(super) known: &'a Known,
+    pub(super) known: &'a ExpectedResults,
     /// The whole day.
     pub(super) range: TimeRange,
     /// Different queries of a figure.

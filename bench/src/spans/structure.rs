@@ -1,7 +1,7 @@
 //! The processor time of structural TraceQL queries, against the same selectors without the structure.
 
 use crate::day::QueryClient;
-use crate::process::cpu_of;
+use crate::process::process_cpu;
 use model::TimeRange;
 use std::io;
 use std::time::{Duration, Instant};
@@ -30,24 +30,26 @@ pub(super) fn compare(
     let mut measure = |query: String, is_metric: bool| {
         let path = if is_metric { "metrics/query" } else { "search" };
         let target = format!("/tempo/api/{path}?start={start}&end={end}&q={}", percent_encoded(&query));
-        let (begun, cpu, mut runs, mut found) = (Instant::now(), cpu_of(process.id())?, 0, 0);
+        let begun = Instant::now();
+        let cpu = process_cpu(process.id())?;
+        let mut runs = 0;
+        let mut found = 0;
         while begun.elapsed() < MEASURED {
             let (_, page) = client.ask(&query, &target)?;
             if page["metrics"]["completedJobs"] != 1 {
                 return Err(io::Error::other(format!("the answer to {query} was cut short")));
             }
-            (runs, found) =
-                (runs + 1, page[if is_metric { "series" } else { "traces" }].as_array().map_or(0, Vec::len));
+            runs = runs + 1;
+            found = page[if is_metric { "series" } else { "traces" }].as_array().map_or(0, Vec::len);
         }
-        Ok((((cpu_of(process.id())? - cpu) / runs).as_secs_f64() * 1e3, found))
+        Ok((((process_cpu(process.id())? - cpu) / runs).as_secs_f64() * 1e3, found))
     };
-    let line = |(left, operator, right, rest): (&str, &str, &str, &str)| {
+    QUERIES.into_iter().map(|(left, operator, right, rest)| {
         let (with, found) = measure(format!("{left} {operator} {right}{rest}"), !rest.is_empty())?;
         let (without, found_without) = measure(format!("{left} && {right}{rest}"), !rest.is_empty())?;
         Ok(format!(
             "{left} {operator} {right}{rest}: {with:.1} ms of CPU for {found} results; with && {without:.1} ms for {found_without}; ratio {:.2}",
             with / without
         ))
-    };
-    QUERIES.into_iter().map(line).collect()
+    }).collect()
 }

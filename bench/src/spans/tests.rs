@@ -16,21 +16,23 @@ fn the_traces_that_are_measured_are_those_that_were_measured_before() {
 #[test]
 fn a_trace_is_a_tree_of_3_to_25_spans_within_its_root_and_the_day() {
     let day = day();
-    let (mut sizes, mut services, mut failed) = (HashSet::new(), HashSet::new(), 0);
-    let end = range_of(&day).end.0;
+    let mut sizes = HashSet::new();
+    let mut services = HashSet::new();
+    let mut failed = 0;
+    let end = day_range(&day).end.0;
     for number in 0..day.traces.count() {
         let trace = day.traces.trace(number);
         assert_eq!(trace.spans.len(), day.traces.size(number));
         sizes.insert(trace.spans.len());
         failed += u64::from(trace.spans[0].fate != Fate::Fine);
-        for (place, span) in trace.spans.iter().enumerate() {
+        for (index, span) in trace.spans.iter().enumerate() {
             services.insert(span.service);
             assert!(span.start >= day.start().0 && span.start < end && span.duration > 0);
             let Some(parent) = span.parent.map(|parent| (parent, &trace.spans[parent])) else {
-                assert_eq!(place, 0);
+                assert_eq!(index, 0);
                 continue;
             };
-            assert!(parent.0 < place && parent.1.start <= span.start);
+            assert!(parent.0 < index && parent.1.start <= span.start);
             match (parent.1.work, span.work) {
                 (Work::Call { service, route }, work) => {
                     assert_eq!((span.service, work), (service, Work::Serve(route)), "a call has one answer");
@@ -61,7 +63,7 @@ fn spans_have_the_size_of_real_ones_and_a_trace_comes_in_several_requests() {
 #[test]
 fn what_is_known_is_what_the_spans_say() {
     let day = day();
-    let known = Known::of(&day.traces, 10);
+    let known = ExpectedResults::new(&day.traces, 10);
     let all: Vec<_> = (0..day.traces.count()).map(|number| day.traces.trace(number)).collect();
     let since = day.start().0 + 5 * 60_000_000_000;
     let spans = all.iter().flat_map(|trace| &trace.spans);

@@ -96,8 +96,8 @@ impl Traces {
         let mut random = self.random(number);
         let size = size_of_next(&mut random);
         let id = random.bytes16();
-        let place = (number as f64 + random.fraction()) / self.count as f64;
-        let begun = self.start.saturating_add(self.span.mul_f64(place)).0 / MICRO * MICRO;
+        let index = (number as f64 + random.fraction()) / self.count as f64;
+        let begun = self.start.saturating_add(self.span.mul_f64(index)).0 / MICRO * MICRO;
         let route = random.skewed(SERVICES[0].routes.len());
         // From some milliseconds to some seconds; short ones are far more frequent.
         let longest = 4_000.0 * 2f64.powf(random.fraction() * random.fraction() * 10.0);
@@ -113,8 +113,8 @@ impl Traces {
         let mut spans = Vec::with_capacity(size);
         spans.push(root);
         while spans.len() < size {
-            let room = size - spans.len();
-            grow(&mut spans, room, &mut random);
+            let available = size - spans.len();
+            grow(&mut spans, available, &mut random);
         }
         if random.pick(FAILS_IN) == 0 {
             fail(&mut spans, &mut random);
@@ -135,7 +135,7 @@ fn micros(micros: f64) -> i64 {
 }
 
 /// Adds something that one of the spans does: a call with its response when there is room for both, a query, or a function.
-fn grow(spans: &mut Vec<Span>, room: usize, random: &mut Random) {
+fn grow(spans: &mut Vec<Span>, available: usize, random: &mut Random) {
     let host = loop {
         let host = random.pick(spans.len());
         if matches!(spans[host].work, Work::Serve(_) | Work::Compute(_)) {
@@ -145,7 +145,7 @@ fn grow(spans: &mut Vec<Span>, room: usize, random: &mut Random) {
     let service = spans[host].service;
     let callees = SERVICES[service].calls;
     match random.pick(8) {
-        0..4 if room > 1 && !callees.is_empty() => {
+        0..4 if available > 1 && !callees.is_empty() => {
             let callee = callees[random.skewed(callees.len())];
             let route = random.skewed(SERVICES[callee].routes.len());
             let call = within(spans, host, service, Work::Call { service: callee, route }, random);
@@ -187,7 +187,7 @@ fn within(spans: &[Span], parent: usize, service: usize, work: Work, random: &mu
 fn fail(spans: &mut [Span], random: &mut Random) {
     let mut next = Some(random.pick(spans.len()));
     let mut fate = Fate::Broke;
-    while let Some(span) = next.and_then(|place| spans.get_mut(place)) {
+    while let Some(span) = next.and_then(|index| spans.get_mut(index)) {
         span.fate = fate;
         fate = Fate::Suffered;
         next = span.parent;

@@ -38,7 +38,8 @@ pub(super) fn requests(traces: &[Trace]) -> Vec<Vec<u8>> {
     let mut scopes = vec![Vec::new(); SERVICES.len() * INSTANCES];
     for trace in traces {
         let mut random = Random::new(u64::from(trace.id[3]) << 32 | trace.spans[0].id);
-        let (user, instance) = (random.skewed(USERS), random.pick(INSTANCES));
+        let user = random.skewed(USERS);
+        let instance = random.pick(INSTANCES);
         for span in &trace.spans {
             let parent = span.parent.map(|parent| trace.spans[parent].id);
             let written = write(&trace.id, span, parent, user);
@@ -46,8 +47,9 @@ pub(super) fn requests(traces: &[Trace]) -> Vec<Vec<u8>> {
         }
     }
     let mut requests = vec![Vec::new(); AGENTS];
-    for (place, spans) in scopes.iter().enumerate().filter(|(_, spans)| !spans.is_empty()) {
-        let (number, service) = (place / INSTANCES, &SERVICES[place / INSTANCES]);
+    for (index, spans) in scopes.iter().enumerate().filter(|(_, spans)| !spans.is_empty()) {
+        let number = index / INSTANCES;
+        let service = &SERVICES[index / INSTANCES];
         let mut scope = Vec::new();
         put_text(&mut scope, 1, &format!("io.opentelemetry.{}", service.language));
         put_text(&mut scope, 2, "2.21.0");
@@ -55,7 +57,7 @@ pub(super) fn requests(traces: &[Trace]) -> Vec<Vec<u8>> {
         put_message(&mut scope_spans, 1, &scope);
         scope_spans.extend_from_slice(spans);
         let mut resource_spans = Vec::with_capacity(spans.len() + 512);
-        put_message(&mut resource_spans, 1, &resource(service, place % INSTANCES));
+        put_message(&mut resource_spans, 1, &resource(service, index % INSTANCES));
         put_message(&mut resource_spans, 2, &scope_spans);
         put_message(&mut requests[number % AGENTS], 1, &resource_spans);
     }
@@ -158,7 +160,7 @@ impl Attributes<'_> {
     }
 }
 
-fn status_of(span: &Span, method: &str) -> u64 {
+fn span_status(span: &Span, method: &str) -> u64 {
     match (span.fate, method) {
         (Fate::Fine, "POST") => 201,
         (Fate::Fine, _) => 200,
@@ -178,13 +180,14 @@ fn serve(attributes: &mut Attributes<'_>, span: &Span, route: usize, user: usize
     attributes.put("server.address", &text(service.name));
     attributes.put("client.address", &text(&format!("10.{}.{}.{}", random.pick(4), user % 256, random.pick(32))));
     attributes.put("user_agent.original", &text(if span.parent.is_none() { browser } else { "okhttp/5.3.0" }));
-    attributes.put("http.response.status_code", &int(status_of(span, method)));
+    attributes.put("http.response.status_code", &int(span_status(span, method)));
     attributes.put("user.id", &text(&format!("user-{user:06}")));
     attributes.put("thread.id", &int(random.pick(64) as u64));
 }
 
 fn call(attributes: &mut Attributes<'_>, span: &Span, (service, route): (usize, usize), random: &mut Random) {
-    let (callee, (method, route)) = (SERVICES[service].name, SERVICES[service].routes[route]);
+    let callee = SERVICES[service].name;
+    let (method, route) = SERVICES[service].routes[route];
     let path = route.replace("{id}", &random.pick(200_000).to_string());
     attributes.put("http.request.method", &text(method));
     attributes.put("url.full", &text(&format!("http://{callee}:8080{path}")));
@@ -192,7 +195,7 @@ fn call(attributes: &mut Attributes<'_>, span: &Span, (service, route): (usize, 
     attributes.put("server.port", &int(8080));
     attributes.put("network.peer.address", &text(&format!("10.3.0.{}", random.pick(INSTANCES) + service * 8)));
     attributes.put("network.protocol.version", &text("1.1"));
-    attributes.put("http.response.status_code", &int(status_of(span, method)));
+    attributes.put("http.response.status_code", &int(span_status(span, method)));
     attributes.put("http.request.resend_count", &int(u64::from(random.pick(100) == 0)));
     attributes.put("http.response.body.size", &int(random.skewed(60_000) as u64));
     attributes.put("thread.id", &int(random.pick(64) as u64));

@@ -41,7 +41,7 @@ const KINDS: [(Kind, &str); 4] = [
 
 /// What queries see of the records. Records with the same service and body are kept once, with their number.
 #[derive(Default)]
-struct Sent {
+struct SentRecords {
     services: HashMap<String, HashMap<String, u64>>,
     users: HashMap<String, u64>,
     /// The distinct strings among all attributes.
@@ -52,12 +52,14 @@ struct Sent {
 
 /// Returns a query for each of [`KINDS`], whose runs all differ and match a record. Also returns the most frequent of their words.
 pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<(Vec<Query>, String)> {
-    let sent = Sent::read(requests)?;
+    let sent = SentRecords::read(requests)?;
     let values = sent.values.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
     let mut random = Random::new(0);
-    let (mut all, mut frequent) = (Vec::new(), (None, String::new()));
+    let mut all = Vec::new();
+    let mut frequent = (None, String::new());
     for (kind, name) in KINDS {
-        let (mut tried, mut chosen) = (HashSet::new(), Vec::new());
+        let mut tried = HashSet::new();
+        let mut chosen = Vec::new();
         for _ in 0..DRAWS {
             let [service, body, user] = &sent.drawn[random.pick(sent.drawn.len())];
             let texts = texts_in(body, if kind == Kind::Phrase { 2 } else { 1 });
@@ -87,19 +89,19 @@ pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<(Vec<Query>, String)> {
 }
 
 /// The query that checks that a side has all records.
-pub(super) fn of_all(records: u64) -> Query {
-    let run = count_of([(Language::Search, "*"), (Language::LogsQl, "*")], records);
+pub(super) fn count_all(records: u64) -> Query {
+    let run = count_matches([(Language::Search, "*"), (Language::LogsQl, "*")], records);
     Query { name: "count of all records".to_owned(), is_summarized: false, runs: vec![run] }
 }
 
-fn count_of(filters: [(Language, &str); 2], count: u64) -> Run {
+fn count_matches(filters: [(Language, &str); 2], count: u64) -> Run {
     let forms = filters.map(|(language, filter)| (language, format!("{filter} | stats count()")));
     Run { forms: forms.into(), count: Some(count) }
 }
 
-impl Sent {
-    fn read(requests: &[Vec<u8>]) -> io::Result<Sent> {
-        let mut sent = Sent::default();
+impl SentRecords {
+    fn read(requests: &[Vec<u8>]) -> io::Result<SentRecords> {
+        let mut sent = SentRecords::default();
         let mut random = Random::new(1);
         let draws_each = DRAWS.div_ceil(requests.len());
         for request in requests {
@@ -108,10 +110,14 @@ impl Sent {
             for logs in &request.resource_logs {
                 let resource = logs.resource.as_ref().map_or(&[][..], |resource| &resource.attributes);
                 sent.note_values(resource);
-                let service = value_of(resource, "service.name");
+                let service = attribute_value(resource, "service.name");
                 for record in logs.scope_logs.iter().flat_map(|scope| &scope.log_records) {
                     sent.note_values(&record.attributes);
-                    records.push([service, text_of(record.body.as_ref()), value_of(&record.attributes, "user.id")]);
+                    records.push([
+                        service,
+                        value_text(record.body.as_ref()),
+                        attribute_value(&record.attributes, "user.id"),
+                    ]);
                 }
             }
             sent.drawn.extend((0..draws_each).map(|_| records[random.pick(records.len())].map(str::to_owned)));
@@ -124,7 +130,7 @@ impl Sent {
     }
 
     fn note_values(&mut self, attributes: &[KeyValue]) {
-        for text in attributes.iter().map(|attribute| text_of(attribute.value.as_ref())) {
+        for text in attributes.iter().map(|attribute| value_text(attribute.value.as_ref())) {
             if !self.values.contains(text) {
                 self.values.insert(text.to_owned());
             }
@@ -144,7 +150,7 @@ impl Sent {
             ),
             Kind::Word | Kind::Phrase => (quoted.clone(), quoted, everywhere()?),
         };
-        Some(count_of([(Language::Search, &ours), (Language::LogsQl, &peers)], count))
+        Some(count_matches([(Language::Search, &ours), (Language::LogsQl, &peers)], count))
     }
 }
 
@@ -170,11 +176,11 @@ fn texts_in(body: &str, words: usize) -> Vec<String> {
     texts
 }
 
-fn value_of<'a>(attributes: &'a [KeyValue], key: &str) -> &'a str {
-    text_of(attributes.iter().find(|attribute| attribute.key == key).and_then(|attribute| attribute.value.as_ref()))
+fn attribute_value<'a>(attributes: &'a [KeyValue], key: &str) -> &'a str {
+    value_text(attributes.iter().find(|attribute| attribute.key == key).and_then(|attribute| attribute.value.as_ref()))
 }
 
-fn text_of(value: Option<&AnyValue>) -> &str {
+fn value_text(value: Option<&AnyValue>) -> &str {
     match value.and_then(|value| value.value.as_ref()) {
         Some(any_value::Value::StringValue(text)) => text,
         _ => "",

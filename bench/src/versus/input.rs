@@ -35,7 +35,8 @@ pub(super) struct Input {
 
 impl Input {
     pub(super) fn prepare(workload: Workload, settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
-        let (records, start) = (settings.records.unwrap_or(FIELD_RECORDS_DEFAULT), yesterday());
+        let records = settings.records.unwrap_or(FIELD_RECORDS_DEFAULT);
+        let start = yesterday();
         let generate = |encode: &dyn Fn(&[Line]) -> Vec<u8>| request_lines::generate(records, start, encode);
         let with_fields = |render: fn(&Line) -> String, replacements: &[(&str, &str)]| {
             let queries = queries::read("fields.txt", replacements)?;
@@ -52,14 +53,14 @@ impl Input {
         match workload {
             Workload::Json => with_fields(Line::json, &[]),
             Workload::Logfmt => with_fields(Line::logfmt, AS_LOGFMT),
-            Workload::Text => Input::of_text(settings, report),
+            Workload::Text => Input::from_text(settings, report),
             Workload::Loki => same(requests::loki_protobuf, push, PROTOBUF),
             Workload::LokiJson => same(requests::loki_json, push, "application/json"),
             Workload::Bulk => same(requests::bulk, bulk, "application/x-ndjson"),
         }
     }
 
-    fn of_text(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
+    fn from_text(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
         let records = settings.records.unwrap_or(TEXT_RECORDS_DEFAULT);
         let lines = Lines::read(&settings.lines, records, yesterday()).map_err(|error| {
             let folder = settings.lines.display();
@@ -68,11 +69,14 @@ impl Input {
                  folder with --lines"
             ))
         })?;
-        lines.describe().iter().for_each(|line| report.line(line));
+        for line in lines.describe().iter() {
+            report.line(line);
+        }
         let otlp: Vec<Vec<u8>> = (0..lines.batches()).flat_map(|number| lines.batch(number)).collect();
         let (mut queries, word) = counts::choose(&otlp)?;
         queries.extend(queries::read("text.txt", &[("WORD", &word)])?);
-        let (routes, start) = ([OTLP, ("/insert/opentelemetry/v1/logs", PROTOBUF)], lines.start());
+        let routes = [OTLP, ("/insert/opentelemetry/v1/logs", PROTOBUF)];
+        let start = lines.start();
         Ok(Input { requests: otlp, peer_requests: None, routes, records: lines.records(), start, queries })
     }
 }

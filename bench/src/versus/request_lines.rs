@@ -42,11 +42,12 @@ pub(super) fn generate(records: u64, start: Timestamp, encode: &dyn Fn(&[Line]) 
         let id = if number == records / 2 { KNOWN_REQUEST_ID } else { random.next() };
         Line::draw(Timestamp(nanos - nanos % 1_000_000), id, &mut random)
     };
-    let batch = |batch: u64| {
-        let numbers = batch * REQUEST_RECORDS..records.min((batch + 1) * REQUEST_RECORDS);
-        encode(&numbers.map(&mut line).collect::<Vec<_>>())
-    };
-    (0..records.div_ceil(REQUEST_RECORDS)).map(batch).collect()
+    (0..records.div_ceil(REQUEST_RECORDS))
+        .map(|batch| {
+            let numbers = batch * REQUEST_RECORDS..records.min((batch + 1) * REQUEST_RECORDS);
+            encode(&numbers.map(&mut line).collect::<Vec<_>>())
+        })
+        .collect()
 }
 
 impl Line {

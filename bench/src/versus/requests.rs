@@ -10,8 +10,10 @@ const NANOS_PER_SECOND: u64 = 1_000_000_000;
 pub(super) fn otlp(lines: &[Line], render: fn(&Line) -> String) -> Vec<u8> {
     let mut request = Vec::new();
     for service in SERVICES {
-        let (mut resource, mut records, mut resource_logs) = (Vec::new(), Vec::new(), Vec::new());
-        for line in of_service(lines, service) {
+        let mut resource = Vec::new();
+        let mut records = Vec::new();
+        let mut resource_logs = Vec::new();
+        for line in service_lines(lines, service) {
             let mut record = Vec::new();
             put_message(&mut record, 5, &text(&render(line)));
             put_fixed64(&mut record, 11, line.time.0.unsigned_abs());
@@ -30,13 +32,16 @@ pub(super) fn json_lines(lines: &[Line]) -> Vec<u8> {
 }
 
 pub(super) fn bulk(lines: &[Line]) -> Vec<u8> {
-    let pair = |line| format!("{{\"create\":{{\"_index\":\"logs\"}}}}\n{}", document(line));
-    lines.iter().map(pair).collect::<String>().into_bytes()
+    lines
+        .iter()
+        .map(|line| format!("{{\"create\":{{\"_index\":\"logs\"}}}}\n{}", document(line)))
+        .collect::<String>()
+        .into_bytes()
 }
 
 pub(super) fn loki_json(lines: &[Line]) -> Vec<u8> {
     let streams = SERVICES.map(|service| {
-        let values: Vec<_> = of_service(lines, service).map(|line| [line.time.0.to_string(), line.json()]).collect();
+        let values: Vec<_> = service_lines(lines, service).map(|line| [line.time.0.to_string(), line.json()]).collect();
         json!({ "stream": { "service": service }, "values": values })
     });
     json!({ "streams": streams }).to_string().into_bytes()
@@ -47,8 +52,10 @@ pub(super) fn loki_protobuf(lines: &[Line]) -> Vec<u8> {
     for service in SERVICES {
         let mut stream = Vec::new();
         put_text(&mut stream, 1, &format!("{{service=\"{service}\"}}"));
-        for line in of_service(lines, service) {
-            let (mut entry, mut time, nanos) = (Vec::new(), Vec::new(), line.time.0.unsigned_abs());
+        for line in service_lines(lines, service) {
+            let mut entry = Vec::new();
+            let mut time = Vec::new();
+            let nanos = line.time.0.unsigned_abs();
             put_number(&mut time, 1, nanos / NANOS_PER_SECOND);
             put_number(&mut time, 2, nanos % NANOS_PER_SECOND);
             put_message(&mut entry, 1, &time);
@@ -60,7 +67,7 @@ pub(super) fn loki_protobuf(lines: &[Line]) -> Vec<u8> {
     snap::raw::Encoder::new().compress_vec(&request).expect("a request is far below 4 GiB")
 }
 
-fn of_service<'l>(lines: &'l [Line], service: &'l str) -> impl Iterator<Item = &'l Line> {
+fn service_lines<'l>(lines: &'l [Line], service: &'l str) -> impl Iterator<Item = &'l Line> {
     lines.iter().filter(move |line| line.service == service)
 }
 

@@ -7,7 +7,7 @@
 use super::input::Input;
 use super::queries::Language;
 use crate::day::{CONNECTIONS, POLL_INTERVAL, TIMEOUT, WORK, send_to};
-use crate::process::{FilesOf, cpu_of, metric_of, syncs_of};
+use crate::process::{FilesOf, process_cpu, read_metric, sync_count};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
 use std::io;
@@ -88,13 +88,15 @@ impl Side {
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
             Program::Outrigger(binary) => {
-                let (binary, collector_yaml) = (Some(binary.clone()), COLLECTOR_YAML.to_owned());
+                let binary = Some(binary.clone());
+                let collector_yaml = COLLECTOR_YAML.to_owned();
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
                 let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
             }
             Program::VictoriaLogs(binary) => {
-                let (address, store) = (reserve_address()?, dir.join("data"));
+                let address = reserve_address()?;
+                let store = dir.join("data");
                 let child = Command::new(binary)
                     .arg(format!("-httpListenAddr={address}"))
                     .arg(format!("-storageDataPath={}", store.display()))
@@ -144,13 +146,17 @@ impl Side {
 
     /// Waits until the server has stopped working and changing files.
     fn wait_idle(&self) -> io::Result<()> {
-        let (mut files, mut cpu, mut busy) = (FilesOf::default(), Duration::ZERO, Instant::now());
+        let mut files = FilesOf::default();
+        let mut cpu = Duration::ZERO;
+        let mut busy = Instant::now();
         wait_until(&format!("{} to go idle", self.name), || {
-            let (files_now, cpu_now) = (FilesOf::dir(&self.store)?, cpu_of(self.id())?);
+            let files_now = FilesOf::dir(&self.store)?;
+            let cpu_now = process_cpu(self.id())?;
             if files_now != files || cpu_now.saturating_sub(cpu) >= WORK {
                 busy = Instant::now();
             }
-            (files, cpu) = (files_now, cpu_now);
+            files = files_now;
+            cpu = cpu_now;
             Ok(busy.elapsed() >= QUIET)
         })
     }
@@ -159,7 +165,7 @@ impl Side {
     pub(super) fn wait_flushed(&self, records: u64) -> io::Result<()> {
         if let Process::Outrigger(process) = &self.process {
             wait_until(&format!("{} to write its last part", self.name), || {
-                Ok(metric_of(process, "outrigger_part_records{signal=\"logs\"}")? >= records)
+                Ok(read_metric(process, "outrigger_part_records{signal=\"logs\"}")? >= records)
             })?;
         }
         self.wait_idle()
@@ -173,7 +179,7 @@ impl Side {
     /// Syncs before acknowledgements. VictoriaLogs acknowledges from memory.
     pub(super) fn syncs(&self) -> io::Result<u64> {
         match &self.process {
-            Process::Outrigger(process) => syncs_of(process, Signal::Logs),
+            Process::Outrigger(process) => sync_count(process, Signal::Logs),
             Process::VictoriaLogs(_) => Ok(0),
         }
     }

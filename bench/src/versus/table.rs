@@ -1,6 +1,6 @@
 //! The tables of a comparison, and their place in docs/performance.md.
 
-use crate::figures::median;
+use crate::stats::median;
 use std::collections::HashMap;
 use std::io;
 
@@ -29,25 +29,25 @@ pub(super) struct Table {
     /// The kind and label of each row. A label ends with a comma and the unit.
     rows: Vec<(RowKind, String)>,
     /// The figure of each round, by side and label.
-    figures: HashMap<&'static str, HashMap<String, Vec<f64>>>,
+    stats: HashMap<&'static str, HashMap<String, Vec<f64>>>,
 }
 
 impl Table {
     pub(super) fn new(workload: &'static str, records: u64) -> Table {
-        Table { workload, records, rows: Vec::new(), figures: HashMap::new() }
+        Table { workload, records, rows: Vec::new(), stats: HashMap::new() }
     }
 
     /// Adds a side's figure of one round.
-    pub(super) fn add(&mut self, kind: RowKind, label: &str, side: &'static str, figure: f64) {
+    pub(super) fn add(&mut self, kind: RowKind, label: &str, side: &'static str, statistic: f64) {
         if !self.rows.iter().any(|(_, known)| known == label) {
             self.rows.push((kind, label.to_owned()));
             self.rows.sort_by_key(|(kind, _)| *kind);
         }
-        self.figures.entry(side).or_default().entry(label.to_owned()).or_default().push(figure);
+        self.stats.entry(side).or_default().entry(label.to_owned()).or_default().push(statistic);
     }
 
     fn median(&self, label: &str, side: &str) -> Option<f64> {
-        Some(median(self.figures.get(side)?.get(label)?))
+        Some(median(self.stats.get(side)?.get(label)?))
     }
 
     fn ratio(&self, label: &str, [side, peer]: [&str; 2]) -> Option<f64> {
@@ -67,7 +67,9 @@ impl Table {
                 push("worst query", worst);
             }
             for label in labels(RowKind::Cost) {
-                if let (Some((name, _unit)), Some(ratio)) = (label.rsplit_once(','), self.ratio(label, [build, peer])) {
+                if let Some((name, _unit)) = label.rsplit_once(',')
+                    && let Some(ratio) = self.ratio(label, [build, peer])
+                {
                     push(name, ratio);
                 }
             }
@@ -78,14 +80,14 @@ impl Table {
     /// This build over each other side, then the figures that the ratios come from.
     fn render(&self) -> String {
         let mut sides = vec![OURS, BEFORE, VICTORIA_LOGS, DUCKDB];
-        sides.retain(|side| self.figures.contains_key(side));
+        sides.retain(|side| self.stats.contains_key(side));
         let ratios = sides[1..].iter().map(|side| format!("over {side}"));
         let columns: Vec<String> = ratios.chain(sides.iter().map(ToString::to_string)).collect();
         let mut text = header(&format!("{} {} lines", self.records, self.workload), &columns);
         for (_, label) in &self.rows {
             let ratios = sides[1..].iter().map(|side| Some(format!("**{:.2}**", self.ratio(label, [OURS, side])?)));
-            let figures = sides.iter().map(|side| Some(format!("{:.1}", self.median(label, side)?)));
-            text += &line(label, &ratios.chain(figures).map(Option::unwrap_or_default).collect::<Vec<_>>());
+            let stats = sides.iter().map(|side| Some(format!("{:.1}", self.median(label, side)?)));
+            text += &line(label, &ratios.chain(stats).map(Option::unwrap_or_default).collect::<Vec<_>>());
         }
         text
     }

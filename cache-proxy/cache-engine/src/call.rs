@@ -32,21 +32,21 @@ pub(crate) struct Call<'c, 'r, 'o> {
 }
 
 impl<'r> Call<'_, 'r, '_> {
-    pub(crate) fn arg(&self, place: usize) -> &'r [u8] {
-        self.request.arg(place)
+    pub(crate) fn arg(&self, index: usize) -> &'r [u8] {
+        self.request.arg(index)
     }
 
-    pub(crate) fn integer(&self, place: usize) -> Result<i64, CommandError> {
-        parse_integer(self.arg(place)).ok_or(CommandError::NotInteger)
+    pub(crate) fn integer(&self, index: usize) -> Result<i64, CommandError> {
+        parse_integer(self.arg(index)).ok_or(CommandError::NotInteger)
     }
 
-    pub(crate) fn float(&self, place: usize) -> Result<f64, CommandError> {
-        parse_float(self.arg(place)).ok_or(CommandError::NotFloat)
+    pub(crate) fn float(&self, index: usize) -> Result<f64, CommandError> {
+        parse_float(self.arg(index)).ok_or(CommandError::NotFloat)
     }
 
     /// Tells whether the argument at an index is this word, ignoring case.
-    pub(crate) fn is_word(&self, place: usize, word: &str) -> bool {
-        self.request.get(place).is_some_and(|argument| argument.eq_ignore_ascii_case(word.as_bytes()))
+    pub(crate) fn is_word(&self, index: usize, word: &str) -> bool {
+        self.request.get(index).is_some_and(|argument| argument.eq_ignore_ascii_case(word.as_bytes()))
     }
 
     /// The key that most commands have.

@@ -95,7 +95,8 @@ pub(crate) fn write_text(text: &mut Vec<u8>, recorder: &mut Recorder, begin: usi
 pub(crate) fn apply_to_text(text: &mut Vec<u8>, changes: &mut &[u8]) -> Option<()> {
     match take_byte(changes)? {
         WRITE => {
-            let (begin, part) = (take_count(changes)?, take_bytes(changes)?);
+            let begin = take_count(changes)?;
+            let part = take_bytes(changes)?;
             (begin + part.len() <= TEXT_BYTES_MAX).then(|| write_text(text, &mut Recorder::default(), begin, part))
         }
         CUT => {

@@ -24,7 +24,7 @@ mod sorted_sets;
 pub(crate) mod streams;
 mod strings;
 
-pub(crate) use ranges::places;
+pub(crate) use ranges::positions;
 
 use crate::call::{Call, Stop};
 use resp::{Command, Reply};

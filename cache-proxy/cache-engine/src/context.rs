@@ -31,7 +31,7 @@ use std::fmt;
 use std::sync::Arc;
 pub(crate) use tracking::Tracking;
 pub use tracking::TrackingSettings;
-pub(crate) use waiting::{Waiter, Waiting};
+pub(crate) use waiting::{WaitList, Waiter};
 pub(crate) use watches::Watches;
 
 /// An out-of-band message for a client.
@@ -137,7 +137,7 @@ impl Namespace {
 }
 
 /// A removed value that takes long to free.
-pub(crate) type Gone = Box<dyn fmt::Debug + Send>;
+pub(crate) type RemovedValue = Box<dyn fmt::Debug + Send>;
 
 #[derive(Debug)]
 pub(crate) struct EngineContext {
@@ -160,7 +160,7 @@ pub(crate) struct EngineContext {
     pub(crate) heaviest: usize,
     /// The length of the longest key in that time.
     pub(crate) longest_key: usize,
-    pub(crate) discarded: Vec<Gone>,
+    pub(crate) discarded: Vec<RemovedValue>,
     pub(crate) discarded_bytes: usize,
     pub(crate) namespaces: Vec<Namespace>,
     has_durable: bool,
@@ -180,7 +180,7 @@ pub(crate) struct EngineContext {
     pub(crate) hub: Hub,
     pub(crate) watches: Watches,
     pub(crate) tracking: Tracking,
-    pub(crate) waiting: Waiting,
+    pub(crate) waiting: WaitList,
     pub(crate) queues: Queues,
     pub(crate) leases: Leases,
     /// `notify-keyspace-events`.
@@ -225,7 +225,7 @@ impl EngineContext {
             hub: Hub::default(),
             watches: Watches::default(),
             tracking: Tracking::new(keys_bytes_max),
-            waiting: Waiting::default(),
+            waiting: WaitList::default(),
             queues: Queues::default(),
             leases: Leases::new(keys_bytes_max),
             notices: String::new(),
@@ -259,7 +259,8 @@ impl EngineContext {
     /// Releases the working memory when the command has ended.
     pub(crate) fn return_memory(&mut self) {
         if self.borrowed > 0 {
-            (self.borrowed, self.loan) = (0, None);
+            self.borrowed = 0;
+            self.loan = None;
         }
     }
 
@@ -307,7 +308,8 @@ impl EngineContext {
 
     pub(crate) fn make_durable(&mut self, database: DatabaseId) {
         if let Some(is_durable) = self.durable_databases.get_mut(database.0) {
-            (*is_durable, self.has_durable) = (true, true);
+            *is_durable = true;
+            self.has_durable = true;
         }
     }
 
@@ -328,7 +330,8 @@ impl EngineContext {
 
     /// Sets whether the following changes and published messages can be undone.
     pub(crate) fn set_undoable(&mut self, is_undoable: bool) {
-        (self.journal.is_undoable, self.outbox.is_revocable) = (is_undoable, is_undoable);
+        self.journal.is_undoable = is_undoable;
+        self.outbox.is_revocable = is_undoable;
     }
 
     pub(crate) fn save_counts(&mut self) {
@@ -341,7 +344,9 @@ impl EngineContext {
     pub(crate) fn restore_counts(&mut self) {
         let namespaces = self.namespaces.iter_mut().map(|namespace| &mut namespace.counts);
         for (counts, before) in std::iter::once(&mut self.counts).chain(namespaces).zip(&self.counts_before) {
-            (counts.hits, counts.misses, counts.expired) = (before.hits, before.misses, before.expired);
+            counts.hits = before.hits;
+            counts.misses = before.misses;
+            counts.expired = before.expired;
         }
     }
 
@@ -358,7 +363,8 @@ impl EngineContext {
     pub(crate) fn charge(&mut self, key: &[u8], before: usize, after: usize) {
         self.heaviest = self.heaviest.max(after);
         let shift = |bytes: &mut u64| {
-            let (before, after) = (u64::try_from(before).unwrap_or(0), u64::try_from(after).unwrap_or(0));
+            let before = u64::try_from(before).unwrap_or(0);
+            let after = u64::try_from(after).unwrap_or(0);
             *bytes = (*bytes + after).saturating_sub(before);
         };
         shift(&mut self.counts.bytes);
@@ -414,7 +420,8 @@ impl EngineContext {
         if !is_enabled(class.flag()) && (class == Class::New || !is_enabled('A')) {
             return;
         }
-        let (by_key, by_event) = (is_enabled('K'), is_enabled('E'));
+        let by_key = is_enabled('K');
+        let by_event = is_enabled('E');
         let number = database.0;
         if by_key {
             let channel = [format!("__keyspace@{number}__:").as_bytes(), key].concat();

@@ -13,12 +13,12 @@ mod rewrite;
 use crate::changes::write_text;
 use crate::context::{Class, EngineContext};
 use crate::database_id::DatabaseId;
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 use crate::error::CommandError;
 use crate::journal::Undo;
 use crate::journal::record::{Key, Record};
 use crate::limits::{CLAIM_BYTES_MAX, NEVER, SWEPT_FIELDS};
-use crate::recorder::{Recorded, Recorder};
+use crate::recorder::{RecordedCollection, Recorder};
 use crate::table::Table;
 use crate::value::{Hash, Kind, Value};
 use crate::weight::{Weigh, allocated};
@@ -49,11 +49,11 @@ impl Weigh for Entry {
 impl Entry {
     /// Whether it has expired, or all its fields have.
     pub(crate) fn is_over(&self, now_ms: u64) -> bool {
-        self.expires_at <= now_ms || Hash::of(&self.value).is_some_and(|hash| hash.last_time() <= now_ms)
+        self.expires_at <= now_ms || Hash::from_value(&self.value).is_some_and(|hash| hash.last_time() <= now_ms)
     }
 
     fn first_field_time(&self) -> u64 {
-        Hash::of(&self.value).map_or(NEVER, Hash::first_time)
+        Hash::from_value(&self.value).map_or(NEVER, Hash::first_time)
     }
 
     /// Its current use count, which decays by one for each idle minute.
@@ -77,7 +77,7 @@ impl Entry {
 
 /// What to do about a key that is not there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Missing {
+pub(crate) enum MissingKeyPolicy {
     Create,
     Leave,
 }
@@ -128,23 +128,23 @@ impl Database {
     /// The slot of a key that exists and has not expired.
     pub(crate) fn live(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<u32> {
         ctx.has_used_durable |= ctx.is_durable(self.id, key);
-        let place = self.keys.find(key)?;
-        let (_, entry) = self.keys.at(place)?;
+        let index = self.keys.find(key)?;
+        let (_, entry) = self.keys.at(index)?;
         if entry.expires_at <= ctx.now_ms {
-            self.expire(ctx, place);
+            self.expire(ctx, index);
             return None;
         }
         if self.has_field_times && entry.first_field_time() <= ctx.now_ms {
-            self.expire_fields(ctx, (place, key), usize::MAX);
+            self.expire_fields(ctx, (index, key), usize::MAX);
             return self.keys.find(key);
         }
-        Some(place)
+        Some(index)
     }
 
     /// Removes at most `most` expired fields of the hash at a place, and returns how many.
     #[cold]
-    fn expire_fields(&mut self, ctx: &mut EngineContext, (place, key): (u32, &[u8]), most: usize) -> usize {
-        let expired = self.edit_at(ctx, (place, key), |hash: &mut Hash, ctx| {
+    fn expire_fields(&mut self, ctx: &mut EngineContext, (index, key): (u32, &[u8]), most: usize) -> usize {
+        let expired = self.edit_at(ctx, (index, key), |hash: &mut Hash, ctx| {
             let before = hash.len();
             hash.expire(ctx.now_ms, most);
             before - hash.len()
@@ -156,8 +156,8 @@ impl Database {
         expired.ok().flatten().unwrap_or(0)
     }
 
-    fn expire(&mut self, ctx: &mut EngineContext, place: u32) {
-        if let Some(key) = self.remove_at(ctx, place) {
+    fn expire(&mut self, ctx: &mut EngineContext, index: u32) {
+        if let Some(key) = self.remove_at(ctx, index) {
             ctx.counts.expired += 1;
             ctx.changed(self.id, &key, Class::Expired, "expired");
         }
@@ -165,8 +165,8 @@ impl Database {
 
     /// What is known of a key, without counting a use.
     pub(crate) fn peek(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<&Entry> {
-        let place = self.live(ctx, key)?;
-        self.keys.at(place).map(|(_, entry)| entry)
+        let index = self.live(ctx, key)?;
+        self.keys.at(index).map(|(_, entry)| entry)
     }
 
     pub(crate) fn contains(&mut self, ctx: &mut EngineContext, key: &[u8]) -> bool {
@@ -175,12 +175,12 @@ impl Database {
 
     /// The value of a key, as commands that read it see it.
     pub(crate) fn value(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<&Value> {
-        let Some(place) = self.live(ctx, key) else {
+        let Some(index) = self.live(ctx, key) else {
             ctx.note_read(key, false);
             return None;
         };
         ctx.note_read(key, true);
-        let entry = self.keys.at_mut(place)?;
+        let entry = self.keys.at_mut(index)?;
         entry.note_use(ctx);
         Some(&entry.value)
     }
@@ -189,20 +189,20 @@ impl Database {
     pub(crate) fn read<K: Kind>(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Result<Option<&K>, CommandError> {
         match self.value(ctx, key) {
             None => Ok(None),
-            Some(value) => K::of(value).map(Some).ok_or(CommandError::WrongType),
+            Some(value) => K::from_value(value).map(Some).ok_or(CommandError::WrongType),
         }
     }
 
     /// Changes the value of a key. A collection that is empty afterwards is gone.
-    pub(crate) fn edit<K: Kind + Recorded, R>(
+    pub(crate) fn edit<K: Kind + RecordedCollection, R>(
         &mut self,
         ctx: &mut EngineContext,
         key: &[u8],
-        missing: Missing,
+        missing: MissingKeyPolicy,
         work: impl FnOnce(&mut K, &mut EngineContext) -> R,
     ) -> Result<Option<R>, CommandError> {
-        let Some(place) = self.live(ctx, key) else {
-            if missing == Missing::Leave {
+        let Some(index) = self.live(ctx, key) else {
+            if missing == MissingKeyPolicy::Leave {
                 return Ok(None);
             }
             let mut fresh = K::fresh(self.seed);
@@ -212,30 +212,30 @@ impl Database {
             }
             return Ok(Some(outcome));
         };
-        self.edit_at(ctx, (place, key), work)
+        self.edit_at(ctx, (index, key), work)
     }
 
-    fn edit_at<K: Kind + Recorded, R>(
+    fn edit_at<K: Kind + RecordedCollection, R>(
         &mut self,
         ctx: &mut EngineContext,
-        (place, key): (u32, &[u8]),
+        (index, key): (u32, &[u8]),
         work: impl FnOnce(&mut K, &mut EngineContext) -> R,
     ) -> Result<Option<R>, CommandError> {
-        let Some(entry) = self.keys.at_mut(place) else { return Ok(None) };
+        let Some(entry) = self.keys.at_mut(index) else { return Ok(None) };
         let before = entry.value.weight();
         let logged = ctx.is_logged(self.id, key).then(|| entry.value.size());
-        let own = K::of_mut(&mut entry.value).ok_or(CommandError::WrongType)?;
-        *own.recorder() = ctx.journal.begin_edit(self.id, key, logged);
-        let outcome = work(own, ctx);
-        ctx.journal.end_edit(self.id, key, std::mem::take(own.recorder()));
-        let is_gone = own.is_gone();
+        let typed = K::from_value_mut(&mut entry.value).ok_or(CommandError::WrongType)?;
+        *typed.recorder() = ctx.journal.begin_edit(self.id, key, logged);
+        let outcome = work(typed, ctx);
+        ctx.journal.end_edit(self.id, key, std::mem::take(typed.recorder()));
+        let is_gone = typed.is_gone();
         self.has_field_times |= entry.first_field_time() != NEVER;
         let after = entry.value.weight();
         entry.note_use(ctx);
         self.keys.reweigh(before, after);
         ctx.charge(key, before, after);
         if is_gone {
-            self.remove_at(ctx, place);
+            self.remove_at(ctx, index);
         }
         Ok(Some(outcome))
     }
@@ -250,7 +250,9 @@ impl Database {
         };
         let logged = ctx.is_logged(self.id, key).then_some(size);
         let mut recorder = ctx.journal.begin_edit(self.id, key, logged);
-        self.change(ctx, key, |value| Vec::of_mut(value).map(|text| write_text(text, &mut recorder, begin, part)));
+        self.change(ctx, key, |value| {
+            Vec::from_value_mut(value).map(|text| write_text(text, &mut recorder, begin, part))
+        });
         ctx.journal.end_edit(self.id, key, recorder);
         size.max(begin + part.len())
     }
@@ -262,7 +264,7 @@ impl Database {
         key: &[u8],
         work: impl FnOnce(&mut Value) -> R,
     ) -> Option<R> {
-        let entry = self.keys.find(key).and_then(|place| self.keys.at_mut(place))?;
+        let entry = self.keys.find(key).and_then(|index| self.keys.at_mut(index))?;
         let before = entry.value.weight();
         let outcome = work(&mut entry.value);
         self.has_field_times |= entry.first_field_time() != NEVER;
@@ -274,9 +276,9 @@ impl Database {
 
     /// Sets the value and expiry time of a key, whatever it held.
     pub(crate) fn put(&mut self, ctx: &mut EngineContext, key: &[u8], value: Value, expires_at: u64) {
-        let Some(place) = self.keys.find(key) else { return self.add(ctx, key, value, expires_at) };
+        let Some(index) = self.keys.find(key) else { return self.add(ctx, key, value, expires_at) };
         let after = value.weight();
-        let Some(entry) = self.keys.at_mut(place) else { return };
+        let Some(entry) = self.keys.at_mut(index) else { return };
         let before = entry.value.weight();
         if ctx.is_logged(self.id, key) {
             ctx.journal.log_put(self.id, key, &value, expires_at);
@@ -296,7 +298,7 @@ impl Database {
 
     /// Sets a string and its expiry time, reusing the allocation if it fits.
     pub(crate) fn put_text(&mut self, ctx: &mut EngineContext, key: &[u8], text: &[u8], expires_at: u64) {
-        let entry = self.keys.find(key).and_then(|place| self.keys.at_mut(place));
+        let entry = self.keys.find(key).and_then(|index| self.keys.at_mut(index));
         if let Some(entry) = entry
             && entry.expires_at == expires_at
             && !ctx.journal.is_undoable
@@ -342,13 +344,13 @@ impl Database {
     }
 
     /// Sets the expiry time of an existing key.
-    pub(crate) fn set_time(&mut self, ctx: &mut EngineContext, place: u32, expires_at: u64) {
-        let Some(entry) = self.keys.at_mut(place) else { return };
+    pub(crate) fn set_time(&mut self, ctx: &mut EngineContext, index: u32, expires_at: u64) {
+        let Some(entry) = self.keys.at_mut(index) else { return };
         let before = std::mem::replace(&mut entry.expires_at, expires_at);
         // Redisson's locks are hashes, which get their time after they were created.
         entry.is_claim |= matches!(entry.value, Value::Hash(_)) && is_claim(ctx, &entry.value, expires_at);
         self.expiring = self.expiring + usize::from(expires_at != NEVER) - usize::from(before != NEVER);
-        let Some((key, entry)) = self.keys.at(place) else { return };
+        let Some((key, entry)) = self.keys.at(index) else { return };
         if expires_at != NEVER && matches!(entry.value, Value::List(_)) {
             ctx.queues.note_expiring(self.id, key);
         }
@@ -362,20 +364,20 @@ impl Database {
 
     /// Removes a key, and tells whether it was there.
     pub(crate) fn remove(&mut self, ctx: &mut EngineContext, key: &[u8]) -> bool {
-        let place = self.live(ctx, key);
-        place.is_some_and(|place| self.remove_at(ctx, place).is_some())
+        let index = self.live(ctx, key);
+        index.is_some_and(|index| self.remove_at(ctx, index).is_some())
     }
 
     /// Removes a key, even one that has expired, and notifies no client.
     pub(crate) fn delete(&mut self, ctx: &mut EngineContext, key: &[u8]) {
-        if let Some(place) = self.keys.find(key) {
-            self.remove_at(ctx, place);
+        if let Some(index) = self.keys.find(key) {
+            self.remove_at(ctx, index);
         }
     }
 
     /// Removes the key at a place, and returns its name.
-    pub(crate) fn remove_at(&mut self, ctx: &mut EngineContext, place: u32) -> Option<Box<[u8]>> {
-        let (key, entry) = self.detach(ctx, place)?;
+    pub(crate) fn remove_at(&mut self, ctx: &mut EngineContext, index: u32) -> Option<Box<[u8]>> {
+        let (key, entry) = self.detach(ctx, index)?;
         if ctx.is_logged(self.id, &key) {
             ctx.journal.log(&Record::Delete { key: (self.id, &key) });
         }
@@ -385,8 +387,8 @@ impl Database {
 
     /// Takes a key out, even one that has expired. [`Database::put_moved`] must follow, which records the move.
     pub(crate) fn take(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<Entry> {
-        let place = self.keys.find(key)?;
-        self.detach(ctx, place).map(|(_, entry)| entry)
+        let index = self.keys.find(key)?;
+        self.detach(ctx, index).map(|(_, entry)| entry)
     }
 
     /// Sets a key to what was taken from another.
@@ -406,8 +408,8 @@ impl Database {
         self.copy_again(ctx, key);
     }
 
-    fn detach(&mut self, ctx: &mut EngineContext, place: u32) -> Option<(Box<[u8]>, Entry)> {
-        let (key, entry) = self.keys.detach(place)?;
+    fn detach(&mut self, ctx: &mut EngineContext, index: u32) -> Option<(Box<[u8]>, Entry)> {
+        let (key, entry) = self.keys.detach(index)?;
         ctx.charge(&key, frame_bytes(&key) + entry.weight(), 0);
         self.expiring -= usize::from(entry.expires_at != NEVER);
         self.texts -= usize::from(is_evictable_text(ctx, self.id, &key, &entry));
@@ -427,7 +429,8 @@ impl Database {
         } else {
             ctx.discard_all(keys);
         }
-        (self.expiring, self.texts) = (0, 0);
+        self.expiring = 0;
+        self.texts = 0;
     }
 
     /// Undoes [`Database::clear`].
@@ -454,19 +457,19 @@ impl Database {
         if self.texts == 0 {
             return None;
         }
-        let mut places =
-            (self.text_at..self.keys.places()).chain(0..self.text_at).filter_map(|at| u32::try_from(at).ok());
+        let mut positions =
+            (self.text_at..self.keys.positions()).chain(0..self.text_at).filter_map(|at| u32::try_from(at).ok());
         let is_text = |(key, entry): (&[u8], &Entry)| is_evictable_text(ctx, self.id, key, entry);
-        let place = places.find(|place| self.keys.at(*place).is_some_and(is_text))?;
-        self.text_at = usize::try_from(place).unwrap_or(0);
-        Some(place)
+        let index = positions.find(|index| self.keys.at(*index).is_some_and(is_text))?;
+        self.text_at = usize::try_from(index).unwrap_or(0);
+        Some(index)
     }
 
     /// Shows the allocations of its keys to the defragmenter, and returns whether all were shown.
     pub(crate) fn relocate(
         &mut self,
-        keys: &mut Remaining,
-        elements: &mut Remaining,
+        keys: &mut RemainingIndexes,
+        elements: &mut RemainingIndexes,
         defragmenter: &mut Defragmenter,
     ) -> bool {
         self.keys.relocate(keys, defragmenter, |defragmenter, _, entry| {
@@ -483,24 +486,26 @@ impl Database {
         if self.expiring == 0 && !self.has_field_times {
             return false;
         }
-        let places = self.keys.places();
-        let begin = if self.sweep_at < places { self.sweep_at } else { 0 };
-        let end = places.min(begin + count);
+        let positions = self.keys.positions();
+        let begin = if self.sweep_at < positions { self.sweep_at } else { 0 };
+        let end = positions.min(begin + count);
         let range = u32::try_from(begin).unwrap_or(0)..u32::try_from(end).unwrap_or(0);
         let next_time =
             |entry: &Entry| entry.expires_at.min(if self.has_field_times { entry.first_field_time() } else { NEVER });
-        let is_over = |place: &u32| self.keys.at(*place).is_some_and(|(_, entry)| next_time(entry) <= ctx.now_ms);
-        let over: Vec<Box<[u8]>> =
-            range.filter(is_over).filter_map(|place| self.keys.at(place)).map(|(key, _)| key.into()).collect();
+        let over: Vec<Box<[u8]>> = range
+            .filter(|index| self.keys.at(*index).is_some_and(|(_, entry)| next_time(entry) <= ctx.now_ms))
+            .filter_map(|index| self.keys.at(index))
+            .map(|(key, _)| key.into())
+            .collect();
         self.sweep_at = end;
         let mut fields_left = SWEPT_FIELDS;
         for key in &over {
             // By name, because removing one may move the others.
-            let Some(place) = self.keys.find(key) else { continue };
-            if self.keys.at(place).is_some_and(|(_, entry)| entry.expires_at <= ctx.now_ms) {
-                self.expire(ctx, place);
+            let Some(index) = self.keys.find(key) else { continue };
+            if self.keys.at(index).is_some_and(|(_, entry)| entry.expires_at <= ctx.now_ms) {
+                self.expire(ctx, index);
             } else if fields_left > 0 {
-                fields_left -= self.expire_fields(ctx, (place, key), fields_left);
+                fields_left -= self.expire_fields(ctx, (index, key), fields_left);
             }
         }
         if fields_left == 0 {
@@ -531,6 +536,6 @@ fn is_evictable_text(ctx: &EngineContext, id: DatabaseId, key: &[u8], entry: &En
 /// The memory of a key, excluding its value.
 fn frame_bytes(key: &[u8]) -> usize {
     /// Its slots in the table and in the index, including the spare capacity of both.
-    const PLACES: usize = size_of::<Entry>() + 16 + 24;
-    allocated(key.len()) + PLACES
+    const POSITIONS: usize = size_of::<Entry>() + 16 + 24;
+    allocated(key.len()) + POSITIONS
 }

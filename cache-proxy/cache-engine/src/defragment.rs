@@ -45,14 +45,14 @@ pub struct Defragmenter {
 /// How far a walk through one engine has come.
 #[derive(Debug, Default)]
 pub struct Progress {
-    pub(crate) databases: Remaining,
-    pub(crate) keys: Remaining,
-    pub(crate) elements: Remaining,
+    pub(crate) databases: RemainingIndexes,
+    pub(crate) keys: RemainingIndexes,
+    pub(crate) elements: RemainingIndexes,
 }
 
 /// The indexes below this one are still to be visited; `None` before the first. A walk goes downwards, because removals move
 /// entries only to lower indexes.
-pub(crate) type Remaining = Option<usize>;
+pub(crate) type RemainingIndexes = Option<usize>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Page {
@@ -67,7 +67,7 @@ struct PageUse {
 }
 
 impl Page {
-    fn of(address: usize, block_bytes: usize) -> Option<Page> {
+    fn new(address: usize, block_bytes: usize) -> Option<Page> {
         let (_, bytes) = PAGES.into_iter().find(|(largest, _)| (1..=*largest).contains(&block_bytes))?;
         Some(Page { address: address & !(bytes - 1), bytes })
     }
@@ -99,7 +99,7 @@ impl Defragmenter {
     /// Calls `visit` for the remaining indexes below `len`, until the step is over. `visit` and the walk return whether they are done.
     pub(crate) fn walk(
         &mut self,
-        remaining: &mut Remaining,
+        remaining: &mut RemainingIndexes,
         len: usize,
         mut visit: impl FnMut(&mut Defragmenter, usize) -> bool,
     ) -> bool {
@@ -117,7 +117,7 @@ impl Defragmenter {
     /// Counts an allocation in the first walk, and moves it in the second if its page is to be emptied.
     pub(crate) fn visit(&mut self, allocation: &mut impl Allocation) {
         let bytes = allocation.bytes();
-        let Some(page) = Page::of(allocation.address(), bytes) else { return };
+        let Some(page) = Page::new(allocation.address(), bytes) else { return };
         self.effort += 1;
         if !self.is_moving {
             let entry = self.pages.entry(page.hash(), |used| used.page == page, |used| used.page.hash());
@@ -125,7 +125,7 @@ impl Defragmenter {
                 allocated(bytes).next_multiple_of(16);
         } else if self.pages.find(page.hash(), |used| used.page == page).is_some() {
             *allocation = allocation.moved();
-            self.keep(Page::of(allocation.address(), bytes).unwrap_or(page));
+            self.keep(Page::new(allocation.address(), bytes).unwrap_or(page));
             self.effort += MOVE_EFFORT + bytes / BYTES_PER_EFFORT;
             self.moved_bytes += bytes as u64;
         }
@@ -210,13 +210,13 @@ impl<T: Copy> Allocation for HashTable<T> {
 
 /// Estimates the bytes that an engine has freed, which tells its owner when a round may be worthwhile.
 #[derive(Debug, Default)]
-pub(crate) struct Freed {
+pub(crate) struct FreedBytes {
     /// The memory of the keys at the last call.
     keys_bytes: u64,
     pub(crate) bytes: u64,
 }
 
-impl Freed {
+impl FreedBytes {
     /// If the keys take exactly as much as before, blocks were at most replaced by blocks of their size, which leaves no holes.
     pub(crate) fn is_changed(&self, keys_bytes: u64) -> bool {
         keys_bytes != self.keys_bytes

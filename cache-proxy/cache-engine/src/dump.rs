@@ -74,11 +74,15 @@ pub(crate) fn encode(value: &Value) -> Vec<u8> {
         }
         Value::List(list) => {
             begin(LIST, list.len());
-            list.elements().iter().for_each(|element| put(&mut out, element));
+            for element in list.elements().iter() {
+                put(&mut out, element);
+            }
         }
         Value::Set(set) => {
             begin(SET, set.len());
-            set.keys().for_each(|member| put(&mut out, member));
+            for member in set.keys() {
+                put(&mut out, member);
+            }
         }
         Value::Stream(stream) => {
             out.push(streams::WITH_COUNTERS);
@@ -88,26 +92,26 @@ pub(crate) fn encode(value: &Value) -> Vec<u8> {
             out.push(HASH_WITH_TIMES);
             out.extend_from_slice(&hash.first_time().to_le_bytes());
             put_length(&mut out, hash.len());
-            hash.iter().for_each(|(field, value)| {
-                let time = hash.time_of(field);
+            for (field, value) in hash.iter() {
+                let time = hash.time(field);
                 put_number(&mut out, if time == NEVER { 0 } else { time - hash.first_time() + 1 });
                 put(&mut out, field);
                 put(&mut out, value);
-            });
+            }
         }
         Value::Hash(hash) => {
             begin(HASH, hash.len());
-            hash.iter().for_each(|(field, value)| {
+            for (field, value) in hash.iter() {
                 put(&mut out, field);
                 put(&mut out, value);
-            });
+            }
         }
         Value::Sorted(set) => {
             begin(SORTED, set.len());
-            set.iter().for_each(|(member, score)| {
+            for (member, score) in set.iter() {
                 put(&mut out, member);
                 out.extend_from_slice(&score.to_le_bytes());
-            });
+            }
         }
     }
     let version = if out.first() == Some(&HASH_WITH_TIMES) { VERSION_WITH_TIMES } else { VERSION };
@@ -160,8 +164,8 @@ pub(crate) fn measure(value: &[u8]) -> Option<usize> {
     }
     let mut bytes = 0usize;
     elements(value, &mut |element| {
-        let own = if let Element::Text(text) = element { text.len() } else { 0 };
-        bytes = bytes.saturating_add(own + ARGUMENT_FRAME_BYTES);
+        let text_bytes = if let Element::Text(text) = element { text.len() } else { 0 };
+        bytes = bytes.saturating_add(text_bytes + ARGUMENT_FRAME_BYTES);
     })?;
     Some(bytes)
 }
@@ -177,7 +181,9 @@ fn timed_fields(kind: u8, reader: &mut DumpReader<'_>, each: &mut dyn FnMut(Elem
     let mut give = |field: &[u8], value: &[u8], time: Option<u64>| {
         each(Element::Text(field));
         each(Element::Text(value));
-        time.into_iter().for_each(|time| each(Element::Time(time.min(FIELD_TIME_MS_MAX))));
+        for time in time {
+            each(Element::Time(time.min(FIELD_TIME_MS_MAX)));
+        }
     };
     if kind == VALKEY_HASH_WITH_TIMES {
         for _ in 0..reader.count()? {
@@ -232,7 +238,8 @@ fn elements(value: &[u8], each: &mut dyn FnMut(Element<'_>)) -> Option<()> {
         HASH_LISTPACK => listpack(&reader.text()?, &mut |text| each(Element::Text(text)))?,
         SORTED_ZIPLIST | SORTED_LISTPACK => {
             let read = if *kind == SORTED_ZIPLIST { ziplist } else { listpack };
-            let (mut is_score, mut is_right) = (false, true);
+            let mut is_score = false;
+            let mut is_right = true;
             read(&reader.text()?, &mut |text| {
                 match parse_float(text).filter(|_| is_score) {
                     Some(score) => each(Element::Score(score)),
@@ -275,9 +282,9 @@ pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
     };
     match *value.first()? {
         TEXT => {
-            let mut own = Vec::new();
-            texts(&mut |text| own = text.to_vec())?;
-            Some(own.wrap())
+            let mut elements = Vec::new();
+            texts(&mut |text| elements = text.to_vec())?;
+            Some(elements.wrap())
         }
         LIST | LIST_ZIPLIST | LIST_OF_ZIPLISTS | LIST_OF_LISTPACKS => {
             let mut list = List::default();
@@ -292,13 +299,18 @@ pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
             (!set.is_gone()).then(|| set.wrap())
         }
         HASH | HASH_ZIPLIST | HASH_LISTPACK | VALKEY_HASH_WITH_TIMES | HASH_WITH_TIMES | HASH_LISTPACK_WITH_TIMES => {
-            let (mut hash, mut field, mut lacks_value) = (Hash::new(seed), Vec::new(), false);
+            let mut hash = Hash::new(seed);
+            let mut field = Vec::new();
+            let mut lacks_value = false;
             elements(value, &mut |element| match element {
                 Element::Text(text) if lacks_value => {
                     hash.insert(&field, text.into());
                     lacks_value = false;
                 }
-                Element::Text(text) => (field, lacks_value) = (text.to_vec(), true),
+                Element::Text(text) => {
+                    field = text.to_vec();
+                    lacks_value = true;
+                }
                 Element::Time(time) => hash.set_time(&field, time),
                 Element::Score(_) => {}
             })?;
@@ -309,7 +321,8 @@ pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
             read_stream(value, Some(&mut stream)).map(|_| stream.wrap())
         }
         _ => {
-            let (mut set, mut member) = (SortedSet::new(seed), None::<Box<[u8]>>);
+            let mut set = SortedSet::new(seed);
+            let mut member = None::<Box<[u8]>>;
             elements(value, &mut |element| match (element, member.take()) {
                 (Element::Text(text), _) => member = Some(text.into()),
                 (Element::Score(score), Some(member)) => {
@@ -392,7 +405,8 @@ impl<'a> DumpReader<'a> {
                 Some(Cow::Owned(number.to_string().into_bytes()))
             }
             Length::Packed => {
-                let (packed_bytes, bytes) = (self.count()?, self.count()?);
+                let packed_bytes = self.count()?;
+                let bytes = self.count()?;
                 unpacked(self.take(packed_bytes)?, bytes).map(Cow::Owned)
             }
         }

@@ -7,9 +7,9 @@ mod observers;
 mod undo;
 mod wide;
 
-pub use durable::{Replay, Restored};
+pub use durable::{Replay, RestoreReport};
 pub use effort::LONG_EFFORT;
-pub use eviction::Discarded;
+pub use eviction::DiscardedValues;
 pub use observers::HotKey;
 
 use crate::call::{Call, Stop};
@@ -19,7 +19,7 @@ use crate::commands::{self};
 use crate::context::{Counts, EngineContext, Namespace, PushMessage, Sign, Waiter};
 use crate::database::Database;
 use crate::database_id::DatabaseId;
-use crate::defragment::{Defragmenter, Freed, Progress};
+use crate::defragment::{Defragmenter, FreedBytes, Progress};
 use crate::error::CommandError;
 use crate::limits::{DATABASES, NEVER, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
@@ -47,7 +47,7 @@ pub struct Engine {
     ctx: EngineContext,
     memory: Share,
     shared: SharedMemory,
-    freed: Freed,
+    freed: FreedBytes,
 }
 
 impl Engine {
@@ -58,7 +58,7 @@ impl Engine {
             ctx: EngineContext::new(settings),
             memory: settings.memory.join(),
             shared: settings.memory.clone(),
-            freed: Freed::default(),
+            freed: FreedBytes::default(),
         }
     }
 
@@ -96,7 +96,7 @@ impl Engine {
             Some(Cut::TooLong) => Err(CommandError::ReplyTooLong.into()),
             Some(Cut::NoMemory) => Err(CommandError::NoMemory.into()),
             None if caller.may_wait && matches!(attempted, Err(Stop::Wait(_))) => {
-                self.make_room_for_notes(request).map_err(Stop::from).and(attempted)
+                self.free_capacity_for_notes(request).map_err(Stop::from).and(attempted)
             }
             None => attempted,
         };
@@ -140,7 +140,7 @@ impl Engine {
         }
         self.ctx.is_claiming =
             is_scripted || (command == Command::Set && request.from(3).any(|word| word.eq_ignore_ascii_case(b"nx")));
-        self.make_room_for(caller, command, request)?;
+        self.free_capacity_for(caller, command, request)?;
         self.ctx.tracking.author = caller.client;
         if let Some(handler) = commands::handler(command) {
             let Some(db) = self.databases.get_mut(caller.database) else {
@@ -153,8 +153,8 @@ impl Engine {
 
     fn note_readings(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
         let EngineContext { tracking, outbox, hub, .. } = &mut self.ctx;
-        for place in command.keys(request) {
-            tracking.note(caller.client, request.arg(place), hub, outbox);
+        for index in command.keys(request) {
+            tracking.note(caller.client, request.arg(index), hub, outbox);
         }
     }
 
@@ -164,8 +164,9 @@ impl Engine {
             waiting.is_awaited(id, key)
                 || self.databases.get(id.0).is_some_and(|database| database.keys().contains(key))
         };
-        for place in command.keys(request) {
-            let (id, name) = (DatabaseId(caller.database), request.arg(place));
+        for index in command.keys(request) {
+            let id = DatabaseId(caller.database);
+            let name = request.arg(index);
             let entry = || self.databases.get(id.0).and_then(|database| database.keys().get(name));
             if command.flags().blocks() {
                 queues.note(id, name, is_used);
@@ -179,7 +180,7 @@ impl Engine {
 
     fn wait(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
         let database = DatabaseId(caller.database);
-        let keys = command.keys(request).into_iter().map(|place| (database, request.arg(place).into())).collect();
+        let keys = command.keys(request).into_iter().map(|index| (database, request.arg(index).into())).collect();
         let is_claiming = stream_read(command, request).is_some_and(|read| read.claims_after_ms.is_some());
         let request = match self.database(caller.database) {
             Some(database) if command == Command::Xread => reads::resolved(database, request),
@@ -212,7 +213,8 @@ impl Engine {
 
     fn serve_waiter(&mut self, client: ClientId) {
         let Some(waiter) = self.ctx.waiting.get(client).cloned() else { return };
-        let (mut bytes, place) = (Vec::new(), self.ctx.outbox.len());
+        let mut bytes = Vec::new();
+        let index = self.ctx.outbox.len();
         let mut reply = Reply::new(&mut bytes, waiter.caller.protocol);
         let request = waiter.request.borrow();
         let reserved = self.reserve_copies(&waiter.caller, waiter.command, &request).map_err(Stop::from);
@@ -230,7 +232,7 @@ impl Engine {
             Err(Stop::Refused(error)) => reply.error(&error.to_string()),
         }
         self.ctx.waiting.end(client);
-        self.ctx.outbox.reply(place, client, bytes);
+        self.ctx.outbox.reply(index, client, bytes);
     }
 
     /// Whether a client stays blocked although a key holds another type. As in Redis it does, unless it has lost its
@@ -246,9 +248,8 @@ impl Engine {
 
     /// Reserves the reply of a blocked reader of streams: every reader gets a copy of the same entries.
     fn reserve_copies(&mut self, caller: &Caller, command: Command, request: &Request<'_>) -> Result<(), CommandError> {
-        let (Some(read), Some(database)) = (stream_read(command, request), self.database(caller.database)) else {
-            return Ok(());
-        };
+        let Some(read) = stream_read(command, request) else { return Ok(()) };
+        let Some(database) = self.database(caller.database) else { return Ok(()) };
         let bytes = read.checked_cost(database, &self.ctx)?.reply_bytes;
         if self.ctx.outbox.reserve(bytes) { Ok(()) } else { Err(CommandError::NoMemory) }
     }

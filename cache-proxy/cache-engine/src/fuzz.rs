@@ -8,7 +8,9 @@ use basics::{MIB, MemoryBudget};
 fn restore(records: &[u8]) -> (Engine, bool) {
     let memory = SharedMemory::new(MemoryBudget::new(64 * MIB), 32 * MIB, true);
     let mut engine = Engine::new(&EngineSettings { memory, namespaces: Vec::new(), seed: 7 });
-    (0..DATABASES).for_each(|database| engine.make_durable(database));
+    for database in 0..DATABASES {
+        engine.make_durable(database);
+    }
     let mut replay = Replay::default();
     replay.note_damage();
     let is_whole = engine.replay(records, &mut replay);

@@ -26,7 +26,9 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
 
 /// Matches by backtracking; `None` when the step budget is used up.
 fn by_trying(pattern: &[u8], text: &[u8], timeout: usize) -> Option<bool> {
-    let (mut pattern, mut text, mut timeout) = (pattern, text, timeout);
+    let mut pattern = pattern;
+    let mut text = text;
+    let mut timeout = timeout;
     // Where to resume when the text after the last star does not match: one byte later.
     let mut retry: Option<(&[u8], &[u8])> = None;
     loop {
@@ -45,12 +47,16 @@ fn by_trying(pattern: &[u8], text: &[u8], timeout: usize) -> Option<bool> {
         };
         timeout = timeout.checked_sub(1)?;
         match (step, &mut retry) {
-            (Some((rest, behind)), _) => (pattern, text) = (rest, behind),
+            (Some((rest, behind)), _) => {
+                pattern = rest;
+                text = behind;
+            }
             (None, Some((after_star, from))) => match from.split_first() {
                 None => return Some(false),
                 Some((_, later)) => {
                     *from = later;
-                    (pattern, text) = (after_star, later);
+                    pattern = after_star;
+                    text = later;
                 }
             },
             (None, None) => return Some(false),
@@ -120,7 +126,8 @@ impl Automaton {
         let mut automaton = Automaton { words, fits: vec![0; words * 256], stays: vec![0; words], signs: 0 };
         let mut rest = pattern;
         while let Some(first) = rest.first() {
-            let (word, bit) = (automaton.signs / 64, 1u64 << (automaton.signs % 64));
+            let word = automaton.signs / 64;
+            let bit = 1u64 << (automaton.signs % 64);
             if *first == b'*' {
                 set(&mut automaton.stays, word, bit);
                 rest = rest.get(1..).unwrap_or_default();
@@ -138,24 +145,24 @@ impl Automaton {
     }
 
     fn matches(&self, text: &[u8]) -> bool {
-        let mut places = vec![0u64; self.words];
-        set(&mut places, 0, 1);
+        let mut positions = vec![0u64; self.words];
+        set(&mut positions, 0, 1);
         for byte in text {
             let begin = usize::from(*byte) * self.words;
             let fits = self.fits.get(begin..begin + self.words).unwrap_or_default();
             let mut carry = 0;
-            for ((place, fits), stays) in places.iter_mut().zip(fits).zip(&self.stays) {
-                let moved = *place & fits;
-                *place = (*place & stays) | (moved << 1) | carry;
+            for ((index, fits), stays) in positions.iter_mut().zip(fits).zip(&self.stays) {
+                let moved = *index & fits;
+                *index = (*index & stays) | (moved << 1) | carry;
                 carry = moved >> 63;
             }
         }
-        places.get(self.signs / 64).is_some_and(|place| place & (1 << (self.signs % 64)) != 0)
+        positions.get(self.signs / 64).is_some_and(|index| index & (1 << (self.signs % 64)) != 0)
     }
 }
 
-fn set(words: &mut [u64], place: usize, bit: u64) {
-    if let Some(word) = words.get_mut(place) {
+fn set(words: &mut [u64], index: usize, bit: u64) {
+    if let Some(word) = words.get_mut(index) {
         *word |= bit;
     }
 }

@@ -7,10 +7,10 @@
 //! [`Database`](crate::database::Database) removes expired fields before a command sees the hash.
 
 use crate::changes::write_outcome;
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 use crate::encoding::{put_bytes, take_array, take_bytes};
 use crate::limits::NEVER;
-use crate::recorder::{Recorded, Recorder};
+use crate::recorder::{RecordedCollection, Recorder};
 use crate::table::Table;
 use crate::weight::allocated;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +74,7 @@ impl Hash {
     }
 
     /// When a field expires, in milliseconds since 1970, or [`NEVER`].
-    pub(crate) fn time_of(&self, field: &[u8]) -> u64 {
+    pub(crate) fn time(&self, field: &[u8]) -> u64 {
         self.times.as_ref().and_then(|times| times.by_field.get(field).copied()).unwrap_or(NEVER)
     }
 
@@ -96,13 +96,14 @@ impl Hash {
 
     /// Sets when a field expires, if it exists.
     pub(crate) fn set_time(&mut self, field: &[u8], time: u64) {
-        let former = self.time_of(field);
+        let former = self.time(field);
         if former == time || (time != NEVER && !self.contains(field)) {
             return;
         }
         self.fields.recorder.redo(|out| write_time(out, field, time));
         self.fields.recorder.undo(|out| write_time(out, field, former));
-        let (times, weight) = (self.times.get_or_insert_default(), TIME_BYTES + allocated(field.len()));
+        let times = self.times.get_or_insert_default();
+        let weight = TIME_BYTES + allocated(field.len());
         let name = times.by_field.remove_entry(field).map(|(name, _)| name);
         if let Some(name) = &name {
             times.by_time.remove(&(former, Arc::clone(name)));
@@ -129,9 +130,11 @@ impl Hash {
     }
 
     /// See [`Table::relocate`].
-    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+    pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
         self.fields.relocate(remaining, defragmenter, |defragmenter, _, value| {
-            value.into_iter().for_each(|value| defragmenter.visit(value));
+            for value in value {
+                defragmenter.visit(value);
+            }
             true
         })
     }
@@ -139,8 +142,12 @@ impl Hash {
     /// A copy for another key.
     pub(crate) fn copy(&self, seed: u64) -> Hash {
         let mut copy = Hash::new(seed);
-        self.iter().for_each(|(field, value)| copy.update(field, value.clone()));
-        self.times().for_each(|(time, field)| copy.set_time(field, time));
+        for (field, value) in self.iter() {
+            copy.update(field, value.clone());
+        }
+        for (time, field) in self.times() {
+            copy.set_time(field, time);
+        }
         copy
     }
 }
@@ -151,7 +158,7 @@ fn write_time(out: &mut Vec<u8>, field: &[u8], time: u64) {
     out.extend_from_slice(&time.to_le_bytes());
 }
 
-impl Recorded for Hash {
+impl RecordedCollection for Hash {
     fn recorder(&mut self) -> &mut Recorder {
         &mut self.fields.recorder
     }
@@ -177,12 +184,13 @@ impl Recorded for Hash {
     }
 
     fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        let (end, mut cursor) = (out.len().saturating_add(bytes_max), u64::try_from(cursor).ok()?);
+        let end = out.len().saturating_add(bytes_max);
+        let mut cursor = u64::try_from(cursor).ok()?;
         loop {
             cursor = self.scan(cursor, 1, &mut |field, value| {
                 write_outcome(out, field, Some(value));
-                if self.time_of(field) != NEVER {
-                    write_time(out, field, self.time_of(field));
+                if self.time(field) != NEVER {
+                    write_time(out, field, self.time(field));
                 }
             });
             if cursor == 0 || out.len() >= end {

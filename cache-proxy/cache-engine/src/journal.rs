@@ -15,7 +15,7 @@ use crate::changes;
 use crate::database::Entry;
 use crate::database_id::DatabaseId;
 use crate::limits::JOURNAL_BYTES_KEPT;
-use crate::recorder::{Edit, Recorded, Recorder};
+use crate::recorder::{Edit, RecordedCollection, Recorder};
 use crate::table::Table;
 use crate::value::{Kind, Value};
 use crate::weight::Weigh;
@@ -23,20 +23,20 @@ use record::Record;
 use std::collections::BTreeSet;
 
 /// A key of a database.
-pub(crate) type Named = (DatabaseId, Box<[u8]>);
+pub(crate) type DatabaseKey = (DatabaseId, Box<[u8]>);
 
 /// One step back.
 #[derive(Debug)]
 pub(crate) enum Undo {
     /// The key held this, or nothing.
-    Replaced(Named, Option<Entry>),
+    Replaced(DatabaseKey, Option<Entry>),
     /// The inverses of its changes begin here in [`Journal::inverses`].
-    Edited(Named, usize),
+    Edited(DatabaseKey, usize),
     /// The key had this expiry time.
-    Timed(Named, u64),
+    Timed(DatabaseKey, u64),
     Moved {
-        from: Named,
-        to: Named,
+        from: DatabaseKey,
+        to: DatabaseKey,
     },
     /// The database had these keys.
     Cleared(DatabaseId, Box<Table<Entry>>),
@@ -71,7 +71,7 @@ pub(crate) struct Journal {
     /// Inverse changes, each followed by the offset at which it begins.
     pub(crate) inverses: Vec<u8>,
     /// Watched keys that have changed since `begin`.
-    pub(crate) watched: BTreeSet<Named>,
+    pub(crate) watched: BTreeSet<DatabaseKey>,
     spare: Option<Box<Edit>>,
 }
 
@@ -129,7 +129,9 @@ impl Journal {
 
     /// Forgets what was noted for undo.
     pub(crate) fn close(&mut self) {
-        (self.is_undoable, self.begun_at, self.steps_bytes) = (false, None, 0);
+        self.is_undoable = false;
+        self.begun_at = None;
+        self.steps_bytes = 0;
         self.steps.clear();
         self.steps.shrink_to(JOURNAL_BYTES_KEPT / size_of::<Undo>());
         self.inverses.clear();
@@ -144,11 +146,11 @@ pub(crate) fn apply(value: &mut Value, mut changes: &[u8]) -> Option<()> {
     while !rest.is_empty() {
         match value {
             Value::Text(text) => changes::apply_to_text(text, rest),
-            Value::Hash(hash) => Recorded::apply(&mut **hash, rest),
-            Value::List(list) => Recorded::apply(&mut **list, rest),
-            Value::Set(set) => Recorded::apply(&mut **set, rest),
-            Value::Sorted(sorted) => Recorded::apply(&mut **sorted, rest),
-            Value::Stream(stream) => Recorded::apply(&mut **stream, rest),
+            Value::Hash(hash) => RecordedCollection::apply(&mut **hash, rest),
+            Value::List(list) => RecordedCollection::apply(&mut **list, rest),
+            Value::Set(set) => RecordedCollection::apply(&mut **set, rest),
+            Value::Sorted(sorted) => RecordedCollection::apply(&mut **sorted, rest),
+            Value::Stream(stream) => RecordedCollection::apply(&mut **stream, rest),
         }?;
     }
     Some(())
@@ -164,7 +166,7 @@ pub(crate) fn undo(value: &mut Value, mut inverses: &[u8], begin: usize) {
     }
 }
 
-/// [`Recorded::begin_copy`] for a value of any kind. A string has no pieces.
+/// [`RecordedCollection::begin_copy`] for a value of any kind. A string has no pieces.
 pub(crate) fn begin_copy(value: &mut Value) -> Option<Value> {
     Some(match value {
         Value::Text(_) => return None,
@@ -176,7 +178,7 @@ pub(crate) fn begin_copy(value: &mut Value) -> Option<Value> {
     })
 }
 
-/// [`Recorded::copy_piece`] for a value of any kind.
+/// [`RecordedCollection::copy_piece`] for a value of any kind.
 pub(crate) fn copy_piece(value: &mut Value, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
     match value {
         Value::Text(_) => None,

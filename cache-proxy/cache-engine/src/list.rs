@@ -5,9 +5,9 @@
 //!
 //! A long list is copied into the log as blanks, which later pieces fill in. Changes meanwhile apply to blanks as well.
 
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 use crate::encoding::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
-use crate::recorder::{Recorded, Recorder};
+use crate::recorder::{RecordedCollection, Recorder};
 use crate::weight::allocated;
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -44,7 +44,7 @@ pub(crate) struct List {
 
 impl List {
     /// A list whose elements are still to come.
-    pub(crate) fn of_blanks(count: usize) -> List {
+    pub(crate) fn for_blanks(count: usize) -> List {
         let elements = std::iter::repeat_n(Box::from(BLANK), count).collect();
         List { elements, payload_bytes: count * allocated(BLANK.len()), ..List::default() }
     }
@@ -62,10 +62,10 @@ impl List {
     }
 
     /// Shows its allocations to the defragmenter, and returns whether all were shown.
-    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
-        defragmenter.walk(remaining, self.elements.len(), |defragmenter, place| {
-            defragmenter.visit(&mut self.elements[place]);
-            if place == 0 {
+    pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
+        defragmenter.walk(remaining, self.elements.len(), |defragmenter, index| {
+            defragmenter.visit(&mut self.elements[index]);
+            if index == 0 {
                 defragmenter.visit(&mut self.elements);
             }
             true
@@ -80,46 +80,47 @@ impl List {
         self.remove_at(if end == End::Left { 0 } else { self.len().checked_sub(1)? })
     }
 
-    pub(crate) fn insert(&mut self, place: usize, element: &[u8]) {
+    pub(crate) fn insert(&mut self, index: usize, element: &[u8]) {
         let others = self.len();
-        self.recorder.redo(|out| write_element(out, INSERT, (place, others), element));
-        self.recorder.undo(|out| write_removal(out, (place, others), element));
+        self.recorder.redo(|out| write_element(out, INSERT, (index, others), element));
+        self.recorder.undo(|out| write_removal(out, (index, others), element));
         self.payload_bytes += allocated(element.len());
-        match place {
+        match index {
             0 => self.elements.push_front(element.into()),
-            _ if place == others => self.elements.push_back(element.into()),
-            _ => self.elements.insert(place, element.into()),
+            _ if index == others => self.elements.push_back(element.into()),
+            _ => self.elements.insert(index, element.into()),
         }
-        self.shift_uncopied(|bound| bound + usize::from(place < bound));
+        self.shift_uncopied(|bound| bound + usize::from(index < bound));
     }
 
-    fn remove_at(&mut self, place: usize) -> Option<Box<[u8]>> {
-        let element = match place {
+    fn remove_at(&mut self, index: usize) -> Option<Box<[u8]>> {
+        let element = match index {
             0 => self.elements.pop_front(),
-            _ if place + 1 == self.len() => self.elements.pop_back(),
-            _ => self.elements.remove(place),
+            _ if index + 1 == self.len() => self.elements.pop_back(),
+            _ => self.elements.remove(index),
         }?;
         let others = self.len();
-        self.recorder.redo(|out| write_removal(out, (place, others), &element));
-        self.recorder.undo(|out| write_element(out, INSERT, (place, others), &element));
+        self.recorder.redo(|out| write_removal(out, (index, others), &element));
+        self.recorder.undo(|out| write_element(out, INSERT, (index, others), &element));
         self.payload_bytes -= allocated(element.len());
-        self.shift_uncopied(|bound| bound - usize::from(place < bound));
+        self.shift_uncopied(|bound| bound - usize::from(index < bound));
         self.shrink();
         Some(element)
     }
 
-    pub(crate) fn set(&mut self, place: usize, element: &[u8]) {
+    pub(crate) fn set(&mut self, index: usize, element: &[u8]) {
         let others = self.len().saturating_sub(1);
-        let Some(slot) = self.elements.get_mut(place) else { return };
-        self.recorder.redo(|out| write_element(out, SET, (place, others), element));
-        self.recorder.undo(|out| write_element(out, SET, (place, others), slot));
+        let Some(slot) = self.elements.get_mut(index) else { return };
+        self.recorder.redo(|out| write_element(out, SET, (index, others), element));
+        self.recorder.undo(|out| write_element(out, SET, (index, others), slot));
         self.payload_bytes = self.payload_bytes - allocated(slot.len()) + allocated(element.len());
         *slot = element.into();
     }
 
     /// Keeps the elements from `begin` to before `end`.
     pub(crate) fn keep(&mut self, begin: usize, end: usize) {
-        let (length, elements) = (self.len(), &self.elements);
+        let length = self.len();
+        let elements = &self.elements;
         let end = end.min(length);
         let begin = begin.min(end);
         if end - begin == length {
@@ -146,51 +147,54 @@ impl List {
     /// Removes elements that equal `wanted`, at most `most` of them from one end, and returns how many.
     pub(crate) fn remove(&mut self, wanted: &[u8], from: End, most: usize) -> usize {
         let all = self.elements.iter().enumerate();
-        let equal = all.filter(|(_, element)| ***element == *wanted).map(|(place, _)| place);
-        let mut places: Vec<usize> =
+        let equal = all.filter(|(_, element)| ***element == *wanted).map(|(index, _)| index);
+        let mut positions: Vec<usize> =
             if from == End::Left { equal.take(most).collect() } else { equal.rev().take(most).collect() };
-        places.sort_unstable();
-        if places.len() <= SINGLY_REMOVED_MAX {
-            places.iter().rev().for_each(|place| drop(self.remove_at(*place)));
+        positions.sort_unstable();
+        if positions.len() <= SINGLY_REMOVED_MAX {
+            for index in positions.iter().rev() {
+                drop(self.remove_at(*index));
+            }
         } else {
-            self.remove_many(wanted, &places);
+            self.remove_many(wanted, &positions);
         }
-        places.len()
+        positions.len()
     }
 
     /// Removes an element from these places, which ascend.
-    fn remove_many(&mut self, element: &[u8], places: &[usize]) {
-        self.recorder.redo(|out| write_many(out, REMOVE_MANY, element, places));
-        self.recorder.undo(|out| write_many(out, INSERT_MANY, element, places));
-        let (mut place, mut next) = (0, places.iter().peekable());
-        self.elements.retain(|own| {
-            let is_removed = next.next_if_eq(&&place).is_some() && (**own == *element || **own == *BLANK);
-            self.payload_bytes -= if is_removed { allocated(own.len()) } else { 0 };
-            place += 1;
+    fn remove_many(&mut self, element: &[u8], positions: &[usize]) {
+        self.recorder.redo(|out| write_many(out, REMOVE_MANY, element, positions));
+        self.recorder.undo(|out| write_many(out, INSERT_MANY, element, positions));
+        let mut index = 0;
+        let mut next = positions.iter().peekable();
+        self.elements.retain(|candidate| {
+            let is_removed = next.next_if_eq(&&index).is_some() && (**candidate == *element || **candidate == *BLANK);
+            self.payload_bytes -= if is_removed { allocated(candidate.len()) } else { 0 };
+            index += 1;
             !is_removed
         });
-        self.shift_uncopied(|bound| bound - places.partition_point(|place| *place < bound));
+        self.shift_uncopied(|bound| bound - positions.partition_point(|index| *index < bound));
         self.shrink();
     }
 
     /// Undoes [`List::remove_many`].
-    fn insert_many(&mut self, element: &[u8], places: &[usize]) {
+    fn insert_many(&mut self, element: &[u8], positions: &[usize]) {
         let mut others = std::mem::take(&mut self.elements).into_iter();
-        for place in places {
-            self.elements.extend(others.by_ref().take(place.saturating_sub(self.elements.len())));
+        for index in positions {
+            self.elements.extend(others.by_ref().take(index.saturating_sub(self.elements.len())));
             self.elements.push_back(element.into());
         }
         self.elements.extend(others);
-        self.payload_bytes += allocated(element.len()) * places.len();
+        self.payload_bytes += allocated(element.len()) * positions.len();
     }
 
     /// The element with this checksum at `place`, or else the nearest one.
-    fn find(&self, place: usize, wanted: [u8; 4]) -> Option<usize> {
-        if self.elements.get(place).is_some_and(|own| **own == *BLANK) {
-            return Some(place);
+    fn find(&self, index: usize, wanted: [u8; 4]) -> Option<usize> {
+        if self.elements.get(index).is_some_and(|element| **element == *BLANK) {
+            return Some(index);
         }
-        let mut near = (0..=self.len()).flat_map(|distance| [place.wrapping_sub(distance), place + distance]);
-        near.find(|place| self.elements.get(*place).is_some_and(|own| checksum(own) == wanted))
+        let mut near = (0..=self.len()).flat_map(|distance| [index.wrapping_sub(distance), index + distance]);
+        near.find(|index| self.elements.get(*index).is_some_and(|element| checksum(element) == wanted))
     }
 
     fn shift_uncopied(&mut self, shift: impl Fn(usize) -> usize) {
@@ -204,27 +208,31 @@ impl List {
     }
 }
 
-impl Recorded for List {
+impl RecordedCollection for List {
     fn recorder(&mut self) -> &mut Recorder {
         &mut self.recorder
     }
 
     fn apply(&mut self, changes: &mut &[u8]) -> Option<()> {
-        let (kind, number) = (take_byte(changes)?, take_count(changes)?);
-        let place = |others: usize| if kind < FROM_RIGHT { number.min(others) } else { others.saturating_sub(number) };
+        let kind = take_byte(changes)?;
+        let number = take_count(changes)?;
+        let index = |others: usize| if kind < FROM_RIGHT { number.min(others) } else { others.saturating_sub(number) };
         let last = self.len().saturating_sub(1);
         match kind & !FROM_RIGHT {
-            INSERT => self.insert(place(self.len()), take_bytes(changes)?),
-            SET => self.set(place(last), take_bytes(changes)?),
-            REMOVE => drop(self.find(place(last), take_array(changes)?).and_then(|place| self.remove_at(place))),
+            INSERT => self.insert(index(self.len()), take_bytes(changes)?),
+            SET => self.set(index(last), take_bytes(changes)?),
+            REMOVE => drop(self.find(index(last), take_array(changes)?).and_then(|index| self.remove_at(index))),
             KEEP => self.keep(number, self.len().saturating_sub(take_count(changes)?)),
             many @ (INSERT_MANY | REMOVE_MANY) => {
-                let places: Vec<usize> = (0..number).map(|_| take_count(changes)).collect::<Option<_>>()?;
-                let element = take_bytes(changes).filter(|_| places.is_sorted_by(|first, next| first < next))?;
+                let positions: Vec<usize> = (0..number).map(|_| take_count(changes)).collect::<Option<_>>()?;
+                let element = take_bytes(changes)?;
+                if !positions.is_sorted_by(|first, next| first < next) {
+                    return None;
+                }
                 if many == INSERT_MANY {
-                    self.insert_many(element, &places)
+                    self.insert_many(element, &positions)
                 } else {
-                    self.remove_many(element, &places)
+                    self.remove_many(element, &positions)
                 }
             }
             _ => return None,
@@ -240,8 +248,8 @@ impl Recorded for List {
     fn copy_piece(&mut self, _: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
         let end = out.len().saturating_add(bytes_max);
         loop {
-            let place = self.uncopied.next()?;
-            write_element(out, SET, (place, self.len().saturating_sub(1)), self.elements.get(place)?);
+            let index = self.uncopied.next()?;
+            write_element(out, SET, (index, self.len().saturating_sub(1)), self.elements.get(index)?);
             if out.len() >= end {
                 return Some(0);
             }
@@ -255,25 +263,27 @@ fn checksum(element: &[u8]) -> [u8; 4] {
 }
 
 /// Writes the kind of a change, and the place of its element among the `others`.
-fn write_place(out: &mut Vec<u8>, kind: u8, (place, others): (usize, usize)) {
-    let (kind, distance) = if place * 2 <= others { (kind, place) } else { (kind | FROM_RIGHT, others - place) };
+fn write_position(out: &mut Vec<u8>, kind: u8, (index, others): (usize, usize)) {
+    let (kind, distance) = if index * 2 <= others { (kind, index) } else { (kind | FROM_RIGHT, others - index) };
     out.push(kind);
     put_count(out, distance);
 }
 
-fn write_element(out: &mut Vec<u8>, kind: u8, place: (usize, usize), element: &[u8]) {
-    write_place(out, kind, place);
+fn write_element(out: &mut Vec<u8>, kind: u8, index: (usize, usize), element: &[u8]) {
+    write_position(out, kind, index);
     put_bytes(out, element);
 }
 
-fn write_removal(out: &mut Vec<u8>, place: (usize, usize), element: &[u8]) {
-    write_place(out, REMOVE, place);
+fn write_removal(out: &mut Vec<u8>, index: (usize, usize), element: &[u8]) {
+    write_position(out, REMOVE, index);
     out.extend_from_slice(&checksum(element));
 }
 
-fn write_many(out: &mut Vec<u8>, kind: u8, element: &[u8], places: &[usize]) {
+fn write_many(out: &mut Vec<u8>, kind: u8, element: &[u8], positions: &[usize]) {
     out.push(kind);
-    put_count(out, places.len());
-    places.iter().for_each(|place| put_count(out, *place));
+    put_count(out, positions.len());
+    for index in positions.iter() {
+        put_count(out, *index);
+    }
     put_bytes(out, element);
 }

@@ -103,7 +103,8 @@ impl SharedMemory {
             let owed = account.debt.load(Ordering::Relaxed).saturating_add(part);
             account.held.load(Ordering::Relaxed).saturating_sub(owed)
         };
-        let furthest = accounts.iter().filter_map(Weak::upgrade).max_by_key(beyond).filter(|one| beyond(one) > 0);
+        let furthest =
+            accounts.iter().filter_map(Weak::upgrade).max_by_key(beyond).filter(|candidate| beyond(candidate) > 0);
         furthest.is_some_and(|account| {
             account.debt.fetch_add(bytes, Ordering::Relaxed);
             true
@@ -165,8 +166,10 @@ impl Share {
 
     fn pay(&mut self, bytes: u64) {
         if self.debt() > 0 {
-            let less = |debt: u64| Some(debt.saturating_sub(bytes));
-            let paid = self.account.debt.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
+            let paid = self
+                .account
+                .debt
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |debt: u64| Some(debt.saturating_sub(bytes)));
             debug_assert!(paid.is_ok(), "the update has no condition");
         }
         self.note();

@@ -3,15 +3,15 @@
 //! To take part, a collection
 //! - has a [`Recorder`] field, which is on only while `Database::edit` runs for a key that is recorded;
 //! - describes every mutation to it as bytes: the change ([`Recorder::redo`]) and its inverse ([`Recorder::undo`]);
-//! - implements [`Recorded`], whose `apply` reads those bytes. Undo and restart both go through it.
+//! - implements [`RecordedCollection`], whose `apply` reads those bytes. Undo and restart both go through it.
 
 /// A collection whose changes are recorded.
-pub(crate) trait Recorded {
+pub(crate) trait RecordedCollection {
     fn recorder(&mut self) -> &mut Recorder;
 
     /// Applies the change at the front of `changes`, and advances past it. `None` if the bytes are no change.
     ///
-    /// A change may meet a value that lacks elements: one that [`Recorded::copy_piece`] has not completed, or one whose
+    /// A change may meet a value that lacks elements: one that [`RecordedCollection::copy_piece`] has not completed, or one whose
     /// earlier changes were lost to damage. It then does what it can.
     fn apply(&mut self, changes: &mut &[u8]) -> Option<()>;
 

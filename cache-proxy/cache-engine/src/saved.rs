@@ -38,20 +38,32 @@ pub(crate) fn write(out: &mut Vec<u8>, value: &Value, expires_at: u64) {
     out.extend_from_slice(&(if expires_at == NEVER { 0 } else { expires_at }).to_le_bytes());
     match value {
         Value::Text(text) => put(out, text),
-        Value::Hash(hash) => hash.iter().for_each(|(field, value)| {
-            put(out, field);
-            put(out, value);
-            if kind == HASH_WITH_TIMES {
-                out.extend_from_slice(&hash.time_of(field).to_le_bytes());
+        Value::Hash(hash) => {
+            for (field, value) in hash.iter() {
+                put(out, field);
+                put(out, value);
+                if kind == HASH_WITH_TIMES {
+                    out.extend_from_slice(&hash.time(field).to_le_bytes());
+                }
             }
-        }),
+        }
         Value::Stream(stream) => stream.encode(out),
-        Value::List(list) => list.elements().iter().for_each(|element| put(out, element)),
-        Value::Set(set) => set.keys().for_each(|member| put(out, member)),
-        Value::Sorted(set) => set.iter().for_each(|(member, score)| {
-            out.extend_from_slice(&score.to_le_bytes());
-            put(out, member);
-        }),
+        Value::List(list) => {
+            for element in list.elements().iter() {
+                put(out, element);
+            }
+        }
+        Value::Set(set) => {
+            for member in set.keys() {
+                put(out, member);
+            }
+        }
+        Value::Sorted(set) => {
+            for (member, score) in set.iter() {
+                out.extend_from_slice(&score.to_le_bytes());
+                put(out, member);
+            }
+        }
     }
 }
 

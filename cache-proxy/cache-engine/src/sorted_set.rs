@@ -6,8 +6,8 @@
 //! Always true: `order` holds each place of `members` once, by score and then by the bytes of the member.
 
 use crate::changes::read_outcome;
-use crate::defragment::{Defragmenter, Remaining};
-use crate::recorder::{Recorded, Recorder};
+use crate::defragment::{Defragmenter, RemainingIndexes};
+use crate::recorder::{RecordedCollection, Recorder};
 use crate::table::Table;
 use std::cmp::Ordering;
 
@@ -15,15 +15,15 @@ use std::cmp::Ordering;
 const BLOCK_ENTRIES_MAX: usize = 512;
 
 #[derive(Debug, Clone, Copy)]
-struct Ranked {
+struct RankedMember {
     score: f64,
-    place: u32,
+    position: u32,
 }
 
 #[derive(Debug)]
 pub(crate) struct SortedSet {
     members: Table<f64>,
-    order: Vec<Vec<Ranked>>,
+    order: Vec<Vec<RankedMember>>,
 }
 
 /// A place in the order: the block, and the entry in it.
@@ -43,7 +43,7 @@ impl SortedSet {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.members.bytes() + self.len() * size_of::<Ranked>() * 3 / 2
+        self.members.bytes() + self.len() * size_of::<RankedMember>() * 3 / 2
     }
 
     pub(crate) fn members(&self) -> &Table<f64> {
@@ -56,12 +56,12 @@ impl SortedSet {
     }
 
     /// See [`Table::relocate`]. The order has no more blocks than the table has places, so one walk covers both.
-    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
-        self.members.relocate(remaining, defragmenter, |defragmenter, place, _| {
-            if let Some(block) = self.order.get_mut(place) {
+    pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
+        self.members.relocate(remaining, defragmenter, |defragmenter, index, _| {
+            if let Some(block) = self.order.get_mut(index) {
                 defragmenter.visit(block);
             }
-            if place == 0 {
+            if index == 0 {
                 defragmenter.visit(&mut self.order);
             }
             true
@@ -72,19 +72,19 @@ impl SortedSet {
         self.members.get(member).copied()
     }
 
-    fn member(&self, ranked: &Ranked) -> &[u8] {
-        self.members.at(ranked.place).map(|(member, _)| member).unwrap_or_default()
+    fn member(&self, ranked: &RankedMember) -> &[u8] {
+        self.members.at(ranked.position).map(|(member, _)| member).unwrap_or_default()
     }
 
     /// The first position for which `is_before` is false.
     fn spot(&self, mut is_before: impl FnMut(f64, &[u8]) -> bool) -> Spot {
-        let mut holds = |ranked: &Ranked| is_before(ranked.score, self.member(ranked));
+        let mut holds = |ranked: &RankedMember| is_before(ranked.score, self.member(ranked));
         let block = self.order.partition_point(|block| block.last().is_some_and(&mut holds));
         let entry = self.order.get(block).map_or(0, |block| block.partition_point(&mut holds));
         Spot { block, entry }
     }
 
-    fn spot_of(&self, score: f64, member: &[u8]) -> Spot {
+    fn spot_for(&self, score: f64, member: &[u8]) -> Spot {
         self.spot(|other, name| compare(other, name, score, member) == Ordering::Less)
     }
 
@@ -102,23 +102,23 @@ impl SortedSet {
 
     /// Sets the score of a member and returns the previous score.
     pub(crate) fn insert(&mut self, member: &[u8], score: f64) -> Option<f64> {
-        let Some(place) = self.members.find(member) else {
-            let place = self.members.insert_new(member, score);
-            self.add_ranked(Ranked { score, place }, member);
+        let Some(position) = self.members.find(member) else {
+            let position = self.members.insert_new(member, score);
+            self.add_ranked(RankedMember { score, position }, member);
             return None;
         };
-        let old = self.members.at(place).map(|(_, score)| *score)?;
+        let old = self.members.at(position).map(|(_, score)| *score)?;
         if old != score {
             self.remove_ranked(old, member);
-            self.members.replace_at(place, score);
-            self.add_ranked(Ranked { score, place }, member);
+            self.members.replace_at(position, score);
+            self.add_ranked(RankedMember { score, position }, member);
         }
         Some(old)
     }
 
-    fn add_ranked(&mut self, ranked: Ranked, member: &[u8]) {
+    fn add_ranked(&mut self, ranked: RankedMember, member: &[u8]) {
         // The new member is in the table already, and equal to itself: it stops the search like any later one.
-        let mut spot = self.spot_of(ranked.score, member);
+        let mut spot = self.spot_for(ranked.score, member);
         if spot.block == self.order.len() {
             match self.order.last() {
                 None => self.order.push(Vec::new()),
@@ -136,7 +136,7 @@ impl SortedSet {
     }
 
     fn remove_ranked(&mut self, score: f64, member: &[u8]) {
-        let spot = self.spot_of(score, member);
+        let spot = self.spot_for(score, member);
         let Some(block) = self.order.get_mut(spot.block) else { return };
         if spot.entry < block.len() {
             block.remove(spot.entry);
@@ -157,7 +157,7 @@ impl SortedSet {
     fn pack(&mut self) {
         let Some(moved) = self.members.pack() else { return };
         for ranked in self.order.iter_mut().flatten() {
-            ranked.place = moved.get(ranked.place as usize).copied().unwrap_or(ranked.place);
+            ranked.position = moved.get(ranked.position as usize).copied().unwrap_or(ranked.position);
         }
     }
 
@@ -192,7 +192,7 @@ fn compare(score: f64, member: &[u8], other_score: f64, other: &[u8]) -> Orderin
     score.partial_cmp(&other_score).unwrap_or(Ordering::Equal).then_with(|| member.cmp(other))
 }
 
-impl Recorded for SortedSet {
+impl RecordedCollection for SortedSet {
     fn recorder(&mut self) -> &mut Recorder {
         self.members_recorder()
     }

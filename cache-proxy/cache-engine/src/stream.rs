@@ -11,7 +11,7 @@ mod entries;
 mod group;
 mod id;
 
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 use crate::recorder::Recorder;
 pub(crate) use change::StreamChange;
 pub(crate) use entries::{Entries, Entry, Fields};
@@ -66,7 +66,7 @@ impl Stream {
     }
 
     /// Shows the allocations of its entries to the defragmenter, and returns whether all were shown.
-    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+    pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
         self.entries.relocate(remaining, defragmenter)
     }
 
@@ -85,7 +85,11 @@ impl Stream {
     pub(crate) fn change_unlogged(&mut self, change: StreamChange) {
         let inverse = self.apply(change);
         debug_assert!(inverse.is_some(), "commands check what they change");
-        self.recorder.undo(|out| inverse.iter().for_each(|inverse| inverse.encode(out)));
+        self.recorder.undo(|out| {
+            for inverse in inverse.iter() {
+                inverse.encode(out);
+            }
+        });
     }
 
     /// Makes a change and returns its inverse. `None`, with nothing changed, if it names an entry, group or consumer that
@@ -150,14 +154,14 @@ impl Stream {
             return i64::try_from(self.len()).ok();
         }
         let read = position.read.filter(|_| !self.has_gap_from(position.last));
-        added.checked_signed_diff(read.or_else(|| self.number_of(position.last))?)
+        added.checked_signed_diff(read.or_else(|| self.number(position.last))?)
     }
 
     /// The position of a group that reads `id` next.
     pub(crate) fn advanced(&self, position: Position, id: Id) -> Position {
         let is_counting = position.last >= self.first_id() && !self.has_gap_from(position.last);
         let read = position.read.filter(|_| is_counting).map(|read| read.saturating_add(1));
-        Position { last: id, read: read.or_else(|| self.number_of(id)) }
+        Position { last: id, read: read.or_else(|| self.number(id)) }
     }
 
     fn has_gap_from(&self, id: Id) -> bool {
@@ -166,7 +170,7 @@ impl Stream {
 
     /// How many entries were added up to an ID. That is known at the end of the stream, and at its beginning unless an
     /// entry was deleted behind it.
-    pub(crate) fn number_of(&self, id: Id) -> Option<u64> {
+    pub(crate) fn number(&self, id: Id) -> Option<u64> {
         let Counters { last, deleted_max, added } = self.counters;
         if id != Id::MIN && id < deleted_max {
             return None;

@@ -8,8 +8,8 @@
 //! - `payload_bytes` is the total weight of keys and values.
 
 use crate::changes::{Element, note_insert, note_remove, read_outcome, write_outcome};
-use crate::defragment::{Defragmenter, Remaining};
-use crate::recorder::{Recorded, Recorder};
+use crate::defragment::{Defragmenter, RemainingIndexes};
+use crate::recorder::{RecordedCollection, Recorder};
 use crate::weight::{Weigh, allocated};
 use fastrand::Rng;
 use hashbrown::HashTable;
@@ -18,9 +18,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// Up to this many entries, a linear search is as fast as an index lookup.
 const UNINDEXED_MAX: usize = 8;
 /// A table with more slots than this is compacted when three quarters are free.
-const SPARSE_PLACES_MIN: usize = 64;
+const SPARSE_POSITIONS_MIN: usize = 64;
 /// The end of the free list.
-const NO_PLACE: u32 = u32::MAX;
+const NO_POSITION: u32 = u32::MAX;
 
 #[derive(Debug)]
 pub(crate) struct Table<V> {
@@ -62,7 +62,7 @@ impl<V: Weigh> Table<V> {
             slots: Vec::new(),
             index: HashTable::new(),
             is_indexed: false,
-            free: NO_PLACE,
+            free: NO_POSITION,
             len: 0,
             payload_bytes: 0,
             seed,
@@ -92,11 +92,12 @@ impl<V: Weigh> Table<V> {
     pub(crate) fn find(&self, key: &[u8]) -> Option<u32> {
         if !self.is_indexed {
             let found = self.slots.iter().position(|slot| matches!(slot, Slot::Used { key: own, .. } if **own == *key));
-            return found.and_then(|place| u32::try_from(place).ok());
+            return found.and_then(|index| u32::try_from(index).ok());
         }
         let hash = self.hash(key);
-        let is_it = |place: &IndexEntry| place.hash == hash && self.key_at(place.slot) == Some(key);
-        self.index.find(IndexEntry::spread(hash), is_it).map(|place| place.slot)
+        self.index
+            .find(IndexEntry::spread(hash), |index| index.hash == hash && self.key_at(index.slot) == Some(key))
+            .map(|index| index.slot)
     }
 
     pub(crate) fn contains(&self, key: &[u8]) -> bool {
@@ -107,21 +108,21 @@ impl<V: Weigh> Table<V> {
         self.at(self.find(key)?).map(|(_, value)| value)
     }
 
-    fn key_at(&self, place: u32) -> Option<&[u8]> {
-        self.at(place).map(|(key, _)| key)
+    fn key_at(&self, index: u32) -> Option<&[u8]> {
+        self.at(index).map(|(key, _)| key)
     }
 
     /// The entry at a place.
-    pub(crate) fn at(&self, place: u32) -> Option<(&[u8], &V)> {
-        match self.slots.get(place as usize)? {
+    pub(crate) fn at(&self, index: u32) -> Option<(&[u8], &V)> {
+        match self.slots.get(index as usize)? {
             Slot::Used { key, value } => Some((key, value)),
             Slot::Free { .. } => None,
         }
     }
 
     /// The value in a slot. A caller that changes its weight must call [`Table::reweigh`]. The recorder is not told.
-    pub(crate) fn at_mut(&mut self, place: u32) -> Option<&mut V> {
-        match self.slots.get_mut(place as usize)? {
+    pub(crate) fn at_mut(&mut self, index: u32) -> Option<&mut V> {
+        match self.slots.get_mut(index as usize)? {
             Slot::Used { value, .. } => Some(value),
             Slot::Free { .. } => None,
         }
@@ -137,14 +138,14 @@ impl<V: Weigh> Table<V> {
         self.payload_bytes += allocated(key.len()) + value.weight();
         self.len += 1;
         let slot = Slot::Used { key: key.into(), value };
-        let place = match self.slots.get_mut(self.free as usize) {
+        let index = match self.slots.get_mut(self.free as usize) {
             Some(free) => {
-                let place = self.free;
+                let index = self.free;
                 if let Slot::Free { next } = free {
                     self.free = *next;
                 }
                 *free = slot;
-                place
+                index
             }
             None => {
                 self.slots.push(slot);
@@ -153,42 +154,42 @@ impl<V: Weigh> Table<V> {
         };
         if self.is_indexed {
             let hash = self.hash(key);
-            self.index_place(IndexEntry { slot: place, hash });
+            self.index_position(IndexEntry { slot: index, hash });
         } else if self.len > UNINDEXED_MAX {
             self.build_index();
         }
-        place
+        index
     }
 
-    fn index_place(&mut self, place: IndexEntry) {
-        self.index.insert_unique(IndexEntry::spread(place.hash), place, |place| IndexEntry::spread(place.hash));
+    fn index_position(&mut self, index: IndexEntry) {
+        self.index.insert_unique(IndexEntry::spread(index.hash), index, |index| IndexEntry::spread(index.hash));
     }
 
     fn build_index(&mut self) {
         self.index.clear();
         self.is_indexed = true;
-        for slot in 0..u32::try_from(self.slots.len()).unwrap_or(NO_PLACE) {
+        for slot in 0..u32::try_from(self.slots.len()).unwrap_or(NO_POSITION) {
             if let Some(key) = self.key_at(slot) {
                 let hash = self.hash(key);
-                self.index_place(IndexEntry { slot, hash });
+                self.index_position(IndexEntry { slot, hash });
             }
         }
     }
 
     /// Removes the entry at a place. The recorder is not told.
-    pub(crate) fn detach(&mut self, place: u32) -> Option<(Box<[u8]>, V)> {
-        let key = self.key_at(place)?;
+    pub(crate) fn detach(&mut self, index: u32) -> Option<(Box<[u8]>, V)> {
+        let key = self.key_at(index)?;
         if self.is_indexed {
             let hash = self.hash(key);
-            if let Ok(found) = self.index.find_entry(IndexEntry::spread(hash), |other| other.slot == place) {
+            if let Ok(found) = self.index.find_entry(IndexEntry::spread(hash), |other| other.slot == index) {
                 found.remove();
             }
         }
-        let slot = self.slots.get_mut(place as usize)?;
+        let slot = self.slots.get_mut(index as usize)?;
         match std::mem::replace(slot, Slot::Free { next: self.free }) {
             Slot::Free { .. } => None,
             Slot::Used { key, value } => {
-                self.free = place;
+                self.free = index;
                 self.len -= 1;
                 self.payload_bytes -= allocated(key.len()) + value.weight();
                 Some((key, value))
@@ -198,21 +199,21 @@ impl<V: Weigh> Table<V> {
 
     /// Gives memory back when most places are free. Returns where each entry went, when entries have moved.
     pub(crate) fn pack(&mut self) -> Option<Vec<u32>> {
-        if self.slots.len() <= SPARSE_PLACES_MIN || self.len * 4 > self.slots.len() {
+        if self.slots.len() <= SPARSE_POSITIONS_MIN || self.len * 4 > self.slots.len() {
             return None;
         }
         let mut moved = Vec::with_capacity(self.slots.len());
         let mut kept = Vec::with_capacity(self.len);
         for slot in std::mem::take(&mut self.slots) {
-            let place = u32::try_from(kept.len()).unwrap_or(NO_PLACE);
+            let index = u32::try_from(kept.len()).unwrap_or(NO_POSITION);
             let is_used = matches!(slot, Slot::Used { .. });
-            moved.push(if is_used { place } else { NO_PLACE });
+            moved.push(if is_used { index } else { NO_POSITION });
             if is_used {
                 kept.push(slot);
             }
         }
         self.slots = kept;
-        self.free = NO_PLACE;
+        self.free = NO_POSITION;
         self.generation = self.generation.wrapping_add(1);
         self.index = HashTable::new();
         self.is_indexed = false;
@@ -239,17 +240,17 @@ impl<V: Weigh> Table<V> {
         if self.is_empty() {
             return None;
         }
-        let places = self.slots.len();
-        let mut place = rng.usize(..places);
+        let positions = self.slots.len();
+        let mut index = rng.usize(..positions);
         for _ in 0..GUESSES {
-            if matches!(self.slots.get(place), Some(Slot::Used { .. })) {
-                return u32::try_from(place).ok();
+            if matches!(self.slots.get(index), Some(Slot::Used { .. })) {
+                return u32::try_from(index).ok();
             }
-            place = rng.usize(..places);
+            index = rng.usize(..positions);
         }
         // Hardly any slot is used: take the next one that is.
-        let mut all = (place..places).chain(0..place);
-        let used = all.find(|place| matches!(self.slots.get(*place), Some(Slot::Used { .. })))?;
+        let mut all = (index..positions).chain(0..index);
+        let used = all.find(|index| matches!(self.slots.get(*index), Some(Slot::Used { .. })))?;
         u32::try_from(used).ok()
     }
 
@@ -259,10 +260,10 @@ impl<V: Weigh> Table<V> {
         let position = cursor & ((1 << POSITION_BITS) - 1);
         let is_same = cursor >> POSITION_BITS == u64::from(self.generation);
         let begin = if is_same || position == 0 { usize::try_from(position).unwrap_or(usize::MAX) } else { 0 };
-        let mut place = begin;
+        let mut index = begin;
         let mut seen = 0;
         while seen < count {
-            match self.slots.get(place) {
+            match self.slots.get(index) {
                 None => return 0,
                 Some(Slot::Used { key, value }) => {
                     visit(key, value);
@@ -270,18 +271,19 @@ impl<V: Weigh> Table<V> {
                 }
                 Some(Slot::Free { .. }) => {}
             }
-            place += 1;
+            index += 1;
         }
-        if place >= self.slots.len() {
+        if index >= self.slots.len() {
             return 0;
         }
-        (u64::from(self.generation) << POSITION_BITS) | u64::try_from(place).unwrap_or(0)
+        (u64::from(self.generation) << POSITION_BITS) | u64::try_from(index).unwrap_or(0)
     }
 
     /// How many entries move when `count` are added or removed.
     pub(crate) fn moves(&self, count: usize) -> usize {
         let is_growing = self.is_indexed && self.len + count > self.index.capacity();
-        let is_packed = self.slots.len() > SPARSE_PLACES_MIN && self.len.saturating_sub(count) * 4 <= self.slots.len();
+        let is_packed =
+            self.slots.len() > SPARSE_POSITIONS_MIN && self.len.saturating_sub(count) * 4 <= self.slots.len();
         if is_growing || is_packed { self.len } else { 0 }
     }
 
@@ -289,20 +291,20 @@ impl<V: Weigh> Table<V> {
     /// if it has one, and returns whether it is done with it.
     pub(crate) fn relocate(
         &mut self,
-        remaining: &mut Remaining,
+        remaining: &mut RemainingIndexes,
         defragmenter: &mut Defragmenter,
         mut visit: impl FnMut(&mut Defragmenter, usize, Option<&mut V>) -> bool,
     ) -> bool {
         let is_done =
-            defragmenter.walk(remaining, self.slots.len(), |defragmenter, place| match &mut self.slots[place] {
+            defragmenter.walk(remaining, self.slots.len(), |defragmenter, index| match &mut self.slots[index] {
                 Slot::Used { key, value } => {
-                    let is_done = visit(defragmenter, place, Some(value));
+                    let is_done = visit(defragmenter, index, Some(value));
                     if is_done {
                         defragmenter.visit(key);
                     }
                     is_done
                 }
-                Slot::Free { .. } => visit(defragmenter, place, None),
+                Slot::Free { .. } => visit(defragmenter, index, None),
             });
         if is_done {
             defragmenter.visit(&mut self.slots);
@@ -312,7 +314,7 @@ impl<V: Weigh> Table<V> {
     }
 
     /// How many places there are, used or not.
-    pub(crate) fn places(&self) -> usize {
+    pub(crate) fn positions(&self) -> usize {
         self.slots.len()
     }
 }
@@ -320,11 +322,11 @@ impl<V: Weigh> Table<V> {
 impl<V: Element> Table<V> {
     /// Sets the value of a key and returns the one before.
     pub(crate) fn insert(&mut self, key: &[u8], value: V) -> Option<V> {
-        let Some(place) = self.find(key) else {
+        let Some(index) = self.find(key) else {
             self.insert_new(key, value);
             return None;
         };
-        self.replace_at(place, value)
+        self.replace_at(index, value)
     }
 
     /// Adds a key that is not there, and returns its place.
@@ -334,27 +336,27 @@ impl<V: Element> Table<V> {
     }
 
     /// Sets the value at a place and returns the one before.
-    pub(crate) fn replace_at(&mut self, place: u32, new: V) -> Option<V> {
-        let Slot::Used { key, value } = self.slots.get_mut(place as usize)? else { return None };
+    pub(crate) fn replace_at(&mut self, index: u32, new: V) -> Option<V> {
+        let Slot::Used { key, value } = self.slots.get_mut(index as usize)? else { return None };
         note_insert(&mut self.recorder, key, &new, Some(value));
         self.payload_bytes = self.payload_bytes - value.weight() + new.weight();
         Some(std::mem::replace(value, new))
     }
 
     pub(crate) fn remove(&mut self, key: &[u8]) -> Option<V> {
-        let place = self.find(key)?;
-        self.remove_at(place).map(|(_, value)| value)
+        let index = self.find(key)?;
+        self.remove_at(index).map(|(_, value)| value)
     }
 
-    pub(crate) fn remove_at(&mut self, place: u32) -> Option<(Box<[u8]>, V)> {
-        let (key, value) = self.detach(place)?;
+    pub(crate) fn remove_at(&mut self, index: u32) -> Option<(Box<[u8]>, V)> {
+        let (key, value) = self.detach(index)?;
         note_remove(&mut self.recorder, &key, &value);
         Some((key, value))
     }
 }
 
 impl<V: Element> Table<V> {
-    /// See [`Recorded::apply`].
+    /// See [`RecordedCollection::apply`].
     pub(crate) fn apply_change(&mut self, changes: &mut &[u8]) -> Option<()> {
         match read_outcome(changes)? {
             (name, Some(element)) => drop(self.insert(name, element)),
@@ -366,9 +368,10 @@ impl<V: Element> Table<V> {
         Some(())
     }
 
-    /// See [`Recorded::copy_piece`].
+    /// See [`RecordedCollection::copy_piece`].
     pub(crate) fn write_piece(&self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        let (end, mut cursor) = (out.len().saturating_add(bytes_max), u64::try_from(cursor).ok()?);
+        let end = out.len().saturating_add(bytes_max);
+        let mut cursor = u64::try_from(cursor).ok()?;
         loop {
             cursor = self.scan(cursor, 1, &mut |name, element| write_outcome(out, name, Some(element)));
             if cursor == 0 || out.len() >= end {
@@ -378,7 +381,7 @@ impl<V: Element> Table<V> {
     }
 }
 
-impl<V: Element> Recorded for Table<V> {
+impl<V: Element> RecordedCollection for Table<V> {
     fn recorder(&mut self) -> &mut Recorder {
         &mut self.recorder
     }

@@ -1,6 +1,6 @@
 //! What a key can hold, and what that weighs in memory.
 
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 pub(crate) use crate::hash::Hash;
 pub(crate) use crate::list::{End, List};
 use crate::sorted_set::SortedSet;
@@ -81,28 +81,30 @@ impl Value {
             Value::Stream(stream) => stream.copy().wrap(),
             Value::List(list) => {
                 let mut copy = List::default();
-                list.elements().iter().for_each(|element| copy.push(End::Right, element));
+                for element in list.elements().iter() {
+                    copy.push(End::Right, element);
+                }
                 copy.wrap()
             }
             Value::Set(set) => {
                 let mut copy = Set::new(seed);
-                set.keys().for_each(|member| {
+                for member in set.keys() {
                     copy.insert(member, ());
-                });
+                }
                 copy.wrap()
             }
             Value::Sorted(sorted) => {
                 let mut copy = SortedSet::new(seed);
-                sorted.iter().for_each(|(member, score)| {
+                for (member, score) in sorted.iter() {
                     copy.insert(member, score);
-                });
+                }
                 copy.wrap()
             }
         }
     }
 
     /// Shows its allocations to the defragmenter, and returns whether all were shown.
-    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+    pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
         let is_done = match self {
             Value::Text(_) => true,
             Value::Hash(hash) => hash.relocate(remaining, defragmenter),
@@ -173,8 +175,8 @@ pub(crate) trait Kind: Sized {
     /// An empty one.
     fn fresh(seed: u64) -> Self;
     fn wrap(self) -> Value;
-    fn of(value: &Value) -> Option<&Self>;
-    fn of_mut(value: &mut Value) -> Option<&mut Self>;
+    fn from_value(value: &Value) -> Option<&Self>;
+    fn from_value_mut(value: &mut Value) -> Option<&mut Self>;
     /// A collection without elements does not exist.
     fn is_gone(&self) -> bool;
 }
@@ -189,10 +191,10 @@ macro_rules! kind {
             fn wrap(self) -> Value {
                 Value::$variant(self.into())
             }
-            fn of(value: &Value) -> Option<&Self> {
+            fn from_value(value: &Value) -> Option<&Self> {
                 if let Value::$variant(own) = value { Some(own) } else { None }
             }
-            fn of_mut(value: &mut Value) -> Option<&mut Self> {
+            fn from_value_mut(value: &mut Value) -> Option<&mut Self> {
                 if let Value::$variant(own) = value { Some(own) } else { None }
             }
             fn is_gone(&self) -> bool {
@@ -213,11 +215,11 @@ impl Kind for Stream {
     fn wrap(self) -> Value {
         Value::Stream(self.into())
     }
-    fn of(value: &Value) -> Option<&Self> {
-        if let Value::Stream(own) = value { Some(own) } else { None }
+    fn from_value(value: &Value) -> Option<&Self> {
+        if let Value::Stream(stream) = value { Some(stream) } else { None }
     }
-    fn of_mut(value: &mut Value) -> Option<&mut Self> {
-        if let Value::Stream(own) = value { Some(own) } else { None }
+    fn from_value_mut(value: &mut Value) -> Option<&mut Self> {
+        if let Value::Stream(stream) = value { Some(stream) } else { None }
     }
     fn is_gone(&self) -> bool {
         false
@@ -231,11 +233,11 @@ impl Kind for Vec<u8> {
     fn wrap(self) -> Value {
         Value::Text(self)
     }
-    fn of(value: &Value) -> Option<&Self> {
-        if let Value::Text(own) = value { Some(own) } else { None }
+    fn from_value(value: &Value) -> Option<&Self> {
+        if let Value::Text(text) = value { Some(text) } else { None }
     }
-    fn of_mut(value: &mut Value) -> Option<&mut Self> {
-        if let Value::Text(own) = value { Some(own) } else { None }
+    fn from_value_mut(value: &mut Value) -> Option<&mut Self> {
+        if let Value::Text(text) = value { Some(text) } else { None }
     }
     fn is_gone(&self) -> bool {
         false

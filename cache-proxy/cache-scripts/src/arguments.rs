@@ -59,46 +59,46 @@ impl Arguments<'_> {
     }
 
     /// The argument at a place; nil if there is none.
-    pub(crate) fn value(&self, place: usize) -> Value {
-        self.values.get(place - 1).cloned().unwrap_or_default()
+    pub(crate) fn value(&self, index: usize) -> Value {
+        self.values.get(index - 1).cloned().unwrap_or_default()
     }
 
-    pub(crate) fn is_true(&self, place: usize) -> bool {
-        !matches!(self.values.get(place - 1), None | Some(Value::Nil | Value::Boolean(false)))
+    pub(crate) fn is_true(&self, index: usize) -> bool {
+        !matches!(self.values.get(index - 1), None | Some(Value::Nil | Value::Boolean(false)))
     }
 
     /// A string, or a number as a string.
-    pub(crate) fn text(&self, place: usize) -> Result<LuaString> {
-        self.lua.coerce_string(self.value(place))?.ok_or_else(|| self.expected(place, "string"))
+    pub(crate) fn text(&self, index: usize) -> Result<LuaString> {
+        self.lua.coerce_string(self.value(index))?.ok_or_else(|| self.expected(index, "string"))
     }
 
     /// A number, or a string that holds one.
-    pub(crate) fn number(&self, place: usize) -> Result<f64> {
-        let value = self.value(place);
-        if let Some(number) = number_of(&value) {
+    pub(crate) fn number(&self, index: usize) -> Result<f64> {
+        let value = self.value(index);
+        if let Some(number) = to_number(&value) {
             return Ok(number);
         }
         self.meter.spend(value.as_string().map_or(0, |text| text.as_bytes().len()))?;
-        self.lua.coerce_number(value)?.ok_or_else(|| self.expected(place, "number"))
+        self.lua.coerce_number(value)?.ok_or_else(|| self.expected(index, "number"))
     }
 
-    pub(crate) fn integer(&self, place: usize) -> Result<i64> {
-        self.number(place).map(truncate)
+    pub(crate) fn integer(&self, index: usize) -> Result<i64> {
+        self.number(index).map(truncate)
     }
 
-    pub(crate) fn integer_or(&self, place: usize, default: i64) -> Result<i64> {
-        if self.value(place).is_nil() { Ok(default) } else { self.integer(place) }
+    pub(crate) fn integer_or(&self, index: usize, default: i64) -> Result<i64> {
+        if self.value(index).is_nil() { Ok(default) } else { self.integer(index) }
     }
 
-    pub(crate) fn bad(&self, place: usize, why: &str) -> Error {
+    pub(crate) fn bad(&self, index: usize, why: &str) -> Error {
         let is_method = self.lua.inspect_stack(0, |frame| frame.names().name_what == Some("method")) == Some(true);
-        let place = place.saturating_sub(usize::from(is_method));
-        Error::runtime(format!("bad argument #{place} to '{}' ({why})", self.name))
+        let index = index.saturating_sub(usize::from(is_method));
+        Error::runtime(format!("bad argument #{index} to '{}' ({why})", self.name))
     }
 
-    fn expected(&self, place: usize, wanted: &str) -> Error {
-        let found = self.values.get(place - 1).map_or("no value", type_name);
-        self.bad(place, &format!("{wanted} expected, got {found}"))
+    fn expected(&self, index: usize, wanted: &str) -> Error {
+        let found = self.values.get(index - 1).map_or("no value", type_name);
+        self.bad(index, &format!("{wanted} expected, got {found}"))
     }
 
     /// Appends to a buffer that counts against the script's memory.
@@ -114,7 +114,7 @@ impl Arguments<'_> {
 }
 
 /// The value of a number. Lua 5.1 has only floats, but `mlua` presents whole ones as integers.
-pub(crate) fn number_of(value: &Value) -> Option<f64> {
+pub(crate) fn to_number(value: &Value) -> Option<f64> {
     match value {
         Value::Integer(number) => Some(*number as f64),
         Value::Number(number) => Some(*number),

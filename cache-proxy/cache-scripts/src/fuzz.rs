@@ -46,8 +46,8 @@ pub fn patterns(input: &[u8]) {
     let Some(ours) = evaluate(SCRIPT, &[pattern, text]) else { return };
     let lua = Lua::new();
     lua.globals().set("ARGV", [pattern, text].map(BString::from)).expect("there is no limit of memory");
-    let own: BString = lua.load(SCRIPT).eval().expect("the script catches errors");
-    assert_eq!(BString::from(ours), [format!("${}\r\n", own.len()).as_bytes(), &own, b"\r\n"].concat());
+    let output: BString = lua.load(SCRIPT).eval().expect("the script catches errors");
+    assert_eq!(BString::from(ours), [format!("${}\r\n", output.len()).as_bytes(), &output, b"\r\n"].concat());
 }
 
 fn two_lines(input: &[u8]) -> [&[u8]; 2] {
@@ -89,7 +89,8 @@ pub(crate) fn run(
     script: &str,
     arguments: &[&[u8]],
 ) -> Result<Vec<u8>, ScriptError> {
-    let request = OwnedRequest::of([b"eval", script.as_bytes(), b"0"].into_iter().chain(arguments.iter().copied()));
+    let request =
+        OwnedRequest::from_arguments([b"eval", script.as_bytes(), b"0"].into_iter().chain(arguments.iter().copied()));
     let mut out = Vec::new();
     scripts.evaluate(Command::Eval, &request.borrow(), Protocol::Two, pace, host, &mut out).map(|()| out)
 }

@@ -84,8 +84,8 @@ impl Interpreter {
     /// Takes this thread's interpreter for a tenant, or makes one.
     pub(crate) fn take(owner: &Owner) -> std::result::Result<Box<Interpreter>, ScriptError> {
         let idle = IDLE.with_borrow_mut(|idle| {
-            let place = idle.iter().position(|interpreter| Arc::ptr_eq(&interpreter.owner, &owner.is_killed))?;
-            idle.remove(place)
+            let index = idle.iter().position(|interpreter| Arc::ptr_eq(&interpreter.owner, &owner.is_killed))?;
+            idle.remove(index)
         });
         if let Some(idle) = idle {
             return Ok(idle);
@@ -112,7 +112,9 @@ impl Interpreter {
     fn new(owner: &Owner, memory: Reservation) -> Result<Interpreter> {
         let lua = Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::new())?;
         let meter = Rc::new(Meter::new(Arc::clone(&owner.clock), Arc::clone(&owner.is_killed)));
-        let (state, json, random) = (Rc::default(), Rc::default(), Rc::default());
+        let state = Rc::default();
+        let json = Rc::default();
+        let random = Rc::default();
         type Define<'d> = &'d dyn Fn(&Library<'_>) -> Result<()>;
         let definitions: [(&str, Define<'_>); 8] = [
             ("bit", &bit::define),
@@ -194,14 +196,16 @@ impl Interpreter {
         if std::mem::replace(&mut self.hook_interval, interval) == interval {
             return Ok(());
         }
-        let (meter, triggers) = (Rc::clone(&self.meter), HookTriggers::new().every_nth_instruction(interval));
+        let meter = Rc::clone(&self.meter);
+        let triggers = HookTriggers::new().every_nth_instruction(interval);
         self.lua.set_global_hook(triggers, move |_, _| meter.check().map(|()| VmState::Continue))
     }
 
     fn attempt(&mut self, invocation: &Invocation<'_>, host: &mut dyn Host, out: &mut Vec<u8>) -> Result<()> {
         self.lua.set_memory_limit(0)?;
         let function = self.function(invocation.script)?;
-        let (lua, meter) = (&self.lua, &*self.meter);
+        let lua = &self.lua;
+        let meter = &*self.meter;
         let [keys, argv, call] = &self.names;
         let arguments = invocation.request.from(3);
         self.globals.raw_set(keys, self.list(arguments.clone().take(invocation.key_count))?)?;
@@ -221,7 +225,8 @@ impl Interpreter {
             Reply::new(out, invocation.protocol).error(&message);
             return Ok(());
         }
-        let (client_protocol, script_protocol) = (invocation.protocol, self.state.protocol.get());
+        let client_protocol = invocation.protocol;
+        let script_protocol = self.state.protocol.get();
         Writer { lua, meter, begun: out.len(), out, client_protocol, script_protocol }.value(&result, 0)
     }
 

@@ -158,7 +158,8 @@ impl<'a> Matcher<'a> {
             }
             _ => return Ok(self.is_in(&class, self.at.text)? && self.take(1, class.len())),
         };
-        let (start, mut count) = (self.at.text, 0);
+        let start = self.at.text;
+        let mut count = 0;
         while count < most && self.is_in(&class, start + count)? {
             count += 1;
         }

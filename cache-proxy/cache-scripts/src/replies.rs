@@ -1,6 +1,6 @@
 //! Converts a command's reply to a Lua value, and a script's result to a reply, by the rules of Redis.
 
-use crate::arguments::number_of;
+use crate::arguments::to_number;
 use crate::limits::REPLY_DEPTH_MAX;
 use crate::meter::Meter;
 use crate::number::truncate;
@@ -47,7 +47,9 @@ impl<'a> Reader<'a> {
             (b'*', Some(count)) => {
                 self.meter.fit(self.lua, count.saturating_mul(ELEMENT_BYTES))?;
                 let table = self.lua.create_table_with_capacity(count, 0)?;
-                (1..=count).try_for_each(|index| table.raw_seti(index, self.value()?))?;
+                for index in 1..=count {
+                    table.raw_seti(index, self.value()?)?;
+                }
                 Ok(Value::Table(table))
             }
             (b'%' | b'~', Some(count)) => {
@@ -94,8 +96,8 @@ pub(crate) struct Writer<'a> {
 
 impl Writer<'_> {
     pub(crate) fn value(&mut self, value: &Value, depth: usize) -> Result<()> {
-        self.make_room(0)?;
-        match (value, number_of(value)) {
+        self.free_capacity(0)?;
+        match (value, to_number(value)) {
             (Value::String(text), _) => self.bulk(&text.as_bytes())?,
             (_, Some(number)) => self.reply().integer(truncate(number)),
             (Value::Boolean(is_true), _) => match (self.script_protocol, self.client_protocol) {
@@ -135,7 +137,10 @@ impl Writer<'_> {
         // An array ends at its first nil.
         let count = table.sequence_values::<bool>().count();
         self.reply().array(count);
-        (1..=count).try_for_each(|index| self.value(&table.raw_get(index)?, depth))
+        for index in 1..=count {
+            self.value(&table.raw_get(index)?, depth)?;
+        }
+        Ok(())
     }
 
     /// Writes a table that stands for a single value, and tells whether it is one.
@@ -146,7 +151,7 @@ impl Writer<'_> {
             self.line(b'-', &text.as_bytes())?;
         } else if let Some(text) = text_field(table, "ok")? {
             self.line(b'+', &text.as_bytes())?;
-        } else if let Some(number) = number_of(&table.raw_get("double")?) {
+        } else if let Some(number) = to_number(&table.raw_get("double")?) {
             self.reply().double(number);
         } else if let Some(digits) = text_field(table, "big_number")? {
             let digits = digits.as_bytes();
@@ -154,11 +159,12 @@ impl Writer<'_> {
         } else if let Value::Table(verbatim) = table.raw_get("verbatim_string")?
             && let (Some(format), Some(text)) = (text_field(&verbatim, "format")?, text_field(&verbatim, "string")?)
         {
-            let (format, text) = (format.as_bytes(), text.as_bytes());
+            let format = format.as_bytes();
+            let text = text.as_bytes();
             if !is_three {
                 return self.bulk(&text).map(|()| true);
             }
-            self.make_room(text.len())?;
+            self.free_capacity(text.len())?;
             self.out.extend(format!("={}\r\n", text.len() + 4).bytes());
             self.out.extend(format.iter().chain(b"   ").take(3).chain(b":").chain(&*text).chain(b"\r\n"));
         } else {
@@ -168,19 +174,19 @@ impl Writer<'_> {
     }
 
     fn bulk(&mut self, text: &[u8]) -> Result<()> {
-        self.make_room(text.len())?;
+        self.free_capacity(text.len())?;
         self.reply().bulk(text);
         Ok(())
     }
 
     fn line(&mut self, mark: u8, text: &[u8]) -> Result<()> {
-        self.make_room(text.len())?;
+        self.free_capacity(text.len())?;
         self.out.push(mark);
         self.out.extend(on_one_line(text).take_while(|byte| *byte != 0).chain(*b"\r\n"));
         Ok(())
     }
 
-    fn make_room(&self, bytes: usize) -> Result<()> {
+    fn free_capacity(&self, bytes: usize) -> Result<()> {
         self.meter.spend_value(bytes)?;
         self.meter.fit(self.lua, self.out.len() - self.begun + bytes)
     }

@@ -17,15 +17,15 @@ pub(crate) type Digest = [u8; 40];
 
 pub(crate) fn digest(bytes: &[u8]) -> Digest {
     let sum = ring::digest::digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes);
-    std::array::from_fn(|place| {
-        let byte = sum.as_ref()[place / 2];
-        b"0123456789abcdef"[usize::from(if place % 2 == 0 { byte >> 4 } else { byte & 0xf })]
+    std::array::from_fn(|index| {
+        let byte = sum.as_ref()[index / 2];
+        b"0123456789abcdef"[usize::from(if index % 2 == 0 { byte >> 4 } else { byte & 0xf })]
     })
 }
 
 /// What the first line of a script says about writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Declared {
+pub(crate) enum WriteDeclaration {
     /// It does not begin with `#!lua`.
     Nothing,
     Writes,
@@ -35,7 +35,7 @@ pub(crate) enum Declared {
 #[derive(Debug)]
 pub(crate) struct Script {
     pub(crate) digest: Digest,
-    pub(crate) declared: Declared,
+    pub(crate) declared: WriteDeclaration,
     /// Each interpreter loads this, which takes linear time. Only our own compiler makes it.
     pub(crate) bytecode: Vec<u8>,
     /// Its last run was too long for an event loop, so the next one does not start there.
@@ -82,9 +82,9 @@ pub(crate) fn compile(lua: &Lua, source: &[u8], name: &str) -> mlua::Result<Func
 }
 
 /// Reads a first line such as `#!lua flags=no-writes`. The body keeps the line end, so that line numbers stay.
-fn read_shebang(source: &[u8]) -> Result<(Declared, &[u8]), ScriptError> {
+fn read_shebang(source: &[u8]) -> Result<(WriteDeclaration, &[u8]), ScriptError> {
     if !source.starts_with(b"#!") {
-        return Ok((Declared::Nothing, source));
+        return Ok((WriteDeclaration::Nothing, source));
     }
     let end =
         source.iter().position(|byte| *byte == b'\n').ok_or_else(|| ScriptError::invalid("Invalid script shebang"))?;
@@ -93,14 +93,14 @@ fn read_shebang(source: &[u8]) -> Result<(Declared, &[u8]), ScriptError> {
     if let Some(engine) = words.next().filter(|engine| *engine != "#!lua") {
         return Err(ScriptError::invalid(format!("Unexpected engine in script shebang: {engine}")));
     }
-    let mut declared = Declared::Writes;
+    let mut declared = WriteDeclaration::Writes;
     for option in words {
         let Some(flags) = option.strip_prefix("flags=") else {
             return Err(ScriptError::invalid(format!("Unknown lua shebang option: {option}")));
         };
         for flag in flags.split_terminator(',') {
             match flag {
-                "no-writes" => declared = Declared::NoWrites,
+                "no-writes" => declared = WriteDeclaration::NoWrites,
                 // There are no replicas and no slots, and no script may exceed the cache's memory.
                 "allow-oom" | "allow-stale" | "no-cluster" | "allow-cross-slot-keys" => {}
                 _ => return Err(ScriptError::invalid(format!("Unexpected flag in script shebang: {flag}"))),

@@ -12,7 +12,7 @@ use crate::limits::{
     EVALUATED_MAX, GROWTH_FACTOR, LOG_LINES_PER_SECOND, MEDIUM_BYTES, SHORT_BYTES, SHORT_TIME, SOURCE_BYTES_MAX,
 };
 use crate::meter::{Allowance, Stop};
-use crate::script::{Declared, Digest, Script, digest};
+use crate::script::{Digest, Script, WriteDeclaration, digest};
 use crate::store::Store;
 use basics::{Clock, MemoryBudget};
 use parking_lot::{Mutex, MutexGuard};
@@ -79,10 +79,10 @@ impl Scripts {
             _ => self.find(request.arg(1)).ok_or(ScriptError::Unknown)?,
         };
         let is_read_only = match (script.declared, command.flags().reads()) {
-            (Declared::Writes, true) => {
+            (WriteDeclaration::Writes, true) => {
                 return Err(ScriptError::invalid("Can not execute a script with write flag using *_ro command."));
             }
-            (declared, is_requested) => is_requested || declared == Declared::NoWrites,
+            (declared, is_requested) => is_requested || declared == WriteDeclaration::NoWrites,
         };
         if pace == Pace::Short && script.is_long.load(Ordering::Relaxed) {
             return Err(ScriptError::Long);
@@ -104,7 +104,7 @@ impl Scripts {
                 Stop::Final(error) => error,
             });
         }
-        let _running = Running(self);
+        let _running = RunningGuard(self);
         let allowance = Allowance { pace, deadline: begun.saturating_add(settings.timeout), bytes };
         let ran = self.run_long(&invocation, allowance, &settings, host, out);
         script.is_long.store(self.owner.clock.monotonic() > begun + SHORT_TIME, Ordering::Relaxed);
@@ -163,7 +163,8 @@ impl Scripts {
         if lines.is_empty() {
             return lines;
         }
-        let (second, mut state) = (self.owner.clock.monotonic().as_secs(), self.lock());
+        let second = self.owner.clock.monotonic().as_secs();
+        let mut state = self.lock();
         let before = if state.logged.0 == second { state.logged.1 } else { 0 };
         let count = lines.len().min(LOG_LINES_PER_SECOND - before);
         state.logged = (second, before + count);
@@ -177,7 +178,6 @@ impl Scripts {
     pub fn manage(&self, request: &Request<'_>, pace: Pace, reply: &mut Reply<'_>) -> Result<(), ScriptError> {
         let shown = request.arg(1).get(..resp::limits::REPEATED_BYTES_MAX).unwrap_or(request.arg(1));
         let shown = String::from_utf8_lossy(shown);
-        let is_mode = |word: &[u8]| word.eq_ignore_ascii_case(b"sync") || word.eq_ignore_ascii_case(b"async");
         match (shown.to_ascii_lowercase().as_str(), request.len()) {
             ("load", 3) => {
                 let script = self.compiled(request.arg(2), pace)?;
@@ -186,9 +186,15 @@ impl Scripts {
             }
             ("exists", 3..) => {
                 reply.array(request.len() - 2);
-                request.from(2).for_each(|digest| reply.flag(self.find(digest).is_some()));
+                for digest in request.from(2) {
+                    reply.flag(self.find(digest).is_some());
+                }
             }
-            ("flush", ..=3) if request.from(2).all(is_mode) => {
+            ("flush", ..=3)
+                if request
+                    .from(2)
+                    .all(|word| word.eq_ignore_ascii_case(b"sync") || word.eq_ignore_ascii_case(b"async")) =>
+            {
                 if pace == Pace::Short && self.count() > EVALUATED_MAX {
                     return Err(ScriptError::Long);
                 }
@@ -262,9 +268,9 @@ impl Scripts {
 }
 
 /// Marks the end of a long script, also after a panic.
-struct Running<'s>(&'s Scripts);
+struct RunningGuard<'s>(&'s Scripts);
 
-impl Drop for Running<'_> {
+impl Drop for RunningGuard<'_> {
     fn drop(&mut self) {
         self.0.lock().running_since = None;
     }

@@ -14,15 +14,15 @@ use std::sync::Arc;
 /// What a script takes beside its bytecode.
 const ENTRY_BYTES: usize = 256;
 
-struct Stored {
+struct StoredScript {
     script: Arc<Script>,
     _memory: Reservation,
 }
 
 pub(crate) struct Store {
     budget: MemoryBudget,
-    loaded: BTreeMap<Digest, Stored>,
-    evaluated: LruCache<Digest, Stored>,
+    loaded: BTreeMap<Digest, StoredScript>,
+    evaluated: LruCache<Digest, StoredScript>,
 }
 
 impl Store {
@@ -43,7 +43,7 @@ impl Store {
     /// Keeps a script until the next flush.
     pub(crate) fn load(&mut self, script: &Arc<Script>) -> Result<(), ScriptError> {
         if !self.loaded.contains_key(&script.digest) {
-            let stored = self.evaluated.pop(&script.digest).or_else(|| self.make_room(script));
+            let stored = self.evaluated.pop(&script.digest).or_else(|| self.free_capacity(script));
             self.loaded.insert(script.digest, stored.ok_or(ScriptError::StoreFull)?);
         }
         Ok(())
@@ -54,7 +54,7 @@ impl Store {
         if self.evaluated.len() >= EVALUATED_MAX {
             self.evict();
         }
-        if let Some(stored) = self.make_room(script) {
+        if let Some(stored) = self.free_capacity(script) {
             self.evaluated.put(script.digest, stored);
         }
     }
@@ -64,18 +64,18 @@ impl Store {
         self.evaluated.clear();
     }
 
-    fn make_room(&mut self, script: &Arc<Script>) -> Option<Stored> {
+    fn free_capacity(&mut self, script: &Arc<Script>) -> Option<StoredScript> {
         loop {
             match self.budget.try_reserve((script.bytecode.capacity() + ENTRY_BYTES) as u64) {
                 Some(memory) => {
-                    return Some(Stored { script: Arc::clone(script), _memory: memory });
+                    return Some(StoredScript { script: Arc::clone(script), _memory: memory });
                 }
                 None => self.evict()?,
             };
         }
     }
 
-    fn evict(&mut self) -> Option<Stored> {
+    fn evict(&mut self) -> Option<StoredScript> {
         self.evaluated.pop_lru().map(|(_, stored)| stored)
     }
 }

@@ -18,7 +18,8 @@ fn say(scripts: &Scripts, script: &str) -> String {
 }
 
 fn manage(scripts: &Scripts, words: &[&str]) -> String {
-    let (request, mut out) = (OwnedRequest::of(["script"].iter().chain(words).map(|word| word.as_bytes())), Vec::new());
+    let request = OwnedRequest::from_arguments(["script"].iter().chain(words).map(|word| word.as_bytes()));
+    let mut out = Vec::new();
     match scripts.manage(&request.borrow(), Pace::Long, &mut Reply::new(&mut out, Protocol::Two)) {
         Ok(()) => String::from_utf8_lossy(&out).split_whitespace().last().unwrap().to_owned(),
         Err(error) => error.to_string(),
@@ -30,7 +31,8 @@ fn manage(scripts: &Scripts, words: &[&str]) -> String {
 fn check_stopped(reason: &str, bodies: &[&str]) {
     let scripts = tenant();
     for body in bodies {
-        let (script, mut host) = (format!("redis.call('set', 'a', 1) {body}"), Recorder::default());
+        let script = format!("redis.call('set', 'a', 1) {body}");
+        let mut host = Recorder::default();
         assert_eq!(run(&scripts, &mut host, Pace::Short, &script, &[]), Err(ScriptError::Long), "{body}");
         let stopped = run(&scripts, &mut host, Pace::Long, &script, &[]).map(String::from_utf8);
         assert!(stopped.as_ref().is_err_and(|error| error.to_string().contains(reason)), "{body}: {stopped:?}");
@@ -65,7 +67,7 @@ fn no_script_outlasts_its_time() {
 #[test]
 fn a_script_with_long_strings_looks_at_the_clock_more_often() {
     // Each read advances the clock by ten microseconds, so `os.clock` counts the looks.
-    let looks = |bytes: usize, run: &str| {
+    let checks = |bytes: usize, run: &str| {
         let script = format!(
             "local a = ('x'):rep({bytes})
              local b, begun = a .. 'y', os.clock()
@@ -76,13 +78,19 @@ fn a_script_with_long_strings_looks_at_the_clock_more_often() {
         say(&tenant(), &script)[1..].parse::<u32>().unwrap()
     };
     for run in ["compare()", "coroutine.wrap(compare)()"] {
-        assert!(looks(10, run) < 15 && looks(3_000_000, run) > 60, "{} and {}", looks(10, run), looks(3_000_000, run));
+        assert!(
+            checks(10, run) < 15 && checks(3_000_000, run) > 60,
+            "{} and {}",
+            checks(10, run),
+            checks(3_000_000, run)
+        );
     }
 }
 
 #[test]
 fn a_source_that_could_take_seconds_to_compile_is_refused() {
-    let (scripts, source) = (tenant(), format!("return {}1", "a or ".repeat(30_000)));
+    let scripts = tenant();
+    let source = format!("return {}1", "a or ".repeat(30_000));
     assert!(say(&scripts, &source).starts_with("LIMIT a script may have at most"));
     assert!(say(&scripts, "return select(2, loadstring(string.rep(' ', 150000)))").contains("at most"));
 }
@@ -143,7 +151,8 @@ fn a_script_leaves_nothing_behind_for_the_next() {
 
 #[test]
 fn a_script_that_outgrows_its_first_allowance_writes_once() {
-    let (scripts, mut host) = (tenant(), Recorder::default());
+    let scripts = tenant();
+    let mut host = Recorder::default();
     let script = "redis.call('incr', 'a') return select(2, pcall(string.rep, 'x', 5e6)):len()";
     assert_eq!(run(&scripts, &mut host, Pace::Long, script, &[]).unwrap(), b":5000000\r\n");
     assert_eq!(host.committed, 1);
@@ -176,7 +185,9 @@ fn a_script_gets_no_memory_that_the_budget_lacks_and_returns_what_it_took() {
 fn evaluated_scripts_are_evicted_and_loaded_ones_stay() {
     let scripts = scripts(&MemoryBudget::new(8 << 20));
     let loaded = manage(&scripts, &["load", "return 'loaded'"]);
-    (0..EVALUATED_MAX * 2).for_each(|number| drop(say(&scripts, &format!("return {number}"))));
+    for number in 0..EVALUATED_MAX * 2 {
+        drop(say(&scripts, &format!("return {number}")));
+    }
     assert_eq!(scripts.count(), EVALUATED_MAX + 1);
     let large = |number: usize| format!("return '{}', {number}", "x".repeat(50_000));
     let refused = (0..100).map(|number| manage(&scripts, &["load", &large(number)])).find(|reply| reply.len() > 40);

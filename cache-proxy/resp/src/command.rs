@@ -8,7 +8,7 @@
 mod keys;
 mod lookup;
 
-pub use keys::{KeyPlaces, SeveralSlots};
+pub use keys::{KeyLocations, SeveralSlots};
 
 /// The length of a string's digest (`DIGEST`, `IFDEQ`, `IFDNE`), and the error for any other.
 pub const DIGEST_BYTES: usize = 16;
@@ -127,8 +127,8 @@ macro_rules! commands {
             }
 
             /// The positions of its keys, unless [`Flags::has_movable_keys`].
-            pub fn key_places(self) -> KeyPlaces {
-                match self { $($(Command::$command => KeyPlaces { first: $first, last: $last, step: $step },)+)+ }
+            pub fn key_locations(self) -> KeyLocations {
+                match self { $($(Command::$command => KeyLocations { first: $first, last: $last, step: $step },)+)+ }
             }
         }
     };

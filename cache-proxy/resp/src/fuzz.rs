@@ -1,6 +1,6 @@
 //! Fuzz targets for libFuzzer and the ordinary tests: no panic, and the same requests however the input is split.
 
-use crate::{Command, OwnedRequest, Parsed, Parser, ProtocolError, ReplyScanner, Trust};
+use crate::{Command, OwnedRequest, ParseOutcome, Parser, ProtocolError, ReplyScanner, Trust};
 
 /// Any bytes from a client, whole and byte by byte.
 pub fn requests(input: &[u8]) {
@@ -12,7 +12,10 @@ pub fn requests(input: &[u8]) {
 /// Any bytes from a backend: each is passed on once, and replies end at the same places however they are cut.
 pub fn replies(input: &[u8]) {
     let ends = |step: usize| {
-        let (mut scanner, mut ends, mut begin, mut seen) = (ReplyScanner::default(), Vec::new(), 0, 0);
+        let mut scanner = ReplyScanner::default();
+        let mut ends = Vec::new();
+        let mut begin = 0;
+        let mut seen = 0;
         while seen < input.len() {
             seen = (seen + step).min(input.len());
             while begin < seen {
@@ -34,21 +37,23 @@ type Arguments = Vec<Vec<u8>>;
 /// Every request in `input`, of which `step` more bytes are seen at a time.
 fn read(input: &[u8], step: usize) -> (Vec<Arguments>, Option<ProtocolError>) {
     let mut parser = Parser::default();
-    let (mut begin, mut seen, mut found) = (0, 0, Vec::new());
+    let mut begin = 0;
+    let mut seen = 0;
+    let mut found = Vec::new();
     loop {
         let bytes = input.get(begin..seen).unwrap_or_default();
         match parser.parse(bytes, Trust::Known) {
-            Ok(Parsed::Complete { length }) => {
+            Ok(ParseOutcome::Complete { length }) => {
                 let request = parser.request(bytes);
                 if let Some(command) = request.get(0).and_then(Command::find) {
                     let keys = command.keys(&request);
-                    assert!(keys.iter().all(|place| *place <= request.len()), "keys are arguments");
+                    assert!(keys.iter().all(|index| *index <= request.len()), "keys are arguments");
                 }
                 let owned: OwnedRequest = request.to_owned();
                 found.push(owned.borrow().from(0).map(<[u8]>::to_vec).collect());
                 begin += length;
             }
-            Ok(Parsed::Incomplete { at_least }) => {
+            Ok(ParseOutcome::Incomplete { at_least }) => {
                 assert!(at_least > bytes.len(), "more is asked for than is there");
                 if seen == input.len() {
                     return (found, None);

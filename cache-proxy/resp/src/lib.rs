@@ -20,11 +20,11 @@ mod reply_scanner;
 mod request;
 mod slot;
 
-pub use command::{BAD_DIGEST, Command, DIGEST_BYTES, Flags, Group, KeyPlaces, SeveralSlots};
+pub use command::{BAD_DIGEST, Command, DIGEST_BYTES, Flags, Group, KeyLocations, SeveralSlots};
 pub use lower::lowered;
 pub use number::{format_float, parse_float, parse_integer, parse_unsigned};
-pub use parser::{Parsed, Parser, ProtocolError, Trust};
+pub use parser::{ParseOutcome, Parser, ProtocolError, Trust};
 pub use reply::{Cut, Protocol, Reply};
-pub use reply_scanner::{NoReply, ReplyScanner, Scanned};
+pub use reply_scanner::{NoReply, ReplyScanner, ScanOutcome};
 pub use request::{OwnedRequest, Request, Span};
-pub use slot::{SLOTS, slot_of};
+pub use slot::{SLOTS, key_slot};

@@ -13,7 +13,8 @@ fn next_line<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
 /// Converts a RESP3 reply to RESP2: a map becomes a list of keys and values, a double becomes a string. Output stops at
 /// the first incomplete reply.
 pub fn lowered(reply: &[u8]) -> Vec<u8> {
-    let (mut rest, mut out) = (reply, Vec::with_capacity(reply.len()));
+    let mut rest = reply;
+    let mut out = Vec::with_capacity(reply.len());
     while let Some((mark, line)) = next_line(&mut rest) {
         let count = parse_integer(line).unwrap_or_default();
         match mark {

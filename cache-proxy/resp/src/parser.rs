@@ -11,7 +11,7 @@ use crate::request::{Request, Span};
 
 /// The result of parsing the available bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Parsed {
+pub enum ParseOutcome {
     /// The first `length` bytes are a request; see [`Parser::request`]. It may be empty, which is a no-op.
     Complete {
         /// Its bytes.
@@ -108,15 +108,15 @@ impl Parser {
     ///
     /// # Errors
     /// [`ProtocolError`]; the connection must be closed.
-    pub fn parse(&mut self, bytes: &[u8], trust: Trust) -> Result<Parsed, ProtocolError> {
+    pub fn parse(&mut self, bytes: &[u8], trust: Trust) -> Result<ParseOutcome, ProtocolError> {
         loop {
             match self.state {
                 ParserState::Begin => match bytes.first() {
-                    None => return Ok(Parsed::Incomplete { at_least: 1 }),
+                    None => return Ok(ParseOutcome::Incomplete { at_least: 1 }),
                     Some(b'*') => {
                         self.begin();
                         let Some(count) = self.line_number(bytes, ProtocolError::EndlessCount)? else {
-                            return Ok(Parsed::Incomplete { at_least: bytes.len() + 1 });
+                            return Ok(ParseOutcome::Incomplete { at_least: bytes.len() + 1 });
                         };
                         let left = argument_count(count, trust)?;
                         if left == 0 {
@@ -128,20 +128,20 @@ impl Parser {
                 },
                 ParserState::Length { left } => {
                     let Some(first) = bytes.get(self.at) else {
-                        return Ok(Parsed::Incomplete { at_least: self.at + 4 });
+                        return Ok(ParseOutcome::Incomplete { at_least: self.at + 4 });
                     };
                     if *first != b'$' {
                         return Err(ProtocolError::NoArgument(*first));
                     }
                     let Some(length) = self.line_number(bytes, ProtocolError::EndlessLength)? else {
-                        return Ok(Parsed::Incomplete { at_least: bytes.len() + 1 });
+                        return Ok(ParseOutcome::Incomplete { at_least: bytes.len() + 1 });
                     };
                     self.state = ParserState::Argument { left, bytes: argument_length(length, trust)? };
                 }
                 ParserState::Argument { left, bytes: length } => {
                     let end = self.at + length;
                     if bytes.len() < end + 2 {
-                        return Ok(Parsed::Incomplete { at_least: end + 2 });
+                        return Ok(ParseOutcome::Incomplete { at_least: end + 2 });
                     }
                     self.spans.push(Span { start: self.at, end });
                     // As in Redis, the two bytes after an argument are skipped unchecked.
@@ -180,9 +180,9 @@ impl Parser {
         self.at = 0;
     }
 
-    fn complete(&mut self) -> Parsed {
+    fn complete(&mut self) -> ParseOutcome {
         self.state = ParserState::Begin;
-        Parsed::Complete { length: self.at }
+        ParseOutcome::Complete { length: self.at }
     }
 
     /// Parses the number after the first byte of the line at `at`, and advances past that line. `None` while the line
@@ -220,12 +220,12 @@ impl Parser {
     }
 
     /// Parses an inline command: words separated by spaces, and quoted if they contain any.
-    fn typed_line(&mut self, bytes: &[u8]) -> Result<Parsed, ProtocolError> {
+    fn typed_line(&mut self, bytes: &[u8]) -> Result<ParseOutcome, ProtocolError> {
         let Some(end) = memchr::memchr(b'\n', bytes) else {
             if bytes.len() > limits::LINE_BYTES_MAX {
                 return Err(ProtocolError::EndlessLine);
             }
-            return Ok(Parsed::Incomplete { at_least: bytes.len() + 1 });
+            return Ok(ParseOutcome::Incomplete { at_least: bytes.len() + 1 });
         };
         self.begin();
         self.is_typed = true;

@@ -275,8 +275,8 @@ fn push_integer(out: &mut Vec<u8>, number: i64) {
     let mut digits = [0u8; 20];
     let mut rest = number.unsigned_abs();
     let mut used = 0;
-    for place in digits.iter_mut().rev() {
-        *place = b'0' + u8::try_from(rest % 10).unwrap_or_default();
+    for index in digits.iter_mut().rev() {
+        *index = b'0' + u8::try_from(rest % 10).unwrap_or_default();
         rest /= 10;
         used += 1;
         if rest == 0 {

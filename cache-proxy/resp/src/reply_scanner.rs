@@ -4,7 +4,7 @@
 
 /// What was found at the beginning of some bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Scanned {
+pub struct ScanOutcome {
     /// How many bytes belong to it.
     pub length: usize,
     /// Whether it ends there.
@@ -55,14 +55,15 @@ impl ReplyScanner {
     ///
     /// # Errors
     /// When they are not a valid reply; the connection is then unusable.
-    pub fn scan(&mut self, bytes: &[u8]) -> Result<Scanned, NoReply> {
+    pub fn scan(&mut self, bytes: &[u8]) -> Result<ScanOutcome, NoReply> {
         let mut at = 0;
         while let Some(byte) = bytes.get(at) {
             match self.state {
                 ScannerState::Mark => {
                     at += 1;
                     if self.left == 0 {
-                        (self.left, self.mark) = (1, *byte);
+                        self.left = 1;
+                        self.mark = *byte;
                     }
                     self.state = match byte {
                         b'+' | b'-' | b':' | b'_' | b'#' | b',' | b'(' => ScannerState::Line,
@@ -103,10 +104,10 @@ impl ReplyScanner {
                 }
             }
             if self.state == ScannerState::Mark && self.left == 0 {
-                return Ok(Scanned { length: at, is_complete: true, mark: self.mark });
+                return Ok(ScanOutcome { length: at, is_complete: true, mark: self.mark });
             }
         }
-        Ok(Scanned { length: at, is_complete: false, mark: self.mark })
+        Ok(ScanOutcome { length: at, is_complete: false, mark: self.mark })
     }
 
     fn end_number(&mut self, mark: u8, number: u64, is_negative: bool) {

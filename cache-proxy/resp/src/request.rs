@@ -60,7 +60,7 @@ impl<'a> Request<'a> {
 
     /// A copy that outlives the buffer.
     pub fn to_owned(&self) -> OwnedRequest {
-        OwnedRequest::of(self.from(0))
+        OwnedRequest::from_arguments(self.from(0))
     }
 }
 
@@ -73,12 +73,14 @@ pub struct OwnedRequest {
 
 impl OwnedRequest {
     /// A request of these arguments.
-    pub fn of<'a>(arguments: impl IntoIterator<Item = &'a [u8], IntoIter: Clone>) -> OwnedRequest {
+    pub fn from_arguments<'a>(arguments: impl IntoIterator<Item = &'a [u8], IntoIter: Clone>) -> OwnedRequest {
         let arguments = arguments.into_iter();
         // Growing the buffer after a long value would copy that value again.
         let bytes = Vec::with_capacity(arguments.clone().map(<[u8]>::len).sum());
         let mut owned = OwnedRequest { bytes, spans: Vec::with_capacity(arguments.size_hint().0) };
-        arguments.for_each(|argument| owned.push(argument));
+        for argument in arguments {
+            owned.push(argument);
+        }
         owned
     }
 

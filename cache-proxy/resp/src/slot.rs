@@ -24,7 +24,7 @@ static TABLE: [u16; 256] = {
 };
 
 /// The slot of a key. If the key has braces, only the text in the first pair is hashed, so that keys can share a slot.
-pub fn slot_of(key: &[u8]) -> u16 {
+pub fn key_slot(key: &[u8]) -> u16 {
     crc(tag(key)) % SLOTS
 }
 
@@ -36,8 +36,8 @@ fn tag(key: &[u8]) -> &[u8] {
 
 fn crc(bytes: &[u8]) -> u16 {
     bytes.iter().fold(0u16, |crc, byte| {
-        let place = usize::from((crc >> 8) ^ u16::from(*byte));
-        (crc << 8) ^ TABLE.get(place).copied().unwrap_or_default()
+        let index = usize::from((crc >> 8) ^ u16::from(*byte));
+        (crc << 8) ^ TABLE.get(index).copied().unwrap_or_default()
     })
 }
 

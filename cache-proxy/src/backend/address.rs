@@ -5,7 +5,7 @@
 
 use super::client::RedisClient;
 use super::error::BackendError;
-use super::{Backend, Topology, command_of, within};
+use super::{Backend, Topology, command_from_words, within};
 use crate::limits::{ADDRESS_INTERVAL, BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE};
 use redis::{InfoDict, from_redis_value};
 use tokio::time::{sleep, timeout};
@@ -49,7 +49,7 @@ impl Backend {
     /// `None` if the server does not allow `INFO`.
     async fn identify(&self) -> Result<Option<Server>, BackendError> {
         let mut client = RedisClient::open(self.reach(None).await?.0, &self.login()).await?;
-        let Ok(info) = from_redis_value::<InfoDict>(client.query(command_of(&[b"INFO"])).await?) else {
+        let Ok(info) = from_redis_value::<InfoDict>(client.query(command_from_words(&[b"INFO"])).await?) else {
             return Ok(None);
         };
         let is_primary = info.get::<String>("role").is_some_and(|role| role == "master");

@@ -54,7 +54,7 @@ impl Breaker {
     }
 
     /// Notes a timeout: the next caller probes the node at once, and the others fail until it has replied.
-    pub(crate) fn doubt(&self, now: Instant) {
+    pub(crate) fn mark_stale(&self, now: Instant) {
         let mut state = self.0.lock();
         if matches!(*state, State::Closed) {
             *state = State::Open { until: now, pause: BACKEND_PAUSE };

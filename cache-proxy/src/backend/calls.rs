@@ -16,7 +16,7 @@ use crate::limits::{POOLED_CONNECTIONS_MAX, REDIRECTS_MAX};
 use basics::{MemoryBudget, Reservation};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, FromRedisValue, Pipeline, ServerError, Value};
-use resp::slot_of;
+use resp::key_slot;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::Semaphore;
@@ -54,10 +54,10 @@ impl Call {
         let memory = budget.try_reserve(bytes).ok_or(CallError::NoMemory)?;
         let mut pipeline = Pipeline::with_capacity(commands.len());
         for words in commands {
-            pipeline.add_command(command_of(words));
+            pipeline.add_command(command_from_words(words));
         }
         let ends_with_select = matches!(commands, [.., [b"SELECT", _]]);
-        Ok(Call { commands: pipeline, slot: Some(slot_of(key)), written_keys: Vec::new(), ends_with_select, memory })
+        Ok(Call { commands: pipeline, slot: Some(key_slot(key)), written_keys: Vec::new(), ends_with_select, memory })
     }
 
     /// Prepares one command that may change `keys`. There must be at least one.
@@ -67,7 +67,7 @@ impl Call {
         if !call.memory.try_grow_to(call.memory.bytes() + key_bytes) {
             return Err(CallError::NoMemory);
         }
-        call.slot = call.slot.filter(|slot| keys.iter().all(|key| slot_of(key) == *slot));
+        call.slot = call.slot.filter(|slot| keys.iter().all(|key| key_slot(key) == *slot));
         call.written_keys = keys.iter().map(|key| key.to_vec()).collect();
         Ok(call)
     }
@@ -149,14 +149,16 @@ impl Backend {
         let node = match (&*topology, call.slot) {
             (Topology::Cluster(_), None) => return Err(CallError::Refused(SEVERAL_SLOTS.to_owned())),
             (Topology::Cluster(cluster), Some(slot)) => {
-                cluster.place(slot).and_then(|place| cluster.nodes().get(place))
+                cluster.position(slot).and_then(|index| cluster.nodes().get(index))
             }
             (topology, _) => topology.nodes().first(),
         };
         let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?;
         let replies = self.call_node(Arc::clone(node), &mut call).await;
         if let Some(near) = &self.near {
-            call.written_keys.iter().for_each(|key| near.forget(key));
+            for key in call.written_keys.iter() {
+                near.forget(key);
+            }
         }
         replies
     }
@@ -184,7 +186,7 @@ impl Backend {
     async fn known_topology(&self) -> Result<Arc<Topology>, CallError> {
         let topology = self.wait_for_topology().await;
         match &*topology {
-            Topology::Away(reason) => Err(CallError::Unavailable(super::not_carried_out(reason))),
+            Topology::Unreachable(reason) => Err(CallError::Unavailable(super::not_carried_out(reason))),
             Topology::Unknown | Topology::One(_) | Topology::Cluster(_) => Ok(topology),
         }
     }
@@ -201,13 +203,14 @@ impl Backend {
 
     async fn follow_redirects(&self, node: Arc<Node>, call: &mut Call) -> Result<Replies, CallError> {
         let deadline = Instant::now() + self.timeout;
-        let (mut target, mut may_retry) = (Redirect { node, is_ask: false }, call.is_read());
+        let mut target = Redirect { node, is_ask: false };
+        let mut may_retry = call.is_read();
         for _ in 0..=REDIRECTS_MAX {
             let replies = match timeout_at(deadline, self.attempt(&target, call)).await {
                 Ok(Ok(replies)) => replies,
                 Ok(Err(Failure::Final(error))) => return Err(error),
                 Ok(Err(Failure::Broken)) => {
-                    self.doubt_topology();
+                    self.mark_topology_stale();
                     if std::mem::take(&mut may_retry) && self.take_retry() {
                         continue;
                     }
@@ -218,7 +221,7 @@ impl Backend {
                     if call.is_read() {
                         target.node.note_timeout();
                     }
-                    self.doubt_topology();
+                    self.mark_topology_stale();
                     return Err(CallError::Unavailable(outcome_unknown("did not respond in time")));
                 }
             };
@@ -235,8 +238,10 @@ impl Backend {
     async fn attempt(&self, Redirect { node, is_ask }: &Redirect, call: &mut Call) -> Result<Replies, Failure> {
         let permits = if call.is_read() { &node.pool.reads } else { &node.pool.writes };
         let _permit = permits.acquire().await;
-        let unusable = |error| Failure::Final(CallError::Unavailable(super::not_carried_out(error)));
-        let (mut client, failovers) = self.pooled_client(node).await.map_err(unusable)?;
+        let (mut client, failovers) = self
+            .pooled_client(node)
+            .await
+            .map_err(|error| Failure::Final(CallError::Unavailable(super::not_carried_out(error))))?;
         let asking = is_ask.then(|| with_asking(&call.commands));
         let memory = call.memory.split_off(0);
         let (mut values, memory) = match client.query_charged(asking.as_ref().unwrap_or(&call.commands), memory).await {
@@ -257,7 +262,7 @@ impl Backend {
             // A new connection may reach another server.
             Some(_) => {
                 node.pool.close_idle();
-                self.doubt_topology();
+                self.mark_topology_stale();
             }
             None if call.ends_with_select && matches!(replies.values.last(), Some(Value::ServerError(_))) => {}
             None if client.is_reusable() => node.pool.idle().push((client, failovers)),
@@ -279,7 +284,7 @@ impl Backend {
 }
 
 /// Builds a command of the `redis` crate from its name and arguments.
-pub(super) fn command_of(words: &[&[u8]]) -> Cmd {
+pub(super) fn command_from_words(words: &[&[u8]]) -> Cmd {
     let mut command = Cmd::with_capacity(words.len(), words.iter().map(|word| word.len()).sum());
     for word in words {
         command.arg(*word);

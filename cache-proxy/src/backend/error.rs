@@ -6,7 +6,7 @@ use std::io;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BackendError {
     #[error("it is not responding ({0})")]
-    Away(#[from] io::Error),
+    Unreachable(#[from] io::Error),
     #[error("it refused the credentials or the database in cache.backend.url")]
     Login,
     /// This concerns only the clients that have chosen the setting.

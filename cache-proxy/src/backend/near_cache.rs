@@ -19,7 +19,7 @@ use crate::limits::{NEAR_REPLIES_MAX, NEAR_SHARDS, NEAR_VALUE_BYTES_MAX};
 use basics::{MemoryBudget, Reservation};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{PushKind, Value, parse_redis_value};
-use resp::{Command, Protocol, Request, SLOTS, lowered, parse_integer, slot_of};
+use resp::{Command, Protocol, Request, SLOTS, key_slot, lowered, parse_integer};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -75,7 +75,7 @@ impl CachedReply {
     }
 
     fn reply(&self, protocol: Protocol) -> Arc<[u8]> {
-        let lowered = self.lowered.as_ref().filter(|_| protocol == Protocol::Two);
+        let lowered = if protocol == Protocol::Two { self.lowered.as_ref() } else { None };
         Arc::clone(lowered.unwrap_or(&self.reply))
     }
 
@@ -205,7 +205,9 @@ impl NearCache {
     /// Those counts summed over all namespaces.
     pub(crate) fn found_in_all(&self) -> [u64; ReadOutcome::NAMES.len()] {
         self.found().iter().fold([0; ReadOutcome::NAMES.len()], |mut all, (_, counts)| {
-            all.iter_mut().zip(counts).for_each(|(all, count)| *all += count);
+            for (all, count) in all.iter_mut().zip(counts) {
+                *all += count;
+            }
             all
         })
     }
@@ -232,7 +234,8 @@ impl NearCache {
     /// Waits for such a reply. The first caller must fetch it, for all that request it meanwhile.
     pub(crate) fn wait(&self, key: &[u8], request: &[u8], now: Instant, waiter: Waiter) -> Option<Fetch> {
         let mut shard = self.shard(key);
-        let (key, id): (Arc<[u8]>, u64) = (key.into(), self.last_id.fetch_add(1, Ordering::Relaxed));
+        let key: Arc<[u8]> = key.into();
+        let id: u64 = self.last_id.fetch_add(1, Ordering::Relaxed);
         let entry = shard.entries.entry(Arc::clone(&key)).or_default();
         let open = entry
             .flights
@@ -249,7 +252,7 @@ impl NearCache {
             request: request.into(),
             waiters: vec![waiter],
             since: now,
-            slot: self.epoch(slot_of(&key)),
+            slot: self.epoch(key_slot(&key)),
             is_outdated: false,
             reply: None,
         });
@@ -262,22 +265,27 @@ impl NearCache {
         let generation = self.generation.load(Ordering::Acquire);
         let mut shard = self.shard(&fetch.key);
         let Some(entry) = shard.entries.get_mut(&fetch.key) else { return };
-        let Some(place) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
+        let Some(index) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
         if !fetch.is_time {
-            let Some(flight) = entry.flights.get_mut(place) else { return };
+            let Some(flight) = entry.flights.get_mut(index) else { return };
             // Later readers get either the cached value or a fetch of their own.
             let waiters = std::mem::take(&mut flight.waiters);
             flight.reply = Some((reply.to_vec(), generation));
             drop(shard);
-            waiters.iter().for_each(|waiter| waiter.respond(reply));
+            for waiter in waiters.iter() {
+                waiter.respond(reply);
+            }
             return;
         }
-        let flight = entry.flights.swap_remove(place);
+        let flight = entry.flights.swap_remove(index);
         let time = reply.strip_prefix(b":").and_then(|line| parse_integer(line.trim_ascii_end()));
         let late = flight.waiters;
         let Some((value, came)) = flight.reply else {
             drop(shard);
-            return late.iter().for_each(|waiter| waiter.fail(NO_VALUE));
+            for waiter in late.iter() {
+                waiter.fail(NO_VALUE);
+            }
+            return;
         };
         // -1: the key does not expire. -2: there is no such key, which is worth caching too.
         let until = match time {
@@ -306,7 +314,9 @@ impl NearCache {
             forget_if_empty(&mut shard, &fetch.key);
         }
         drop(shard);
-        late.iter().for_each(|waiter| waiter.respond(&value));
+        for waiter in late.iter() {
+            waiter.respond(&value);
+        }
     }
 
     fn keep(&self, shard: &mut Shard, key: &Arc<[u8]>, kept: CachedReply) {
@@ -329,7 +339,7 @@ impl NearCache {
                 entries.get(key).is_some_and(|entry| !entry.kept.is_empty()) && seen.insert(Arc::clone(key))
             });
         }
-        while !self.has_room(shard) {
+        while !self.has_capacity(shard) {
             let Some(oldest) = shard.order.pop_front() else { return };
             let Some(entry) = shard.entries.get_mut(&oldest) else { continue };
             if std::mem::take(&mut entry.was_used) {
@@ -342,7 +352,7 @@ impl NearCache {
         }
     }
 
-    fn has_room(&self, shard: &mut Shard) -> bool {
+    fn has_capacity(&self, shard: &mut Shard) -> bool {
         let wanted = u64::try_from(shard.bytes).unwrap_or(u64::MAX);
         if shard.held.is_none() {
             shard.held = self.budget.try_reserve(0);
@@ -359,7 +369,9 @@ impl NearCache {
         let Some(entry) = entries.get_mut(key) else { return };
         entry.kept.clear();
         *bytes -= std::mem::take(&mut entry.bytes);
-        entry.flights.iter_mut().for_each(|flight| flight.is_outdated = true);
+        for flight in entry.flights.iter_mut() {
+            flight.is_outdated = true;
+        }
         // Its entry in the order stays, and is skipped when it is reached.
         forget_if_empty(&mut shard, key);
     }
@@ -386,11 +398,14 @@ impl NearCache {
             for entry in shard.entries.values_mut() {
                 entry.kept.clear();
                 entry.bytes = 0;
-                entry.flights.iter_mut().for_each(|flight| flight.is_outdated = true);
+                for flight in entry.flights.iter_mut() {
+                    flight.is_outdated = true;
+                }
             }
             shard.entries.retain(|_, entry| !entry.flights.is_empty());
             shard.order.clear();
-            (shard.bytes, shard.held) = (0, None);
+            shard.bytes = 0;
+            shard.held = None;
         }
     }
 
@@ -424,14 +439,17 @@ impl NearCache {
     pub(crate) fn fail(&self, fetch: &Fetch, error: &str, now: Instant) {
         let mut shard = self.shard(&fetch.key);
         let Some(entry) = shard.entries.get_mut(&fetch.key) else { return };
-        let Some(place) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
-        let flight = entry.flights.swap_remove(place);
+        let Some(index) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
+        let flight = entry.flights.swap_remove(index);
         let allowed = self.namespace(&fetch.key).map_or(Duration::ZERO, |namespace| namespace.old_values);
         let lost = *self.lost.lock();
         let is_allowed = lost.is_some_and(|lost| now.saturating_duration_since(lost) < allowed);
-        let is_usable =
-            |kept: &&CachedReply| kept.request == flight.request && kept.until.is_none_or(|until| now < until);
-        let old = entry.kept.iter().find(is_usable).filter(|_| is_allowed).map(|kept| Arc::clone(&kept.reply));
+        let old = entry
+            .kept
+            .iter()
+            .find(|kept| kept.request == flight.request && kept.until.is_none_or(|until| now < until))
+            .filter(|_| is_allowed)
+            .map(|kept| Arc::clone(&kept.reply));
         forget_if_empty(&mut shard, &fetch.key);
         drop(shard);
         for waiter in &flight.waiters {
@@ -452,8 +470,8 @@ impl NearCache {
     }
 
     fn shard(&self, key: &[u8]) -> MutexGuard<'_, Shard> {
-        let place = usize::try_from(xxh3_64(key) % u64::try_from(NEAR_SHARDS).unwrap_or(1)).unwrap_or_default();
-        self.shards[place].lock()
+        let index = usize::try_from(xxh3_64(key) % u64::try_from(NEAR_SHARDS).unwrap_or(1)).unwrap_or_default();
+        self.shards[index].lock()
     }
 }
 
@@ -501,14 +519,14 @@ pub(crate) struct Invalidation {
 
 impl Invalidation {
     /// What a request may change of the values that are kept; `None` when that is nothing.
-    pub(crate) fn of(near: &Arc<NearCache>, command: Option<Command>, request: &Request<'_>) -> Option<Invalidation> {
+    pub(crate) fn new(near: &Arc<NearCache>, command: Option<Command>, request: &Request<'_>) -> Option<Invalidation> {
         let kept = |key: &[u8]| near.keeps(key).then(|| Box::from(key));
         let keys: Vec<Box<[u8]>> = match command {
             Some(Command::Flushall | Command::Flushdb | Command::Swapdb) => {
                 return Some(Invalidation { near: Arc::clone(near), keys: None });
             }
             Some(command) if command.flags().reads() => return None,
-            Some(command) => command.keys(request).into_iter().filter_map(|place| kept(request.arg(place))).collect(),
+            Some(command) => command.keys(request).into_iter().filter_map(|index| kept(request.arg(index))).collect(),
             // A command of a module: any of its arguments may be a key.
             None => request.from(1).filter_map(kept).collect(),
         };
@@ -530,7 +548,11 @@ impl Invalidation {
     /// Forgets them.
     pub(crate) fn run(&self) {
         match &self.keys {
-            Some(keys) => keys.iter().for_each(|key| self.near.forget(key)),
+            Some(keys) => {
+                for key in keys.iter() {
+                    self.near.forget(key);
+                }
+            }
             None => self.near.forget_all(),
         }
     }

@@ -30,9 +30,9 @@ impl Reads {
     }
 
     /// The index of the namespace that a key belongs to; 0 for none.
-    pub(crate) fn group_of(&self, key: &[u8]) -> u8 {
-        let place = self.0.iter().skip(1).position(|group| key.starts_with(&group.prefix));
-        place.and_then(|place| u8::try_from(place + 1).ok()).unwrap_or(0)
+    pub(crate) fn group(&self, key: &[u8]) -> u8 {
+        let index = self.0.iter().skip(1).position(|group| key.starts_with(&group.prefix));
+        index.and_then(|index| u8::try_from(index + 1).ok()).unwrap_or(0)
     }
 
     /// Counts a read by its reply.

@@ -35,7 +35,7 @@ impl From<ReplyError> for io::Error {
 
 /// What is known of a reply before it arrives.
 #[derive(Debug)]
-pub(crate) struct Expected {
+pub(crate) struct ExpectedReply {
     /// When its timeout begins.
     pub(crate) since: Instant,
     pub(crate) rewrite: Option<Box<Rewrite>>,
@@ -45,9 +45,9 @@ pub(crate) struct Expected {
     pub(crate) is_muted: bool,
 }
 
-impl Expected {
-    pub(crate) fn at(since: Instant) -> Expected {
-        Expected { since, rewrite: None, forget: None, is_muted: false }
+impl ExpectedReply {
+    pub(crate) fn at(since: Instant) -> ExpectedReply {
+        ExpectedReply { since, rewrite: None, forget: None, is_muted: false }
     }
 }
 
@@ -74,7 +74,7 @@ impl QueueStatus {
 
 #[derive(Debug)]
 struct Slot {
-    expected: Expected,
+    expected: ExpectedReply,
     /// The request, for the sampler.
     summary: Option<RequestSummary>,
     /// What has arrived while earlier replies are missing.
@@ -119,7 +119,7 @@ impl ReplyQueue {
 
     /// Adds a slot for the reply to the next request, and returns its number.
     #[inline]
-    pub(crate) fn expect(&self, expected: Expected, summary: Option<&RequestSummary>) -> u64 {
+    pub(crate) fn expect(&self, expected: ExpectedReply, summary: Option<&RequestSummary>) -> u64 {
         let mut inner = self.inner.lock();
         inner.waiting_bytes += expected.rewrite.as_ref().map_or(0, |rewrite| rewrite.held_bytes());
         inner.slots.push_back(Slot { expected, summary: summary.copied(), reply: Vec::new(), is_done: false });
@@ -134,7 +134,9 @@ impl ReplyQueue {
 
     /// Like [`ReplyQueue::respond`], with a value from the near cache.
     pub(crate) fn respond_near(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
-        if let (Some(sampler), Some(summary)) = (&self.sampler, summary) {
+        if let Some(sampler) = &self.sampler
+            && let Some(summary) = summary
+        {
             sampler.count(Outcome::NearHit);
             sampler.note(summary, Outcome::NearHit, since, sampler.picks());
         }
@@ -143,8 +145,10 @@ impl ReplyQueue {
 
     /// Reports the outcome of a request to the sampler.
     pub(crate) fn observe(&self, summary: Option<&RequestSummary>, reply: &[u8], now: Instant) {
-        if let (Some(sampler), Some(summary)) = (&self.sampler, summary) {
-            let outcome = Outcome::of(summary.command(), reply);
+        if let Some(sampler) = &self.sampler
+            && let Some(summary) = summary
+        {
+            let outcome = Outcome::new(summary.command(), reply);
             sampler.count(outcome);
             sampler.note(summary, outcome, now, sampler.picks());
         }
@@ -153,7 +157,7 @@ impl ReplyQueue {
     /// Puts a reply, or its next piece, into its slot.
     pub(crate) fn deliver(&self, number: u64, piece: &[u8], is_complete: bool, now: Instant) {
         let mut inner = self.inner.lock();
-        let Some(index) = inner.index_of(number) else { return };
+        let Some(index) = inner.index(number) else { return };
         inner.measure(piece.len(), is_complete);
         let Inner { out, slots, is_inside, waiting_bytes, .. } = &mut *inner;
         let slot = &mut slots[index];
@@ -194,7 +198,7 @@ impl ReplyQueue {
     /// Takes the whole reply to one part of a split request.
     pub(crate) fn deliver_part(&self, number: u64, part: u32, reply: &[u8], now: Instant) {
         let mut inner = self.inner.lock();
-        let Some(index) = inner.index_of(number) else { return };
+        let Some(index) = inner.index(number) else { return };
         let Some(Rewrite::Split(split)) = inner.slots[index].expected.rewrite.as_deref_mut() else { return };
         let held_before = split.held_bytes();
         let is_last = split.put(part as usize, reply);
@@ -226,7 +230,7 @@ impl ReplyQueue {
     /// Replies to a request whose reply will not come with an error.
     pub(crate) fn fail(&self, number: u64, error: &str) {
         let mut inner = self.inner.lock();
-        if let Some(index) = inner.index_of(number) {
+        if let Some(index) = inner.index(number) {
             self.fail_slot(&mut inner, index, error);
             self.release(inner);
         }
@@ -237,7 +241,9 @@ impl ReplyQueue {
         let mut inner = self.inner.lock();
         let is_late = |slot: &Slot| slot.expected.since <= before && !slot.is_done;
         let late: Vec<usize> = (0..inner.slots.len()).filter(|index| is_late(&inner.slots[*index])).collect();
-        late.iter().for_each(|index| self.fail_slot(&mut inner, *index, error));
+        for index in late.iter() {
+            self.fail_slot(&mut inner, *index, error);
+        }
         self.release(inner);
         late.len()
     }
@@ -270,7 +276,9 @@ impl ReplyQueue {
     #[inline]
     pub(crate) fn status(&self) -> QueueStatus {
         let inner = self.inner.lock();
-        let (completed, pending, has_long_replies) = (inner.first, inner.slots.len(), inner.has_long_replies);
+        let completed = inner.first;
+        let pending = inner.slots.len();
+        let has_long_replies = inner.has_long_replies;
         QueueStatus {
             completed,
             pending,
@@ -295,7 +303,7 @@ impl ReplyQueue {
         if !inner.slots.is_empty() {
             inner.waiting_bytes += reply.len();
             inner.slots.push_back(Slot {
-                expected: Expected::at(since),
+                expected: ExpectedReply::at(since),
                 summary: None,
                 reply: reply.to_vec(),
                 is_done: true,
@@ -330,7 +338,8 @@ impl ReplyQueue {
     /// Moves what can leave out of the slots, charges what is held, and wakes the client.
     fn release(&self, mut inner: MutexGuard<'_, Inner>) {
         while let Some(slot) = inner.slots.front_mut() {
-            let (reply, is_done) = (std::mem::take(&mut slot.reply), slot.is_done);
+            let reply = std::mem::take(&mut slot.reply);
+            let is_done = slot.is_done;
             if !reply.is_empty() {
                 inner.waiting_bytes -= reply.len();
                 inner.out.extend_from_slice(&reply);
@@ -381,7 +390,7 @@ impl Inner {
     }
 
     /// Finds the slot of a request that has no reply yet.
-    fn index_of(&self, number: u64) -> Option<usize> {
+    fn index(&self, number: u64) -> Option<usize> {
         let index = usize::try_from(number.checked_sub(self.first)?).ok()?;
         self.slots.get(index).is_some_and(|slot| !slot.is_done).then_some(index)
     }

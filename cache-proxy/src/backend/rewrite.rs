@@ -24,7 +24,7 @@ pub(crate) enum Rewrite {
     /// One reply out of those for single keys, which have all been put into it.
     Split(Split),
     /// The cursor of a server becomes one of the cluster.
-    Scan { place: usize, servers: usize },
+    Scan { position: usize, servers: usize },
     /// A cluster node reports cluster mode, which would make clients look for the other nodes.
     Alone,
     /// The keys in it have a prefix that their service knows nothing of.
@@ -80,7 +80,7 @@ impl Rewrite {
                 })
             }
             Rewrite::Split(split) => Some(split.joined(reply)),
-            Rewrite::Scan { place, servers } => Some(scanned(reply, *place, *servers)),
+            Rewrite::Scan { position, servers } => Some(scanned(reply, *position, *servers)),
             Rewrite::Alone => Some(alone(reply)),
             Rewrite::Prefixed { prefix, keys, first: None } => Some(prefix.take_off(keys, reply)),
             Rewrite::Prefixed { prefix, keys, first: Some(first) } => {
@@ -101,13 +101,13 @@ impl Rewrite {
 }
 
 /// The server that a cluster cursor points to, and that server's cursor.
-pub(crate) fn cursor_of(text: &[u8]) -> Option<(usize, u64)> {
+pub(crate) fn parse_cursor(text: &[u8]) -> Option<(usize, u64)> {
     let cursor = parse_unsigned(text)?;
     Some((usize::try_from(cursor >> CURSOR_BITS).ok()?, cursor & ((1 << CURSOR_BITS) - 1)))
 }
 
 /// Adds the server's index to the cursor of a reply; when its scan ends, the next server's begins.
-fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
+fn scanned(reply: &[u8], index: usize, servers: usize) -> Vec<u8> {
     const WRONG: &[u8] = b"-ERR a cluster node returned a SCAN cursor that cannot be forwarded\r\n";
     if reply.first() == Some(&b'-') {
         return reply.to_vec();
@@ -119,9 +119,10 @@ fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
         return WRONG.to_vec();
     };
     let cursor = parse_unsigned(cursor.trim_ascii_end()).filter(|cursor| *cursor < 1 << CURSOR_BITS);
-    let (Some(cursor), Ok(here)) = (cursor, u64::try_from(place)) else { return WRONG.to_vec() };
+    let Some(cursor) = cursor else { return WRONG.to_vec() };
+    let Ok(here) = u64::try_from(index) else { return WRONG.to_vec() };
     let next = match cursor {
-        0 if place + 1 >= servers => 0,
+        0 if index + 1 >= servers => 0,
         0 => (here + 1) << CURSOR_BITS,
         cursor => (here << CURSOR_BITS) | cursor,
     };
@@ -132,15 +133,15 @@ fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
 /// Replaces "cluster" with "standalone", and rewrites the length prefixes.
 fn alone(reply: &[u8]) -> Vec<u8> {
     const MODE: &[u8] = b"$7\r\ncluster\r\n";
-    if let Some(place) = reply.windows(MODE.len()).position(|part| part == MODE) {
-        let (before, behind) = (reply.get(..place), reply.get(place + MODE.len()..));
+    if let Some(index) = reply.windows(MODE.len()).position(|part| part == MODE) {
+        let before = reply.get(..index);
+        let behind = reply.get(index + MODE.len()..);
         return [before.unwrap_or_default(), b"$10\r\nstandalone\r\n", behind.unwrap_or_default()].concat();
     }
     let Some(end) = reply.iter().position(|byte| *byte == b'\n') else { return reply.to_vec() };
     let (line, rest) = reply.split_at(end + 1);
-    let (Some(mark @ (b'$' | b'=')), Ok(text)) = (line.first(), std::str::from_utf8(rest)) else {
-        return reply.to_vec();
-    };
+    let Some(mark @ (b'$' | b'=')) = line.first() else { return reply.to_vec() };
+    let Ok(text) = std::str::from_utf8(rest) else { return reply.to_vec() };
     let text = text.strip_suffix("\r\n").unwrap_or(text);
     let text =
         text.replace("redis_mode:cluster", "redis_mode:standalone").replace("cluster_enabled:1", "cluster_enabled:0");

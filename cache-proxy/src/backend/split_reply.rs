@@ -21,7 +21,7 @@ pub(crate) struct Split {
 
 impl Split {
     /// Creates the reply to `EXEC`: an array with one element for each command.
-    pub(crate) fn of_transaction() -> Split {
+    pub(crate) fn for_transaction() -> Split {
         Split { is_transaction: true, ..Split::default() }
     }
 
@@ -72,7 +72,9 @@ fn joined(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
         (Command::Mset, _) => OK.to_vec(),
         (Command::Mget, _) => {
             let mut joined = format!("*{}\r\n", parts.len()).into_bytes();
-            replies().for_each(|reply| joined.extend(reply.strip_prefix(b"*1\r\n").unwrap_or(reply)));
+            for reply in replies() {
+                joined.extend(reply.strip_prefix(b"*1\r\n").unwrap_or(reply));
+            }
             joined
         }
         _ => {
@@ -87,16 +89,18 @@ fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
     let mut failed: Vec<(&[u8], &[u8])> = parts.iter().copied().filter(|(_, reply)| reply.starts_with(b"-")).collect();
     let text = |reply: &[u8]| String::from_utf8_lossy(reply.get(1..).unwrap_or_default().trim_ascii_end()).into_owned();
     let code = failed.first().map(|(_, error)| text(error)).unwrap_or_default();
-    let (name, count, all) = (command.name().to_ascii_uppercase(), failed.len(), parts.len());
+    let name = command.name().to_ascii_uppercase();
+    let count = failed.len();
+    let all = parts.len();
     let code = code.split(' ').next().unwrap_or("ERR");
     let mut error = format!("-{code} {name} failed for {count} of its {all} keys, and was executed for the others");
     failed.sort_by_key(|(_, error)| *error);
     let mut named = 0;
     for alike in failed.chunk_by(|left, right| left.1 == right.1) {
-        let room = SPLIT_NAMED_BYTES_MAX.saturating_sub(error.len());
+        let available = SPLIT_NAMED_BYTES_MAX.saturating_sub(error.len());
         let mut keys = String::new();
         for (key, _) in alike {
-            if keys.len() + key.len() >= room {
+            if keys.len() + key.len() >= available {
                 break;
             }
             basics::ignore_error(write!(keys, " \"{}\"", key.escape_ascii()), "a string takes any text");

@@ -26,7 +26,7 @@ pub(crate) enum Topology {
     /// The first reply is still to come.
     Unknown,
     /// No node has replied yet, for this reason.
-    Away(String),
+    Unreachable(String),
     One(Arc<Node>),
     Cluster(Cluster),
 }
@@ -45,7 +45,7 @@ impl Topology {
     /// All servers that are known, always in the same order.
     pub(crate) fn nodes(&self) -> &[Arc<Node>] {
         match self {
-            Topology::Unknown | Topology::Away(_) => &[],
+            Topology::Unknown | Topology::Unreachable(_) => &[],
             Topology::One(node) => std::slice::from_ref(node),
             Topology::Cluster(cluster) => cluster.nodes(),
         }
@@ -57,7 +57,7 @@ impl Topology {
 pub(crate) struct Cluster {
     nodes: Vec<Arc<Node>>,
     /// For each slot, the index of its node.
-    places: Vec<Option<u16>>,
+    positions: Vec<Option<u16>>,
 }
 
 impl Cluster {
@@ -67,8 +67,8 @@ impl Cluster {
     }
 
     /// Returns the index of the node that has a slot.
-    pub(crate) fn place(&self, slot: u16) -> Option<usize> {
-        self.places.get(usize::from(slot)).copied().flatten().map(usize::from)
+    pub(crate) fn position(&self, slot: u16) -> Option<usize> {
+        self.positions.get(usize::from(slot)).copied().flatten().map(usize::from)
     }
 
     /// Reads the reply to `CLUSTER SLOTS`. Known nodes keep their state. Returns `None` if no node has slots.
@@ -88,17 +88,19 @@ impl Cluster {
         let mut addresses: Vec<&String> = ranges.iter().map(|(address, ..)| address).collect();
         addresses.sort();
         addresses.dedup();
-        let mut places = vec![None; usize::from(SLOTS)];
+        let mut positions = vec![None; usize::from(SLOTS)];
         for (address, first, last) in &ranges {
-            let place = addresses.binary_search(&address).ok().and_then(|place| u16::try_from(place).ok());
-            places.get_mut(usize::from(*first)..=usize::from(*last))?.fill(place);
+            let index = addresses.binary_search(&address).ok().and_then(|index| u16::try_from(index).ok());
+            positions.get_mut(usize::from(*first)..=usize::from(*last))?.fill(index);
         }
-        let node = |address: &String| {
-            let known = known.iter().find(|node| node.address.as_ref() == Some(address));
-            known.cloned().unwrap_or_else(|| Arc::new(Node { address: Some(address.clone()), ..Node::default() }))
-        };
-        let nodes: Vec<Arc<Node>> = addresses.into_iter().map(node).collect();
-        (!nodes.is_empty()).then_some(Cluster { nodes, places })
+        let nodes: Vec<Arc<Node>> = addresses
+            .into_iter()
+            .map(|address| {
+                let known = known.iter().find(|node| node.address.as_ref() == Some(address));
+                known.cloned().unwrap_or_else(|| Arc::new(Node { address: Some(address.clone()), ..Node::default() }))
+            })
+            .collect();
+        (!nodes.is_empty()).then_some(Cluster { nodes, positions })
     }
 
     /// The slots that had another server before.
@@ -107,17 +109,17 @@ impl Cluster {
     }
 
     fn address(&self, slot: u16) -> Option<&str> {
-        self.nodes.get(self.place(slot)?)?.address.as_deref()
+        self.nodes.get(self.position(slot)?)?.address.as_deref()
     }
 
     fn is_like(&self, other: &Cluster) -> bool {
-        self.places == other.places
+        self.positions == other.positions
             && self.nodes.iter().map(|node| &node.address).eq(other.nodes.iter().map(|node| &node.address))
     }
 }
 
 /// The connection over which the slots were last read, with its address.
-type LastAsked = Option<(String, RedisClient)>;
+type SlotSource = Option<(String, RedisClient)>;
 
 impl Backend {
     /// Subscribes to the topology.
@@ -132,12 +134,12 @@ impl Backend {
             .await
         {
             Ok(Ok(topology)) => Arc::clone(&topology),
-            Ok(Err(_)) | Err(_) => Arc::new(Topology::Away("it is not responding".to_owned())),
+            Ok(Err(_)) | Err(_) => Arc::new(Topology::Unreachable("it is not responding".to_owned())),
         }
     }
 
     /// Has the topology and the health of the nodes checked soon.
-    pub(crate) fn doubt_topology(&self) {
+    pub(crate) fn mark_topology_stale(&self) {
         self.outdated.notify_one();
     }
 
@@ -153,18 +155,22 @@ impl Backend {
     ) -> Option<Result<Redirect, UntrustedRedirect>> {
         let mut words = str::from_utf8(error).ok()?.split_ascii_whitespace();
         let is_ask = words.next().filter(|code| matches!(*code, "MOVED" | "ASK"))? == "ASK";
-        let (slot, address) = (words.next()?, words.next()?);
+        let slot = words.next()?;
+        let address = words.next()?;
         let topology = self.topology.borrow().clone();
         if matches!(*topology, Topology::One(_)) {
             return None;
         }
         if !is_ask {
-            self.doubt_topology();
-            if let (Some(near), Ok(slot)) = (&self.near, slot.parse()) {
+            self.mark_topology_stale();
+            if let Some(near) = &self.near
+                && let Ok(slot) = slot.parse()
+            {
                 near.note_moved(slot);
             }
         }
-        let own_host = from.address.as_deref().and_then(|own| own.rsplit_once(':')).map_or("", |(host, _)| host);
+        let own_host =
+            from.address.as_deref().and_then(|address| address.rsplit_once(':')).map_or("", |(host, _)| host);
         let address = Some(if address.starts_with(':') { format!("{own_host}{address}") } else { address.to_owned() });
         let node = match topology.nodes().iter().find(|node| node.address == address) {
             Some(node) => Arc::clone(node),
@@ -226,9 +232,11 @@ impl Backend {
         match (&**topology, &found, &self.near) {
             (Topology::Cluster(old), Topology::Cluster(new), _) if old.is_like(new) => return false,
             // The last known topology holds until a node responds.
-            (Topology::Cluster(_), Topology::Away(_), _) => return false,
+            (Topology::Cluster(_), Topology::Unreachable(_), _) => return false,
             (Topology::Cluster(old), Topology::Cluster(new), Some(near)) => {
-                new.moved_since(old).for_each(|slot| near.note_moved(slot));
+                for slot in new.moved_since(old) {
+                    near.note_moved(slot);
+                }
             }
             _ => {}
         }
@@ -236,7 +244,7 @@ impl Backend {
         true
     }
 
-    async fn discover(&self, last: &mut LastAsked) -> Topology {
+    async fn discover(&self, last: &mut SlotSource) -> Topology {
         let known = self.topology.borrow().nodes().to_vec();
         let mut reason = String::new();
         let addresses = known.iter().filter_map(|node| node.address.as_deref());
@@ -252,15 +260,15 @@ impl Backend {
                 Err(error) => error.to_string(),
             };
         }
-        Topology::Away(reason)
+        Topology::Unreachable(reason)
     }
 
-    async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Value, BackendError> {
+    async fn slots(&self, address: &str, last: &mut SlotSource) -> Result<Value, BackendError> {
         let mut client = match last.take_if(|(queried_host, _)| queried_host == address) {
             Some((_, client)) => client,
             None => RedisClient::open(self.reach(Some(address)).await?.0, &self.login()).await?,
         };
-        let reply = client.query(super::command_of(&[b"CLUSTER", b"SLOTS"])).await?;
+        let reply = client.query(super::command_from_words(&[b"CLUSTER", b"SLOTS"])).await?;
         *last = Some((address.to_owned(), client));
         Ok(reply)
     }

@@ -13,7 +13,7 @@ mod multiplexed;
 use super::{Backend, ConnectionSettings, Node};
 use crate::limits::CONNECTIONS_STARTING_MAX;
 use basics::MemoryBudget;
-pub(crate) use connection::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
+pub(crate) use connection::{BackendConnection, CloseReason, ConnectionUser, InFlight, Message, Recipient, Reply};
 pub(crate) use multiplexed::MultiplexedConnection;
 use parking_lot::Mutex;
 use resp::{Command, Group};
@@ -41,7 +41,7 @@ pub(crate) enum Class {
 impl Class {
     pub(crate) const COUNT: usize = Class::Script as usize + 1;
 
-    pub(crate) fn of(command: Option<Command>) -> Class {
+    pub(crate) fn from_command(command: Option<Command>) -> Class {
         match command {
             Some(command) if command.group() == Group::Scripts => Class::Script,
             Some(Command::Ping | Command::Echo | Command::Hello | Command::Info | Command::Time) => Class::Read,

@@ -30,7 +30,9 @@ fn number(count: usize) -> u64 {
 
 fn read(cache: &Cache, samples: &mut Samples) {
     let tenants = cache.tenants.all();
-    tenants.iter().for_each(|tenant| read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples));
+    for tenant in tenants.iter() {
+        read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples);
+    }
     // A counter must be seen at 0, or a rate misses its first increase.
     if !tenants.iter().any(|tenant| tenant.name.as_str() == DEFAULT_TENANT) {
         read_tenant(cache, DEFAULT_TENANT, &Counters::new(&cache.tenants.shared().settings.namespaces), samples);
@@ -90,5 +92,7 @@ fn read_tenant(cache: &Cache, tenant: &str, counters: &Counters, samples: &mut S
         samples.count(&Metric::Bytes.def(), &[tenant, namespace], counts.bytes);
     };
     show("_all", counts);
-    namespaces.iter().for_each(|namespace| show(&namespace.name, &namespace.counts));
+    for namespace in namespaces.iter() {
+        show(&namespace.name, &namespace.counts);
+    }
 }

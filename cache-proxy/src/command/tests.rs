@@ -2,9 +2,9 @@ use super::*;
 use resp::OwnedRequest;
 
 fn summary(line: &str) -> RequestSummary {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let request = request.borrow();
-    RequestSummary::of(Command::find(request.arg(0)), &request, Instant::now())
+    RequestSummary::new(Command::find(request.arg(0)), &request, Instant::now())
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn names_of_keys_are_shown_and_no_passwords() {
 #[test]
 fn the_beginning_of_a_reply_says_what_came_of_a_command() {
     let check = |line: &str, reply: &str, want: &str| {
-        assert_eq!(Outcome::of(summary(line).command, reply.as_bytes()).name(), want, "{line}: {reply}");
+        assert_eq!(Outcome::new(summary(line).command, reply.as_bytes()).name(), want, "{line}: {reply}");
     };
     check("get a", "$1\r\n1\r\n", "hit");
     check("get a", "$-1\r\n", "miss");

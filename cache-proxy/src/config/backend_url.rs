@@ -23,8 +23,8 @@ impl BackendUrl {
         let is_encrypted = text.starts_with("rediss://");
         let rest = text.strip_prefix("redis://").or_else(|| text.strip_prefix("rediss://"));
         let rest = rest.ok_or("the backend URL must start with redis://, or rediss:// for TLS")?;
-        let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
-        let (address, database) = place.split_once('/').unwrap_or((place, ""));
+        let (login, index) = rest.rsplit_once('@').map_or((None, rest), |(login, index)| (Some(login), index));
+        let (address, database) = index.split_once('/').unwrap_or((index, ""));
         let database = if database.is_empty() { Ok(0) } else { database.parse() };
         let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
         if address.is_empty() || address.starts_with(':') {

@@ -109,8 +109,8 @@ pub(crate) fn decode(body: &[u8]) -> Option<Vec<Part<'_>>> {
 
 /// A tenant's name, our own among them.
 fn service_tenant(name: &str) -> Option<TenantName> {
-    let own = TenantName::self_tenant();
-    if name == own.as_str() { Some(own) } else { name.parse().ok() }
+    let self_tenant = TenantName::self_tenant();
+    if name == self_tenant.as_str() { Some(self_tenant) } else { name.parse().ok() }
 }
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ struct State {
     is_full: bool,
     /// The position after the last whole entry.
     end: Position,
-    waits: Vec<(ThreadId, Syncing)>,
+    waits: Vec<(ThreadId, SyncingEntry)>,
 }
 
 impl State {
@@ -51,7 +51,7 @@ impl State {
 
 /// An entry that is on its way to the disk.
 #[derive(Clone)]
-pub(crate) struct Syncing(Arc<Wait>);
+pub(crate) struct SyncingEntry(Arc<Wait>);
 
 struct Wait {
     log: std::sync::Weak<Log>,
@@ -60,7 +60,7 @@ struct Wait {
 }
 
 /// Waits until a change is durable; `false` if the write failed. The process log says why.
-pub(crate) async fn is_durable(Syncing(wait): Syncing) -> bool {
+pub(crate) async fn is_durable(SyncingEntry(wait): SyncingEntry) -> bool {
     let synced = || async {
         // The other clients of this thread whose requests have arrived add their changes first.
         tokio::task::yield_now().await;
@@ -94,18 +94,18 @@ impl Log {
     }
 
     /// What to await for an entry; `None` if it is durable.
-    pub(super) fn syncing(self: &Arc<Log>, number: u64) -> Option<Syncing> {
+    pub(super) fn syncing(self: &Arc<Log>, number: u64) -> Option<SyncingEntry> {
         let mut state = self.state.lock();
         if state.is_synced(number) {
             return None;
         }
         let thread = std::thread::current().id();
         if let Some((_, syncing)) =
-            state.waits.iter().find(|(own, syncing)| *own == thread && syncing.0.number == number)
+            state.waits.iter().find(|(candidate, syncing)| *candidate == thread && syncing.0.number == number)
         {
             return Some(syncing.clone());
         }
-        let syncing = Syncing(Arc::new(Wait { log: Arc::downgrade(self), number, outcome: OnceCell::new() }));
+        let syncing = SyncingEntry(Arc::new(Wait { log: Arc::downgrade(self), number, outcome: OnceCell::new() }));
         if !state.is_failing {
             state.waits.push((thread, syncing.clone()));
         }
@@ -141,8 +141,8 @@ impl Log {
             return;
         }
         if state.pieces.is_empty() && std::mem::take(&mut state.is_wanted) {
-            let room = Vec::with_capacity(state.open.len().min(crate::limits::REWRITE_BYTES));
-            let body = Bytes::from(std::mem::replace(&mut state.open, room));
+            let available = Vec::with_capacity(state.open.len().min(crate::limits::REWRITE_BYTES));
+            let body = Bytes::from(std::mem::replace(&mut state.open, available));
             state.pieces.extend(entry::pieces(body, DURABLE_ENTRY_BYTES));
             state.open_number += 1;
         }

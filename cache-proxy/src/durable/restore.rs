@@ -46,7 +46,8 @@ impl Replays {
 /// Restores the keys in the log from `first` on, and tells whether it is damaged.
 pub(super) fn restore(wal: &Wal, first: Position, tenants: &Tenants) -> Result<bool, CacheProxyError> {
     let mut reader = wal.replay(first);
-    let (mut replays, mut joiner) = (Replays::default(), Joiner::default());
+    let mut replays = Replays::default();
+    let mut joiner = Joiner::default();
     loop {
         let read = match reader.next() {
             Ok(Some(read)) => read,

@@ -14,9 +14,9 @@ use super::output::Output;
 use super::session::{Next, Session, is_login};
 use crate::cache::Cache;
 use crate::command::{Outcome, RequestSummary, is_for_scripts, may_take_long};
-use crate::durable::Syncing;
+use crate::durable::SyncingEntry;
 use crate::limits::{COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, REPLIES_BYTES, TURN_TIME};
-use crate::request_reader::{Incoming, Peeked, RequestReader};
+use crate::request_reader::{IncomingRequest, PeekOutcome, RequestReader};
 use crate::telemetry::Sampler;
 use crate::tenants::Turn;
 use crate::tenants::clients::Client;
@@ -35,7 +35,7 @@ pub(crate) struct Responder {
     pub(crate) reader: RequestReader,
     pub(crate) out: Output,
     /// What has to be on disk before the replies go out.
-    pub(crate) syncing: Option<Syncing>,
+    pub(crate) syncing: Option<SyncingEntry>,
     /// Its latest blocked command names a durable key, so the reply must wait for the disk.
     pub(crate) is_blocked_on_durable: bool,
 }
@@ -80,7 +80,9 @@ impl Responder {
         if self.out.take_mail(&self.client.mailbox).is_closed {
             return After::Close;
         }
-        let (mut count, mut effort, mut was_script) = (0_usize, 0, false);
+        let mut count = 0_usize;
+        let mut effort = 0;
+        let mut was_script = false;
         let after = self.take_requests(|responder, incoming| {
             // Effort is an estimate, and the clock catches what it misses.
             count += 1;
@@ -92,15 +94,15 @@ impl Responder {
             }
             if pace == Pace::Short {
                 let is_long = incoming.raw.len() > LONG_REQUEST_BYTES;
-                let own = if is_long {
+                let local = if is_long {
                     usize::MAX
                 } else {
                     responder.session.effort(turn, incoming.command, &incoming.request)
                 };
-                if own > LONG_EFFORT {
+                if local > LONG_EFFORT {
                     return Break(After::Aside);
                 }
-                effort += own;
+                effort += local;
             }
             Continue(match responder.respond(turn, incoming) {
                 // The next request may be short again.
@@ -124,9 +126,9 @@ impl Responder {
         if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
             return After::Close;
         }
-        self.take_requests(|responder, Incoming { command, request, .. }| {
+        self.take_requests(|responder, IncomingRequest { command, request, .. }| {
             let is_closed = !request.is_empty()
-                && responder.session.turn_away(command, &request, &mut responder.out) == Next::Close;
+                && responder.session.refuse_connection(command, &request, &mut responder.out) == Next::Close;
             Continue(is_closed.then_some(After::Close))
         })
     }
@@ -136,7 +138,7 @@ impl Responder {
         if self.out.take_mail(&self.client.mailbox).is_closed {
             return After::Close;
         }
-        self.take_requests(|responder, Incoming { command, request, .. }| {
+        self.take_requests(|responder, IncomingRequest { command, request, .. }| {
             if !responder.session.tenant().scripts.is_busy() {
                 return Break(After::GoOn);
             }
@@ -148,12 +150,13 @@ impl Responder {
 
     /// Handles the login at the front of the requests.
     pub(crate) async fn log_in(&mut self) -> After {
-        let Peeked::Request(Incoming { command, request, .. }) = self.reader.peek(self.session.trust()) else {
+        let PeekOutcome::Request(IncomingRequest { command, request, .. }) = self.reader.peek(self.session.trust())
+        else {
             return After::GoOn;
         };
         let begins = self.out.len();
         self.session.log_in(&self.cache, command, &request, &mut self.out).await;
-        self.sampler.count(Outcome::of(command, self.out.bytes.get(begins..).unwrap_or_default()));
+        self.sampler.count(Outcome::new(command, self.out.bytes.get(begins..).unwrap_or_default()));
         self.reader.advance();
         self.reader.compact();
         // The client may belong to another tenant now, with another budget.
@@ -163,15 +166,15 @@ impl Responder {
     }
 
     /// Makes room for a request of `at_least` bytes. Returns `false` if the budget refuses.
-    pub(crate) fn make_room(&mut self, at_least: usize) -> bool {
-        self.reader.make_room(at_least, self.session.budget(&self.cache))
+    pub(crate) fn free_capacity(&mut self, at_least: usize) -> bool {
+        self.reader.free_capacity(at_least, self.session.budget(&self.cache))
     }
 
     /// Passes the buffered requests to `take`, up to a login. `take` returns `Break` to leave a request for later, and
     /// `Continue(Some(_))` to stop after it.
     fn take_requests(
         &mut self,
-        mut take: impl FnMut(&mut Responder, Incoming<'_>) -> ControlFlow<After, Option<After>>,
+        mut take: impl FnMut(&mut Responder, IncomingRequest<'_>) -> ControlFlow<After, Option<After>>,
     ) -> After {
         let mut reader = std::mem::take(&mut self.reader);
         let after = loop {
@@ -179,13 +182,13 @@ impl Responder {
                 break After::GoOn;
             }
             let taken = match reader.peek(self.session.trust()) {
-                Peeked::Incomplete { at_least } => break After::Read { at_least },
-                Peeked::Invalid(error) => {
+                PeekOutcome::Incomplete { at_least } => break After::Read { at_least },
+                PeekOutcome::Invalid(error) => {
                     self.out.reply(self.session.protocol()).error(&format!("ERR {error}"));
                     break After::Close;
                 }
-                Peeked::Request(incoming) if incoming.command.is_some_and(is_login) => break After::LogIn,
-                Peeked::Request(incoming) => take(self, incoming),
+                PeekOutcome::Request(incoming) if incoming.command.is_some_and(is_login) => break After::LogIn,
+                PeekOutcome::Request(incoming) => take(self, incoming),
             };
             if taken.is_continue() {
                 reader.advance();
@@ -200,24 +203,25 @@ impl Responder {
     }
 
     /// Handles one request, reports it to the sampler, and delivers the push messages that it has caused.
-    fn respond(&mut self, turn: &mut Turn<'_>, Incoming { command, request, .. }: Incoming<'_>) -> Next {
+    fn respond(&mut self, turn: &mut Turn<'_>, IncomingRequest { command, request, .. }: IncomingRequest<'_>) -> Next {
         if request.is_empty() {
             return Next::GoOn;
         }
         let is_sampled = self.sampler.picks();
         // Reading the clock is a noticeable part of a short command.
         let is_timed = is_sampled || self.sampler.is_requested() || command.is_some_and(may_take_long);
-        let (reply_begins, started_at) = (self.out.len(), is_timed.then(Instant::now));
+        let reply_begins = self.out.len();
+        let started_at = is_timed.then(Instant::now);
         let next = self.session.respond(&self.cache, turn, command, &request, &mut self.out);
         if next == Next::Again {
             return next;
         }
-        let outcome = Outcome::of(command, self.out.bytes.get(reply_begins..).unwrap_or_default());
+        let outcome = Outcome::new(command, self.out.bytes.get(reply_begins..).unwrap_or_default());
         self.sampler.count(outcome);
         if is_timed || matches!(outcome, Outcome::Error(_)) {
             let ended = Instant::now();
             self.sampler.note(
-                &RequestSummary::of(command, &request, started_at.unwrap_or(ended)),
+                &RequestSummary::new(command, &request, started_at.unwrap_or(ended)),
                 outcome,
                 ended,
                 is_sampled,
@@ -225,14 +229,15 @@ impl Responder {
         }
         if turn.engine.has_messages() {
             // Messages for this client follow its reply directly.
-            let (own, others): (Vec<_>, Vec<_>) =
+            let (local, others): (Vec<_>, Vec<_>) =
                 turn.engine.take_messages().into_iter().partition(|message| message.to == self.client.id);
             self.cache.clients.deliver(others.into_iter(), &turn.tenant().budget);
-            if own.iter().any(PushMessage::is_overflow) {
+            if local.iter().any(PushMessage::is_overflow) {
                 return Next::Close;
             }
-            own.into_iter()
-                .for_each(|message| self.out.bytes.extend_from_slice(&self.client.without_prefix(message).bytes));
+            for message in local {
+                self.out.bytes.extend_from_slice(&self.client.without_prefix(message).bytes);
+            }
         }
         next
     }

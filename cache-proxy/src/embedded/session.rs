@@ -23,7 +23,7 @@ use crate::tenants::clients::Client;
 use crate::tenants::{Tenant, Turn};
 use basics::{MemoryBudget, TenantName};
 use cache_engine::{Caller, CommandError, Ran};
-use client_command::{Caching, Mute};
+use client_command::{CachingMode, Mute};
 pub(crate) use login::is_login;
 use resp::{Command, Group, Protocol, Request, Trust};
 use service::Scope;
@@ -59,7 +59,7 @@ pub(crate) struct Session {
     is_repeated: bool,
     /// Channels and patterns that it listens to.
     subscriptions: usize,
-    caching: Caching,
+    caching: CachingMode,
     /// `CLIENT CACHING` was the command before.
     caching_is_fresh: bool,
     mute: Mute,
@@ -87,7 +87,7 @@ impl Session {
             has_stale_watches: false,
             is_repeated: false,
             subscriptions: 0,
-            caching: Caching::default(),
+            caching: CachingMode::default(),
             caching_is_fresh: false,
             mute: Mute::default(),
         };
@@ -172,7 +172,9 @@ impl Session {
             }
             Err(refusal) => {
                 turn.tally.refused += 1;
-                command.into_iter().for_each(|command| turn.statistics.count_rejected(command));
+                for command in command {
+                    turn.statistics.count_rejected(command);
+                }
                 self.refuse_request(&refusal, out)
             }
         };
@@ -191,7 +193,12 @@ impl Session {
     }
 
     /// Handles a request other than a login from an unauthenticated client.
-    pub(crate) fn turn_away(&mut self, command: Option<Command>, request: &Request<'_>, out: &mut Output) -> Next {
+    pub(crate) fn refuse_connection(
+        &mut self,
+        command: Option<Command>,
+        request: &Request<'_>,
+        out: &mut Output,
+    ) -> Next {
         match self.admit(command, request) {
             Err(refusal) => self.refuse_request(&refusal, out),
             // The only other command allowed before authentication is `QUIT`.
@@ -296,7 +303,9 @@ impl Session {
         };
         let begun = out.len();
         let next = self.run_as_it_is(cache, turn, command, &prefixed.request.borrow(), out);
-        if let Some(prefix) = self.identity.prefix().filter(|_| prefixed.keys_in_reply != KeysIn::Nowhere) {
+        if let Some(prefix) = self.identity.prefix()
+            && prefixed.keys_in_reply != KeysIn::Nowhere
+        {
             let reply = prefix.take_off(&prefixed.keys_in_reply, out.bytes.get(begun..).unwrap_or_default());
             out.bytes.truncate(begun);
             out.bytes.extend_from_slice(&reply);

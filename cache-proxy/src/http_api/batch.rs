@@ -9,7 +9,7 @@ mod request;
 use super::batch_writer::{BatchResponse, BatchValue, BatchWriter};
 use super::context::{ApiResult, ApiState, RequestContext, duration, off_loop_if_long};
 use super::error::ApiError;
-use super::keys::{Batch, Entry, keys_of};
+use super::keys::{Batch, Entry, context_keys};
 use crate::limits::BATCH_KEYS_MAX;
 use axum::body::Body;
 use basics::Reservation;
@@ -30,7 +30,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
 
 async fn batch(context: RequestContext, headers: HeaderMap, body: Body) -> ApiResult {
     let handler = async {
-        let keys = keys_of(&context)?;
+        let keys = context_keys(&context)?;
         let body = context.read_body(&headers, body).await?;
         let bytes = body.len();
         // The parser unescapes a string into a buffer of its own before it copies it.
@@ -64,12 +64,14 @@ fn admit(
 ) -> Result<(Batch, Vec<String>), ApiError> {
     let mut puts = Vec::with_capacity(request.put.len());
     for Put { key, value, ttl } in request.put {
-        let (ttl, value) = (duration("ttl", ttl.as_deref())?, value.into_bytes(&key)?.into());
+        let ttl = duration("ttl", ttl.as_deref())?;
+        let value = value.into_bytes(&key)?.into();
         puts.push(Entry { key: context.admit(Command::Set, key.as_bytes())?, value, ttl });
     }
     let deletes = request.delete.into_iter().map(|key| context.admit(Command::Del, key.as_bytes()));
     let gets = request.get.iter().map(|key| context.admit(Command::Get, key.as_bytes()));
-    let (deletes, gets) = (deletes.collect::<Result<_, _>>()?, gets.collect::<Result<_, _>>()?);
+    let deletes = deletes.collect::<Result<_, _>>()?;
+    let gets = gets.collect::<Result<_, _>>()?;
     Ok((Batch { puts, deletes, gets, bytes, _memory: memory }, request.get))
 }
 

@@ -5,7 +5,7 @@
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
 use super::inspect::{KeySummary, summaries};
-use super::keys::{Inspection, Place, keys_of, number_in, text_in, texts_in};
+use super::keys::{Inspection, Server, context_keys, number_in, text_in, texts_in};
 use crate::limits::{LISTED_KEYS_ENOUGH, SCAN_CALLS_MAX, SCAN_COUNT, SLOW_COMMANDS_LISTED_MAX};
 use basics::Timestamp;
 use redis::Value;
@@ -93,7 +93,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
 
 async fn databases(context: RequestContext) -> ApiResult {
     context.admit_to_all_keys()?;
-    let (default, mut sizes) = keys_of(&context)?.databases().await?;
+    let (default, mut sizes) = context_keys(&context)?.databases().await?;
     sizes.retain(|_, keys| *keys > 0);
     sizes.entry(default).or_default();
     let databases = sizes.into_iter().map(|(number, keys)| DatabaseSize { number, keys }).collect();
@@ -104,17 +104,19 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
     context.admit_to_all_keys()?;
     context.admit(Command::Scan, b"0")?;
     context.admit_to_database(parameters.database)?;
-    let (keys, prefix) = (keys_of(&context)?, parameters.prefix.as_bytes());
+    let keys = context_keys(&context)?;
+    let prefix = parameters.prefix.as_bytes();
     let (mut node, mut cursor) = parameters.cursor.as_deref().map_or(Ok((0, 0)), parse_cursor)?;
     let escaped = prefix.iter().flat_map(|byte| br"\*?[]".contains(byte).then_some(b'\\').into_iter().chain([*byte]));
-    let (pattern, count): (Vec<u8>, _) = (escaped.chain([b'*']).collect(), SCAN_COUNT.to_string());
-    let (mut page, nodes) =
-        (KeyPage { prefixes: BTreeMap::new(), keys: Vec::new(), cursor: None }, keys.node_count().await?);
+    let pattern: Vec<u8> = escaped.chain([b'*']).collect();
+    let count = SCAN_COUNT.to_string();
+    let mut page = KeyPage { prefixes: BTreeMap::new(), keys: Vec::new(), cursor: None };
+    let nodes = keys.node_count().await?;
     for _ in 0..SCAN_CALLS_MAX {
         if node >= nodes || page.keys.len() + page.prefixes.len() >= LISTED_KEYS_ENOUGH {
             break;
         }
-        let at = Inspection::new(parameters.database, Place::Node(node));
+        let at = Inspection::new(parameters.database, Server::Node(node));
         let scan = at
             .clone()
             .with(Command::Scan, &[cursor.to_string().as_bytes(), b"MATCH", &pattern, b"COUNT", count.as_bytes()]);
@@ -133,9 +135,10 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
             }
         }
         page.keys.extend(summaries(&*keys, &at, &leaves).await?);
-        (node, cursor) = (node + usize::from(next == 0), next);
+        node = node + usize::from(next == 0);
+        cursor = next;
     }
-    page.keys.sort_by(|one, other| one.key.cmp(&other.key));
+    page.keys.sort_by(|left, right| left.key.cmp(&right.key));
     page.cursor = (node < nodes).then(|| format!("{node}-{cursor}"));
     context.json(&page)
 }
@@ -149,15 +152,16 @@ fn parse_cursor(text: &str) -> Result<(usize, u64), ApiError> {
 async fn slow_commands(context: RequestContext) -> ApiResult {
     context.admit_to_all_keys()?;
     context.admit(Command::Slowlog, b"get")?;
-    let (keys, mut commands) = (keys_of(&context)?, Vec::new());
+    let keys = context_keys(&context)?;
+    let mut commands = Vec::new();
     for node in 0..keys.node_count().await? {
         let count = SLOW_COMMANDS_LISTED_MAX.to_string();
-        let get = Inspection::new(None, Place::Node(node)).with(Command::Slowlog, &[b"GET", count.as_bytes()]);
+        let get = Inspection::new(None, Server::Node(node)).with(Command::Slowlog, &[b"GET", count.as_bytes()]);
         if let Value::Array(entries) = keys.inspect(get).await?.remove(0) {
             commands.extend(entries.iter().filter_map(slow_command));
         }
     }
-    commands.sort_by(|one, other| other.time.cmp(&one.time));
+    commands.sort_by(|left, right| right.time.cmp(&left.time));
     commands.truncate(SLOW_COMMANDS_LISTED_MAX);
     context.json(&SlowCommands { commands })
 }

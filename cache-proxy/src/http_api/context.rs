@@ -49,7 +49,8 @@ impl FromRequestParts<ApiState> for RequestContext {
     async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<RequestContext, ApiError> {
         let caller = parts.extensions.remove::<Caller>().ok_or(ApiError::Internal)?;
         let cache = Arc::clone(&state.cache);
-        let (tenant, rules) = (cache.tenants.get(&caller.tenant), cache.services.get(&*caller.name).cloned());
+        let tenant = cache.tenants.get(&caller.tenant);
+        let rules = cache.services.get(&*caller.name).cloned();
         Ok(RequestContext { cache, caller, tenant, rules })
     }
 }
@@ -68,7 +69,7 @@ impl RequestContext {
     /// Applies the rules of the caller's service to a command on one key. Returns the key with the service's prefix.
     pub(super) fn admit(&self, command: Command, key: &[u8]) -> Result<Vec<u8>, ApiError> {
         let Some(rules) = &self.rules else { return Ok(key.to_vec()) };
-        let request = OwnedRequest::of([command.name().as_bytes(), key]);
+        let request = OwnedRequest::from_arguments([command.name().as_bytes(), key]);
         rules.admit(Some(command), &request.borrow(), Instant::now()).map_err(|refusal| {
             if refusal.starts_with("NOPERM") { ApiError::NotAllowed(refusal) } else { ApiError::TooOften(refusal) }
         })?;
@@ -99,19 +100,20 @@ impl RequestContext {
         key: &[u8],
         handler: impl Future<Output = ApiResult>,
     ) -> ApiResult {
-        let request = OwnedRequest::of([command.name().as_bytes(), key]);
-        let summary = RequestSummary::of(Some(command), &request.borrow(), Instant::now());
+        let request = OwnedRequest::from_arguments([command.name().as_bytes(), key]);
+        let summary = RequestSummary::new(Some(command), &request.borrow(), Instant::now());
         let result = handler.await;
         let outcome = match &result {
             Ok(response) if response.status() == StatusCode::NOT_FOUND => Outcome::Miss,
-            Ok(_) => Outcome::of(Some(command), b""),
+            Ok(_) => Outcome::new(Some(command), b""),
             Err(ApiError::NotFound) => Outcome::Miss,
             Err(error) => Outcome::Error(error.status().1),
         };
         if let Some(rules) = &self.rules {
             rules.count(outcome);
         }
-        let (service, took) = ((&*self.caller.name).into(), summary.at().elapsed());
+        let service = (&*self.caller.name).into();
+        let took = summary.at().elapsed();
         self.cache
             .telemetry
             .show(&CompletedCommand { service, tenant: &self.caller.tenant, summary: &summary, outcome, took }, false);

@@ -2,7 +2,7 @@
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
-use super::keys::{Inspection, Keys, Place, keys_of, number_in, text_in, texts_in};
+use super::keys::{Inspection, Keys, Server, context_keys, number_in, text_in, texts_in};
 use crate::limits::{SHOWN_ELEMENT_BYTES_MAX, SHOWN_ELEMENTS_MAX};
 use axum::response::IntoResponse;
 use http::{Method, StatusCode};
@@ -87,12 +87,15 @@ impl KeyParameters {
 }
 
 async fn describe(context: RequestContext, Parameters(parameters): Parameters<KeyParameters>) -> ApiResult {
-    let (stored, keys) = (parameters.admit(&context, Command::Get)?, keys_of(&context)?);
-    let inspection = Inspection::new(parameters.database, Place::Key(stored.clone()));
+    let stored = parameters.admit(&context, Command::Get)?;
+    let keys = context_keys(&context)?;
+    let inspection = Inspection::new(parameters.database, Server::Key(stored.clone()));
     let summary =
         summaries(&*keys, &inspection, std::slice::from_ref(&stored)).await?.pop().ok_or(ApiError::NotFound)?;
-    let (count, last) = (SHOWN_ELEMENTS_MAX.to_string(), (SHOWN_ELEMENTS_MAX - 1).to_string());
-    let (count, last) = (count.as_bytes(), last.as_bytes());
+    let count = SHOWN_ELEMENTS_MAX.to_string();
+    let last = (SHOWN_ELEMENTS_MAX - 1).to_string();
+    let count = count.as_bytes();
+    let last = last.as_bytes();
     let (command, arguments): (Command, &[&[u8]]) = match summary.kind.as_str() {
         "string" => (Command::Getrange, &[b"0", LAST_SHOWN_INDEX]),
         "list" => (Command::Lrange, &[b"0", last]),
@@ -111,19 +114,22 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
     context.admit(command, parameters.key.as_bytes())?;
     let reply = keys.inspect(inspection.with(command, &[&[stored.as_slice()], arguments].concat())).await?.remove(0);
     let value = (command == Command::Getrange).then(|| text_in(&reply));
-    let entries = value.is_none().then(|| entries_of(command, &reply));
+    let entries = value.is_none().then(|| command_entries(command, &reply));
     context.json(&KeyContent { summary: KeySummary { key: parameters.key, ..summary }, value, entries })
 }
 
-fn entries_of(command: Command, reply: &Value) -> Vec<Vec<String>> {
+fn command_entries(command: Command, reply: &Value) -> Vec<Vec<String>> {
     let shown = |texts: &[String]| {
         texts.iter().map(|text| text[..text.floor_char_boundary(SHOWN_ELEMENT_BYTES_MAX)].to_owned()).collect()
     };
-    if let (Command::Xrange, Value::Array(entries)) = (command, reply) {
+    if let Command::Xrange = command
+        && let Value::Array(entries) = reply
+    {
         return entries.iter().map(|entry| shown(&texts_in(entry))).collect();
     }
     // A scan returns its cursor first.
-    let (texts, skipped) = (texts_in(reply), usize::from(matches!(command, Command::Sscan | Command::Hscan)));
+    let texts = texts_in(reply);
+    let skipped = usize::from(matches!(command, Command::Sscan | Command::Hscan));
     let width = if matches!(command, Command::Hscan | Command::Zrange) { 2 } else { 1 };
     texts.get(skipped..).unwrap_or_default().chunks(width).take(SHOWN_ELEMENTS_MAX).map(shown).collect()
 }
@@ -135,7 +141,8 @@ pub(super) async fn summaries(
     names: &[Vec<u8>],
 ) -> Result<Vec<KeySummary>, ApiError> {
     let types = names.iter().fold(at.clone(), |all, key| all.with(Command::Type, &[key]).with(Command::Pttl, &[key]));
-    let (mut found, mut sizes) = (Vec::new(), at.clone());
+    let mut found = Vec::new();
+    let mut sizes = at.clone();
     for (key, replies) in names.iter().zip(keys.inspect(types).await?.chunks(2)) {
         let kind = text_in(&replies[0]);
         let command = match kind.as_str() {
@@ -160,10 +167,12 @@ pub(super) async fn summaries(
 
 async fn delete(context: RequestContext, Parameters(parameters): Parameters<KeyParameters>) -> ApiResult {
     let stored = parameters.admit(&context, Command::Del)?;
-    if !keys_of(&context)?.unlink(parameters.database, stored).await? {
+    if !context_keys(&context)?.unlink(parameters.database, stored).await? {
         return Err(ApiError::NotFound);
     }
-    let (tenant, caller, database) = (context.caller.tenant.as_str(), &*context.caller.name, parameters.database);
+    let tenant = context.caller.tenant.as_str();
+    let caller = &*context.caller.name;
+    let database = parameters.database;
     // A key may hold a session id, so only its namespace is logged.
     let namespace = parameters.key.split_once(':').map_or("", |(namespace, _)| namespace);
     tracing::info!(target: AUDIT_TARGET, tenant, caller, database, namespace, "cache key deleted");

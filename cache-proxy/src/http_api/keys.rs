@@ -62,7 +62,7 @@ pub(super) trait Keys: Send + Sync {
 }
 
 /// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
-pub(super) fn keys_of(context: &RequestContext) -> Result<Box<dyn Keys + '_>, ApiError> {
+pub(super) fn context_keys(context: &RequestContext) -> Result<Box<dyn Keys + '_>, ApiError> {
     let Some(backend) = &context.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(context))) };
     if context.owns_backend() {
         return Ok(Box::new(RemoteKeys::new(context, backend)));
@@ -79,13 +79,13 @@ pub(super) fn keys_of(context: &RequestContext) -> Result<Box<dyn Keys + '_>, Ap
 pub(super) struct Inspection {
     /// `None` for the default one.
     database: Option<usize>,
-    place: Place,
+    location: Server,
     commands: Vec<(Command, Vec<Vec<u8>>)>,
 }
 
 /// A server.
 #[derive(Clone)]
-pub(super) enum Place {
+pub(super) enum Server {
     /// The one that has this key.
     Key(Vec<u8>),
     /// One below [`Keys::node_count`].
@@ -93,8 +93,8 @@ pub(super) enum Place {
 }
 
 impl Inspection {
-    pub(super) fn new(database: Option<usize>, place: Place) -> Inspection {
-        Inspection { database, place, commands: Vec::new() }
+    pub(super) fn new(database: Option<usize>, location: Server) -> Inspection {
+        Inspection { database, location, commands: Vec::new() }
     }
 
     /// Adds a command.

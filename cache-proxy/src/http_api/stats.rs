@@ -4,7 +4,7 @@
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
-use super::keys::keys_of;
+use super::keys::context_keys;
 use super::usage::{HotKey, Stats, Usage, counters, usage};
 use crate::limits::HOT_KEYS_LISTED_MAX;
 use axum::extract::State;
@@ -97,7 +97,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method, id_suff
 }
 
 async fn stats(context: RequestContext) -> ApiResult {
-    let stats = keys_of(&context)?.stats().await?;
+    let stats = context_keys(&context)?.stats().await?;
     context.json(&stats)
 }
 
@@ -107,12 +107,13 @@ async fn hot(context: RequestContext, Parameters(parameters): Parameters<HotPara
     if !(1..=HOT_KEYS_LISTED_MAX).contains(&limit) {
         return Err(ApiError::invalid(format_args!("limit must be between 1 and {HOT_KEYS_LISTED_MAX}")));
     }
-    let keys = keys_of(&context)?.hot(limit).await?;
+    let keys = context_keys(&context)?.hot(limit).await?;
     context.json(&HotKeys { keys })
 }
 
 async fn overview(context: RequestContext, State(state): State<ApiState>) -> ApiResult {
-    let (cache, counters) = (&context.cache, counters(&context).await);
+    let cache = &context.cache;
+    let counters = counters(&context).await;
     let (bounds, counts) = if context.is_admin() { state.turns.buckets() } else { context.tenant.seconds.buckets() };
     let backend = cache.backend.as_ref().filter(|_| context.is_admin() || context.owns_backend());
     let tally = counters.tally;
@@ -125,7 +126,8 @@ async fn overview(context: RequestContext, State(state): State<ApiState>) -> Api
         since: cache.since.to_string(),
         now: cache.clock.now().to_string(),
         near: backend.and_then(|backend| backend.near.as_ref()).map(|near| {
-            let ((keys, bytes), [hits, misses, joined, stale]) = (near.size(), near.found_in_all());
+            let (keys, bytes) = near.size();
+            let [hits, misses, joined, stale] = near.found_in_all();
             NearCounts { keys, bytes, hits, misses, joined, stale }
         }),
         backend: backend.map(|backend| BackendCounts {

@@ -1,18 +1,18 @@
-use super::values::key_of;
+use super::values::key_from_path;
 use super::*;
 
 #[test]
 fn a_path_stands_for_a_key_with_its_namespace() {
-    assert_eq!(key_of("/v1/cache/user/7").unwrap(), b"user:7");
-    assert_eq!(key_of("/v1/cache/user/a%20b/c%3a%ff").unwrap(), b"user:a b/c:\xff");
+    assert_eq!(key_from_path("/v1/cache/user/7").unwrap(), b"user:7");
+    assert_eq!(key_from_path("/v1/cache/user/a%20b/c%3a%ff").unwrap(), b"user:a b/c:\xff");
     for path in ["/v1/cache/", "/v1/cache/user", "/v1/cache/user/", "/v1/cache//7"] {
-        assert_eq!(key_of(path), None, "{path}");
+        assert_eq!(key_from_path(path), None, "{path}");
     }
 }
 
 #[test]
 fn an_invalid_escape_stays_as_it_is() {
-    assert_eq!(key_of("/v1/cache/100%/%zz%41").unwrap(), b"100%:%zzA");
+    assert_eq!(key_from_path("/v1/cache/100%/%zz%41").unwrap(), b"100%:%zzA");
 }
 
 #[test]

@@ -83,7 +83,7 @@ pub(super) async fn counters(context: &RequestContext) -> Counters {
         return context.cache.tenants.counters();
     }
     let turn = context.tenant.turn().await;
-    let mut counters = Counters::of(&turn.engine, turn.tally);
+    let mut counters = Counters::from_engine(&turn.engine, turn.tally);
     // Configured namespaces that this tenant does not use belong to other tenants.
     counters.namespaces.retain(|namespace| namespace.counts != Counts::default());
     counters
@@ -96,7 +96,7 @@ pub(super) fn usage(context: &RequestContext, counters: &Counters) -> Usage {
         counts: (&counters.counts).into(),
         keys: counters.keys as u64,
         limit_bytes: context.cache.tenants.shared().settings.memory.bytes_max(),
-        clients: if context.is_admin() { clients.count() } else { clients.of_tenant(&context.tenant).len() },
+        clients: if context.is_admin() { clients.count() } else { clients.for_tenant(&context.tenant).len() },
         namespaces: namespaces
             .map(|namespace| NamespaceCounts { name: namespace.name.clone(), counts: (&namespace.counts).into() })
             .collect(),

@@ -5,7 +5,7 @@
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext, duration};
 use super::error::ApiError;
-use super::keys::{Entry, Lease, Lookup, Precondition, StoredValue, keys_of};
+use super::keys::{Entry, Lease, Lookup, Precondition, StoredValue, context_keys};
 use crate::limits::{LEASE_POLL_INTERVAL, LEASE_WAIT_MAX};
 use axum::body::Body;
 use axum::extract::FromRequestParts;
@@ -92,11 +92,11 @@ impl FromRequestParts<ApiState> for Key {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Key, ApiError> {
-        key_of(parts.uri.path()).map(Key).ok_or_else(invalid_path)
+        key_from_path(parts.uri.path()).map(Key).ok_or_else(invalid_path)
     }
 }
 
-pub(super) fn key_of(path: &str) -> Option<Vec<u8>> {
+pub(super) fn key_from_path(path: &str) -> Option<Vec<u8>> {
     let (namespace, name) = path.strip_prefix(PATH_PREFIX)?.split_once('/')?;
     let key = percent_decode_str(namespace).chain([b':']).chain(percent_decode_str(name));
     (!namespace.is_empty() && !name.is_empty()).then(|| key.collect())
@@ -113,7 +113,8 @@ async fn get(
     headers: HeaderMap,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Get, &name)?, keys_of(&context)?);
+        let key = context.admit(Command::Get, &name)?;
+        let keys = context_keys(&context)?;
         let lease = duration("lease", parameters.lease.as_deref())?;
         let Some(lease) = lease.map(|duration| Lease { token: random_u64(), duration }) else {
             return match keys.read(key, None).await? {
@@ -156,7 +157,8 @@ async fn put(
     body: Body,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Set, &name)?, keys_of(&context)?);
+        let key = context.admit(Command::Set, &name)?;
+        let keys = context_keys(&context)?;
         let value = context.read_body(&headers, body).await?;
         let entry = Entry { key, value, ttl: duration("ttl", parameters.ttl.as_deref())? };
         let etag = keys.put(entry, precondition(&headers)?, lease_token(&headers)?).await?;
@@ -167,7 +169,8 @@ async fn put(
 
 async fn delete(context: RequestContext, Key(name): Key, headers: HeaderMap) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Del, &name)?, keys_of(&context)?);
+        let key = context.admit(Command::Del, &name)?;
+        let keys = context_keys(&context)?;
         keys.delete(key, precondition(&headers)?).await?;
         Ok(StatusCode::NO_CONTENT.into_response())
     };
@@ -182,7 +185,8 @@ async fn count(
     body: Body,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Incrby, &name)?, keys_of(&context)?);
+        let key = context.admit(Command::Incrby, &name)?;
+        let keys = context_keys(&context)?;
         if !context.read_body(&headers, body).await?.is_empty() {
             return Err(ApiError::invalid(
                 "POST increments a counter and takes no body; PUT stores a value. To add 5 to a counter: POST \

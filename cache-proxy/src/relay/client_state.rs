@@ -62,7 +62,8 @@ impl ServerState {
             Some(Command::Watch) if !self.in_multi => self.is_watching = true,
             Some(Command::Unwatch) if !self.in_multi => self.is_watching = false,
             Some(Command::Exec | Command::Discard) if self.in_multi => {
-                (self.in_multi, self.is_watching) = (false, false)
+                self.in_multi = false;
+                self.is_watching = false;
             }
             Some(Command::Client) if is_word(1, "tracking") => self.has_flags = !is_word(2, "off"),
             Some(Command::Client) if is_word(1, "no-evict") || is_word(1, "no-touch") => self.has_flags = true,
@@ -251,7 +252,8 @@ impl ClientState {
     fn plan_hello(&mut self, request: &Request<'_>) -> Plan {
         let version = request.get(1).map(<[u8]>::to_vec);
         let mut words: Vec<&[u8]> = request.from(0).take(2).collect();
-        let (mut index, mut naming) = (2, Vec::new());
+        let mut index = 2;
+        let mut naming = Vec::new();
         while let Some(word) = request.get(index) {
             if word.eq_ignore_ascii_case(b"auth") {
                 if !self.cache.auth.is_configured() {

@@ -11,11 +11,11 @@ mod tracking;
 
 use super::Relay;
 use super::client_state::{ClientState, Setting};
-use super::outgoing::{Dispatched, Next, Outgoing};
+use super::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use super::split::Stores;
 use crate::backend::near_cache::Invalidation;
-use crate::backend::reply_queue::{Expected, QueueStatus, ReplyQueue};
-use crate::backend::upstream::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
+use crate::backend::reply_queue::{ExpectedReply, QueueStatus, ReplyQueue};
+use crate::backend::upstream::{BackendConnection, CloseReason, ConnectionUser, InFlight, Message, Recipient, Reply};
 use crate::backend::{
     Backend, Cluster, ConnectionSettings, NO_SLOT, Node, SEVERAL_SLOTS, Topology, encode, not_carried_out,
     outcome_unknown,
@@ -46,7 +46,7 @@ const ONLY_SUBSCRIPTIONS: &[u8] =
 
 /// A client's dedicated connection, and what is in progress on it.
 #[derive(Default)]
-pub(super) struct Dedicated {
+pub(super) struct DedicatedConnection {
     connection: Option<Box<BackendConnection>>,
     /// The client's requests in flight, if any, are on this connection.
     pub(super) is_active: bool,
@@ -81,14 +81,14 @@ struct DeferredMulti {
     is_spoiled: bool,
 }
 
-impl Dedicated {
-    pub(super) fn has_room(&self, queue: QueueStatus) -> bool {
+impl DedicatedConnection {
+    pub(super) fn has_capacity(&self, queue: QueueStatus) -> bool {
         queue.pending < DEDICATED_PIPELINE_MAX
             && self.connection.as_ref().is_none_or(|connection| connection.unsent_bytes() < RELAYED_BYTES)
     }
 
     /// Bounds the replies that a client has requested and not read. The server builds them at once, while its other clients wait.
-    fn may_request_more(&self, outgoing: &Outgoing<'_>) -> bool {
+    fn may_request_more(&self, outgoing: &OutgoingRequest<'_>) -> bool {
         let QueueStatus { pending, completed, reply_bytes, .. } = outgoing.queue;
         // Slow start: reads are assumed to have long replies, and less so with each reply that has arrived.
         let window = usize::try_from(completed * 4).unwrap_or(usize::MAX).saturating_add(MULTIPLEXED_PIPELINE_MAX);
@@ -125,8 +125,8 @@ impl Dedicated {
 
 impl Relay {
     /// Sends a request over the dedicated connection. `setting` is what it changes if it succeeds.
-    pub(super) fn send_dedicated(&mut self, outgoing: &Outgoing<'_>, setting: Option<Setting>) -> Dispatched {
-        let Outgoing { command, request, raw, .. } = *outgoing;
+    pub(super) fn send_dedicated(&mut self, outgoing: &OutgoingRequest<'_>, setting: Option<Setting>) -> DispatchFlow {
+        let OutgoingRequest { command, request, raw, .. } = *outgoing;
         if self.dedicated.is_outdated() {
             return Break(Next::Wait);
         }
@@ -163,8 +163,9 @@ impl Relay {
         let keys = self.state.keys_in_reply(command, outgoing.keys_in_reply);
         let rewrite = self.without_prefix(&keys, None);
         self.state.server_state.note(command, &request);
-        let (needs_whole_reply, is_read) = (rewrite.is_some(), outgoing.is_read());
-        let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
+        let needs_whole_reply = rewrite.is_some();
+        let is_read = outgoing.is_read();
+        let number = self.expect(ExpectedReply { rewrite, forget, ..ExpectedReply::at(outgoing.arrived) });
         match setting {
             Some(_) if is_queued => self.state.server_state.has_unknown_settings = true,
             Some(setting) => {
@@ -177,7 +178,7 @@ impl Relay {
         if may_block {
             self.dedicated.last_blocking = Some(number);
         }
-        let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
+        let group = if is_read { self.backend.reads.group(request.arg(1)) } else { 0 };
         let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
         let is_apart = self.state.server_state.in_transaction() && self.is_for_another_node(outgoing);
         self.dedicated.push(InFlight { is_read, needs_whole_reply, may_block, group, is_apart, ..plain }, raw);
@@ -185,16 +186,15 @@ impl Relay {
     }
 
     /// Tells whether the topology puts a request's key on another node than that of the connection.
-    fn is_for_another_node(&self, outgoing: &Outgoing<'_>) -> bool {
-        let (Topology::Cluster(cluster), Some(connection)) = (&*self.topology, &self.dedicated.connection) else {
-            return false;
-        };
-        let index = outgoing.slot().unwrap_or_default().and_then(|slot| cluster.place(slot));
+    fn is_for_another_node(&self, outgoing: &OutgoingRequest<'_>) -> bool {
+        let Topology::Cluster(cluster) = &*self.topology else { return false };
+        let Some(connection) = &self.dedicated.connection else { return false };
+        let index = outgoing.slot().unwrap_or_default().and_then(|slot| cluster.position(slot));
         index.and_then(|index| cluster.nodes().get(index)).is_some_and(|node| node.address != connection.node.address)
     }
 
     /// Sends the request that makes the client a subscriber. Nothing else is in flight.
-    pub(super) fn subscribe(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    pub(super) fn subscribe(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         if self
             .dedicated
             .connection
@@ -206,7 +206,7 @@ impl Relay {
         let topology = Arc::clone(&self.topology);
         // In a cluster, channels without a slot are on the first node, where messages are published too.
         let index = match (&*topology, outgoing.slot()) {
-            (Topology::Cluster(cluster), Ok(Some(slot))) => cluster.place(slot).unwrap_or_default(),
+            (Topology::Cluster(cluster), Ok(Some(slot))) => cluster.position(slot).unwrap_or_default(),
             _ => 0,
         };
         let Some(node) = topology.nodes().get(index) else { return self.without_nodes(&topology, outgoing.arrived) };
@@ -215,12 +215,13 @@ impl Relay {
             // A new connection switches tracking on first, and that reply must not pass for a message.
             return Break(Next::Wait);
         }
-        (self.dedicated.is_active, self.dedicated.is_subscribed) = (true, true);
+        self.dedicated.is_active = true;
+        self.dedicated.is_subscribed = true;
         self.send_subscribed(outgoing)
     }
 
     /// Passes on a request of a subscriber.
-    pub(super) fn send_subscribed(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    pub(super) fn send_subscribed(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         let identity = &self.state.identity;
         if identity.rules.is_some() && matches!(outgoing.command, Some(Command::Auth | Command::Hello | Command::Reset))
         {
@@ -258,7 +259,8 @@ impl Relay {
         if !self.dedicated.is_tracking() {
             return self.poll_current(context);
         }
-        let (others, current) = (self.poll_tracking(context), self.poll_current(context));
+        let others = self.poll_tracking(context);
+        let current = self.poll_current(context);
         self.settle_tracking();
         if current.is_ready() { current } else { others }
     }
@@ -266,16 +268,19 @@ impl Relay {
     #[inline]
     fn poll_current(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let is_one_of_several = self.dedicated.is_tracking();
-        let Dedicated { connection: Some(connection), settings, is_subscribed, is_demoted, last_error, .. } =
-            &mut self.dedicated
+        let DedicatedConnection {
+            connection: Some(connection), settings, is_subscribed, is_demoted, last_error, ..
+        } = &mut self.dedicated
         else {
             return Poll::Pending;
         };
         let is_replaced = *is_demoted || connection.is_outdated();
         let closed = if is_replaced && !connection.is_reply_due() {
-            Closed::Broken("switched to a new primary")
+            CloseReason::Broken("switched to a new primary")
         } else {
-            let (backend, replies, state) = (&*self.backend, &*self.replies, &mut self.state);
+            let backend = &*self.backend;
+            let replies = &*self.replies;
+            let state = &mut self.state;
             let wants_replies = self.out.len() + replies.status().unsent_bytes < DEDICATED_UNSENT_BYTES;
             let is_subscribed = *is_subscribed;
             let mut owner = Owner {
@@ -297,30 +302,32 @@ impl Relay {
     }
 
     /// Fails the requests of a closed connection. A client whose state was lost with it is disconnected, or it would not know.
-    fn recover(&mut self, closed: &Closed) {
+    fn recover(&mut self, closed: &CloseReason) {
         let Some(mut connection) = self.dedicated.connection.take() else { return };
         let error = fail_pending(&self.backend, &mut connection, closed);
         self.dedicated.settings.clear();
         self.dedicated.is_demoted = false;
         match closed {
-            Closed::NotConnected(_) if self.dedicated.is_subscribed => self.end_with(&format!("UNAVAILABLE {error}")),
+            CloseReason::NotConnected(_) if self.dedicated.is_subscribed => {
+                self.end_with(&format!("UNAVAILABLE {error}"))
+            }
             // The rest of a transaction may be on its way, and must not run without its beginning.
-            Closed::NotConnected(_) => {
+            CloseReason::NotConnected(_) => {
                 self.is_ending |= self.state.server_state.in_transaction() || self.dedicated.is_tracking();
             }
-            Closed::TimedOut | Closed::Broken(_) => {
+            CloseReason::TimedOut | CloseReason::Broken(_) => {
                 self.is_ending |= self.dedicated.is_subscribed || self.state.server_state.exists();
             }
         }
     }
 
     /// Returns the near values to forget before the client gets this reply. Queued commands change them only at `EXEC`.
-    fn changes_at_reply(&mut self, outgoing: &Outgoing<'_>) -> Option<Box<Invalidation>> {
+    fn changes_at_reply(&mut self, outgoing: &OutgoingRequest<'_>) -> Option<Box<Invalidation>> {
         let near = self.backend.near.as_ref()?;
         if matches!(outgoing.command, Some(Command::Exec | Command::Discard)) {
             return self.dedicated.changes.take();
         }
-        let forget = Box::new(Invalidation::of(near, outgoing.command, &outgoing.request)?);
+        let forget = Box::new(Invalidation::new(near, outgoing.command, &outgoing.request)?);
         if !self.state.server_state.in_multi {
             return Some(forget);
         }
@@ -330,13 +337,13 @@ impl Relay {
     }
 
     /// Points the connection at the node for a request. `Break` has the result of a request that is not sent now.
-    fn choose_node(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
+    fn choose_node(&mut self, outgoing: &OutgoingRequest<'_>) -> ControlFlow<DispatchFlow> {
         if matches!(*self.topology, Topology::One(_)) && self.dedicated.connection.is_some() {
             return Continue(());
         }
         let topology = Arc::clone(&self.topology);
         match &*topology {
-            Topology::Unknown | Topology::Away(_) => Break(self.without_nodes(&topology, outgoing.arrived)),
+            Topology::Unknown | Topology::Unreachable(_) => Break(self.without_nodes(&topology, outgoing.arrived)),
             Topology::One(node) => {
                 self.use_node(node);
                 Continue(())
@@ -345,8 +352,9 @@ impl Relay {
         }
     }
 
-    fn choose_cluster_node(&mut self, cluster: &Cluster, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
-        let (now, in_transaction) = (outgoing.arrived, self.state.server_state.in_transaction());
+    fn choose_cluster_node(&mut self, cluster: &Cluster, outgoing: &OutgoingRequest<'_>) -> ControlFlow<DispatchFlow> {
+        let now = outgoing.arrived;
+        let in_transaction = self.state.server_state.in_transaction();
         if holds_for_one_node(outgoing) {
             let name = String::from_utf8_lossy(outgoing.request.arg(0)).to_ascii_uppercase();
             let error = format!("ERR {name} is not supported with a cluster: it would apply to only one node");
@@ -365,7 +373,7 @@ impl Relay {
         let stays = (in_transaction && self.dedicated.deferred_multi.is_none()) || slot.is_none();
         if current.is_none() || !stays {
             let Some(node) =
-                slot.map_or(Some(0), |slot| cluster.place(slot)).and_then(|index| cluster.nodes().get(index))
+                slot.map_or(Some(0), |slot| cluster.position(slot)).and_then(|index| cluster.nodes().get(index))
             else {
                 return Break(self.refuse(NO_SLOT, now));
             };
@@ -380,7 +388,7 @@ impl Relay {
         if let Some(multi) = self.dedicated.deferred_multi.take() {
             self.dedicated.push_hidden(&[b"MULTI"]);
             let requests = multi.stores.borrow();
-            self.dedicated.changes = self.changes_of(&requests);
+            self.dedicated.changes = self.changes(&requests);
             for (_, request) in requests {
                 self.dedicated.push(InFlight::new(Recipient::None, 0), &encode(request.from(0)));
             }
@@ -392,8 +400,9 @@ impl Relay {
     }
 
     /// Deals with the requests of a transaction that needs no node yet; `None` if this request needs one.
-    fn defer_transaction(&mut self, cluster: &Cluster, outgoing: &Outgoing<'_>) -> Option<Dispatched> {
-        let (command, request) = (outgoing.command?, &outgoing.request);
+    fn defer_transaction(&mut self, cluster: &Cluster, outgoing: &OutgoingRequest<'_>) -> Option<DispatchFlow> {
+        let command = outgoing.command?;
+        let request = &outgoing.request;
         let reply = match (command, &mut self.dedicated.deferred_multi) {
             (Command::Multi, None) if !self.state.server_state.in_transaction() => OK,
             (_, None) => return None,
@@ -437,12 +446,14 @@ impl Relay {
 }
 
 /// Fails the requests of a closed connection with an error, and returns its text.
-fn fail_pending(backend: &Backend, connection: &mut BackendConnection, closed: &Closed) -> String {
+fn fail_pending(backend: &Backend, connection: &mut BackendConnection, closed: &CloseReason) -> String {
     let error = match closed {
-        Closed::NotConnected(error) => not_carried_out(error),
-        Closed::TimedOut | Closed::Broken(_) => outcome_unknown(closed.event()),
+        CloseReason::NotConnected(error) => not_carried_out(error),
+        CloseReason::TimedOut | CloseReason::Broken(_) => outcome_unknown(closed.event()),
     };
-    connection.pending().iter().for_each(|request| request.in_flight.fail(backend, &error));
+    for request in connection.pending().iter() {
+        request.in_flight.fail(backend, &error);
+    }
     error
 }
 
@@ -484,7 +495,7 @@ impl ConnectionUser for Owner<'_> {
         self.is_subscribed && self.state.identity.prefix().is_none()
     }
 
-    fn on_message(&mut self, message: Message<'_>) -> Result<(), Closed> {
+    fn on_message(&mut self, message: Message<'_>) -> Result<(), CloseReason> {
         match (message, self.state.identity.prefix()) {
             (Message::Piece { bytes, is_last }, _) => self.replies.push_message(bytes, is_last),
             (Message::Whole(bytes), prefix) => {
@@ -497,7 +508,9 @@ impl ConnectionUser for Owner<'_> {
                 }
             }
             (Message::Dropped, _) => {
-                return Err(Closed::Broken("sent a message that does not fit in the remaining memory (memory.budget)"));
+                return Err(CloseReason::Broken(
+                    "sent a message that does not fit in the remaining memory (memory.budget)",
+                ));
             }
         }
         Ok(())
@@ -517,10 +530,10 @@ impl ConnectionUser for Owner<'_> {
             }
             if bytes.starts_with(b"-READONLY") {
                 *self.is_demoted = true;
-                self.backend.doubt_topology();
+                self.backend.mark_topology_stale();
             }
             if bytes.starts_with(b"-MOVED ") || bytes.starts_with(b"-ASK ") {
-                self.backend.doubt_topology();
+                self.backend.mark_topology_stale();
                 bytes = if in_flight.is_apart { APART } else { MOVED };
             }
         }
@@ -529,7 +542,7 @@ impl ConnectionUser for Owner<'_> {
 }
 
 /// Tells whether a command would leave on one node what its client expects of all: a login, or replicated writes.
-fn holds_for_one_node(outgoing: &Outgoing<'_>) -> bool {
+fn holds_for_one_node(outgoing: &OutgoingRequest<'_>) -> bool {
     match outgoing.command {
         Some(Command::Wait | Command::Auth) => true,
         Some(Command::Hello) => outgoing.request.from(2).any(|word| word.eq_ignore_ascii_case(b"auth")),

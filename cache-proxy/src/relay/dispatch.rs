@@ -6,13 +6,13 @@
 
 use super::Relay;
 use super::client_state::{Plan, Setting};
-use super::outgoing::{Dispatched, Next, Outgoing};
-use crate::backend::reply_queue::Expected;
+use super::outgoing::{DispatchFlow, Next, OutgoingRequest};
+use crate::backend::reply_queue::ExpectedReply;
 use crate::backend::rewrite::Rewrite;
 use crate::backend::{Topology, encode, not_carried_out};
 use crate::command::{OK, RequestSummary, first_key};
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
-use crate::request_reader::{Incoming, Peeked, RequestReader};
+use crate::request_reader::{IncomingRequest, PeekOutcome, RequestReader};
 use crate::rules::prefix::KeysIn;
 use crate::telemetry::pause;
 use resp::Command;
@@ -33,9 +33,9 @@ impl Relay {
                 break Next::Wait;
             }
             match reader.peek(self.state.identity.trust) {
-                Peeked::Incomplete { at_least } => break Next::Read { at_least },
-                Peeked::Invalid(error) => self.end_with(&format!("ERR {error}")),
-                Peeked::Request(incoming) => {
+                PeekOutcome::Incomplete { at_least } => break Next::Read { at_least },
+                PeekOutcome::Invalid(error) => self.end_with(&format!("ERR {error}")),
+                PeekOutcome::Request(incoming) => {
                     let dispatched = if incoming.request.is_empty() { Continue(()) } else { self.admit(incoming, now) };
                     if matches!(dispatched, Continue(()) | Break(Next::CallUrgently(_))) {
                         self.is_admitted = false;
@@ -65,12 +65,12 @@ impl Relay {
         true
     }
 
-    fn admit(&mut self, incoming: Incoming<'_>, now: Instant) -> Dispatched {
-        let Incoming { command, request, raw, rest } = incoming;
+    fn admit(&mut self, incoming: IncomingRequest<'_>, now: Instant) -> DispatchFlow {
+        let IncomingRequest { command, request, raw, rest } = incoming;
         let queue = self.replies.status();
-        let has_room =
-            if self.dedicated.is_active { self.dedicated.has_room(queue) } else { self.may_multiplex(queue) };
-        if !has_room || self.out.len() + queue.unsent_bytes >= RELAYED_BYTES {
+        let has_capacity =
+            if self.dedicated.is_active { self.dedicated.has_capacity(queue) } else { self.may_multiplex(queue) };
+        if !has_capacity || self.out.len() + queue.unsent_bytes >= RELAYED_BYTES {
             return Break(Next::Wait);
         }
         let is_read = command.is_some_and(|command| command.flags().reads());
@@ -78,23 +78,26 @@ impl Relay {
             // Its reply would be discarded.
             return Continue(());
         }
-        self.current = Some(RequestSummary::of(command, &request, now));
+        self.current = Some(RequestSummary::new(command, &request, now));
         if !std::mem::replace(&mut self.is_admitted, true)
             && let Err(refusal) = self.state.identity.admit(command, &request)
         {
             return self.refuse(&refusal, now);
         }
-        let outgoing = Outgoing { command, request, raw, rest, keys_in_reply: &KeysIn::Nowhere, arrived: now, queue };
+        let outgoing =
+            OutgoingRequest { command, request, raw, rest, keys_in_reply: &KeysIn::Nowhere, arrived: now, queue };
         let Some(prefixed) = self.state.identity.put_prefix_on(command, &request) else { return self.plan(&outgoing) };
-        let (request, keys_in_reply) = (prefixed.request.borrow(), &prefixed.keys_in_reply);
-        self.plan(&Outgoing { request, raw: &encode(request.from(0)), keys_in_reply, ..outgoing })
+        let request = prefixed.request.borrow();
+        let keys_in_reply = &prefixed.keys_in_reply;
+        self.plan(&OutgoingRequest { request, raw: &encode(request.from(0)), keys_in_reply, ..outgoing })
     }
 
-    fn plan(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    fn plan(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         if self.dedicated.is_subscribed {
             return self.send_subscribed(outgoing);
         }
-        let (now, is_quiet) = (outgoing.arrived, outgoing.queue.pending == 0);
+        let now = outgoing.arrived;
+        let is_quiet = outgoing.queue.pending == 0;
         let is_dedicated = self.dedicated.is_active || self.state.server_state.exists();
         let plan = self.state.plan(outgoing.command, &outgoing.request);
         if (self.is_input_closed || self.is_output_closed) && (outgoing.may_block() || matches!(plan, Plan::Subscribe))
@@ -113,9 +116,8 @@ impl Relay {
                 self.replied(OK, now)
             }
             Plan::Stateful(setting) => self.send_dedicated(outgoing, setting),
-            Plan::Hello { version, named_request, .. } if is_dedicated => {
-                self.send_dedicated(&Outgoing { raw: &named_request, ..*outgoing }, version.map(Setting::Protocol))
-            }
+            Plan::Hello { version, named_request, .. } if is_dedicated => self
+                .send_dedicated(&OutgoingRequest { raw: &named_request, ..*outgoing }, version.map(Setting::Protocol)),
             Plan::SetName(name) if is_dedicated => self.send_dedicated(outgoing, Some(Setting::Name(name))),
             Plan::Urgent if self.state.server_state.in_multi => self.send_dedicated(outgoing, None),
             // The requests after these use other connections.
@@ -126,7 +128,7 @@ impl Relay {
                 if let Some(version) = version {
                     self.change_settings(Setting::Protocol(version));
                 }
-                self.send_multiplexed(&Outgoing { raw: &request, ..*outgoing })
+                self.send_multiplexed(&OutgoingRequest { raw: &request, ..*outgoing })
             }
             Plan::SetName(name) => {
                 self.change_settings(Setting::Name(name));
@@ -179,13 +181,13 @@ impl Relay {
         }
     }
 
-    pub(super) fn replied(&mut self, reply: &[u8], now: Instant) -> Dispatched {
+    pub(super) fn replied(&mut self, reply: &[u8], now: Instant) -> DispatchFlow {
         self.respond(reply, now);
         Continue(())
     }
 
     /// Replies to the current request with an error, which also fails the transaction that it is part of.
-    pub(super) fn refuse(&mut self, error: &str, now: Instant) -> Dispatched {
+    pub(super) fn refuse(&mut self, error: &str, now: Instant) -> DispatchFlow {
         if self.dedicated.is_subscribed {
             tracing::warn!(peer = %self.client.peer, refusal = error, "connection to the cache closed");
             self.is_ending = true;
@@ -196,8 +198,8 @@ impl Relay {
     }
 
     /// Deals with a request while the topology has no nodes.
-    pub(super) fn without_nodes(&mut self, topology: &Topology, now: Instant) -> Dispatched {
-        let Topology::Away(reason) = topology else { return Break(Next::LearnTopology) };
+    pub(super) fn without_nodes(&mut self, topology: &Topology, now: Instant) -> DispatchFlow {
+        let Topology::Unreachable(reason) = topology else { return Break(Next::LearnTopology) };
         self.backend.failed.fetch_add(1, Ordering::Relaxed);
         // The rest of the transaction would run outside it as soon as a node responds.
         self.is_ending |=
@@ -207,8 +209,8 @@ impl Relay {
 
     /// Adds a slot for the reply to the current request, and returns its number.
     #[inline]
-    pub(super) fn expect(&mut self, expected: Expected) -> u64 {
-        self.replies.expect(Expected { is_muted: self.state.take_mute(), ..expected }, self.current.as_ref())
+    pub(super) fn expect(&mut self, expected: ExpectedReply) -> u64 {
+        self.replies.expect(ExpectedReply { is_muted: self.state.take_mute(), ..expected }, self.current.as_ref())
     }
 
     /// Extends a rewrite by the removal of the service's prefix from the keys in the reply.
@@ -222,7 +224,7 @@ impl Relay {
     }
 
     /// Counts a sample of the keys. Other databases than the default one are left out, because hot keys are shown without one.
-    pub(super) fn count_key(&mut self, outgoing: &Outgoing<'_>) {
+    pub(super) fn count_key(&mut self, outgoing: &OutgoingRequest<'_>) {
         if self.until_counted > 0 {
             self.until_counted -= 1;
             return;

@@ -22,11 +22,11 @@ pub(super) enum Next {
 }
 
 /// `Continue` if the request is dealt with. After `Break` it is dispatched again.
-pub(super) type Dispatched = ControlFlow<Next>;
+pub(super) type DispatchFlow = ControlFlow<Next>;
 
 /// A request as the backend will see it.
 #[derive(Clone, Copy)]
-pub(super) struct Outgoing<'r> {
+pub(super) struct OutgoingRequest<'r> {
     pub(super) command: Option<Command>,
     pub(super) request: Request<'r>,
     pub(super) raw: &'r [u8],
@@ -39,13 +39,13 @@ pub(super) struct Outgoing<'r> {
     pub(super) queue: QueueStatus,
 }
 
-impl Outgoing<'_> {
+impl OutgoingRequest<'_> {
     /// Returns the slot of the request; `None` if any node will do.
     pub(super) fn slot(&self) -> Result<Option<u16>, SeveralSlots> {
         match self.command {
             Some(command) => command.slot(&self.request),
             // Commands of modules have their key first.
-            None => Ok(self.request.get(1).map(resp::slot_of)),
+            None => Ok(self.request.get(1).map(resp::key_slot)),
         }
     }
 

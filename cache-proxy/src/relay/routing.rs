@@ -6,18 +6,18 @@
 //! Start at [`Relay::send_multiplexed`].
 
 use super::Relay;
-use super::outgoing::{Dispatched, Next, Outgoing};
+use super::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use super::split::{Part, Parts, stride};
 use crate::backend::near_cache::{Invalidation, NearCache, Waiter, is_kept, reply_key};
-use crate::backend::reply_queue::{Expected, QueueStatus};
-use crate::backend::rewrite::{Join, Rewrite, cursor_of};
+use crate::backend::reply_queue::{ExpectedReply, QueueStatus};
+use crate::backend::rewrite::{Join, Rewrite, parse_cursor};
 use crate::backend::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
 use crate::backend::{Cluster, ConnectionSettings, NO_SLOT, SEVERAL_SLOTS, Topology, encode};
 use crate::limits::{
     CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, LAST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX,
     NEAR_GRACE, SINGLE_REQUESTS,
 };
-use resp::{Command, Parsed, Parser, Protocol, Trust};
+use resp::{Command, ParseOutcome, Parser, Protocol, Trust};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -103,12 +103,13 @@ impl Router {
                 None
             }
             None => {
-                let (mut class, mixed_class) = (needed, self.mixed_class);
+                let mut class = needed;
+                let mixed_class = self.mixed_class;
                 let mut following = self.following(rest).take(CLUSTER_PIPELINE_MAX);
                 while class < mixed_class
                     && let Some(command) = following.next()
                 {
-                    class = class.max(Class::of(command));
+                    class = class.max(Class::from_command(command));
                 }
                 Some(class)
             }
@@ -121,7 +122,7 @@ impl Router {
             // A long request ends the pipeline on a multiplexed connection anyway.
             let bytes = rest.get(..MULTIPLEXED_REQUEST_BYTES_MAX).unwrap_or(rest);
             match self.lookahead.parse(bytes, Trust::Known) {
-                Ok(Parsed::Complete { length }) => {
+                Ok(ParseOutcome::Complete { length }) => {
                     rest = &rest[length..];
                     return Some(Command::find(self.lookahead.request(bytes).arg(0)));
                 }
@@ -133,7 +134,7 @@ impl Router {
     }
 
     /// Tells whether a request begins a pipeline that is too deep. The lengths rule that out without parsing in most cases.
-    fn begins_deep_pipeline(&mut self, outgoing: &Outgoing<'_>) -> bool {
+    fn begins_deep_pipeline(&mut self, outgoing: &OutgoingRequest<'_>) -> bool {
         outgoing.queue.pending == 0
             && outgoing.rest.len() >= outgoing.raw.len() * MULTIPLEXED_PIPELINE_MAX
             && self.following(outgoing.rest).nth(MULTIPLEXED_PIPELINE_MAX - 1).is_some()
@@ -169,7 +170,7 @@ impl Relay {
     }
 
     /// Tells whether a stateless request goes over the client's dedicated connection.
-    pub(super) fn prefers_dedicated(&mut self, outgoing: &Outgoing<'_>) -> bool {
+    pub(super) fn prefers_dedicated(&mut self, outgoing: &OutgoingRequest<'_>) -> bool {
         let is_pipelined = outgoing.queue.pending > 0;
         if self.dedicated.is_tracking() && !self.state.server_state.exists_besides_flags() {
             // A request without a key may be for all nodes, and has nothing to track.
@@ -193,7 +194,7 @@ impl Relay {
 
     /// Sends a request that needs no state on the server.
     #[inline]
-    pub(super) fn send_stateless(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    pub(super) fn send_stateless(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         if outgoing.queue.pending == 0 {
             self.choose_read_class(outgoing);
         }
@@ -206,7 +207,7 @@ impl Relay {
 
     /// Sends a request whole, or split if a cluster keeps its keys apart.
     #[inline]
-    fn send_by_route(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    fn send_by_route(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         if self.is_cluster()
             && !self.state.server_state.in_multi
             && let Some(command) = outgoing.command
@@ -224,7 +225,7 @@ impl Relay {
     }
 
     /// Sends the parts of a split request. Nothing else of this client is in flight.
-    pub(super) fn send_multiplexed_parts(&mut self, outgoing: &Outgoing<'_>, parts: Parts) -> Dispatched {
+    pub(super) fn send_multiplexed_parts(&mut self, outgoing: &OutgoingRequest<'_>, parts: Parts) -> DispatchFlow {
         let Parts { parts, rewrite, forget } = parts;
         self.begin_multiplexed(outgoing)?;
         let (number, class) = self.expect_multiplexed(outgoing, Some(rewrite), forget)?;
@@ -242,8 +243,8 @@ impl Relay {
 
     /// Leaves the dedicated connection, and returns the near values that the request may change.
     #[inline]
-    fn begin_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Next, Option<Box<Invalidation>>> {
-        let Outgoing { command, request, queue, arrived, .. } = *outgoing;
+    fn begin_multiplexed(&mut self, outgoing: &OutgoingRequest<'_>) -> ControlFlow<Next, Option<Box<Invalidation>>> {
+        let OutgoingRequest { command, request, queue, arrived, .. } = *outgoing;
         if self.dedicated.is_active {
             if queue.pending > 0 {
                 return Break(Next::Wait);
@@ -253,7 +254,7 @@ impl Relay {
             self.replies.forget_long_replies();
         }
         let forget =
-            self.backend.near.as_ref().and_then(|near| Invalidation::of(near, command, &request)).map(Box::new);
+            self.backend.near.as_ref().and_then(|near| Invalidation::new(near, command, &request)).map(Box::new);
         if forget.is_some() && self.router.last_near.is_some_and(|number| !queue.has_reply(number)) {
             // An earlier read of this client is in flight on the near cache's connection.
             return Break(Next::Wait);
@@ -262,11 +263,13 @@ impl Relay {
         Continue(forget)
     }
 
-    pub(super) fn send_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
-        let Outgoing { command, request, queue, arrived, .. } = *outgoing;
+    pub(super) fn send_multiplexed(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
+        let OutgoingRequest { command, request, queue, arrived, .. } = *outgoing;
         let forget = self.begin_multiplexed(outgoing)?;
         let route = match &*self.topology {
-            Topology::Unknown | Topology::Away(_) => return self.without_nodes(&Arc::clone(&self.topology), arrived),
+            Topology::Unknown | Topology::Unreachable(_) => {
+                return self.without_nodes(&Arc::clone(&self.topology), arrived);
+            }
             Topology::One(_) => Route::Node(0),
             Topology::Cluster(cluster) => match route_in(cluster, outgoing) {
                 refused @ Route::Refused(_) => refused,
@@ -289,8 +292,13 @@ impl Relay {
                 let cursor = cursor.to_string();
                 let words: Vec<&[u8]> =
                     [request.arg(0), cursor.as_bytes()].into_iter().chain(request.from(2)).collect();
-                let rewrite = Box::new(Rewrite::Scan { place: index, servers: nodes });
-                self.send(index..index + 1, &Outgoing { raw: &encode(words), ..*outgoing }, Some(rewrite), forget)
+                let rewrite = Box::new(Rewrite::Scan { position: index, servers: nodes });
+                self.send(
+                    index..index + 1,
+                    &OutgoingRequest { raw: &encode(words), ..*outgoing },
+                    Some(rewrite),
+                    forget,
+                )
             }
             Route::All(join) => self.send(0..nodes, outgoing, Some(Box::new(Rewrite::join(nodes, join))), forget),
         }
@@ -309,7 +317,7 @@ impl Relay {
     #[inline]
     fn expect_multiplexed(
         &mut self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
         rewrite: Option<Box<Rewrite>>,
         forget: Option<Box<Invalidation>>,
     ) -> ControlFlow<Next, (u64, Class)> {
@@ -318,7 +326,7 @@ impl Relay {
         if outgoing.is_read() && queue.pending as u64 >= FIRST_READS_MAX + queue.completed {
             return Break(Next::Wait);
         }
-        let needed = Class::of(outgoing.command);
+        let needed = Class::from_command(outgoing.command);
         let Some(class) = self.router.choose_class(needed, outgoing.rest, queue) else { return Break(Next::Wait) };
         if queue.pending > 0 && self.router.is_congested {
             return Break(Next::Wait);
@@ -326,7 +334,7 @@ impl Relay {
         self.router.has_read |= outgoing.is_read();
         self.count_key(outgoing);
         let is_change = forget.is_some();
-        let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
+        let number = self.expect(ExpectedReply { rewrite, forget, ..ExpectedReply::at(outgoing.arrived) });
         self.router.last_sent = Some((class, number));
         if is_change {
             self.router.last_change = Some(number);
@@ -336,7 +344,7 @@ impl Relay {
 
     /// Chooses the connection for the reads of a burst, so that clients that come and go do not hold up those that stay.
     #[inline]
-    fn choose_read_class(&mut self, outgoing: &Outgoing<'_>) {
+    fn choose_read_class(&mut self, outgoing: &OutgoingRequest<'_>) {
         // A client that has waited for its replies before, and sends one request, is spared the check.
         let may_leave = !outgoing.rest.is_empty() || (self.router.read_class != Class::Read && outgoing.is_read());
         self.router.read_class = if may_leave && self.stream.is_closed_by_peer() {
@@ -350,7 +358,7 @@ impl Relay {
 
     /// Sends a read of a client that has closed its side. It gets one reply at a time, because only a write shows whether it has left.
     #[cold]
-    fn send_last_read(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+    fn send_last_read(&mut self, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
         if outgoing.queue.pending > 0 || self.has_unsent_replies() {
             return Break(Next::Wait);
         }
@@ -372,15 +380,16 @@ impl Relay {
     fn send(
         &mut self,
         nodes: std::ops::Range<usize>,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
         rewrite: Option<Box<Rewrite>>,
         forget: Option<Box<Invalidation>>,
-    ) -> Dispatched {
-        let (Outgoing { request, raw, .. }, is_read) = (*outgoing, outgoing.is_read());
+    ) -> DispatchFlow {
+        let OutgoingRequest { request, raw, .. } = *outgoing;
+        let is_read = outgoing.is_read();
         let rewrite = self.without_prefix(outgoing.keys_in_reply, rewrite);
         let needs_whole_reply = rewrite.is_some();
         let (number, class) = self.expect_multiplexed(outgoing, rewrite, forget)?;
-        let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
+        let group = if is_read { self.backend.reads.group(request.arg(1)) } else { 0 };
         for index in nodes {
             let Some(connection) = self.router.connection(&self.topology, &self.state.settings, (index, class)) else {
                 self.backend.failed.fetch_add(1, Ordering::Relaxed);
@@ -395,7 +404,7 @@ impl Relay {
 
     /// Returns the near cache if it may serve this request. It may not while the client has a change in flight, which it must
     /// see, and not for other databases than the default one, because invalidations do not name a database.
-    fn near_for(&self, outgoing: &Outgoing<'_>) -> Option<Arc<NearCache>> {
+    fn near_for(&self, outgoing: &OutgoingRequest<'_>) -> Option<Arc<NearCache>> {
         let near = self.backend.near.as_ref()?;
         let may_serve = outgoing.command.is_some_and(is_kept)
             && near.keeps(outgoing.request.arg(1))
@@ -405,9 +414,10 @@ impl Relay {
     }
 
     /// Replies from the near cache, or waits for the one fetch that serves all clients that miss this value.
-    fn send_near(&mut self, near: &NearCache, index: usize, outgoing: &Outgoing<'_>) -> Dispatched {
-        let Outgoing { command, request, raw, arrived, .. } = *outgoing;
-        let (key, reply_key) = (request.arg(1), reply_key(command, raw));
+    fn send_near(&mut self, near: &NearCache, index: usize, outgoing: &OutgoingRequest<'_>) -> DispatchFlow {
+        let OutgoingRequest { command, request, raw, arrived, .. } = *outgoing;
+        let key = request.arg(1);
+        let reply_key = reply_key(command, raw);
         let protocol = if self.state.settings.hello.as_deref() == Some(b"3") { Protocol::Three } else { Protocol::Two };
         self.count_key(outgoing);
         if let Some(reply) = near.get(key, reply_key, protocol, arrived) {
@@ -420,7 +430,7 @@ impl Relay {
         else {
             return self.refuse(&format!("UNAVAILABLE {TOO_MANY_CONNECTIONS}"), arrived);
         };
-        let number = self.expect(Expected::at(arrived + NEAR_GRACE));
+        let number = self.expect(ExpectedReply::at(arrived + NEAR_GRACE));
         self.router.last_near = Some(number);
         if let Some(fetch) =
             near.wait(key, reply_key, arrived, Waiter { replies: Arc::clone(&self.replies), number, protocol })
@@ -436,7 +446,7 @@ impl Relay {
 }
 
 /// Decides where a request goes in a cluster.
-fn route_in(cluster: &Cluster, outgoing: &Outgoing<'_>) -> Route {
+fn route_in(cluster: &Cluster, outgoing: &OutgoingRequest<'_>) -> Route {
     let is_word = |word: &str| outgoing.request.arg(1).eq_ignore_ascii_case(word.as_bytes());
     match outgoing.command {
         Some(Command::Dbsize) => Route::All(Join::Sum),
@@ -446,7 +456,7 @@ fn route_in(cluster: &Cluster, outgoing: &Outgoing<'_>) -> Route {
         Some(Command::Function) if ["load", "delete", "flush", "restore"].into_iter().any(is_word) => {
             Route::All(Join::Any)
         }
-        Some(Command::Scan) => match cursor_of(outgoing.request.arg(1)) {
+        Some(Command::Scan) => match parse_cursor(outgoing.request.arg(1)) {
             Some((index, cursor)) if index < cluster.nodes().len() => Route::Scan(index, cursor),
             _ => Route::Refused("ERR invalid cursor"),
         },
@@ -456,7 +466,7 @@ fn route_in(cluster: &Cluster, outgoing: &Outgoing<'_>) -> Route {
         _ => match outgoing.slot() {
             Err(_) => Route::Refused(SEVERAL_SLOTS),
             Ok(None) => Route::Node(0),
-            Ok(Some(slot)) => cluster.place(slot).map_or(Route::Refused(NO_SLOT), Route::Node),
+            Ok(Some(slot)) => cluster.position(slot).map_or(Route::Refused(NO_SLOT), Route::Node),
         },
     }
 }

@@ -9,13 +9,13 @@
 //! Start at [`Relay::send_split`].
 
 use super::Relay;
-use super::outgoing::{Dispatched, Next, Outgoing};
+use super::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use crate::backend::near_cache::Invalidation;
 use crate::backend::rewrite::Rewrite;
 use crate::backend::split_reply::Split;
 use crate::backend::{Cluster, NO_SLOT, encode};
 use crate::limits::{SPLIT_BYTES_MAX, SPLIT_KEYS_MAX};
-use resp::{Command, OwnedRequest, Request, slot_of};
+use resp::{Command, OwnedRequest, Request, key_slot};
 use std::ops::ControlFlow::Break;
 
 /// The command for one key.
@@ -65,7 +65,8 @@ impl Stores {
             return false;
         }
         let request = request.to_owned();
-        (self.keys, self.bytes) = (self.keys + keys, self.bytes + request.held_bytes());
+        self.keys = self.keys + keys;
+        self.bytes = self.bytes + request.held_bytes();
         self.requests.push((command, request));
         true
     }
@@ -76,7 +77,7 @@ impl Stores {
 
     /// The slot of the first key.
     pub(super) fn slot(&self) -> Option<u16> {
-        self.requests.first().map(|(_, request)| slot_of(request.borrow().arg(1)))
+        self.requests.first().map(|(_, request)| key_slot(request.borrow().arg(1)))
     }
 
     pub(super) fn has_several_slots(&self) -> bool {
@@ -87,8 +88,13 @@ impl Stores {
 
 impl Relay {
     /// Sends a request for which [`stride`] has a value.
-    pub(super) fn send_split(&mut self, cluster: &Cluster, outgoing: &Outgoing<'_>, command: Command) -> Dispatched {
-        let Outgoing { request, raw, arrived, .. } = *outgoing;
+    pub(super) fn send_split(
+        &mut self,
+        cluster: &Cluster,
+        outgoing: &OutgoingRequest<'_>,
+        command: Command,
+    ) -> DispatchFlow {
+        let OutgoingRequest { request, raw, arrived, .. } = *outgoing;
         if request.len() / stride(Some(command), &request).unwrap_or(1) > SPLIT_KEYS_MAX || raw.len() > SPLIT_BYTES_MAX
         {
             let error = format!(
@@ -109,25 +115,25 @@ impl Relay {
     pub(super) fn send_by_key(
         &mut self,
         cluster: &Cluster,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
         requests: &[(Command, Request<'_>)],
-    ) -> Dispatched {
+    ) -> DispatchFlow {
         let prefix_bytes = self.state.identity.prefix().map_or(0, |prefix| prefix.with(b"").len());
         let mut split =
-            if outgoing.command == Some(Command::Exec) { Split::of_transaction() } else { Split::default() };
+            if outgoing.command == Some(Command::Exec) { Split::for_transaction() } else { Split::default() };
         let mut parts = Vec::new();
         for (command, request) in requests {
             let stride = stride(Some(*command), request).unwrap_or(request.len());
-            let places = (1..request.len()).step_by(stride);
-            for place in places.clone() {
-                let key = request.arg(place);
-                let Some(node) = cluster.place(slot_of(key)) else { return self.refuse(NO_SLOT, outgoing.arrived) };
-                let words: Vec<&[u8]> = [request.arg(0)].into_iter().chain(request.from(place).take(stride)).collect();
-                parts.push(Part { node, request: encode(words), group: self.backend.reads.group_of(key) });
+            let positions = (1..request.len()).step_by(stride);
+            for index in positions.clone() {
+                let key = request.arg(index);
+                let Some(node) = cluster.position(key_slot(key)) else { return self.refuse(NO_SLOT, outgoing.arrived) };
+                let words: Vec<&[u8]> = [request.arg(0)].into_iter().chain(request.from(index).take(stride)).collect();
+                parts.push(Part { node, request: encode(words), group: self.backend.reads.group(key) });
             }
-            split.add(*command, places.map(|place| request.arg(place).get(prefix_bytes..).unwrap_or_default()));
+            split.add(*command, positions.map(|index| request.arg(index).get(prefix_bytes..).unwrap_or_default()));
         }
-        let parts = Parts { parts, rewrite: Box::new(Rewrite::Split(split)), forget: self.changes_of(requests) };
+        let parts = Parts { parts, rewrite: Box::new(Rewrite::Split(split)), forget: self.changes(requests) };
         if self.dedicated.is_tracking() {
             self.send_tracked_parts(cluster, outgoing, parts)
         } else {
@@ -136,9 +142,9 @@ impl Relay {
     }
 
     /// The near values that requests may change.
-    pub(super) fn changes_of(&self, requests: &[(Command, Request<'_>)]) -> Option<Box<Invalidation>> {
+    pub(super) fn changes(&self, requests: &[(Command, Request<'_>)]) -> Option<Box<Invalidation>> {
         let near = self.backend.near.as_ref()?;
-        let each = requests.iter().filter_map(|(command, request)| Invalidation::of(near, Some(*command), request));
+        let each = requests.iter().filter_map(|(command, request)| Invalidation::new(near, Some(*command), request));
         each.map(Box::new).reduce(|mut all, more| {
             all.add(&more);
             all

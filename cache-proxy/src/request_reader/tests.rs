@@ -4,10 +4,10 @@ use super::*;
 fn feed(reader: &mut RequestReader, mut bytes: &[u8], budget: &MemoryBudget) -> bool {
     while !bytes.is_empty() {
         let at_least = match reader.peek(Trust::Known) {
-            Peeked::Incomplete { at_least } => at_least,
-            Peeked::Request(_) | Peeked::Invalid(_) => 0,
+            PeekOutcome::Incomplete { at_least } => at_least,
+            PeekOutcome::Request(_) | PeekOutcome::Invalid(_) => 0,
         };
-        if !reader.make_room(at_least, budget) {
+        if !reader.free_capacity(at_least, budget) {
             return false;
         }
         let buffer = reader.buffer();
@@ -20,14 +20,15 @@ fn feed(reader: &mut RequestReader, mut bytes: &[u8], budget: &MemoryBudget) -> 
 
 fn first(reader: &mut RequestReader) -> Option<(Option<Command>, usize)> {
     match reader.peek(Trust::Known) {
-        Peeked::Request(incoming) => Some((incoming.command, incoming.request.arg(1).len())),
-        Peeked::Incomplete { .. } | Peeked::Invalid(_) => None,
+        PeekOutcome::Request(incoming) => Some((incoming.command, incoming.request.arg(1).len())),
+        PeekOutcome::Incomplete { .. } | PeekOutcome::Invalid(_) => None,
     }
 }
 
 #[test]
 fn a_request_stays_at_the_front_until_it_is_passed_and_then_frees_its_memory() {
-    let (mut reader, budget) = (RequestReader::default(), MemoryBudget::new(1 << 20));
+    let mut reader = RequestReader::default();
+    let budget = MemoryBudget::new(1 << 20);
     let long = format!("*2\r\n$4\r\necho\r\n$300000\r\n{}\r\nget ab\r\n*2\r\n$3\r\ndel", "x".repeat(300_000));
     assert!(feed(&mut reader, long.as_bytes(), &budget));
     for _ in 0..2 {
@@ -48,7 +49,8 @@ fn a_request_stays_at_the_front_until_it_is_passed_and_then_frees_its_memory() {
 
 #[test]
 fn an_announced_length_reserves_nothing_and_real_bytes_stop_at_the_budget() {
-    let (mut reader, budget) = (RequestReader::default(), MemoryBudget::new(1 << 20));
+    let mut reader = RequestReader::default();
+    let budget = MemoryBudget::new(1 << 20);
     assert!(feed(&mut reader, b"*1\r\n$500000000\r\n", &budget) && feed(&mut reader, b"abc", &budget));
     assert_eq!(budget.used_bytes(), 0);
     assert!(!feed(&mut reader, &vec![b'x'; 2 << 20], &budget));

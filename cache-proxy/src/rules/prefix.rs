@@ -35,7 +35,7 @@ pub(crate) enum KeysIn {
 
 /// A request as the engine or a server is to see it.
 #[derive(Debug)]
-pub(crate) struct Prefixed {
+pub(crate) struct PrefixedRequest {
     pub(crate) request: OwnedRequest,
     pub(crate) keys_in_reply: KeysIn,
 }
@@ -59,8 +59,8 @@ impl Prefix {
     /// # Errors
     /// The refusal, as Redis clients know it.
     pub(crate) fn check(command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
-        let is_word = |place: usize, word: &str| request.arg(place).eq_ignore_ascii_case(word.as_bytes());
-        let has_word = |word: &str| (2..request.len()).any(|place| is_word(place, word));
+        let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
+        let has_word = |word: &str| (2..request.len()).any(|index| is_word(index, word));
         let what = match command {
             Some(Command::Sort | Command::SortRo) if has_word("by") || has_word("get") => "SORT with BY or GET",
             Some(Command::Client) if is_word(1, "trackinginfo") => "CLIENT TRACKINGINFO",
@@ -75,72 +75,75 @@ impl Prefix {
     }
 
     /// Puts the prefix before all keys and channels of a request; `None` when neither it nor its reply names any.
-    pub(crate) fn put_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<Prefixed> {
+    pub(crate) fn put_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<PrefixedRequest> {
         let command = command?;
         let mut more: Vec<Vec<u8>> = Vec::new();
-        let places = match command {
+        let positions = match command {
             Command::Publish | Command::Keys => vec![1],
             Command::Subscribe | Command::Unsubscribe | Command::Psubscribe | Command::Punsubscribe => {
                 // RESP2 clients get invalidations on this channel. It belongs to Redis, not to any service.
-                let is_own = |place: &usize| !request.arg(*place).starts_with(b"__redis__:");
-                (1..request.len()).filter(is_own).collect()
+                (1..request.len()).filter(|index| !request.arg(*index).starts_with(b"__redis__:")).collect()
             }
             Command::Scan => {
-                let places = patterns(request);
-                if places.is_empty() {
+                let positions = patterns(request);
+                if positions.is_empty() {
                     more = vec![b"MATCH".to_vec(), self.with(b"*")];
                 }
-                places
+                positions
             }
             Command::Client => {
-                let (places, is_broadcast) = prefixes(request);
-                if places.is_empty() && is_broadcast {
+                let (positions, is_broadcast) = prefixes(request);
+                if positions.is_empty() && is_broadcast {
                     more = vec![b"PREFIX".to_vec(), self.0.to_vec()];
                 }
-                places
+                positions
             }
             command => command.keys(request),
         };
         let keys_in_reply = keys_in_reply(command);
-        if places.is_empty() && more.is_empty() && keys_in_reply == KeysIn::Nowhere {
+        if positions.is_empty() && more.is_empty() && keys_in_reply == KeysIn::Nowhere {
             return None;
         }
         let mut prefixed = OwnedRequest::default();
-        let mut places = places.into_iter().peekable();
-        for (place, argument) in request.from(0).enumerate() {
-            match places.next_if_eq(&place) {
+        let mut positions = positions.into_iter().peekable();
+        for (index, argument) in request.from(0).enumerate() {
+            match positions.next_if_eq(&index) {
                 Some(_) => prefixed.push(&self.with(argument)),
                 None => prefixed.push(argument),
             }
         }
-        more.iter().for_each(|argument| prefixed.push(argument));
-        Some(Prefixed { request: prefixed, keys_in_reply })
+        for argument in more.iter() {
+            prefixed.push(argument);
+        }
+        Some(PrefixedRequest { request: prefixed, keys_in_reply })
     }
 }
 
 /// The indexes of the patterns in `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`.
 fn patterns(request: &Request<'_>) -> Vec<usize> {
     let options = (2..request.len()).step_by(2);
-    let matches = options.filter(|place| request.arg(*place).eq_ignore_ascii_case(b"match"));
-    matches.map(|place| place + 1).filter(|place| *place < request.len()).collect()
+    let matches = options.filter(|index| request.arg(*index).eq_ignore_ascii_case(b"match"));
+    matches.map(|index| index + 1).filter(|index| *index < request.len()).collect()
 }
 
 /// The indexes of the prefixes in `CLIENT TRACKING ON [REDIRECT id] [PREFIX prefix ...] [BCAST] ...`, and whether it is
 /// in broadcast mode.
 fn prefixes(request: &Request<'_>) -> (Vec<usize>, bool) {
-    let (mut places, mut is_broadcast, mut place) = (Vec::new(), false, 3);
+    let mut positions = Vec::new();
+    let mut is_broadcast = false;
+    let mut index = 3;
     if !request.arg(1).eq_ignore_ascii_case(b"tracking") {
-        return (places, is_broadcast);
+        return (positions, is_broadcast);
     }
-    while let Some(word) = request.get(place) {
+    while let Some(word) = request.get(index) {
         is_broadcast |= word.eq_ignore_ascii_case(b"bcast");
         let is_prefix = word.eq_ignore_ascii_case(b"prefix");
-        if is_prefix && place + 1 < request.len() {
-            places.push(place + 1);
+        if is_prefix && index + 1 < request.len() {
+            positions.push(index + 1);
         }
-        place += if is_prefix || word.eq_ignore_ascii_case(b"redirect") { 2 } else { 1 };
+        index += if is_prefix || word.eq_ignore_ascii_case(b"redirect") { 2 } else { 1 };
     }
-    (places, is_broadcast)
+    (positions, is_broadcast)
 }
 
 fn keys_in_reply(command: Command) -> KeysIn {

@@ -15,15 +15,19 @@ fn rules(keys: &[&str], commands: &[&str], commands_per_second: Option<u32>) -> 
 }
 
 fn admits(rules: &Rules, line: &str) -> bool {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let request = request.borrow();
     rules.admit(Command::find(request.arg(0)), &request, Instant::now()).is_ok()
 }
 
 #[track_caller]
 fn check(rules: &Rules, allowed: &[&str], refused: &[&str]) {
-    allowed.iter().for_each(|line| assert!(admits(rules, line), "{line}"));
-    refused.iter().for_each(|line| assert!(!admits(rules, line), "{line}"));
+    for line in allowed.iter() {
+        assert!(admits(rules, line), "{line}");
+    }
+    for line in refused.iter() {
+        assert!(!admits(rules, line), "{line}");
+    }
 }
 
 #[test]

@@ -27,7 +27,7 @@ impl Spans {
     }
 
     /// Whether one more failed or slow command may get a span. When a backend is down, all commands fail.
-    pub(super) fn has_room(&self, now: Instant) -> bool {
+    pub(super) fn has_capacity(&self, now: Instant) -> bool {
         let mut notable = self.notable.lock();
         if notable.0.is_none_or(|since| now.saturating_duration_since(since) >= Duration::from_secs(1)) {
             *notable = (Some(now), 0);

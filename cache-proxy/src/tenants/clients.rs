@@ -42,7 +42,9 @@ pub(crate) struct ClientInfo {
 impl ClientInfo {
     /// Makes it unauthenticated again, so that it counts against no service.
     pub(crate) fn forget_caller(&mut self) {
-        (self.caller, self.connected, self.prefix) = (None, None, None);
+        self.caller = None;
+        self.connected = None;
+        self.prefix = None;
     }
 }
 
@@ -55,7 +57,7 @@ pub(crate) struct Client {
     pub(crate) since: Timestamp,
     pub(crate) mailbox: Mailbox,
     /// Its slot under the connection limit.
-    place: ConnectionSlot,
+    slot: ConnectionSlot,
     /// Nanoseconds since 1970.
     last_seen: AtomicI64,
     /// The index of its last command in the list of commands; see [`Client::note_command`].
@@ -105,29 +107,33 @@ impl Client {
 
     /// Whether it belongs to a tenant.
     pub(crate) fn is_of(&self, tenant: &Tenant) -> bool {
-        self.info().tenant.as_ref().is_some_and(|own| own.number == tenant.number)
+        self.info().tenant.as_ref().is_some_and(|candidate| candidate.number == tenant.number)
     }
 
     /// Records its activity, which decides on eviction at the connection limit.
     pub(crate) fn note(&self, activity: Activity) {
-        self.place.note(activity);
+        self.slot.note(activity);
     }
 
     /// Notes the tenant that it has logged in to.
     pub(crate) fn note_tenant(&self, tenant: &basics::TenantName) {
-        self.place.note_tenant(tenant);
+        self.slot.note_tenant(tenant);
     }
 
     /// Returns when the connection is evicted for a new one.
     pub(crate) async fn evicted(&self) {
-        self.place.evicted().await;
+        self.slot.evicted().await;
     }
 
     /// Notes how long requests took that were read together.
     pub(crate) fn note_time(&self, all: &Histogram, tenant: &Histogram, took: Duration) {
         all.observe(took.as_secs_f64());
         tenant.observe(took.as_secs_f64());
-        self.with_rules(|rules| rules.seconds.iter().for_each(|seconds| seconds.observe(took.as_secs_f64())));
+        self.with_rules(|rules| {
+            for seconds in rules.seconds.iter() {
+                seconds.observe(took.as_secs_f64());
+            }
+        });
     }
 
     /// Notes whether its service has rules, as its [`ClientInfo`] says.
@@ -138,7 +144,10 @@ impl Client {
     /// A message as this client is to read it: without the prefix of its service.
     pub(crate) fn without_prefix(&self, message: PushMessage) -> PushMessage {
         let info = self.info();
-        let Some(prefix) = info.prefix.as_ref().filter(|_| !message.is_overflow()) else { return message };
+        let Some(prefix) = info.prefix.as_ref() else { return message };
+        if message.is_overflow() {
+            return message;
+        }
         let keys = if message.is_reply { &info.keys_in_late_reply } else { &KeysIn::Message };
         PushMessage { bytes: prefix.take_off(keys, &message.bytes).into(), ..message }
     }
@@ -204,7 +213,7 @@ impl Clients {
     /// Registers a connection.
     pub(crate) fn begin(
         &self,
-        place: ConnectionSlot,
+        slot: ConnectionSlot,
         peer: SocketAddr,
         local: SocketAddr,
         now: Timestamp,
@@ -215,7 +224,7 @@ impl Clients {
             local,
             since: now,
             mailbox: Mailbox::default(),
-            place,
+            slot,
             last_seen: AtomicI64::new(now.0),
             last_command: AtomicU16::new(u16::MAX),
             info: Mutex::default(),
@@ -236,7 +245,7 @@ impl Clients {
     }
 
     /// The connections of a tenant, the oldest first.
-    pub(crate) fn of_tenant(&self, tenant: &Tenant) -> Vec<Arc<Client>> {
+    pub(crate) fn for_tenant(&self, tenant: &Tenant) -> Vec<Arc<Client>> {
         self.lock().values().filter(|client| client.is_of(tenant)).cloned().collect()
     }
 
@@ -259,13 +268,17 @@ impl Clients {
     }
 
     /// Ends the connections of a tenant.
-    pub(crate) fn close_of(&self, tenant: &Tenant) {
-        self.of_tenant(tenant).iter().for_each(|client| client.mailbox.close());
+    pub(crate) fn close_for(&self, tenant: &Tenant) {
+        for client in self.for_tenant(tenant).iter() {
+            client.mailbox.close();
+        }
     }
 
     /// Ends all connections.
     pub(crate) fn close_all(&self) {
-        self.lock().values().for_each(|client| client.mailbox.close());
+        for client in self.lock().values() {
+            client.mailbox.close();
+        }
     }
 
     /// Closes the connections whose token was removed from the token file.

@@ -52,7 +52,7 @@ impl Counters {
         Counters { namespaces: namespaces.iter().map(named).collect(), ..Counters::default() }
     }
 
-    pub(crate) fn of(engine: &Engine, tally: Tally) -> Counters {
+    pub(crate) fn from_engine(engine: &Engine, tally: Tally) -> Counters {
         Counters {
             tally,
             counts: engine.counts(),
@@ -69,8 +69,8 @@ impl Counters {
         self.keys += other.keys;
         self.waiting += other.waiting;
         self.tracking = (self.tracking.0 + other.tracking.0, self.tracking.1 + other.tracking.1);
-        for (own, other) in self.namespaces.iter_mut().zip(&other.namespaces) {
-            own.counts.add(&other.counts);
+        for (total, other) in self.namespaces.iter_mut().zip(&other.namespaces) {
+            total.counts.add(&other.counts);
         }
     }
 }

@@ -16,14 +16,15 @@ pub(crate) struct DurableKeys {
 
 impl DurableKeys {
     /// `None` if no key is durable.
-    pub(crate) fn of(config: &CacheProxyConfig) -> Option<DurableKeys> {
-        let (databases, tenants) = (config.durable_databases.clone(), config.durable_tenants.clone());
+    pub(crate) fn from_config(config: &CacheProxyConfig) -> Option<DurableKeys> {
+        let databases = config.durable_databases.clone();
+        let tenants = config.durable_tenants.clone();
         let is_any = config.namespaces.iter().any(|namespace| namespace.durable) || databases.len() + tenants.len() > 0;
         is_any.then(|| DurableKeys { databases, tenants, is_stalled: Arc::default() })
     }
 
     /// The databases of a tenant whose keys are all durable.
-    pub(crate) fn databases_of(&self, tenant: &TenantName) -> Vec<usize> {
+    pub(crate) fn databases(&self, tenant: &TenantName) -> Vec<usize> {
         let is_listed = self.tenants.iter().any(|name| name == tenant.as_str());
         if is_listed { (0..DATABASES).collect() } else { self.databases.iter().copied().map(usize::from).collect() }
     }

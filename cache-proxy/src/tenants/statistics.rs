@@ -84,12 +84,14 @@ impl Statistics {
     }
 
     pub(crate) fn log_if_slow(&mut self, client: &Client, request: &Request<'_>, took: Duration, now: Timestamp) {
-        let (micros, at_s) = (i64::try_from(took.as_micros()).unwrap_or(i64::MAX), now.0 / 1_000_000_000);
+        let micros = i64::try_from(took.as_micros()).unwrap_or(i64::MAX);
+        let at_s = now.0 / 1_000_000_000;
         if !(0..=micros).contains(&self.slow_micros) {
             return;
         }
         let client_name = client.info().name.chars().take(SLOWLOG_ARGUMENT_BYTES_MAX).collect();
-        let (id, peer) = (self.next_id, client.peer.to_string());
+        let id = self.next_id;
+        let peer = client.peer.to_string();
         self.slow.push_front(SlowEntry { id, at_s, micros, arguments: shortened(request), peer, client_name });
         self.slow.truncate(self.slow_entries_max);
         self.next_id += 1;
@@ -109,7 +111,9 @@ impl Statistics {
 
     /// Forgets them, since a second attempt counts them again.
     pub(crate) fn roll_back(&mut self) {
-        self.before_script.drain(..).for_each(|(command, calls)| self.calls[command as usize] = calls);
+        for (command, calls) in self.before_script.drain(..) {
+            self.calls[command as usize] = calls;
+        }
     }
 
     /// Counts a command that was refused before it ran.
@@ -124,14 +128,15 @@ impl Statistics {
     /// The lines of `INFO commandstats`.
     pub(crate) fn lines(&self) -> Vec<String> {
         let used = Command::ALL.iter().zip(&self.calls).filter(|(_, calls)| calls.count + calls.rejected > 0);
-        let line = |(command, Calls { count, nanos, rejected, failed, .. }): (&Command, &Calls)| {
-            let (name, micros, mean) = (command.name(), nanos / 1000, nanos / count.max(&1));
+        used.map(|(command, Calls { count, nanos, rejected, failed, .. })| {
+            let name = command.name();
+let micros = nanos / 1000;
+let mean = nanos / count.max(&1);
             let mean = format!("{}.{:02}", mean / 1000, mean % 1000 / 10);
             format!(
                 "cmdstat_{name}:calls={count},usec={micros},usec_per_call={mean},rejected_calls={rejected},failed_calls={failed}"
             )
-        };
-        used.map(line).collect()
+        }).collect()
     }
 
     /// Handles `SLOWLOG`.
@@ -147,7 +152,9 @@ impl Statistics {
                 let count = count.ok_or("ERR count should be greater than or equal to -1")?;
                 let entries = self.slow.iter().take(usize::try_from(count).unwrap_or(usize::MAX));
                 reply.array(entries.len());
-                entries.for_each(|entry| entry.write(reply));
+                for entry in entries {
+                    entry.write(reply);
+                }
             }
             (word, _) => {
                 let word = String::from_utf8_lossy(word);
@@ -163,9 +170,13 @@ impl Statistics {
 impl SlowEntry {
     fn write(&self, reply: &mut Reply<'_>) {
         reply.array(6);
-        [self.id, self.at_s, self.micros].into_iter().for_each(|number| reply.integer(number));
+        for number in [self.id, self.at_s, self.micros] {
+            reply.integer(number);
+        }
         reply.array(self.arguments.len());
-        self.arguments.iter().for_each(|argument| reply.bulk(argument));
+        for argument in self.arguments.iter() {
+            reply.bulk(argument);
+        }
         reply.bulk(self.peer.as_bytes());
         reply.bulk(self.client_name.as_bytes());
     }
@@ -174,12 +185,16 @@ impl SlowEntry {
 /// The arguments of a request, cut as Redis cuts them.
 fn shortened(request: &Request<'_>) -> Vec<Vec<u8>> {
     let kept = if request.len() > SLOWLOG_ARGUMENTS_MAX { SLOWLOG_ARGUMENTS_MAX - 1 } else { request.len() };
-    let cut = |argument: &[u8]| match argument.split_at_checked(SLOWLOG_ARGUMENT_BYTES_MAX) {
-        Some((start, rest)) if !rest.is_empty() => {
-            [start, format!("... ({} more bytes)", rest.len()).as_bytes()].concat()
-        }
-        _ => argument.to_vec(),
-    };
     let more = (kept < request.len()).then(|| format!("... ({} more arguments)", request.len() - kept).into_bytes());
-    request.from(0).take(kept).map(cut).chain(more).collect()
+    request
+        .from(0)
+        .take(kept)
+        .map(|argument| match argument.split_at_checked(SLOWLOG_ARGUMENT_BYTES_MAX) {
+            Some((start, rest)) if !rest.is_empty() => {
+                [start, format!("... ({} more bytes)", rest.len()).as_bytes()].concat()
+            }
+            _ => argument.to_vec(),
+        })
+        .chain(more)
+        .collect()
 }

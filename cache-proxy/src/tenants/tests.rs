@@ -9,7 +9,7 @@ use std::task::{Context, Waker};
 
 fn tenants() -> Tenants {
     let budget = MemoryBudget::new(1 << 30);
-    Tenants::new(Shared {
+    Tenants::new(SharedState {
         settings: EngineSettings { memory: SharedMemory::new(budget, 1 << 29, true), namespaces: Vec::new(), seed: 7 },
         scripts: crate::config::ScriptsConfig::default().settings(),
         clients: Arc::default(),
@@ -27,7 +27,8 @@ fn named(tenants: &Tenants, name: &str) -> Arc<Tenant> {
 #[test]
 fn a_tenant_waits_for_no_other_one() {
     let tenants = tenants();
-    let (busy, other) = (named(&tenants, "busy"), named(&tenants, "other"));
+    let busy = named(&tenants, "busy");
+    let other = named(&tenants, "other");
     let _turn = busy.try_turn().unwrap();
     assert!(other.try_turn().is_some());
     assert_eq!(tenants.counters().keys, 0, "figures of a busy one are those of before");
@@ -51,7 +52,7 @@ fn a_connection_that_ended_while_the_engine_was_busy_is_forgotten_at_the_next_tu
     let tenant = named(&tenants, "shop");
     let caller = Caller { client: 7, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
     let mut turn = tenant.try_turn().unwrap();
-    let request = OwnedRequest::of([b"subscribe".as_slice(), b"news"]);
+    let request = OwnedRequest::from_arguments([b"subscribe".as_slice(), b"news"]);
     turn.engine.run(&caller, Command::Subscribe, &request.borrow(), &mut Reply::new(&mut Vec::new(), Protocol::Two));
     tenant.note_left(7);
     assert_eq!(turn.engine.subscriptions(7).plain, 1);
@@ -76,7 +77,7 @@ fn a_connection_that_leaves_much_behind_is_forgotten_by_another_thread_before_th
     let tenant = named(&tenants, "shop");
     let caller = Caller { client: 7, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
     let names: Vec<String> = (0..5_000).map(|number| number.to_string()).collect();
-    let request = OwnedRequest::of(names.iter().map(String::as_bytes));
+    let request = OwnedRequest::from_arguments(names.iter().map(String::as_bytes));
     tenant.try_turn().unwrap().engine.watch(&caller, &request.borrow()).unwrap();
     tenant.note_left(7);
     assert!(tenant.try_turn().is_none());

@@ -53,12 +53,13 @@ pub struct Item {
 /// # Errors
 /// When the body does not begin with an action, has too many items, or grows beyond the builder's limit.
 pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<Vec<Item>, CodecError> {
-    let body = text_of(body, out)?;
-    let mut lines = lines_of(&body).peekable();
-    let (mut items, mut previous) = (Vec::new(), None);
+    let body = body_text(body, out)?;
+    let mut lines = split_lines(&body).peekable();
+    let mut items = Vec::new();
+    let mut previous = None;
     while let Some(line) = lines.next() {
         // Most requests repeat one action line.
-        let read = previous.filter(|(same, _)| *same == line).map(|(_, read)| read).or_else(|| action_of(line));
+        let read = previous.filter(|(same, _)| *same == line).map(|(_, read)| read).or_else(|| parse_action(line));
         previous = read.map(|read| (line, read));
         let (action, own_index, document) = match read {
             Some((Action::Delete, own_index)) => (Action::Delete, own_index, None),
@@ -66,7 +67,7 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<V
             None if items.is_empty() => return Err(CodecError::OtherProtocol(NO_ACTION)),
             None => (Action::Index, None, Some(line)),
         };
-        let document = document.filter(|_| action != Action::Update);
+        let document = if action != Action::Update { document } else { None };
         if let Some(document) = document {
             // An escape has at most six bytes for each byte of its value.
             let own_index = own_index.map(|written| json::unescaped(cut(written, 6 * INDEX_BYTES_MAX)));
@@ -86,14 +87,14 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<V
 /// # Errors
 /// When the body is empty, or grows beyond the builder's limit.
 pub fn from_document(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
-    match text_of(body, out)?.trim() {
+    match body_text(body, out)?.trim() {
         "" => Err(CodecError::OtherProtocol("the request has no document")),
         document => write(document, index, out),
     }
 }
 
 /// The body as text. It is copied only if it is not UTF-8.
-fn text_of<'b>(body: &'b [u8], out: &mut RequestBuilder) -> Result<Cow<'b, str>, CodecError> {
+fn body_text<'b>(body: &'b [u8], out: &mut RequestBuilder) -> Result<Cow<'b, str>, CodecError> {
     if let Some(text) = text::checked(body) {
         return Ok(Cow::Borrowed(text));
     }
@@ -109,7 +110,7 @@ fn cut(text: &str, bytes_max: usize) -> &str {
 }
 
 /// The lines that are not blank.
-fn lines_of(body: &str) -> impl Iterator<Item = &str> {
+fn split_lines(body: &str) -> impl Iterator<Item = &str> {
     let mut start = 0;
     let ends = memchr::memchr_iter(b'\n', body.as_bytes()).chain([body.len()]);
     let lines = ends.filter_map(move |end| body.get(std::mem::replace(&mut start, end + 1)..end));
@@ -117,7 +118,7 @@ fn lines_of(body: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Reads `{"create":{"_index":"logs"}}`. Clients add keys of their own at both levels.
-fn action_of(line: &str) -> Option<(Action, Option<&str>)> {
+fn parse_action(line: &str) -> Option<(Action, Option<&str>)> {
     let mut found = None;
     json::members(line, &mut |key, value| {
         let mut actions = [Action::Index, Action::Create, Action::Update, Action::Delete].into_iter();

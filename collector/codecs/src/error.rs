@@ -1,6 +1,6 @@
 //! Why a request is refused, worded for its sender.
 
-use crate::protobuf::Malformed;
+use crate::protobuf::Malformation;
 use basics::ErrorClass;
 use model::Telemetry;
 
@@ -59,25 +59,25 @@ pub enum CodecError {
     },
     /// The body is not a protobuf message of its type.
     #[error("cannot read the request as protobuf: {0}")]
-    Protobuf(#[from] Malformed),
+    Protobuf(#[from] Malformation),
     /// The body holds records, and none of them is a log record.
     #[error(
         "request contains no valid log record ({0}); send traces to /v1/traces and metrics to /v1/metrics, or to the \
          matching gRPC services"
     )]
-    NoLogs(Malformed),
+    NoLogs(Malformation),
     /// The body holds records, and none of them is a span.
     #[error(
         "request contains no valid span ({0}); send logs to /v1/logs and metrics to /v1/metrics, or to the matching \
          gRPC services"
     )]
-    NoSpans(Malformed),
+    NoSpans(Malformation),
     /// The body holds records, and none of them is a metric.
     #[error(
         "request contains no valid metric ({0}); send logs to /v1/logs and traces to /v1/traces, or to the matching \
          gRPC services"
     )]
-    NoMetrics(Malformed),
+    NoMetrics(Malformation),
     /// An attribute of a resource or scope is nested too deeply, so no single record can be rejected for it.
     #[error("an attribute of a resource or scope is nested deeper than {limit} levels")]
     StreamTooDeep {

@@ -96,7 +96,8 @@ impl<'a> Page<'a> {
         while !self.rest.is_empty() {
             let (line, rest) =
                 self.rest.split_at(memchr::memchr(b'\n', self.rest).map_or(self.rest.len(), |end| end + 1));
-            (self.rest, self.line_number) = (rest, self.line_number + 1);
+            self.rest = rest;
+            self.line_number = self.line_number + 1;
             match line.trim_ascii() {
                 [] => {}
                 b"# EOF" if self.syntax == Syntax::OpenMetrics => return Ok(None),
@@ -146,7 +147,8 @@ pub fn exemplar(written: &[u8]) -> Option<(Vec<(String, String)>, Sample<'_>)> {
 
 /// Resolves `\n`, `\"` and `\\` in a label's value or a help text.
 pub fn unescaped(written: &str) -> String {
-    let (mut value, mut characters) = (String::with_capacity(written.len()), written.chars().peekable());
+    let mut value = String::with_capacity(written.len());
+    let mut characters = written.chars().peekable();
     while let Some(character) = characters.next() {
         let escaped = characters.next_if(|next| character == '\\' && matches!(next, 'n' | '"' | '\\'));
         value.push(escaped.map_or(character, |escaped| if escaped == 'n' { '\n' } else { escaped }));
@@ -180,7 +182,8 @@ fn series_length(line: &[u8]) -> Option<usize> {
     if line.get(open) == Some(&b' ') {
         return Some(open);
     }
-    let (mut is_quoted, mut is_escaped) = (false, false);
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     let close = line.iter().position(|byte| {
         is_quoted ^= *byte == b'"' && !is_escaped;
         is_escaped = *byte == b'\\' && !is_escaped;
@@ -216,7 +219,8 @@ fn time_ms(written: &[u8], syntax: Syntax) -> Option<i64> {
 
 /// Reads `{a="1",b="2"}`. A name with other characters is in quotes, and a quoted name alone is the metric's.
 fn label_list(list: &str) -> Option<Vec<(String, String)>> {
-    let (mut labels, mut rest) = (Vec::new(), list.strip_prefix('{')?.strip_suffix('}')?.trim());
+    let mut labels = Vec::new();
+    let mut rest = list.strip_prefix('{')?.strip_suffix('}')?.trim();
     while !rest.is_empty() {
         let (name, after) = quoted(rest).or_else(|| {
             let (name, after) = rest.split_at(rest.find('=')?);

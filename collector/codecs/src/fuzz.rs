@@ -62,9 +62,12 @@ pub fn log_line(line: &[u8]) {
         outer
     });
     let Ok(validation) = validate(&request, &limits(Telemetry::Logs), RECEIVED) else { return };
-    let Some(sent) = decode(Signal::Logs, &request, &[]).ok().filter(|_| validation.rejected.is_empty()) else {
+    let Some(sent) = decode(Signal::Logs, &request, &[]).ok() else {
         return;
     };
+    if !validation.rejected.is_empty() {
+        return;
+    }
     let mut batch = sent.clone();
     log_parser::fill(
         &mut batch,
@@ -124,7 +127,9 @@ pub fn syslog(stream: &[u8]) {
 pub fn log_file(bytes: &[u8]) {
     translated(Telemetry::Logs, |out| {
         let mut file = LogFile::new(Origin::new("/var/log/shop.log", None, Vec::new()), Zone::Utc, None, 0);
-        bytes.chunks(37).for_each(|piece| file.push(piece, out));
+        for piece in bytes.chunks(37) {
+            file.push(piece, out);
+        }
         file.finish(out);
         assert_eq!(file.written_offset(), bytes.len() as u64);
         Ok(())
@@ -147,7 +152,9 @@ pub fn exposition(body: &[u8]) {
 fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> Result<(), CodecError>) {
     let mut out = RequestBuilder::new(RECEIVED);
     let Ok(()) = translate(&mut out) else { return };
-    let (count, bytes_max, request) = (out.record_count(), out.bytes(), out.finish());
+    let count = out.record_count();
+    let bytes_max = out.bytes();
+    let request = out.finish();
     assert!(request.len() <= bytes_max + 64, "{} bytes, but {bytes_max} were announced", request.len());
     let validation = match validate(&request, &limits(signal), RECEIVED) {
         Ok(validation) => validation,
@@ -240,12 +247,12 @@ fn check_decodes_metrics(body: &[u8], validation: &Validation, rejected: &[u32])
     assert_eq!(batch.attributes.ends.len(), batch.len());
     assert_eq!([batch.value.len(), batch.time_unix_nano.len(), batch.start_unix_nano.len()], [batch.len(); 3]);
     let (attribute_text, _) = batch.attributes.text.as_parts();
-    let lists: usize = batch.value.iter().map(items_of).sum();
+    let lists: usize = batch.value.iter().map(count_items).sum();
     let least = attribute_text.len() + batch.len() * 40 + batch.attributes.key.len() * 20 + lists * 8;
     assert!(least as u64 <= validation.head_bytes, "estimated {} bytes, holds {least}", validation.head_bytes);
 }
 
-fn items_of(value: &PointValue) -> usize {
+fn count_items(value: &PointValue) -> usize {
     match value {
         PointValue::Missing | PointValue::Int(_) | PointValue::Double(_) => 0,
         PointValue::Histogram(histogram) => histogram.bounds.len() + histogram.counts.len(),
@@ -257,7 +264,8 @@ fn items_of(value: &PointValue) -> usize {
 /// Remote write: what is validated is read. The first byte chooses the version.
 pub fn remote_write(input: &[u8]) {
     let Some((first, mut body)) = input.split_first() else { return };
-    let (limits, mut expanded) = (limits(Telemetry::Metrics), Vec::new());
+    let limits = limits(Telemetry::Metrics);
+    let mut expanded = Vec::new();
     if first % 2 == 0 {
         let Ok(bytes_max) = v2::expanded_bytes(body) else { return };
         let Ok(()) = v2::expand(body, &mut expanded) else { return };
@@ -266,12 +274,15 @@ pub fn remote_write(input: &[u8]) {
     }
     let Ok(validation) = crate::remote_write::validate(body, &limits) else { return };
     let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
-    let (mut records, mut exemplars, mut bytes) = (rejected.len(), 0, 0);
+    let mut records = rejected.len();
+    let mut exemplars = 0;
+    let mut bytes = 0;
     let metadata = crate::remote_write::read(body, &rejected, &limits, |_, samples, of_series| {
-        (records, exemplars) = (records + samples.len(), exemplars + of_series.len());
+        records = records + samples.len();
+        exemplars = exemplars + of_series.len();
         for histogram in samples.iter().filter_map(|sample| sample.histogram.as_ref()) {
             for buckets in [&histogram.positive, &histogram.negative] {
-                assert!(buckets.is_sorted_by(|one, next| one.index < next.index), "{histogram:?}");
+                assert!(buckets.is_sorted_by(|current, next| current.index < next.index), "{histogram:?}");
             }
             bytes += histogram.bytes() as u64;
         }

@@ -44,7 +44,7 @@ impl HistogramBuilder {
 
     pub(crate) fn custom(bounds: Vec<f64>) -> HistogramBuilder {
         let is_valid = bounds.len() < HISTOGRAM_BUCKETS_MAX
-            && bounds.is_sorted_by(|one, next| one < next)
+            && bounds.is_sorted_by(|current, next| current < next)
             && bounds.last().is_none_or(|last| *last < f64::INFINITY);
         HistogramBuilder::new(BucketLayout::Custom(bounds.into()), 0, is_valid)
     }

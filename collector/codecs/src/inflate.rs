@@ -245,7 +245,9 @@ fn zstd_decoder() -> Option<Decoder<'static>> {
 
 fn copy(input: &[u8], space: &mut [u8]) -> Run {
     let written = input.len().min(space.len());
-    if let (Some(to), Some(from)) = (space.get_mut(..written), input.get(..written)) {
+    if let Some(to) = space.get_mut(..written)
+        && let Some(from) = input.get(..written)
+    {
         to.copy_from_slice(from);
     }
     Run { consumed: written, written, is_at_end: true }
@@ -255,7 +257,8 @@ fn run_gzip(decoder: &mut Decompress, input: &[u8], space: &mut [u8], was_at_end
     if input.is_empty() && was_at_end {
         return Some(Run { consumed: 0, written: 0, is_at_end: true });
     }
-    let (in_before, out_before) = (decoder.total_in(), decoder.total_out());
+    let in_before = decoder.total_in();
+    let out_before = decoder.total_out();
     let status = decoder.decompress(input, space, FlushDecompress::None).ok()?;
     let consumed = usize::try_from(decoder.total_in() - in_before).ok()?;
     let written = usize::try_from(decoder.total_out() - out_before).ok()?;

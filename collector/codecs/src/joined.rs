@@ -9,7 +9,7 @@ use crate::CodecError;
 use crate::limits::RECORD_BYTES_MAX;
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp::value::{Scalar, find_scalar};
-use crate::protobuf::{Fields, Malformed, MessageWriter, text};
+use crate::protobuf::{Fields, Malformation, MessageWriter, text};
 use log_parser::{LineReader, crash};
 use model::{Level, LineSyntax, json};
 
@@ -41,7 +41,7 @@ pub fn separate(request: &[u8]) -> Result<Vec<u8>, CodecError> {
 pub(crate) fn split(body: &[u8]) -> Option<(&str, &str)> {
     let body = text::checked(body)?;
     let (first, rest) = body.split_once('\n').filter(|(_, rest)| !rest.trim().is_empty())?;
-    if LineSyntax::of(first.as_bytes()) == LineSyntax::Json {
+    if LineSyntax::new(first.as_bytes()) == LineSyntax::Json {
         return json::members(first, &mut |_, _| ()).map(|()| (first, rest.trim_start_matches(['\r', '\n'])));
     }
     let start = crash::find(body).map(|crash| crash.start).filter(|start| *start > 0)?;
@@ -51,9 +51,9 @@ pub(crate) fn split(body: &[u8]) -> Option<(&str, &str)> {
 }
 
 /// What the second records add to a message.
-fn added_bytes(message: &[u8], path: &[u32]) -> Result<usize, Malformed> {
+fn added_bytes(message: &[u8], path: &[u32]) -> Result<usize, Malformation> {
     let Some((wanted, rest)) = path.split_first() else {
-        let Ok(Some((first, second))) = bodies_of(message) else { return Ok(0) };
+        let Ok(Some((first, second))) = record_bodies(message) else { return Ok(0) };
         return Ok(message.len() - first.len() - second.len() + 2 * FRAME_BYTES);
     };
     let mut bytes = 0;
@@ -68,11 +68,11 @@ fn added_bytes(message: &[u8], path: &[u32]) -> Result<usize, Malformed> {
     Ok(bytes)
 }
 
-fn copy(message: &[u8], path: &[u32], out: &mut MessageWriter<'_>) -> Result<(), Malformed> {
+fn copy(message: &[u8], path: &[u32], out: &mut MessageWriter<'_>) -> Result<(), Malformation> {
     each_field(message, |number, value, written| match (path.split_first(), value) {
         (Some((records, [])), Some(record)) if *records == number => {
             // Validation rejects a record that cannot be read.
-            let Ok(Some((first, second))) = bodies_of(record) else {
+            let Ok(Some((first, second))) = record_bodies(record) else {
                 out.raw(written);
                 return Ok(());
             };
@@ -93,12 +93,14 @@ fn copy(message: &[u8], path: &[u32], out: &mut MessageWriter<'_>) -> Result<(),
     })
 }
 
-fn bodies_of(record: &[u8]) -> Result<Option<(&str, &str)>, Malformed> {
+fn record_bodies(record: &[u8]) -> Result<Option<(&str, &str)>, Malformation> {
     // Validation has rejected it.
     if record.len() as u64 > RECORD_BYTES_MAX {
         return Ok(None);
     }
-    let (mut fields, mut body, mut severity) = (Fields::new(record), None, 0);
+    let mut fields = Fields::new(record);
+    let mut body = None;
+    let mut severity = 0;
     while let Some(field) = fields.next()? {
         match field.number {
             log_record::BODY => body = find_scalar(field.bytes()?)?,
@@ -112,7 +114,7 @@ fn bodies_of(record: &[u8]) -> Result<Option<(&str, &str)>, Malformed> {
     })
 }
 
-fn write_record(record: &[u8], body: &str, left_out: &[u32], out: &mut MessageWriter<'_>) -> Result<(), Malformed> {
+fn write_record(record: &[u8], body: &str, left_out: &[u32], out: &mut MessageWriter<'_>) -> Result<(), Malformation> {
     let open = out.begin_about(scope_records::RECORDS, record.len());
     each_field(record, |number, _, written| {
         out.raw(if left_out.contains(&number) { &[] } else { written });
@@ -128,9 +130,10 @@ fn write_record(record: &[u8], body: &str, left_out: &[u32], out: &mut MessageWr
 /// Passes on each field's number, its value if it has a length, and all its bytes.
 fn each_field<'a>(
     message: &'a [u8],
-    mut each: impl FnMut(u32, Option<&'a [u8]>, &'a [u8]) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
-    let (mut fields, mut start) = (Fields::new(message), 0);
+    mut each: impl FnMut(u32, Option<&'a [u8]>, &'a [u8]) -> Result<(), Malformation>,
+) -> Result<(), Malformation> {
+    let mut fields = Fields::new(message);
+    let mut start = 0;
     while let Some(field) = fields.next()? {
         let end = message.len() - fields.left();
         each(field.number, field.bytes().ok(), message.get(start..end).unwrap_or_default())?;

@@ -43,7 +43,7 @@ pub mod zipkin;
 pub mod fuzz;
 
 pub use error::CodecError;
-pub use protobuf::{Field, Fields, Malformed, MessageWriter, OpenMessage};
+pub use protobuf::{Field, Fields, Malformation, MessageWriter, OpenMessage};
 
 #[cfg(test)]
 mod tests;

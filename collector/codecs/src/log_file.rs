@@ -80,7 +80,7 @@ impl Counts {
         self.undecodable += more.undecodable;
         self.omitted_messages += more.omitted_messages;
         self.times =
-            self.times.into_iter().chain(more.times).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+            self.times.into_iter().chain(more.times).reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
     }
 }
 
@@ -92,7 +92,7 @@ struct Lane {
     /// The record that further lines may continue.
     pending: Option<(Entry, u64, Trace)>,
     /// The few lines after it that are part of its exception's message only if a frame follows them.
-    doubtful: Vec<(Entry, u64)>,
+    uncertain: Vec<(Entry, u64)>,
     /// It has had a line since the last call of [`LogFile::flush_quiet`].
     is_busy: bool,
 }
@@ -173,7 +173,9 @@ impl LogFile {
             self.unfinished.1 -= 1;
         }
         let unended: Vec<_> = self.lanes.iter_mut().filter_map(|lane| lane.pieces.take()).collect();
-        unended.into_iter().for_each(|(entry, offset)| self.add(entry, offset, out));
+        for (entry, offset) in unended {
+            self.add(entry, offset, out);
+        }
         self.flush(out);
     }
 
@@ -195,19 +197,20 @@ impl LogFile {
         let (lines, _unfinished) = start.rsplit_once('\n')?;
         let written = self.modified.unwrap_or(now);
         lines.lines().find_map(|line| {
-            let entry = Entry::of_line(line, self.zone, written);
+            let entry = Entry::from_line(line, self.zone, written);
             entry.time.or_else(|| plausible(self.reader.time(&entry.text, self.zone, written), now))
         })
     }
 
     /// Takes the first `length` bytes of the unfinished line for a line.
     fn end_line(&mut self, length: usize, out: &mut RequestBuilder) {
-        let (bytes, offset) = (self.unfinished.0.get(..length).unwrap_or_default(), self.unfinished.1);
+        let bytes = self.unfinished.0.get(..length).unwrap_or_default();
+        let offset = self.unfinished.1;
         let line = text::lossy(bytes);
         self.counts.undecodable += u64::from(matches!(line, Cow::Owned(_)));
         // A file that was truncated under its writer begins with zeros.
         let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
-        let mut entry = Entry::of_line(line, self.zone, self.modified.unwrap_or(out.now()));
+        let mut entry = Entry::from_line(line, self.zone, self.modified.unwrap_or(out.now()));
         self.unfinished.0.drain(..length);
         self.unfinished.1 += length as u64;
         self.counts.omitted_messages += u64::from(matches!(entry.wrapper, Wrapper::Journal { is_omitted: true, .. }));
@@ -230,15 +233,15 @@ impl LogFile {
     /// Appends a line to the pending record, or begins the next record with it.
     fn add(&mut self, mut entry: Entry, offset: u64, out: &mut RequestBuilder) {
         let own_time = self.reader.time(&entry.text, self.zone, self.modified.unwrap_or(out.now()));
-        let is_whole = LineSyntax::of(entry.text.as_bytes()) == LineSyntax::Json
+        let is_whole = LineSyntax::new(entry.text.as_bytes()) == LineSyntax::Json
             && !entry.text.starts_with([' ', '\t'])
             && json::members(&entry.text, &mut |_, _| ()).is_some();
         let lane = entry.lane();
-        if let Some(Lane { pending: Some((pending, _, trace)), doubtful, .. }) = self.lanes.get_mut(lane)
+        if let Some(Lane { pending: Some((pending, _, trace)), uncertain, .. }) = self.lanes.get_mut(lane)
             && !is_whole
             && own_time.is_none()
             && pending.has_writer_of(&entry)
-            && doubtful.iter().fold(pending.text.len(), |sum, (line, _)| sum + line.text.len() + 1) + entry.text.len()
+            && uncertain.iter().fold(pending.text.len(), |sum, (line, _)| sum + line.text.len() + 1) + entry.text.len()
                 < LINE_BYTES_MAX
         {
             let mut is_problem = || {
@@ -250,18 +253,20 @@ impl LogFile {
             };
             if trace.is_continued_by(&entry.text, &mut is_problem) {
                 let is_printed = matches!(trace, Trace::Printed { .. });
-                if crash::is_frame(&entry.text) || (!is_printed && doubtful.is_empty()) {
-                    doubtful.drain(..).for_each(|(line, _)| pending.text.extend(["\n", &line.text]));
+                if crash::is_frame(&entry.text) || (!is_printed && uncertain.is_empty()) {
+                    for (line, _) in uncertain.drain(..) {
+                        pending.text.extend(["\n", &line.text]);
+                    }
                     pending.text.extend(["\n", &entry.text]);
                     return *trace = trace.after(&entry.text);
                 }
                 if is_printed {
                     *trace = trace.after(&entry.text);
-                    return doubtful.push((entry, offset));
+                    return uncertain.push((entry, offset));
                 }
             }
         }
-        if self.add_doubtful(lane, out) {
+        if self.add_maybe_duplicate(lane, out) {
             return self.add(entry, offset, out);
         }
         if entry.text.trim().is_empty() {
@@ -278,7 +283,7 @@ impl LogFile {
             (None, Fallback::Reading(time)) => entry.read_at = Some(time),
             (None, Fallback::Unknown | Fallback::None) => {}
         }
-        let trace = Trace::of_first(&entry.text, own_time.is_some());
+        let trace = Trace::from_first(&entry.text, own_time.is_some());
         if let Some(lane) = self.lanes.get_mut(lane) {
             lane.pending = Some((entry, offset, trace));
         }
@@ -288,22 +293,25 @@ impl LogFile {
     }
 
     /// Adds the doubtful lines as ordinary ones, because no frame has followed them. False without any.
-    fn add_doubtful(&mut self, lane: usize, out: &mut RequestBuilder) -> bool {
-        let lane = self.lanes.get_mut(lane).filter(|lane| !lane.doubtful.is_empty());
-        let Some(Lane { pending: Some((.., trace)), doubtful, .. }) = lane else { return false };
+    fn add_maybe_duplicate(&mut self, lane: usize, out: &mut RequestBuilder) -> bool {
+        let lane = self.lanes.get_mut(lane).filter(|lane| !lane.uncertain.is_empty());
+        let Some(Lane { pending: Some((.., trace)), uncertain, .. }) = lane else { return false };
         *trace = Trace::Frames;
-        std::mem::take(doubtful).into_iter().for_each(|(entry, offset)| self.add(entry, offset, out));
+        for (entry, offset) in std::mem::take(uncertain) {
+            self.add(entry, offset, out);
+        }
         true
     }
 
     fn write_pending(&mut self, lane: usize, out: &mut RequestBuilder) {
-        while self.add_doubtful(lane, out) {}
+        while self.add_maybe_duplicate(lane, out) {}
         let Some((mut entry, ..)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.take()) else { return };
         // An object that is printed over several lines has its time only as a whole.
         if entry.text.starts_with("{\n") {
             entry.time = plausible(self.reader.time(&entry.text, self.zone, out.now()), out.now()).or(entry.time);
         }
-        let (untimed, times) = (u64::from(entry.time.is_none()), entry.time.map(|time| (time, time)));
+        let untimed = u64::from(entry.time.is_none());
+        let times = entry.time.map(|time| (time, time));
         self.counts.add(Counts { untimed, times, ..Counts::default() });
         entry.time = entry.time.or(entry.read_at);
         entry.write(&self.origin, out);

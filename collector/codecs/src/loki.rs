@@ -9,7 +9,7 @@ mod labels;
 
 use crate::CodecError;
 use crate::otlp_json::reader::JsonReader;
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use crate::translation::{Attributes, LogRecord, RequestBuilder};
 use basics::Timestamp;
 use labels::Labels;
@@ -38,7 +38,8 @@ const NO_STREAMS: &str = "the request has no \"streams\"; a push looks like \
 pub fn from_json(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
     // The copies of strings with escapes.
     out.hold(body.len())?;
-    let (mut reader, mut has_streams) = (JsonReader::new(body), false);
+    let mut reader = JsonReader::new(body);
+    let mut has_streams = false;
     let mut push = JsonPush { out, buffers: Default::default() };
     if reader.begin_object()? {
         while let Some(key) = reader.next_key()? {
@@ -88,7 +89,8 @@ struct JsonPush<'o> {
 
 impl JsonPush<'_> {
     fn stream(&mut self, reader: &mut JsonReader<'_>) -> Result<(), CodecError> {
-        let (mut stream, mut early_values) = (None, Vec::new());
+        let mut stream = None;
+        let mut early_values = Vec::new();
         if !reader.begin_object()? {
             return Ok(());
         }
@@ -104,7 +106,10 @@ impl JsonPush<'_> {
             }
         }
         let level = stream.unwrap_or_else(|| self.begun(&Labels::default()));
-        early_values.into_iter().try_for_each(|values| self.entries(&mut JsonReader::new(values), level.as_deref()))
+        for values in early_values {
+            self.entries(&mut JsonReader::new(values), level.as_deref())?;
+        }
+        Ok(())
     }
 
     fn labels(&mut self, reader: &mut JsonReader<'_>) -> Result<Labels, CodecError> {
@@ -157,7 +162,7 @@ impl JsonPush<'_> {
             self.out.log(LogRecord { body: first, ..record }, |_| ());
             return Ok(());
         }
-        (record.time, record.body) = (time_of(first), reader.text(line)?);
+        (record.time, record.body) = (parse_timestamp(first), reader.text(line)?);
         let mut result = Ok(());
         self.out.log(record, |attributes| result = json_metadata(reader, other, attributes));
         result
@@ -165,11 +170,13 @@ impl JsonPush<'_> {
 }
 
 fn older_entry<'b>(object: &'b [u8], line: &'b mut Vec<u8>) -> Option<(Option<Timestamp>, &'b [u8])> {
-    let (mut reader, mut time, mut written) = (JsonReader::new(object), None, None);
+    let mut reader = JsonReader::new(object);
+    let mut time = None;
+    let mut written = None;
     reader.begin_object().ok().filter(|is_object| *is_object)?;
     while let Some(key) = reader.next_key().ok()? {
         match &*key {
-            b"ts" | b"timestamp" => time = time_of(reader.text(line).ok()?),
+            b"ts" | b"timestamp" => time = parse_timestamp(reader.text(line).ok()?),
             b"line" => written = reader.raw_value().ok(),
             _ => reader.skip_value().ok()?,
         }
@@ -223,14 +230,15 @@ fn each_pair(
 }
 
 /// Reads nanoseconds. Some clients send another unit, or RFC 3339.
-fn time_of(written: &[u8]) -> Option<Timestamp> {
+fn parse_timestamp(written: &[u8]) -> Option<Timestamp> {
     let written = text::checked(written)?;
-    let nanos = written.parse().ok().filter(|_| written.len() == 19);
-    nanos.or_else(|| time::of_text(written, Window::any(Zone::Utc))).and_then(Timestamp::from_unsigned_nanos)
+    let nanos = if written.len() == 19 { written.parse().ok() } else { None };
+    nanos.or_else(|| time::from_text(written, Window::any(Zone::Utc))).and_then(Timestamp::from_unsigned_nanos)
 }
 
-fn protobuf_entry(entry: &[u8]) -> Result<LogRecord<'_>, Malformed> {
-    let (mut fields, mut record) = (Fields::new(entry), LogRecord::default());
+fn protobuf_entry(entry: &[u8]) -> Result<LogRecord<'_>, Malformation> {
+    let mut fields = Fields::new(entry);
+    let mut record = LogRecord::default();
     while let Some(field) = fields.next()? {
         match field.number {
             entry::TIMESTAMP => record.time = field.bytes().ok().and_then(protobuf_time),
@@ -243,7 +251,8 @@ fn protobuf_entry(entry: &[u8]) -> Result<LogRecord<'_>, Malformed> {
 
 /// Reads a `google.protobuf.Timestamp`.
 fn protobuf_time(message: &[u8]) -> Option<Timestamp> {
-    let (mut fields, mut parts) = (Fields::new(message), [0; 2]);
+    let mut fields = Fields::new(message);
+    let mut parts = [0; 2];
     while let Some(field) = fields.next().ok()? {
         *parts.get_mut(field.number as usize - 1)? = field.varint().ok()?.cast_signed();
     }

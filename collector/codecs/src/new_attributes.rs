@@ -26,7 +26,7 @@ pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute]) {
     }
     let mut sent = std::mem::take(&mut batch.attributes);
     let entries = sent.key.len() + new.len();
-    let text_bytes = sent.text.as_parts().0.len() + new.iter().map(|one| one.text.len()).sum::<usize>();
+    let text_bytes = sent.text.as_parts().0.len() + new.iter().map(|attribute| attribute.text.len()).sum::<usize>();
     let rows = &mut batch.attributes;
     *rows = AttributeRows {
         keys: std::mem::take(&mut sent.keys),
@@ -37,16 +37,20 @@ pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute]) {
         text: TextColumn::with_capacity(entries, text_bytes),
     };
     let mut values = sent.key.iter().zip(&sent.kind).zip(&sent.bits).zip(sent.text.iter());
-    let (mut new, mut numbers) = (new.iter().peekable(), Vec::new());
+    let mut new = new.iter().peekable();
+    let mut numbers = Vec::new();
     for (row, added) in batch.spans.added.iter_mut().enumerate() {
         let fields = AddedAttributes(*added).count();
         for (count, are_fields) in [(sent.entries(row).len().saturating_sub(fields), false), (fields, true)] {
-            values.by_ref().take(count).for_each(|(((key, kind), bits), text)| push(rows, *key, *kind, *bits, text));
-            while let Some(one) = new.next_if(|one| one.row == row && (are_fields || matches!(one.key, NewKey::Own(_))))
+            for (((key, kind), bits), text) in values.by_ref().take(count) {
+                push(rows, *key, *kind, *bits, text);
+            }
+            while let Some(attribute) =
+                new.next_if(|attribute| attribute.row == row && (are_fields || matches!(attribute.key, NewKey::Own(_))))
             {
-                let key = number_of(one.key, &mut rows.keys, &mut numbers);
-                push(rows, key, ValueKind::Str, 0, one.text);
-                if let NewKey::Field(field) = one.key {
+                let key = field_number(attribute.key, &mut rows.keys, &mut numbers);
+                push(rows, key, ValueKind::Str, 0, attribute.text);
+                if let NewKey::Field(field) = attribute.key {
                     *added = AddedAttributes(*added).with(field).0;
                 }
             }
@@ -56,7 +60,7 @@ pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute]) {
 }
 
 /// The number of a key in `keys`, where it is added if need be. `known` has the few that were looked up before.
-fn number_of(key: NewKey, keys: &mut Vec<Box<str>>, known: &mut Vec<(NewKey, u32)>) -> u32 {
+fn field_number(key: NewKey, keys: &mut Vec<Box<str>>, known: &mut Vec<(NewKey, u32)>) -> u32 {
     if let Some((_, number)) = known.iter().find(|(other, _)| *other == key) {
         return *number;
     }

@@ -10,7 +10,7 @@ mod varint;
 mod walk;
 mod write;
 
-pub use walk::{Field, Fields, Malformed};
+pub use walk::{Field, Fields, Malformation};
 pub use write::{MessageWriter, OpenMessage};
 
 #[cfg(test)]

@@ -98,8 +98,8 @@ pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
         return;
     }
     let (owners, verdicts) = match signal {
-        Signal::Logs => judge_logs(batch),
-        Signal::Spans => judge_spans(batch),
+        Signal::Logs => evaluate_logs(batch),
+        Signal::Spans => evaluate_spans(batch),
     };
     move_records(batch, &owners, &verdicts);
     let refused = verdicts.iter().enumerate().filter_map(|(row, verdict)| Some((row, verdict.refusal?.name())));
@@ -109,20 +109,29 @@ pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
 }
 
 /// The owner of each stream that has one, and the verdict of each record.
-type Judged = (Vec<Option<Owner>>, Vec<Verdict>);
+type Verdicts = (Vec<Option<Owner>>, Vec<Verdict>);
 
-fn judge_logs(batch: &DecodedRecords) -> Judged {
-    let owner_of = |stream: &Stream| {
-        envoy::owner_of_access_log(stream).or_else(|| owner_of_container(stream)).filter(|_| !has_final_role(stream))
-    };
-    let owners: Vec<Option<Owner>> = batch.streams.iter().map(owner_of).collect();
-    let spans = Spans::of(batch);
-    let verdict = |(row, stream): (usize, &u32)| {
-        let owner = owners.get(*stream as usize).and_then(Option::as_ref);
-        let role = owner.map(|owner| envoy::role_of_access_log(owner, batch.body.get(row), &spans.tags(row)));
-        Verdict { role, ..Verdict::default() }
-    };
-    let verdicts = batch.stream.iter().enumerate().map(verdict).collect();
+fn evaluate_logs(batch: &DecodedRecords) -> Verdicts {
+    let owners: Vec<Option<Owner>> = batch
+        .streams
+        .iter()
+        .map(|stream| {
+            envoy::owner_of_access_log(stream)
+                .or_else(|| owner_of_container(stream))
+                .filter(|_| !has_final_role(stream))
+        })
+        .collect();
+    let spans = Spans::from_batch(batch);
+    let verdicts = batch
+        .stream
+        .iter()
+        .enumerate()
+        .map(|(row, stream)| {
+            let owner = owners.get(*stream as usize).and_then(Option::as_ref);
+            let role = owner.map(|owner| envoy::role_of_access_log(owner, batch.body.get(row), &spans.tags(row)));
+            Verdict { role, ..Verdict::default() }
+        })
+        .collect();
     (owners, verdicts)
 }
 
@@ -134,7 +143,7 @@ fn owner_of_container(stream: &Stream) -> Option<Owner> {
         .service()
         .filter(|name| *name != container)
         .map(str::to_owned)
-        .or_else(|| workload_of(stream))
+        .or_else(|| stream_workload(stream))
         .unwrap_or_default();
     Some(Owner { is_gateway: envoy::is_istio_gateway_name(&name), name, namespace: String::new() })
 }
@@ -150,9 +159,9 @@ enum Sender<'a> {
     Linkerd(linkerd::Sender<'a>),
 }
 
-fn judge_spans(batch: &DecodedRecords) -> Judged {
-    let spans = Spans::of(batch);
-    let mut senders: Vec<Option<Sender<'_>>> = batch.streams.iter().map(sender_of).collect();
+fn evaluate_spans(batch: &DecodedRecords) -> Verdicts {
+    let spans = Spans::from_batch(batch);
+    let mut senders: Vec<Option<Sender<'_>>> = batch.streams.iter().map(stream_sender).collect();
     let stream_of = |row: usize| batch.stream.get(row).map_or(usize::MAX, |stream| *stream as usize);
     for row in 0..batch.len() {
         match senders.get_mut(stream_of(row)) {
@@ -161,34 +170,36 @@ fn judge_spans(batch: &DecodedRecords) -> Judged {
             Some(None) | None => {}
         }
     }
-    let owner_of = |sender: &mut Option<Sender<'_>>| match sender.as_mut()? {
-        Sender::Envoy(sender) => sender.owner(),
-        Sender::Linkerd(sender) => sender.owner(),
-    };
-    let owners: Vec<Option<Owner>> = senders.iter_mut().map(owner_of).collect();
+    let owners: Vec<Option<Owner>> = senders
+        .iter_mut()
+        .map(|sender| match sender.as_mut()? {
+            Sender::Envoy(sender) => sender.owner(),
+            Sender::Linkerd(sender) => sender.owner(),
+        })
+        .collect();
     let verdict = |row: usize| {
         let owner = owners.get(stream_of(row))?.as_ref()?;
         let tags: Tags<'_> = spans.tags(row);
         let (role, refusal) = match senders.get(stream_of(row))?.as_ref()? {
-            Sender::Envoy(sender) => sender.judge(owner, &spans, &tags)?,
-            Sender::Linkerd(sender) => sender.judge(&spans, &tags)?,
+            Sender::Envoy(sender) => sender.evaluate(owner, &spans, &tags)?,
+            Sender::Linkerd(sender) => sender.evaluate(&spans, &tags)?,
         };
-        let refusal = refusal.filter(|_| tags.refusal.is_empty());
+        let refusal = if tags.refusal.is_empty() { refusal } else { None };
         Some(Verdict { role: Some(role), refusal })
     };
     let verdicts = (0..batch.len()).map(|row| verdict(row).unwrap_or_default()).collect();
     (owners, verdicts)
 }
 
-fn sender_of(stream: &Stream) -> Option<Sender<'_>> {
+fn stream_sender(stream: &Stream) -> Option<Sender<'_>> {
     if has_final_role(stream) {
         return None;
     }
-    Some(linkerd::Sender::of(stream).map_or_else(|| Sender::Envoy(envoy::Sender::of(stream)), Sender::Linkerd))
+    Some(linkerd::Sender::new(stream).map_or_else(|| Sender::Envoy(envoy::Sender::new(stream)), Sender::Linkerd))
 }
 
 /// The name that the attributes of Kubernetes give a stream's service.
-fn workload_of(stream: &Stream) -> Option<String> {
+fn stream_workload(stream: &Stream) -> Option<String> {
     let is_of_pod = |key: &str| matches!(key, "service.name" | "k8s.pod.name" | "k8s.container.name");
     let resource = stream.resource.iter().filter(|(key, _)| !is_of_pod(key)).cloned().collect();
     Stream { resource, ..Stream::default() }.service().map(str::to_owned)
@@ -205,7 +216,8 @@ fn move_records(batch: &mut DecodedRecords, owners: &[Option<Owner>], verdicts: 
         let sent = *stream as usize;
         let Some(Some(owner)) = owners.get(sent) else { continue };
         let number = numbers.get_mut(sent).and_then(|numbers| numbers.get_mut(slot_of(*role)));
-        let (Some(number), Some(kept)) = (number, kept.get_mut(sent)) else { continue };
+        let Some(number) = number else { continue };
+        let Some(kept) = kept.get_mut(sent) else { continue };
         *stream = *number.get_or_insert_with(|| {
             if *kept.get_or_insert(*role) == *role {
                 return *stream;

@@ -24,7 +24,7 @@ pub use metadata::{MetricType, WrittenMetadata};
 use crate::CodecError;
 use crate::limits::{HEAD_BYTES_MAX, RECORDS_MAX};
 use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Validation};
-use crate::protobuf::{Field, Fields, Malformed};
+use crate::protobuf::{Field, Fields, Malformation};
 use basics::Timestamp;
 use histogram::read_histogram;
 use metadata::read_metadata;
@@ -103,7 +103,8 @@ pub struct WrittenCounts {
 /// Validates a request, counts its samples and estimates their memory.
 pub fn validate(body: &[u8], limits: &RecordLimits) -> Result<Validation, CodecError> {
     let mut validation = Validation::default();
-    let (mut labels, mut samples) = (Labels::default(), Vec::new());
+    let mut labels = Labels::default();
+    let mut samples = Vec::new();
     let mut samples_max = 0;
     let mut series_bytes = 0;
     let mut fields = Fields::new(body);
@@ -150,7 +151,8 @@ fn validate_series<'a>(
         }
     })?;
     let fault = labels.fault(message, walked.key, limits);
-    let (first, rejected_before) = (validation.received, validation.rejected.len());
+    let first = validation.received;
+    let rejected_before = validation.rejected.len();
     for of_time in samples {
         count_record(validation, fault.or(*of_time), request_bytes, limits)?;
     }
@@ -164,7 +166,8 @@ fn validate_series<'a>(
         }
         count_record(validation, read.err(), request_bytes, limits)?;
     }
-    let (records, rejected) = ((validation.received - first) as usize, validation.rejected.len() - rejected_before);
+    let records = (validation.received - first) as usize;
+    let rejected = validation.rejected.len() - rejected_before;
     if fault.is_none() && (records == 0 || rejected < records) {
         each_exemplar(walked.rest, limits, |exemplar| {
             validation.written.exemplars += 1;
@@ -183,7 +186,8 @@ fn count_record(
     request_bytes: usize,
     limits: &RecordLimits,
 ) -> Result<(), CodecError> {
-    let (ordinal, limit) = (validation.received, limits.records_max.min(RECORDS_MAX));
+    let ordinal = validation.received;
+    let limit = limits.records_max.min(RECORDS_MAX);
     if ordinal >= limit {
         return Err(CodecError::TooManyRecords { limit });
     }
@@ -204,12 +208,15 @@ pub fn read<'a>(
     mut each: impl FnMut(&WrittenSeries<'_>, &[WrittenSample], &[Exemplar]),
 ) -> Result<Vec<WrittenMetadata<'a>>, CodecError> {
     let mut verdicts = Verdicts { ordinal: 0, rejected };
-    let (mut samples, mut exemplars, mut metadata) = (Vec::new(), Vec::new(), Vec::new());
+    let mut samples = Vec::new();
+    let mut exemplars = Vec::new();
+    let mut metadata = Vec::new();
     let mut fields = Fields::new(body);
     while let Some(field) = fields.next()? {
         match field.number {
             write_request::TIMESERIES => {
-                let (message, first) = (field.bytes()?, verdicts.ordinal);
+                let message = field.bytes()?;
+                let first = verdicts.ordinal;
                 let walked = read_samples(message, &mut verdicts, &mut samples)?;
                 exemplars.clear();
                 // Version 1.0 sends each exemplar as a series without samples.
@@ -248,7 +255,7 @@ fn read_samples<'a>(
     message: &'a [u8],
     verdicts: &mut Verdicts<'_>,
     samples: &mut Vec<WrittenSample>,
-) -> Result<Walked<'a>, Malformed> {
+) -> Result<WalkedSeries<'a>, Malformation> {
     samples.clear();
     let mut fault = Ok(());
     let walked = walk(message, |part| match part {
@@ -259,7 +266,8 @@ fn read_samples<'a>(
         SeriesField::Sample(_) | SeriesField::Label(_) => {}
     })?;
     fault?;
-    let (mut fields, mut start_ms) = (Fields::new(walked.rest), 0);
+    let mut fields = Fields::new(walked.rest);
+    let mut start_ms = 0;
     while let Some(field) = fields.next()? {
         match field.number {
             // A program with other rules may have accepted an invalid one.
@@ -269,7 +277,9 @@ fn read_samples<'a>(
         }
     }
     if start_ms != 0 {
-        samples.iter_mut().filter(|sample| sample.start_ms == 0).for_each(|sample| sample.start_ms = start_ms);
+        for sample in samples.iter_mut().filter(|sample| sample.start_ms == 0) {
+            sample.start_ms = start_ms;
+        }
     }
     Ok(walked)
 }
@@ -280,7 +290,7 @@ enum SeriesField<'a> {
     Sample(Field<'a>),
 }
 
-struct Walked<'a> {
+struct WalkedSeries<'a> {
     /// The bytes of all labels, when they are contiguous at the beginning.
     key: Option<&'a [u8]>,
     /// The whole series if it has any other field, or else nothing.
@@ -288,9 +298,11 @@ struct Walked<'a> {
 }
 
 /// Walks the labels and floats of a series.
-fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<Walked<'a>, Malformed> {
+fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<WalkedSeries<'a>, Malformation> {
     let mut fields = Fields::new(message);
-    let (mut end, mut is_together, mut rest): (_, _, &[u8]) = (0, true, &[]);
+    let mut end = 0;
+    let mut is_together = true;
+    let mut rest: &[u8] = &[];
     while let Some(field) = fields.next()? {
         match field.number {
             time_series::LABELS => {
@@ -303,7 +315,7 @@ fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<
             _ => rest = message,
         }
     }
-    Ok(Walked { key: message.get(..end).filter(|_| is_together), rest })
+    Ok(WalkedSeries { key: message.get(..end).filter(|_| is_together), rest })
 }
 
 /// The labels of a series, up to one more than it may have.
@@ -333,12 +345,13 @@ impl<'a> Labels<'a> {
         if self.is_unreadable || !is_text(key, &self.pairs) {
             return Some(RejectReason::Unreadable);
         }
-        fault_of(message, &self.pairs, limits)
+        reject_reason(message, &self.pairs, limits)
     }
 }
 
-fn has_valid_labels(message: &[u8], limits: &RecordLimits) -> Result<bool, Malformed> {
-    let (mut labels, mut fields) = (Labels::default(), Fields::new(message));
+fn has_valid_labels(message: &[u8], limits: &RecordLimits) -> Result<bool, Malformation> {
+    let mut labels = Labels::default();
+    let mut fields = Fields::new(message);
     while let Some(field) = fields.next_numbered(time_series::LABELS)? {
         labels.add(field, limits);
     }
@@ -347,7 +360,7 @@ fn has_valid_labels(message: &[u8], limits: &RecordLimits) -> Result<bool, Malfo
 
 /// Calls `each` with the valid exemplars of a series.
 #[inline]
-fn each_exemplar(series: &[u8], limits: &RecordLimits, mut each: impl FnMut(Exemplar)) -> Result<(), Malformed> {
+fn each_exemplar(series: &[u8], limits: &RecordLimits, mut each: impl FnMut(Exemplar)) -> Result<(), Malformation> {
     let mut fields = Fields::new(series);
     while let Some(field) = fields.next_numbered(time_series::EXEMPLARS)? {
         read_exemplar(field)
@@ -359,7 +372,10 @@ fn each_exemplar(series: &[u8], limits: &RecordLimits, mut each: impl FnMut(Exem
 }
 
 fn read_exemplar(field: Field<'_>) -> Option<Exemplar> {
-    let (mut labels, mut label_bytes, mut time_ms, mut value) = (Vec::new(), 0, 0, 0.0);
+    let mut labels = Vec::new();
+    let mut label_bytes = 0;
+    let mut time_ms = 0;
+    let mut value = 0.0;
     let mut fields = Fields::new(field.bytes().ok()?);
     while let Some(field) = fields.next().ok()? {
         match field.number {
@@ -399,7 +415,7 @@ const VALUE_KEY: u8 = 18;
 
 /// Reads the name and the value of a `Label` message.
 #[inline]
-pub fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
+pub fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformation> {
     // Nearly every label is a short name and then a short value.
     if let [NAME_KEY, name_bytes @ ..0x80, rest @ ..] = message
         && let Some((name, [VALUE_KEY, value_bytes @ ..0x80, value @ ..])) =
@@ -411,8 +427,9 @@ pub fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
     read_any_label(message)
 }
 
-fn read_any_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
-    let (mut name, mut value): (&[u8], &[u8]) = (&[], &[]);
+fn read_any_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformation> {
+    let mut name: &[u8] = &[];
+    let mut value: &[u8] = &[];
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -425,7 +442,7 @@ fn read_any_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
 }
 
 /// The first rule that the labels of a series break.
-fn fault_of(message: &[u8], labels: &[(&[u8], &[u8])], limits: &RecordLimits) -> Option<RejectReason> {
+fn reject_reason(message: &[u8], labels: &[(&[u8], &[u8])], limits: &RecordLimits) -> Option<RejectReason> {
     if message.len() as u64 > limits.record_bytes_max {
         return Some(RejectReason::RecordTooLarge);
     }
@@ -438,11 +455,11 @@ fn fault_of(message: &[u8], labels: &[(&[u8], &[u8])], limits: &RecordLimits) ->
     if !labels.iter().any(|(name, value)| *name == NAME_LABEL.as_bytes() && !value.is_empty()) {
         return Some(RejectReason::Nameless);
     }
-    let is_sorted = labels.iter().zip(labels.iter().skip(1)).all(|(one, next)| one.0 < next.0);
+    let is_sorted = labels.iter().zip(labels.iter().skip(1)).all(|(current, next)| current.0 < next.0);
     let is_twice = !is_sorted && {
         let mut names: Vec<&[u8]> = labels.iter().map(|(name, _)| *name).collect();
         names.sort_unstable();
-        names.iter().zip(names.iter().skip(1)).any(|(one, next)| one == next)
+        names.iter().zip(names.iter().skip(1)).any(|(current, next)| current == next)
     };
     is_twice.then_some(RejectReason::BadLabels)
 }
@@ -456,7 +473,7 @@ fn fault_of_time(time_ms: i64, limits: &RecordLimits) -> Option<RejectReason> {
     (time > limits.newest).then_some(RejectReason::ClockAhead)
 }
 
-fn read_sample(field: Field<'_>) -> Result<WrittenSample, Malformed> {
+fn read_sample(field: Field<'_>) -> Result<WrittenSample, Malformation> {
     let mut found = WrittenSample::default();
     let mut fields = Fields::new(field.bytes()?);
     while let Some(field) = fields.next()? {

@@ -46,7 +46,7 @@ enum Meaning {
     Peer(PeerKind),
 }
 
-fn meaning_of(key: &str) -> Option<Meaning> {
+fn key_meaning(key: &str) -> Option<Meaning> {
     Some(match key {
         "http.response.status_code" | "http.status_code" => Meaning::HttpStatus,
         "outcome" => Meaning::HttpOutcome,
@@ -83,9 +83,11 @@ struct Call<'a> {
 
 /// Marks the spans of a request.
 pub(crate) fn mark(batch: &mut DecodedRecords) {
-    let (failures, uncounted) = judge(batch);
+    let (failures, uncounted) = evaluate(batch);
     for (row, _) in &failures {
-        batch.spans.status.get_mut(*row).into_iter().for_each(|status| *status = SpanStatus::Error.number());
+        for status in batch.spans.status.get_mut(*row) {
+            *status = SpanStatus::Error.number();
+        }
     }
     let as_field = |field| move |(row, text)| NewAttribute { row, key: NewKey::Field(field), text };
     let failures = failures.into_iter().map(as_field(AddedAttribute::Failure));
@@ -95,31 +97,42 @@ pub(crate) fn mark(batch: &mut DecodedRecords) {
 }
 
 /// Rows, each with the value of its mark.
-type Marked = Vec<(usize, &'static str)>;
+type MarkedRows = Vec<(usize, &'static str)>;
 
 /// The spans that failed without a status, and those that are not counted as calls.
-fn judge(batch: &DecodedRecords) -> (Marked, Marked) {
-    let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| meaning_of(key)).collect();
+fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
+    let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| key_meaning(key)).collect();
     let is_proxy: Vec<bool> = batch.streams.iter().map(|stream| stream.proxy().is_some()).collect();
-    let (mut failures, mut calls, spans) = (Vec::new(), Vec::new(), &batch.spans);
+    let mut failures = Vec::new();
+    let mut calls = Vec::new();
+    let spans = &batch.spans;
     let ids = batch.trace_id.iter().zip(&batch.span_id).zip(&spans.parent_span_id);
     let times = batch.time_unix_nano.iter().zip(&spans.duration);
     let columns = spans.kind.iter().zip(&spans.status).zip(&batch.stream).zip(ids).zip(times);
-    for (row, ((((kind, status), stream), ((trace, own), parent)), (start, nanos))) in columns.enumerate() {
+    for (row, ((((kind, status), stream), ((trace, span_id), parent)), (start, nanos))) in columns.enumerate() {
         let kind = SpanKind::from_number((*kind).into());
         // Frameworks record one exception on each of their layers, also where it is handled further up.
         if kind == SpanKind::Internal && *parent != [0; 8] {
             continue;
         }
-        let facts = facts_of(batch, &meanings, row);
-        let failure = (*status == SpanStatus::Unset.number()).then(|| failure_of(batch, row, &facts)).flatten();
+        let facts = read_facts(batch, &meanings, row);
+        let failure = (*status == SpanStatus::Unset.number()).then(|| find_failure(batch, row, &facts)).flatten();
         failures.extend(failure.map(|reason| (row, reason)));
         if kind.is_call() && is_proxy.get(*stream as usize) == Some(&false) {
             let is_failed = failure.is_some() || *status == SpanStatus::Error.number();
             // When no connection can be had, that attempt is all that is left of the call.
             let is_connect = facts.peer == Some(PeerKind::Database) && !is_failed && is_connect(batch.body.get(row));
-            let (end, uncounted) = (start.saturating_add_signed(*nanos), is_connect.then_some(CONNECT_CALL));
-            calls.push(Call { row, stream: *stream, ids: (trace, own, parent), start: *start, end, facts, uncounted });
+            let end = start.saturating_add_signed(*nanos);
+            let uncounted = is_connect.then_some(CONNECT_CALL);
+            calls.push(Call {
+                row,
+                stream: *stream,
+                ids: (trace, span_id, parent),
+                start: *start,
+                end,
+                facts,
+                uncounted,
+            });
         }
     }
     mark_nested(batch, &mut calls);
@@ -128,8 +141,9 @@ fn judge(batch: &DecodedRecords) -> (Marked, Marked) {
     (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
 }
 
-fn facts_of<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: usize) -> Facts<'a> {
-    let (rows, mut facts) = (&batch.attributes, Facts::default());
+fn read_facts<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: usize) -> Facts<'a> {
+    let rows = &batch.attributes;
+    let mut facts = Facts::default();
     for entry in rows.entries(row) {
         let Some(Some(meaning)) = rows.key.get(entry).and_then(|key| meanings.get(*key as usize)) else { continue };
         let text = rows.text.get(entry);
@@ -166,7 +180,7 @@ fn facts_of<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: us
 }
 
 /// Why a span without a status has failed. A status code decides alone: a handler that answers "not found" may raise for that.
-fn failure_of(batch: &DecodedRecords, row: usize, facts: &Facts<'_>) -> Option<&'static str> {
+fn find_failure(batch: &DecodedRecords, row: usize, facts: &Facts<'_>) -> Option<&'static str> {
     match facts.is_server_error {
         Some(is_error) => is_error.then_some("status_code"),
         None if facts.has_error_attribute => Some("error_attribute"),
@@ -193,10 +207,11 @@ fn is_connect(name: &str) -> bool {
 fn mark_nested(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
     let key = |trace: &[u8; 16], span: &[u8; 8]| u128::from_le_bytes(*trace) ^ u128::from(u64::from_le_bytes(*span));
     let with_id = calls.iter().enumerate().filter(|(_, call)| *call.ids.1 != [0; 8]);
-    let places: HashMap<u128, usize, TextHash> = with_id.map(|(at, call)| (key(call.ids.0, call.ids.1), at)).collect();
+    let positions: HashMap<u128, usize, TextHash> =
+        with_id.map(|(at, call)| (key(call.ids.0, call.ids.1), at)).collect();
     let service_of = |call: &Call<'_>| batch.streams.get(call.stream as usize).and_then(|stream| stream.service());
     let duplicate_of = |(at, inner): (usize, &Call<'_>)| {
-        let above = *places.get(&key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
+        let above = *positions.get(&key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
         let outer = calls.get(above).filter(|outer| service_of(outer) == service_of(inner))?;
         match (outer.facts.peer, inner.facts.peer) {
             _ if inner.uncounted.is_some() => None,
@@ -208,14 +223,16 @@ fn mark_nested(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
         }
     };
     for at in calls.iter().enumerate().filter_map(duplicate_of).collect::<Vec<_>>() {
-        calls.get_mut(at).into_iter().for_each(|call| call.uncounted = call.uncounted.or(Some(DUPLICATE_CALL)));
+        for call in calls.get_mut(at) {
+            call.uncounted = call.uncounted.or(Some(DUPLICATE_CALL));
+        }
     }
 }
 
 /// An ORM and its driver may each report a statement, side by side. The outer span counts.
 fn mark_siblings(calls: &mut [Call<'_>]) {
-    let is_query = |call: &&mut Call<'_>| !call.facts.statement.is_empty() && call.uncounted.is_none();
-    let mut queries: Vec<&mut Call<'_>> = calls.iter_mut().filter(is_query).collect();
+    let mut queries: Vec<&mut Call<'_>> =
+        calls.iter_mut().filter(|call| !call.facts.statement.is_empty() && call.uncounted.is_none()).collect();
     if queries.windows(2).all(|pair| matches!(pair, [one, next] if one.stream == next.stream)) {
         return;
     }
@@ -236,9 +253,10 @@ fn mark_siblings(calls: &mut [Call<'_>]) {
 /// Outside any span, the ORM and the driver each begin a trace. Only their process and their times connect them, and threads may run
 /// one statement at the same time. So each outer span has one duplicate at most.
 fn mark_roots(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
-    let is_root_query =
-        |call: &&mut Call<'_>| *call.ids.2 == [0; 8] && !call.facts.statement.is_empty() && call.uncounted.is_none();
-    let mut queries: Vec<&mut Call<'_>> = calls.iter_mut().filter(is_root_query).collect();
+    let mut queries: Vec<&mut Call<'_>> = calls
+        .iter_mut()
+        .filter(|call| *call.ids.2 == [0; 8] && !call.facts.statement.is_empty() && call.uncounted.is_none())
+        .collect();
     queries.sort_unstable_by_key(|call| (call.start, std::cmp::Reverse(call.end), call.row));
     let mut running: Vec<&Call<'_>> = Vec::new();
     for inner in queries {
@@ -260,13 +278,15 @@ fn mark_roots(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
 
 /// Whether another stream reports the statement of `outer` within its time. `inner` must not have begun before it.
 fn repeats_statement(outer: &Call<'_>, inner: &Call<'_>) -> bool {
-    let one = outer.facts.statement;
+    let outer_statement = outer.facts.statement;
     let other = inner.facts.statement;
     // One of them may have a comment appended.
-    outer.stream != inner.stream && inner.end <= outer.end && (one.starts_with(other) || other.starts_with(one))
+    outer.stream != inner.stream
+        && inner.end <= outer.end
+        && (outer_statement.starts_with(other) || other.starts_with(outer_statement))
 }
 
-fn are_libraries_of_one_process(batch: &DecodedRecords, one: &Call<'_>, other: &Call<'_>) -> bool {
-    let streams = batch.streams.get(one.stream as usize).zip(batch.streams.get(other.stream as usize));
-    streams.is_some_and(|(one, other)| one.scope_name != other.scope_name && one.resource == other.resource)
+fn are_libraries_of_one_process(batch: &DecodedRecords, call: &Call<'_>, other: &Call<'_>) -> bool {
+    let streams = batch.streams.get(call.stream as usize).zip(batch.streams.get(other.stream as usize));
+    streams.is_some_and(|(left, right)| left.scope_name != right.scope_name && left.resource == right.resource)
 }

@@ -19,7 +19,7 @@ use basics::Timestamp;
 use core::net::IpAddr;
 use log_parser::header_time::HeaderTime;
 use log_parser::limits::LINE_NAME_BYTES_MAX;
-use log_parser::time::month_of;
+use log_parser::time::parse_month;
 use log_parser::{header_time, id_key, level};
 use model::find_closing_quote;
 use std::borrow::Cow;
@@ -123,7 +123,7 @@ impl MessageBatch {
 
 /// True for a datagram that begins with a priority, as every syslog message does.
 pub fn is_message(datagram: &[u8]) -> bool {
-    framing::opening_of(datagram) == Opening::Syslog
+    framing::parse_opening(datagram) == Opening::Syslog
 }
 
 /// Writes the id of a process, which is not always a number.
@@ -148,7 +148,7 @@ pub(crate) fn unescaped(text: &str) -> Cow<'_, str> {
 impl<'t> Message<'t> {
     /// Reads a message. `now` gives the year to a date without one.
     pub(crate) fn parse(frame: &'t str, now: Timestamp) -> Message<'t> {
-        let (priority, rest) = priority_of(frame).map_or((None, frame), |(priority, rest)| (Some(priority), rest));
+        let (priority, rest) = frame_priority(frame).map_or((None, frame), |(priority, rest)| (Some(priority), rest));
         let with_header = priority.and_then(|_| Message::rfc5424(rest)).or_else(|| Message::rfc3164(rest, now));
         let message = with_header.unwrap_or_else(|| Message { text: rest, ..Message::default() });
         Message { priority, is_certain: message.is_certain || priority.is_some(), ..message }
@@ -197,7 +197,11 @@ impl<'t> Message<'t> {
     fn rfc5424(rest: &'t str) -> Option<Message<'t>> {
         let mut parts = rest.strip_prefix("1 ")?.splitn(6, ' ');
         let mut field = || parts.next().filter(|part| is_name(part)).map(|part| if part == "-" { "" } else { part });
-        let (time, host, program, process, message_id) = (field()?, field()?, field()?, field()?, field()?);
+        let time = field()?;
+        let host = field()?;
+        let program = field()?;
+        let process = field()?;
+        let message_id = field()?;
         let time = match time {
             "" => None,
             written => Some(header_time::find(written, Timestamp(0))?),
@@ -221,10 +225,10 @@ impl<'t> Message<'t> {
         let is_rfc3339 = time.zone.is_some() && !written.contains(' ');
         let header = header
             .strip_prefix(' ')
-            .filter(|_| is_rfc3339 || month_of(written.as_bytes().get(..3).unwrap_or_default()).is_some())?;
+            .filter(|_| is_rfc3339 || parse_month(written.as_bytes().get(..3).unwrap_or_default()).is_some())?;
         let (first, after) = header.split_once(' ').unwrap_or((header, ""));
         // An application's own line may begin with a time too, but has its level where a host would be.
-        if level::of_text(first.trim_matches(['[', ']', ':'])).is_some() || first.starts_with(['[', '-', '|']) {
+        if level::from_text(first.trim_matches(['[', ']', ':'])).is_some() || first.starts_with(['[', '-', '|']) {
             return None;
         }
         let has_host = is_name(first) && !first.ends_with([':', ']']) && !after.is_empty();
@@ -243,7 +247,7 @@ impl<'t> Message<'t> {
             return Some(Message { host, program, process, text, is_certain, ..message });
         }
         // A level or a kind of event begins the text, so the word before it is the host.
-        let begins_text = tag.ends_with(':') && (tag.starts_with('%') || level::of_text(name).is_some());
+        let begins_text = tag.ends_with(':') && (tag.starts_with('%') || level::from_text(name).is_some());
         let has_plain_host = has_host && begins_text && !name.starts_with(char::is_lowercase);
         if !is_host_name(host) && !has_plain_host {
             return Some(message);
@@ -263,12 +267,12 @@ fn is_host_name(word: &str) -> bool {
 
 /// False for what begins a text instead: a level, JSON, a pair, or the kind of event that switches write as `%LINK-3-UPDOWN`.
 fn is_program(word: &str) -> bool {
-    let is_level = word.bytes().all(|byte| byte.is_ascii_uppercase()) && level::of_text(word).is_some();
+    let is_level = word.bytes().all(|byte| byte.is_ascii_uppercase()) && level::from_text(word).is_some();
     is_name(word) && !is_level && !word.contains(['%', '{', '"', '='])
 }
 
 /// Reads `<134>`.
-fn priority_of(frame: &str) -> Option<(u8, &str)> {
+fn frame_priority(frame: &str) -> Option<(u8, &str)> {
     let (digits, rest) = frame.strip_prefix('<')?.split_once('>')?;
     Some((digits.parse().ok().filter(|priority| usize::from(*priority) < 8 * FACILITIES.len())?, rest))
 }
@@ -308,7 +312,8 @@ fn structured_data<'t>(written: &'t str, each: &mut dyn FnMut(&str, &str, &str))
 
 /// Resolves `\"`, `\\` and `\]`. Any other backslash is an ordinary character.
 fn parameter_value(written: &str) -> String {
-    let (mut value, mut characters) = (String::with_capacity(written.len()), written.chars().peekable());
+    let mut value = String::with_capacity(written.len());
+    let mut characters = written.chars().peekable();
     while let Some(character) = characters.next() {
         value.push(
             characters.next_if(|next| character == '\\' && matches!(next, '"' | '\\' | ']')).unwrap_or(character),

@@ -133,7 +133,7 @@ impl RequestBuilder {
     }
 
     /// Begins a request of lines from a file or a stream. It is never taken for the retry of another one with equal lines.
-    pub fn of_stream(now: Timestamp) -> RequestBuilder {
+    pub fn from_stream(now: Timestamp) -> RequestBuilder {
         RequestBuilder { repeats: Repeats::AreNew, ..RequestBuilder::new(now) }
     }
 
@@ -177,7 +177,9 @@ impl RequestBuilder {
             let outer = out.begin_about(export_request::RESOURCES, resource.len() + bytes + 4);
             out.bytes(resource_records::RESOURCE, resource);
             let scope = out.begin_about(resource_records::SCOPES, bytes);
-            runs.iter().for_each(|run| out.raw(self.records.get(run.clone()).unwrap_or_default()));
+            for run in runs.iter() {
+                out.raw(self.records.get(run.clone()).unwrap_or_default());
+            }
             out.end_short(scope);
             out.end_short(outer);
         }
@@ -311,7 +313,7 @@ impl RequestBuilder {
             None => (of_status.unwrap_or(0), ""),
             Some(Level::Info) => of_status
                 .or_else(|| self.reader.severity(text))
-                .map_or((Level::Info.lowest().0, priority), |own| (own, "")),
+                .map_or((Level::Info.lowest().0, priority), |severity| (severity, "")),
             Some(level) => (level.lowest().0, priority),
         };
         let is_outranked = Level::parse(priority).is_some_and(|sent| Severity(severity).level() != Some(sent));
@@ -320,8 +322,12 @@ impl RequestBuilder {
                 out.text("syslog.severity", priority);
             }
             if let Some(access) = access {
-                access.numbers.iter().for_each(|(key, value)| out.int(key, *value));
-                access.texts.iter().for_each(|(key, value)| out.text(key, value));
+                for (key, value) in access.numbers.iter() {
+                    out.int(key, *value);
+                }
+                for (key, value) in access.texts.iter() {
+                    out.text(key, value);
+                }
             }
             attributes(out);
         });
@@ -374,7 +380,7 @@ impl<'w, 'o> Attributes<'w, 'o> {
         }
         match value.as_bytes().first() {
             Some(b'"') => self.text(key, &json::unescaped(json::string(value).unwrap_or(value))),
-            Some(b'{') if key.len() < FLATTENED_KEY_BYTES_MAX && self.has_room_for(value) => {
+            Some(b'{') if key.len() < FLATTENED_KEY_BYTES_MAX && self.has_capacity_for(value) => {
                 json::members(value, &mut |name, member| {
                     self.json(&format!("{key}.{}", json::unescaped(name)), member)
                 });
@@ -395,7 +401,7 @@ impl<'w, 'o> Attributes<'w, 'o> {
     }
 
     /// True when the members of an object would not make too many attributes.
-    pub(crate) fn has_room_for(&self, object: &str) -> bool {
+    pub(crate) fn has_capacity_for(&self, object: &str) -> bool {
         self.count + memchr::memchr_iter(b':', object.as_bytes()).count() <= TRANSLATED_ATTRIBUTES_MAX
     }
 

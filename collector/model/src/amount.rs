@@ -22,7 +22,7 @@ pub struct Amount {
 
 impl Amount {
     /// A duration of this many nanoseconds.
-    pub fn of_nanos(nanos: i64) -> Amount {
+    pub fn from_nanos(nanos: i64) -> Amount {
         #[expect(clippy::cast_precision_loss, reason = "exact up to 104 days")]
         let quantity = nanos as f64;
         Amount { kind: AmountKind::Duration, quantity }

@@ -42,7 +42,7 @@ impl Environment {
     pub fn is_production(name: &str) -> bool {
         ["prod", "prd", "live"]
             .iter()
-            .any(|start| name.get(..start.len()).is_some_and(|own| own.eq_ignore_ascii_case(start)))
+            .any(|start| name.get(..start.len()).is_some_and(|prefix| prefix.eq_ignore_ascii_case(start)))
     }
 
     /// Matches the records of its streams.

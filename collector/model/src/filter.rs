@@ -232,7 +232,7 @@ pub enum RecordField {
 
 impl RecordField {
     /// The fields that the records of a signal have.
-    pub fn of(signal: Signal) -> &'static [RecordField] {
+    pub fn from_signal(signal: Signal) -> &'static [RecordField] {
         match signal {
             Signal::Logs => &[
                 RecordField::Message,

@@ -61,7 +61,8 @@ macro_rules! id {
                 // Without a branch for each digit: ids are random, and log lines have them by the million.
                 let mut seen = 0;
                 for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-                    let (high, low) = (NIBBLES[usize::from(pair[0])], NIBBLES[usize::from(pair[1])]);
+                    let high = NIBBLES[usize::from(pair[0])];
+                    let low = NIBBLES[usize::from(pair[1])];
                     *byte = high << 4 | low;
                     seen |= high | low;
                 }
@@ -74,7 +75,10 @@ macro_rules! id {
 
         impl fmt::Display for $name {
             fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.iter().try_for_each(|byte| write!(out, "{byte:02x}"))
+                for byte in self.0.iter() {
+                    write!(out, "{byte:02x}")?;
+                }
+                Ok(())
             }
         }
 

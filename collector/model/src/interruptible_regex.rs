@@ -55,7 +55,7 @@ type Slots = Rc<[Option<u32>]>;
 impl InterruptibleRegex {
     /// The expression must have been built with the default syntax.
     pub fn new(regex: Regex) -> InterruptibleRegex {
-        let width = ast::parse::Parser::new().parse(regex.as_str()).map_or(usize::MAX, |tree| width_of(&tree));
+        let width = ast::parse::Parser::new().parse(regex.as_str()).map_or(usize::MAX, |tree| tree_width(&tree));
         InterruptibleRegex { regex, width, automata: Arc::default() }
     }
 
@@ -115,10 +115,10 @@ impl From<Regex> for InterruptibleRegex {
     }
 }
 
-fn width_of(tree: &Ast) -> usize {
-    let sum = |parts: &[Ast]| parts.iter().map(width_of).fold(1, usize::saturating_add);
+fn tree_width(tree: &Ast) -> usize {
+    let sum = |parts: &[Ast]| parts.iter().map(tree_width).fold(1, usize::saturating_add);
     match tree {
-        Ast::Group(group) => width_of(&group.ast).saturating_add(2 * usize::from(group.is_capturing())),
+        Ast::Group(group) => tree_width(&group.ast).saturating_add(2 * usize::from(group.is_capturing())),
         Ast::Concat(concat) => sum(&concat.asts),
         Ast::Alternation(alternation) => sum(&alternation.asts),
         Ast::Repetition(repetition) => {
@@ -127,7 +127,7 @@ fn width_of(tree: &Ast) -> usize {
                 RepetitionKind::Range(Exactly(times) | AtLeast(times) | Bounded(_, times)) => times.max(1),
                 RepetitionKind::ZeroOrOne | RepetitionKind::ZeroOrMore | RepetitionKind::OneOrMore => 1,
             };
-            width_of(&repetition.ast).saturating_add(1).saturating_mul(times as usize)
+            tree_width(&repetition.ast).saturating_add(1).saturating_mul(times as usize)
         }
         _ => 1,
     }
@@ -172,10 +172,13 @@ fn walk<E>(dfa: &DFA, cache: &mut Cache, text: &str, width: usize, spend: Spend<
 
 /// Follows all paths at once, in the order of their preference (Pike's algorithm). Without slots any match will do.
 fn first_match<E>(nfa: &NFA, text: &str, slot_count: usize, spend: Spend<'_, E>) -> Result<Option<Slots>, E> {
-    let (bytes, no_slots): (_, Slots) = (text.as_bytes(), vec![None; slot_count].into());
+    let bytes = text.as_bytes();
+    let no_slots: Slots = vec![None; slot_count].into();
     // For each state, the last offset at which a path reached it. A further path there is less preferred, and ends.
     let mut reached_at = vec![usize::MAX; nfa.states().len()];
-    let (mut stack, mut advanced, mut found) = (Vec::new(), Vec::<(StateID, Slots)>::new(), None);
+    let mut stack = Vec::new();
+    let mut advanced = Vec::<(StateID, Slots)>::new();
+    let mut found = None;
     for at in 0..=bytes.len() {
         if found.is_some() && (advanced.is_empty() || slot_count == 0) {
             break;

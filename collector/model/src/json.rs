@@ -146,7 +146,8 @@ impl<'t> Walk<'t> {
     fn value(&mut self) -> Option<()> {
         // One bit for each enclosing array or object, set for an object. The object being walked already counts as one
         // level.
-        let (mut kinds, mut depth) = (0u128, 0usize);
+        let mut kinds = 0u128;
+        let mut depth = 0usize;
         loop {
             match self.peek()? {
                 b'{' | b'[' => {
@@ -229,7 +230,8 @@ impl<'t> Walk<'t> {
     #[inline(always)]
     fn string(&mut self) -> Option<&'t str> {
         self.take(b'"')?;
-        let (start, bytes) = (self.at, self.text.as_bytes());
+        let start = self.at;
+        let bytes = self.text.as_bytes();
         let mut end = start + plain_length(&bytes[start..])?;
         while bytes[end] != b'"' {
             end += escape_length(&bytes[end..])?;
@@ -313,7 +315,9 @@ pub(crate) fn code_point(text: &str) -> (char, &str) {
     let behind = text.get(4..).unwrap_or("");
     let Some(first) = unit(text) else { return (char::REPLACEMENT_CHARACTER, behind) };
     let second = behind.strip_prefix("\\u").and_then(unit);
-    if let (0xd800..0xdc00, Some(second @ 0xdc00..0xe000)) = (first, second) {
+    if let 0xd800..0xdc00 = first
+        && let Some(second @ 0xdc00..0xe000) = second
+    {
         let code = 0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00);
         return (char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER), behind.get(6..).unwrap_or(""));
     }

@@ -27,32 +27,33 @@ pub fn find<'t>(text: &'t str, wanted: &str) -> Vec<Word<'t>> {
 }
 
 /// Passes each key of a logfmt line and its value to `show`, in order; `None` if the text turns out not to be logfmt.
-pub fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, Written<'t>)) -> Option<()> {
+pub fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, RawValue<'t>)) -> Option<()> {
     let line = text.trim();
     // Every logfmt line has a pair, and a text that looks like JSON is not logfmt.
     memchr(b'=', line.as_bytes()).filter(|_| !line.starts_with('{'))?;
     let mut rest = line;
-    let (mut pairs, mut bare_keys) = (0usize, 0usize);
+    let mut pairs = 0usize;
+    let mut bare_keys = 0usize;
     while !rest.is_empty() {
         rest = after_colours(rest);
         let (key, behind) = rest.split_at(key_length(rest)?);
         let behind = after_colours(behind);
         let (value, behind) = match behind.strip_prefix('=') {
-            None => (Written::Nothing, behind),
+            None => (RawValue::Nothing, behind),
             Some(value) => match value.strip_prefix('"') {
                 Some(quoted) => {
                     let length = quoted_length(quoted)?;
-                    (Written::Quoted(&quoted[..length]), &quoted[length + 1..])
+                    (RawValue::Quoted(&quoted[..length]), &quoted[length + 1..])
                 }
                 None => {
                     // A line break ends the value, and is refused below.
                     let length = value.bytes().position(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));
                     let (value, behind) = value.split_at(length.unwrap_or(value.len()));
-                    (Written::Plain(value), behind)
+                    (RawValue::Plain(value), behind)
                 }
             },
         };
-        if let Written::Nothing = value {
+        if let RawValue::Nothing = value {
             bare_keys += 1;
         } else {
             pairs += 1;
@@ -68,7 +69,7 @@ pub fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, Written<'t>)) -> Op
 
 /// The value of a key, as written.
 #[derive(Debug, Clone, Copy)]
-pub enum Written<'t> {
+pub enum RawValue<'t> {
     /// No value.
     Nothing,
     /// The text between the quotes, with its escapes.
@@ -77,13 +78,13 @@ pub enum Written<'t> {
     Plain(&'t str),
 }
 
-impl<'t> Written<'t> {
+impl<'t> RawValue<'t> {
     /// Resolves its escapes.
     pub fn read(self) -> Word<'t> {
         match self {
-            Written::Nothing => Word::Bare,
-            Written::Plain(value) => Word::Plain(value),
-            Written::Quoted(value) => Word::Quoted(unescaped(value)),
+            RawValue::Nothing => Word::Bare,
+            RawValue::Plain(value) => Word::Plain(value),
+            RawValue::Quoted(value) => Word::Quoted(unescaped(value)),
         }
     }
 }
@@ -101,20 +102,21 @@ fn after_colours(mut text: &str) -> &str {
 }
 
 fn key_length(text: &str) -> Option<usize> {
-    let ends = |next: char| next.is_whitespace() || next.is_control() || matches!(next, '=' | '"');
-    let length = text.find(ends).unwrap_or(text.len());
+    let length = text
+        .find(|next: char| next.is_whitespace() || next.is_control() || matches!(next, '=' | '"'))
+        .unwrap_or(text.len());
     (length > 0).then_some(length)
 }
 
 /// The length up to the closing quote. A line cannot contain a line break.
 fn quoted_length(text: &str) -> Option<usize> {
     let mut is_escaped = false;
-    for (place, byte) in text.bytes().enumerate() {
+    for (index, byte) in text.bytes().enumerate() {
         match byte {
             b'\n' | b'\r' => return None,
             _ if is_escaped => is_escaped = false,
             b'\\' => is_escaped = true,
-            b'"' => return Some(place),
+            b'"' => return Some(index),
             _ => {}
         }
     }
@@ -185,7 +187,7 @@ fn character_escape(text: &str) -> Option<(char, usize)> {
         [b'e', b'[', ..] => '\x1b',
         [b'0', b'0'..=b'7', b'0'..=b'7', ..] => return None,
         [b'0', ..] => '\0',
-        [own @ (b'"' | b'\'' | b'/' | b'\\' | b'#'), ..] => char::from(*own),
+        [escaped @ (b'"' | b'\'' | b'/' | b'\\' | b'#'), ..] => char::from(*escaped),
         [b'U', ..] => return Some((char::from_u32(number(text.get(2..10)?, 16)?)?, 10)),
         [b'u', b'{', digits @ ..] => {
             let count = digits.iter().take(7).position(|byte| *byte == b'}')?;

@@ -40,12 +40,14 @@ pub fn message_without_body<'a>(
     attribute: &dyn Fn(&str) -> Option<Cow<'a, str>>,
     event_name: &'a str,
 ) -> Option<Cow<'a, str>> {
-    let of_exception = || match EXCEPTION_KEYS.map(attribute) {
-        [Some(kind), Some(text)] => Some(Cow::Owned(format!("{kind}: {text}"))),
-        [kind, text] => kind.or(text),
-    };
-    let of_event = || (!event_name.is_empty()).then_some(Cow::Borrowed(event_name));
-    MESSAGE_KEYS.into_iter().find_map(attribute).or_else(of_exception).or_else(of_event)
+    MESSAGE_KEYS
+        .into_iter()
+        .find_map(attribute)
+        .or_else(|| match EXCEPTION_KEYS.map(attribute) {
+            [Some(kind), Some(text)] => Some(Cow::Owned(format!("{kind}: {text}"))),
+            [kind, text] => kind.or(text),
+        })
+        .or_else(|| (!event_name.is_empty()).then_some(Cow::Borrowed(event_name)))
 }
 
 /// Most wrappers around a line that are opened: Docker's within an agent's.
@@ -65,10 +67,13 @@ pub enum LineSyntax {
 impl LineSyntax {
     /// Judges a line by its beginning.
     #[inline]
-    pub fn of(line: &[u8]) -> LineSyntax {
+    pub fn new(line: &[u8]) -> LineSyntax {
         let line = line.trim_ascii_start();
-        let is_of_key = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-' | b'@');
-        let key_length = line.iter().take(FIRST_KEY_BYTES_MAX).take_while(is_of_key).count();
+        let key_length = line
+            .iter()
+            .take(FIRST_KEY_BYTES_MAX)
+            .take_while(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-' | b'@'))
+            .count();
         match (key_length, line.get(key_length)) {
             (0, Some(b'{')) => LineSyntax::Json,
             (1.., Some(b'=')) => LineSyntax::Logfmt,
@@ -89,7 +94,7 @@ pub fn message_in_body(kind: ValueKind, text: &str) -> Option<Cow<'_, str>> {
 }
 
 fn in_line(line: &str, depth: usize) -> Option<Cow<'_, str>> {
-    match LineSyntax::of(line.as_bytes()) {
+    match LineSyntax::new(line.as_bytes()) {
         LineSyntax::Json => in_object(line, depth),
         LineSyntax::Logfmt => in_pairs(line),
         LineSyntax::Plain => None,
@@ -113,7 +118,9 @@ impl<T> Best<T> {
 
 fn in_object(object: &str, depth: usize) -> Option<Cow<'_, str>> {
     let mut best = Best(None);
-    let (mut log, mut nested, mut is_wrapper) = (None, None, false);
+    let mut log = None;
+    let mut nested = None;
+    let mut is_wrapper = false;
     json::members_while(object, &mut |key, value| {
         match key {
             "log" => log = json::string(value),
@@ -123,16 +130,16 @@ fn in_object(object: &str, depth: usize) -> Option<Cow<'_, str>> {
             _ => best.offer(key, || json::string(value).filter(|text| !text.is_empty())),
         }
         // The usual keys end the search, unless their text may be a template of Logback or the line in a wrapper.
-        let is_sentence = |text: &str| !text.contains('{') && LineSyntax::of(text.as_bytes()) == LineSyntax::Plain;
+        let is_sentence = |text: &str| !text.contains('{') && LineSyntax::new(text.as_bytes()) == LineSyntax::Plain;
         !(matches!(key, "message" | "msg")
             && best.0.is_some_and(|(rank, text)| MESSAGE_KEYS[rank] == key && is_sentence(text)))
     });
-    let own = best.0.map(|(_, written)| json::unescaped(written));
-    if depth >= WRAPPERS_MAX || own.is_some() && !is_wrapper {
-        return own;
+    let message = best.0.map(|(_, written)| json::unescaped(written));
+    if depth >= WRAPPERS_MAX || message.is_some() && !is_wrapper {
+        return message;
     }
     let in_nested = || nested.and_then(|nested| in_object(nested, depth + 1));
-    let line = match own {
+    let line = match message {
         Some(line) => line,
         None => in_nested().or_else(|| log.map(json::unescaped))?,
     };

@@ -71,7 +71,8 @@ impl Peer {
             let name = name.as_deref().and_then(|name| name.split('|').next());
             return Some(Peer { kind, name: joined(Some(&system), name) });
         }
-        let (system, destination) = (first(&MESSAGING), first(&DESTINATION));
+        let system = first(&MESSAGING);
+        let destination = first(&DESTINATION);
         if system.is_some() || destination.is_some() {
             let name = destination.as_deref().map(|name| without_routing_key(name, &routing_key).trim_end_matches(':'));
             return Some(Peer { kind: PeerKind::Queue, name: joined(system.as_deref(), name) });
@@ -81,7 +82,7 @@ impl Peer {
                 first(&PORT).map_or(host.clone(), |port| format!("{host}:{port}").into())
             }
             Some(host) => host,
-            None => first(&URL).and_then(|url| host_of(&url)).or_else(|| first(&[RPC_SERVICE]))?,
+            None => first(&URL).and_then(|url| url_host(&url)).or_else(|| first(&[RPC_SERVICE]))?,
         };
         Some(Peer { kind: PeerKind::External, name })
     }
@@ -94,7 +95,9 @@ impl Peer {
         let is_server = DATABASE.iter().chain(&MESSAGING).chain(&DESTINATION).all(|number| values[*number].is_empty());
         let host = SERVER.iter().map(|number| values[*number]).find(|host| !host.is_empty());
         if !(is_server && host.is_some_and(needs_port)) {
-            PORT.iter().for_each(|number| values[*number] = "");
+            for number in PORT.iter() {
+                values[*number] = "";
+            }
         }
         values[DESTINATION[0]] = without_routing_key(values[DESTINATION[0]], values[ROUTING_KEY]);
         values[ROUTING_KEY] = "";
@@ -143,7 +146,10 @@ fn needs_port(host: &str) -> bool {
 /// RabbitMQ's destination may be `exchange:routing key:queue`, and routing keys are countless.
 fn without_routing_key<'a>(destination: &'a str, routing_key: &str) -> &'a str {
     let is_key = |rest: &str| rest.strip_prefix(routing_key).is_some_and(|end| end.is_empty() || end.starts_with(':'));
-    let mut colons = destination.match_indices(':').map(|(at, _)| at + 1).filter(|_| !routing_key.is_empty());
+    if routing_key.is_empty() {
+        return destination;
+    }
+    let mut colons = destination.match_indices(':').map(|(at, _)| at + 1);
     colons.find(|at| *at > 1 && is_key(&destination[*at..])).map_or(destination, |at| &destination[..at])
 }
 
@@ -151,7 +157,7 @@ fn joined(system: Option<&str>, name: Option<&str>) -> Box<str> {
     system.into_iter().chain(name).collect::<Vec<_>>().join("/").into()
 }
 
-fn host_of(url: &str) -> Option<Box<str>> {
+fn url_host(url: &str) -> Option<Box<str>> {
     let (_, behind) = url.split_once("://")?;
     let authority = behind.split(['/', '?', '#']).next()?;
     let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);

@@ -1,6 +1,6 @@
 //! Proxies as a layer of their service: which way a proxy's span goes, and what it says about its request.
 //!
-//! Start at [`ProxyFacts::of`].
+//! Start at [`ProxyFacts::from_values`].
 
 /// The resource attribute that holds the name of a [`ProxyRole`].
 pub const PROXY_ROLE_KEY: &str = "outrigger.proxy";
@@ -74,7 +74,7 @@ impl ProxyRefusal {
     }
 
     /// The refusal among Envoy's response flags, such as `UF,UO`.
-    pub fn of_flags(flags: &str) -> Option<ProxyRefusal> {
+    pub fn from_flags(flags: &str) -> Option<ProxyRefusal> {
         flags.split(',').find_map(|flag| match flag.trim() {
             "UO" => Some(ProxyRefusal::CircuitBreaker),
             "RL" => Some(ProxyRefusal::RateLimit),
@@ -111,10 +111,10 @@ pub struct ProxyFacts {
 
 impl ProxyFacts {
     /// Reads the values of [`PROXY_KEYS`], numbers as their text. Empty means missing.
-    pub fn of(values: &[&str; PROXY_KEYS.len()]) -> ProxyFacts {
+    pub fn from_values(values: &[&str; PROXY_KEYS.len()]) -> ProxyFacts {
         let [flags, cluster, retries, refusal, reset_reason, hosts @ ..] = *values;
         // Envoy repeats the flags on the attempt that it did not make, and gives only that span a reason.
-        let of_flags = || ProxyRefusal::of_flags(flags).filter(|_| reset_reason.is_empty());
+        let of_flags = || ProxyRefusal::from_flags(flags).filter(|_| reset_reason.is_empty());
         let of_hosts = || hosts.into_iter().find(|host| !host.is_empty()).map(Box::from);
         ProxyFacts {
             refusal: ProxyRefusal::named(refusal).or_else(of_flags),

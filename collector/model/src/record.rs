@@ -129,8 +129,8 @@ impl Record {
 
     /// The value of an attribute: the record's own, else the scope's, else the resource's.
     pub fn attribute(&self, key: &str) -> Option<&Value> {
-        let own = self.attributes.iter().find(|(name, _)| &**name == key).map(|(_, value)| value);
-        own.or_else(|| self.stream.attribute(key))
+        let attribute = self.attributes.iter().find(|(name, _)| &**name == key).map(|(_, value)| value);
+        attribute.or_else(|| self.stream.attribute(key))
     }
 
     /// The attributes that its sender gave it, without those that hold fields of a span.

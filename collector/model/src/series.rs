@@ -34,7 +34,7 @@ impl LabelSet {
     /// Takes labels in any order. If a name occurs twice, the last value wins.
     pub fn new(mut pairs: Vec<(Arc<str>, Arc<str>)>) -> LabelSet {
         pairs.reverse();
-        pairs.sort_by(|one, other| one.0.cmp(&other.0));
+        pairs.sort_by(|left, right| left.0.cmp(&right.0));
         pairs.dedup_by(|later, earlier| later.0 == earlier.0);
         pairs.retain(|(_, value)| !value.is_empty());
         LabelSet(pairs.into())
@@ -47,8 +47,8 @@ impl LabelSet {
 
     /// The value of a label.
     pub fn value(&self, name: &str) -> Option<&Arc<str>> {
-        let place = self.0.binary_search_by(|(other, _)| (**other).cmp(name)).ok()?;
-        Some(&self.0[place].1)
+        let index = self.0.binary_search_by(|(other, _)| (**other).cmp(name)).ok()?;
+        Some(&self.0[index].1)
     }
 
     /// All labels by name.
@@ -132,7 +132,7 @@ pub struct FoundSeries {
     /// Its labels.
     pub labels: LabelSet,
     /// Opaque except to the source.
-    pub place: u64,
+    pub position: u64,
 }
 
 /// One sample.
@@ -169,7 +169,8 @@ impl Sample<'_> {
     /// The correction for a late delta of a sum, or of one line of a classic histogram. Its one bound tells it from the
     /// correction of a counted series. It is stored one millisecond before the sample that it changes or adds.
     pub fn delta_correction(count: f64) -> NativeHistogram {
-        let (layout, reset_hint) = (crate::BucketLayout::Custom([0.0].into()), crate::ResetHint::Delta);
+        let layout = crate::BucketLayout::Custom([0.0].into());
+        let reset_hint = crate::ResetHint::Delta;
         NativeHistogram { layout, reset_hint, count, ..NativeHistogram::default() }
     }
 
@@ -227,17 +228,17 @@ impl Samples {
     }
 
     /// The sample at a place below the length of `times_ms`.
-    pub fn get(&self, place: usize) -> Sample<'_> {
-        let value = match self.histograms.get(place) {
+    pub fn get(&self, index: usize) -> Sample<'_> {
+        let value = match self.histograms.get(index) {
             Some(Some(histogram)) => SampleValue::Histogram(histogram),
-            Some(None) | None => SampleValue::Float(self.values[place]),
+            Some(None) | None => SampleValue::Float(self.values[index]),
         };
-        Sample { time_ms: self.times_ms[place], start_ms: self.starts_ms.get(place).copied().unwrap_or(0), value }
+        Sample { time_ms: self.times_ms[index], start_ms: self.starts_ms.get(index).copied().unwrap_or(0), value }
     }
 
     /// All samples, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = Sample<'_>> + ExactSizeIterator {
-        (0..self.times_ms.len()).map(|place| self.get(place))
+        (0..self.times_ms.len()).map(|index| self.get(index))
     }
 
     /// Keeps the first `length` samples.

@@ -116,7 +116,7 @@ impl ServiceId {
 
     /// True when both have one name, and disagree about no namespace that both state.
     pub fn may_be(&self, other: &ServiceId) -> bool {
-        let agree = |own: &str, other: &str| own == other || own.is_empty() || other.is_empty();
+        let agree = |left: &str, right: &str| left == right || left.is_empty() || right.is_empty();
         self.name == other.name
             && agree(&self.namespace, &other.namespace)
             && agree(&self.k8s_namespace, &other.k8s_namespace)
@@ -190,17 +190,21 @@ impl ServiceNames {
     /// `stock.shop.svc.cluster.local`. An address without a namespace means the caller's own, as in the cluster's DNS.
     pub fn at_address(&self, address: &str, caller: &ServiceId) -> Option<Box<str>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_end_matches('.');
-        let (name, place) = if self.by_name.contains_key(host) { (host, Place::Own) } else { Place::of(host)? };
+        let (name, index) =
+            if self.by_name.contains_key(host) { (host, HostNamespace::Own) } else { HostNamespace::from_host(host)? };
         // Host names have no case.
-        let of_any_case =
-            || self.by_name.iter().filter(|(known, _)| known.eq_ignore_ascii_case(name)).min_by_key(|one| one.0);
-        let (name, known) = self.by_name.get_key_value(name).or_else(of_any_case)?;
+        let (name, known) = self.by_name.get_key_value(name).or_else(|| {
+            self.by_name
+                .iter()
+                .filter(|(known, _)| known.eq_ignore_ascii_case(name))
+                .min_by_key(|candidate| candidate.0)
+        })?;
         let has = |namespace: &str| known.of_service.contains_key(namespace) || known.of_k8s.contains_key(namespace);
-        let (namespace, k8s_namespace) = match place {
-            Place::Own => (&*caller.namespace, &*caller.k8s_namespace),
-            Place::In(namespace) if has(namespace) => (namespace, namespace),
-            Place::In(_) if known.of_k8s.is_empty() => ("", ""),
-            Place::In(_) => return None,
+        let (namespace, k8s_namespace) = match index {
+            HostNamespace::Own => (&*caller.namespace, &*caller.k8s_namespace),
+            HostNamespace::In(namespace) if has(namespace) => (namespace, namespace),
+            HostNamespace::In(_) if known.of_k8s.is_empty() => ("", ""),
+            HostNamespace::In(_) => return None,
         };
         let mut id = ServiceId { name: name.clone(), ..ServiceId::default() };
         if known.of_k8s.contains_key(k8s_namespace) {
@@ -220,26 +224,26 @@ impl ServiceNames {
 }
 
 /// The namespace that a host name points to.
-enum Place<'a> {
+enum HostNamespace<'a> {
     /// That of the caller.
     Own,
     In(&'a str),
 }
 
-impl Place<'_> {
+impl HostNamespace<'_> {
     /// The name of the service in a host name, and its namespace. `None` for a server on the internet, which may happen
     /// to begin with the name of a service: `payment.example.com`.
-    fn of(host: &str) -> Option<(&str, Place<'_>)> {
+    fn from_host(host: &str) -> Option<(&str, HostNamespace<'_>)> {
         let labels: Vec<&str> = host.split('.').collect();
         // The name of a pod may come first: `db-0.db.shop.svc`.
         let in_cluster = labels.windows(3).find_map(|labels| match labels {
-            [name, namespace, IN_CLUSTER] => Some((*name, Place::In(namespace))),
+            [name, namespace, IN_CLUSTER] => Some((*name, HostNamespace::In(namespace))),
             _ => None,
         });
         in_cluster.or_else(|| match labels[..] {
-            [name] => Some((name, Place::Own)),
-            [name, .., last] if PRIVATE_DOMAINS.contains(&last) => Some((name, Place::Own)),
-            [name, namespace] if !PUBLIC_DOMAINS.contains(&namespace) => Some((name, Place::In(namespace))),
+            [name] => Some((name, HostNamespace::Own)),
+            [name, .., last] if PRIVATE_DOMAINS.contains(&last) => Some((name, HostNamespace::Own)),
+            [name, namespace] if !PUBLIC_DOMAINS.contains(&namespace) => Some((name, HostNamespace::In(namespace))),
             _ => None,
         })
     }
@@ -248,7 +252,9 @@ impl Place<'_> {
 impl<'a> FromIterator<&'a ServiceId> for ServiceNames {
     fn from_iter<I: IntoIterator<Item = &'a ServiceId>>(ids: I) -> ServiceNames {
         let mut names = ServiceNames::default();
-        ids.into_iter().for_each(|id| names.add(id));
+        for id in ids {
+            names.add(id);
+        }
         names
     }
 }

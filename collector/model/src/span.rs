@@ -25,7 +25,7 @@ pub struct Span {
 impl Span {
     /// How long it took.
     pub fn duration(&self) -> Amount {
-        Amount::of_nanos(self.duration_nanos)
+        Amount::from_nanos(self.duration_nanos)
     }
 
     /// The status that its sender gave it.
@@ -39,8 +39,8 @@ impl Span {
 /// OpenTelemetry calls this the adjusted count. It need not be a whole number. It is 1 without a valid threshold, and at
 /// most [`SAMPLING_WEIGHT_MAX`].
 pub fn sampling_weight(trace_state: &str) -> f64 {
-    let own = trace_state.split(',').find_map(|member| member.trim_matches([' ', '\t']).strip_prefix("ot="));
-    let threshold = own.and_then(|own| own.split(';').find_map(|field| field.strip_prefix("th:")));
+    let member = trace_state.split(',').find_map(|member| member.trim_matches([' ', '\t']).strip_prefix("ot="));
+    let threshold = member.and_then(|member| member.split(';').find_map(|field| field.strip_prefix("th:")));
     let Some(digits) = threshold.filter(|digits| digits.len() <= 14) else { return 1.0 };
     // The digits are a hexadecimal fraction: the share of spans that were dropped.
     let dropped =

@@ -81,8 +81,8 @@ impl Stream {
 
     /// All values of an attribute in the first of scope and resource that has it.
     pub fn attribute_values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a Value> {
-        let place = if find(&self.scope, key).is_some() { &self.scope } else { &self.resource };
-        place.iter().filter(move |(name, _)| &**name == key).map(|(_, value)| value)
+        let index = if find(&self.scope, key).is_some() { &self.scope } else { &self.resource };
+        index.iter().filter(move |(name, _)| &**name == key).map(|(_, value)| value)
     }
 
     /// What a path names in the maps and lists of the scope, else of the resource.

@@ -25,8 +25,9 @@ impl TextColumn {
 
     /// Appends some texts of another column.
     pub fn extend_from(&mut self, other: &TextColumn, rows: std::ops::Range<usize>) {
-        let (start, before) = (other.start_of(rows.start), self.text.len());
-        self.text.push_str(&other.text[start..other.start_of(rows.end)]);
+        let start = other.start(rows.start);
+        let before = self.text.len();
+        self.text.push_str(&other.text[start..other.start(rows.end)]);
         let moved = |end: &u32| u32::try_from(*end as usize - start + before).expect("a column stays under 4 GiB");
         self.ends.extend(other.ends[rows].iter().map(moved));
     }
@@ -49,7 +50,7 @@ impl TextColumn {
     /// The text of a row. Panics beyond the end.
     #[inline]
     pub fn get(&self, row: usize) -> &str {
-        &self.text[self.start_of(row)..self.ends[row] as usize]
+        &self.text[self.start(row)..self.ends[row] as usize]
     }
 
     /// Number of texts.
@@ -83,7 +84,7 @@ impl TextColumn {
     }
 
     #[inline]
-    fn start_of(&self, row: usize) -> usize {
+    fn start(&self, row: usize) -> usize {
         row.checked_sub(1).map_or(0, |before| self.ends[before] as usize)
     }
 

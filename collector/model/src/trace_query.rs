@@ -205,7 +205,8 @@ impl Value {
     /// The result of an arithmetic operator. Two integers give an integer, if there is one. Without two numbers the result is
     /// [`Value::Empty`].
     pub fn calculate(&self, operator: BinaryOperator, other: &Value) -> Value {
-        if let (Value::Int(left), Value::Int(right)) = (self, other)
+        if let Value::Int(left) = self
+            && let Value::Int(right) = other
             && let Some(result) = operator.calculate_whole(*left, *right)
         {
             return Value::Int(result);
@@ -226,9 +227,15 @@ impl Spanset {
         match self {
             Spanset::Select(expr) | Spanset::By(_, expr) | Spanset::Test(expr) => expr.visit(each),
             Spanset::And(left, right) | Spanset::Or(left, right) | Spanset::Related(left, _, right) => {
-                [left, right].into_iter().for_each(|side| side.visit(each));
+                for side in [left, right] {
+                    side.visit(each);
+                }
             }
-            Spanset::Pipeline(stages) => stages.iter().for_each(|stage| stage.visit(each)),
+            Spanset::Pipeline(stages) => {
+                for stage in stages.iter() {
+                    stage.visit(each);
+                }
+            }
             Spanset::Coalesce => {}
         }
     }
@@ -245,7 +252,11 @@ impl SpanExpr {
         each(self);
         match self {
             SpanExpr::Not(inner) | SpanExpr::Aggregate(.., inner) => inner.visit(each),
-            SpanExpr::Binary(left, _, right) => [left, right].into_iter().for_each(|side| side.visit(each)),
+            SpanExpr::Binary(left, _, right) => {
+                for side in [left, right] {
+                    side.visit(each);
+                }
+            }
             SpanExpr::Constant(_) | SpanExpr::Matches(_) | SpanExpr::Field(_) | SpanExpr::ChildCount => {}
             SpanExpr::RootMatches(_) | SpanExpr::RootField(_) | SpanExpr::TraceDuration => {}
         }

@@ -70,7 +70,7 @@ impl Zone {
 
     /// The moment at which its clocks show the wall time `shown`. A repeated time resolves to its first occurrence, a
     /// skipped one to the end of the gap.
-    pub fn moment_of(self, shown: Timestamp) -> Timestamp {
+    pub fn moment(self, shown: Timestamp) -> Timestamp {
         match self {
             Zone::Utc => shown,
             Zone::Fixed(seconds) => {
@@ -88,11 +88,11 @@ impl Zone {
 
     /// The beginning of the day that a moment is in.
     pub fn midnight(self, time: Timestamp) -> Timestamp {
-        TimeStep { width: DAY, zone: self }.start_of(time)
+        TimeStep { width: DAY, zone: self }.start(time)
     }
 
     /// The day that a moment is in, counted from 1970-01-01.
-    fn day_of(self, time: Timestamp) -> i64 {
+    fn day(self, time: Timestamp) -> i64 {
         let shown = i128::from(time.0) + i128::from(self.nanos_ahead(time));
         let day = shown.div_euclid(i128::from(NANOS_PER_SECOND) * 86_400);
         i64::try_from(day).unwrap_or_default()
@@ -101,7 +101,7 @@ impl Zone {
     fn start_of_day(self, day: i64) -> Timestamp {
         let shown = i128::from(day) * 86_400 * i128::from(NANOS_PER_SECOND);
         match i64::try_from(shown) {
-            Ok(shown) => self.moment_of(Timestamp(shown)),
+            Ok(shown) => self.moment(Timestamp(shown)),
             Err(_) if day < 0 => Timestamp::MIN,
             Err(_) => Timestamp::MAX,
         }
@@ -139,10 +139,10 @@ impl TimeStep {
     }
 
     /// The first moment of the step that a moment is in, or the first representable one.
-    pub fn start_of(self, time: Timestamp) -> Timestamp {
+    pub fn start(self, time: Timestamp) -> Timestamp {
         if let Some(days) = self.days() {
             let first = if days % 7 == 0 { FIRST_MONDAY } else { 0 };
-            let day = self.zone.day_of(time);
+            let day = self.zone.day(time);
             return self.zone.start_of_day(first + (day - first).div_euclid(days) * days);
         }
         let width = i128::try_from(self.width.as_nanos()).unwrap_or(i128::MAX).max(1);
@@ -154,10 +154,10 @@ impl TimeStep {
     /// The first moment of the step after the one that begins at `start`.
     pub fn next(self, start: Timestamp) -> Timestamp {
         if let Some(days) = self.days() {
-            return self.zone.start_of_day(self.zone.day_of(start) + days);
+            return self.zone.start_of_day(self.zone.day(start) + days);
         }
         let behind = start.saturating_add(self.width);
-        if self.is_even() { behind } else { behind.min(self.zone.start_of_day(self.zone.day_of(start) + 1)) }
+        if self.is_even() { behind } else { behind.min(self.zone.start_of_day(self.zone.day(start) + 1)) }
     }
 
     /// True where every step is as long as the others and begins at a multiple of its width since 1970.
@@ -192,7 +192,8 @@ fn offset(text: &str) -> Option<i32> {
         let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
         is_number.then(|| text.parse::<i32>().ok()).flatten()
     };
-    let (hours, minutes) = (number(hours)?, number(minutes)?);
+    let hours = number(hours)?;
+    let minutes = number(minutes)?;
     let is_offset = hours <= OFFSET_HOURS_MAX && minutes < 60;
     is_offset.then_some(sign * (hours * SECONDS_PER_HOUR + minutes * SECONDS_PER_MINUTE))
 }

@@ -1,30 +1,30 @@
 use super::*;
-use crate::whole_body::json_of;
+use crate::whole_body::response_json;
 use http::Request;
 
-fn access_of(table: fn(&Method, &str) -> Access, path: &str) -> Access {
+fn required_access(table: fn(&Method, &str) -> Access, path: &str) -> Access {
     table(&Method::GET, path)
 }
 
 #[test]
 fn health_and_the_page_ask_for_nothing_and_data_asks_for_a_scope() {
     for path in ["/", "/graph", "/ui/", "/ui/logs", "/ui/index.js", "/healthz", "/readyz", "/api/v1/openapi.json"] {
-        assert_eq!(access_of(web, path), Access::Open, "{path}");
+        assert_eq!(required_access(web, path), Access::Open, "{path}");
     }
     let pages = ["/api/v1/ingest", "/api/v1/collectors"];
     for path in ["/api/v1/logs/search", "/api/v1/logs/query", "/api/v1/logs/histogram"].into_iter().chain(pages) {
-        assert_eq!(access_of(web, path), Access::Needs(Scope::Query), "{path}");
+        assert_eq!(required_access(web, path), Access::Needs(Scope::Query), "{path}");
     }
-    assert_eq!(access_of(web, "/metrics"), Access::Needs(Scope::Admin), "it names all tenants");
-    assert_eq!(access_of(web, "/api/v1/logs/delete"), Access::Needs(Scope::Admin), "who searches may not delete");
-    assert_eq!(access_of(otlp, "/v1/logs"), Access::Needs(Scope::Ingest));
-    assert_eq!(access_of(otlp, "/grpc.health.v1.Health/Check"), Access::Open);
+    assert_eq!(required_access(web, "/metrics"), Access::Needs(Scope::Admin), "it names all tenants");
+    assert_eq!(required_access(web, "/api/v1/logs/delete"), Access::Needs(Scope::Admin), "who searches may not delete");
+    assert_eq!(required_access(otlp, "/v1/logs"), Access::Needs(Scope::Ingest));
+    assert_eq!(required_access(otlp, "/grpc.health.v1.Health/Check"), Access::Open);
 }
 
 #[test]
 fn a_path_that_nobody_declared_is_closed_even_beside_a_declared_one() {
     for path in ["/api/v1/logs/search/", "/api/v1/logs/deleted", "/METRICS", "/healthz/x", "/metrics/x", ""] {
-        assert_eq!(access_of(web, path), Access::Denied, "{path}");
+        assert_eq!(required_access(web, path), Access::Denied, "{path}");
     }
 }
 
@@ -60,7 +60,7 @@ fn check(refusal: Refusal, status: u16, class: &str) {
     let response = refuse_on_web(&refusal, &parts);
     assert_eq!(response.status(), status, "{refusal:?}");
     assert_eq!(response.headers().contains_key(WWW_AUTHENTICATE), status == 401);
-    let body = json_of(response);
+    let body = response_json(response);
     assert_eq!(body["error"]["class"], class, "{body}");
     assert!(body["error"]["message"].as_str().is_some_and(|message| message.len() > 10), "{body}");
 }
@@ -90,19 +90,24 @@ fn grpc_and_otlp_below_another_path_hear_where_to_go() {
     for path in ["/outrigger/v1/logs", "/ui-proxy/v1/traces", "/v1/metrics/v1/metrics"] {
         let response = refuse(path, "application/json");
         assert_eq!(response.status(), 404);
-        let message = json_of(response)["error"]["message"].to_string();
+        let message = response_json(response)["error"]["message"].to_string();
         assert!(message.contains("4317") && message.contains("4318"), "{path}: {message}");
     }
     let response = refuse("/opentelemetry.proto.collector.logs.v1.LogsService/Export", "application/grpc");
     assert_eq!((response.status().as_u16(), response.headers()["grpc-status"].to_str().unwrap()), (200, "12"));
     assert!(response.headers()["grpc-message"].to_str().unwrap().contains("4317"));
-    assert!(json_of(refuse("/v1/log", "application/json"))["error"]["message"].to_string().contains("unknown path"));
+    assert!(
+        response_json(refuse("/v1/log", "application/json"))["error"]["message"].to_string().contains("unknown path")
+    );
     for (path, advice) in [
         ("/loki/loki/api/v1/push", "append that path"),
         ("/_bulk", "/elasticsearch"),
         ("/loki/loki/api/v1/labels", "must not end in"),
         ("/api/echo", "/tempo"),
     ] {
-        assert!(json_of(refuse(path, "application/json"))["error"]["message"].to_string().contains(advice), "{path}");
+        assert!(
+            response_json(refuse(path, "application/json"))["error"]["message"].to_string().contains(advice),
+            "{path}"
+        );
     }
 }

@@ -7,7 +7,7 @@ use basics::Disk;
 use bucket::Bucket;
 use pipeline::Telemetry;
 use record_store::PartId;
-use replication::{Adopted, Adoption, Fetched, Folder};
+use replication::{Adoption, AdoptionResult, FetchStats, Folder};
 use service::SystemClock;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -23,9 +23,10 @@ pub async fn adopt_into(
     is_forced: bool,
     disk: &Arc<dyn Disk>,
     dir: &Path,
-) -> Result<Adopted, CollectorError> {
+) -> Result<AdoptionResult, CollectorError> {
     let folder = &Folder::new(name).ok_or_else(|| CollectorError::Name { name: name.to_owned() })?;
-    let (bucket, clock) = (&open_client(config)?, &SystemClock::new());
+    let bucket = &open_client(config)?;
+    let clock = &SystemClock::new();
     bucket.probe().await?;
     Ok(Adoption { bucket, folder, disk, dir, clock, is_forced }.run().await?)
 }
@@ -39,9 +40,10 @@ pub async fn fetch_evicted(
     config: &BucketConfig,
     disk: &Arc<dyn Disk>,
     dir: &Path,
-) -> Result<(Fetched, Vec<String>), CollectorError> {
+) -> Result<(FetchStats, Vec<String>), CollectorError> {
     let config = &BucketConfig { name: None, ..config.clone() };
-    let (bucket, folder) = (open_client(config)?, publish::folder_of(config, &**disk, dir)?);
+    let bucket = open_client(config)?;
+    let folder = publish::open_folder(config, &**disk, dir)?;
     let mut others = bucket.folders(&replication::keys::collectors()).await?;
     others.retain(|name| **name != **folder.name());
     Ok((replication::fetch(&bucket, &folder, disk, dir).await?, others))
@@ -59,8 +61,9 @@ fn open_client(config: &BucketConfig) -> Result<Bucket, CollectorError> {
     Ok(Bucket::open(&config.settings()?, &|name| std::env::var(name).ok())?)
 }
 
-pub(super) fn log_adoption(folder: &Folder, adopted: &Adopted) {
-    let (collector, Adopted { parts, requests, lost_since, lost_objects }) = (&**folder.name(), adopted);
+pub(super) fn log_adoption(folder: &Folder, adopted: &AdoptionResult) {
+    let collector = &**folder.name();
+    let AdoptionResult { parts, requests, lost_since, lost_objects } = adopted;
     tracing::info!(collector, parts, requests, "collector restored from the bucket");
     if lost_since.is_some() || *lost_objects > 0 {
         tracing::warn!(

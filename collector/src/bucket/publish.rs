@@ -10,7 +10,7 @@ use service::ProcessContext;
 use std::path::Path;
 
 /// The folder of a data directory: that of the name it has published under, else of the configured name or the host name.
-pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> Result<Folder, CollectorError> {
+pub(super) fn open_folder(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> Result<Folder, CollectorError> {
     let name = match (replication::published_name(disk, dir)?, config.name.clone()) {
         (Some(known), Some(configured)) if known != configured => {
             return Err(CollectorError::Renamed { known, configured });
@@ -24,11 +24,12 @@ pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> R
 /// Finds the collector's folder. An empty data directory is restored from it if it exists: the machine was replaced.
 pub(crate) async fn prepare(open: &OpenBucket, context: &ProcessContext) -> Result<Folder, CollectorError> {
     let ProcessContext { disk, clock, data_dir: dir, .. } = context;
-    let folder = folder_of(&open.config, &**disk, dir)?;
+    let folder = open_folder(&open.config, &**disk, dir)?;
     if !replication::is_vacant(&**disk, dir) {
         return Ok(folder);
     }
-    let (bucket, clock) = (&open.bucket, &**clock);
+    let bucket = &open.bucket;
+    let clock = &**clock;
     let adoption = Adoption { bucket, folder: &folder, disk, dir, clock, is_forced: false };
     match adoption.run().await {
         Ok(adopted) => super::adopt::log_adoption(&folder, &adopted),
@@ -47,7 +48,8 @@ pub(crate) async fn connect(
     context: &ProcessContext,
 ) -> Result<(), CollectorError> {
     let data = published_data(components, context);
-    let publisher = Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings_of(&open.config))?;
+    let publisher =
+        Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings_from_config(&open.config))?;
     publisher.check().await?;
     components.publisher = Some(publisher);
     Ok(())
@@ -58,7 +60,7 @@ pub(crate) fn start_without_bucket(components: &Components, context: &ProcessCon
     Ok(replication::note_start_without_bucket(&published_data(components, context))?)
 }
 
-fn settings_of(config: &BucketConfig) -> PublisherSettings {
+fn settings_from_config(config: &BucketConfig) -> PublisherSettings {
     PublisherSettings {
         senders_wait: config.wait,
         log_interval: config.log_interval.0,

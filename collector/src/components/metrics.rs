@@ -10,7 +10,7 @@ use basics::{Clock, Disk};
 use engine::expiry::RetentionRules;
 use engine::retention::RetentionSettings;
 use live_series::{LiveSeries, LiveSeriesSettings};
-use maintenance::{MaintainedMetrics, Sealing, StorePlan};
+use maintenance::{MaintainedMetrics, SealPolicy, StorePlan};
 use metric_store::{MetricStore, MetricStoreSettings};
 use pipeline::{Ingest, Telemetry};
 use std::path::Path;
@@ -56,7 +56,7 @@ pub(crate) fn open(
     let ingest = admission.sibling(Telemetry::Metrics, settings.rules.clone());
     let ingest = Arc::new(ingest.limited_by(fleet.clone(), history.clone()));
     let store = Arc::new(MaintainedMetrics::new(fleet.clone(), history.clone(), ingest.consumer(), clock.clone()));
-    let sealing = Sealing::of_metrics(settings.memory_bytes);
+    let sealing = SealPolicy::for_metrics(settings.memory_bytes);
     let plan = StorePlan { store, log: ingest.consumer(), sealing, retention: settings.retention };
     Ok((MetricComponents { ingest, fleet, history }, plan))
 }

@@ -59,7 +59,8 @@ pub(super) type ChatError = (&'static str, String, &'static str);
 impl ChatConfig {
     /// The checked settings, or the errors in its address and in its body. No error shows the address.
     pub(super) fn settings(&self) -> Result<Chat, Vec<ChatError>> {
-        let (labels, repeat_interval) = (LabelSet::new(self.label_pairs().collect()), self.repeat_interval.0);
+        let labels = LabelSet::new(self.label_pairs().collect());
+        let repeat_interval = self.repeat_interval.0;
         let route = Route { labels, repeat_interval, send_resolved: self.send_resolved, ..Route::default() };
         match (self.url(), self.body()) {
             (Ok(url), Ok(body)) => Ok(Chat { url, body, route }),

@@ -75,22 +75,26 @@ impl ForwardConfig {
 
 /// Reports invalid or duplicate names, and invalid addresses.
 pub(super) fn check(all: &[ForwardConfig], check: &mut Check<'_>) {
-    for (index, one) in all.iter().enumerate() {
+    for (index, destination) in all.iter().enumerate() {
         let key = format!("{KEY}[{index}]");
-        let is_taken = all.iter().take(index).any(|earlier| earlier.name == one.name);
-        if is_taken || !super::bridges::is_name(&one.name) {
+        let is_taken = all.iter().take(index).any(|earlier| earlier.name == destination.name);
+        if is_taken || !super::bridges::is_name(&destination.name) {
             let what = if is_taken { "is used twice" } else { "is not a valid name" };
             check.refuse(
                 &[&format!("{key}.name")],
-                format!("{:?} {what}", one.name),
+                format!("{:?} {what}", destination.name),
                 "a unique name of letters, digits, - and _",
             );
         }
-        if !super::bridges::is_address(&one.endpoint) {
+        if !super::bridges::is_address(&destination.endpoint) {
             let allowed = "http://host:port or https://host:port, without a user";
-            check.refuse(&[&format!("{key}.endpoint")], format!("{:?} is not a valid address", one.endpoint), allowed);
+            check.refuse(
+                &[&format!("{key}.endpoint")],
+                format!("{:?} is not a valid address", destination.endpoint),
+                allowed,
+            );
         }
-        for tenant in one.tenants.iter().filter(|tenant| tenant.parse::<TenantName>().is_err()) {
+        for tenant in destination.tenants.iter().filter(|tenant| tenant.parse::<TenantName>().is_err()) {
             let allowed = "1 to 64 of a-z, 0-9, _ and -, beginning with a letter or digit";
             check.refuse(&[&format!("{key}.tenants")], format!("{tenant:?} is not a valid tenant name"), allowed);
         }

@@ -1,6 +1,6 @@
 //! The section `collector.mask`: secrets that are masked, and records that are dropped, before anything is written.
 
-use super::{check_tenants, tenants_of};
+use super::{check_tenants, tenant_names};
 use mask::{MaskRule, MaskRuleError, Preset};
 use pipeline::{DropRule, DropRuleError, MaskSettings, NamedRule, Signal};
 use schemars::JsonSchema;
@@ -130,7 +130,8 @@ impl MaskConfig {
             let key = format!("{KEY}.drop[{index}]");
             check_name(&rule.name, &key, &mut names, check);
             check_tenants(&rule.tenants, &key, check);
-            let (key, allowed) = (format!("{key}.query"), "a query without pipes, such as service:shop level:debug");
+            let key = format!("{key}.query");
+            let allowed = "a query without pipes, such as service:shop level:debug";
             match rule.compile() {
                 Ok(_) => {}
                 Err(DropRuleError::Syntax(error)) => {
@@ -144,7 +145,8 @@ impl MaskConfig {
 
     /// The compiled rules, if there are any.
     pub(super) fn settings(&self) -> Result<Option<MaskSettings>, InvalidMaskRule> {
-        let presets = Preset::ALL.into_iter().filter(|preset| self.presets.iter().any(|own| own.preset() == *preset));
+        let presets =
+            Preset::ALL.into_iter().filter(|preset| self.presets.iter().any(|candidate| candidate.preset() == *preset));
         let presets = presets.map(|preset| {
             named(preset.name(), &[], with_exceptions(MaskRule::new(&[preset], &[], &[]), &[&self.except]))
         });
@@ -223,8 +225,8 @@ fn with_exceptions(
     rule: Result<MaskRule, MaskRuleError>,
     all: &[&MaskExceptionsConfig],
 ) -> Result<MaskRule, MaskRuleError> {
-    let fields: Vec<&str> = all.iter().flat_map(|one| &one.fields).map(String::as_str).collect();
-    let values: Vec<&str> = all.iter().flat_map(|one| &one.values).map(String::as_str).collect();
+    let fields: Vec<&str> = all.iter().flat_map(|rule| &rule.fields).map(String::as_str).collect();
+    let values: Vec<&str> = all.iter().flat_map(|rule| &rule.values).map(String::as_str).collect();
     rule?.except(&fields, &values)
 }
 
@@ -250,5 +252,5 @@ fn check_name<'a>(name: &'a str, key: &str, taken: &mut Vec<&'a str>, check: &mu
 
 fn named<R>(name: &str, tenants: &[String], rule: Result<R, impl ToString>) -> Result<NamedRule<R>, InvalidMaskRule> {
     let rule = rule.map_err(|error| InvalidMaskRule { name: name.to_owned(), problem: error.to_string() })?;
-    Ok(NamedRule { name: name.into(), tenants: tenants_of(tenants), rule })
+    Ok(NamedRule { name: name.into(), tenants: tenant_names(tenants), rule })
 }

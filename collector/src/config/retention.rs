@@ -1,6 +1,6 @@
 //! The lists `retention_rules` of `collector.logs`, `collector.traces` and `collector.metrics`.
 
-use super::{check_tenants, tenants_of};
+use super::{check_tenants, tenant_names};
 use engine::expiry::RetentionRule;
 use model::Level;
 use schemars::JsonSchema;
@@ -65,7 +65,8 @@ pub struct TenantRetentionConfig {
 
 impl From<&TenantRetentionConfig> for RetentionRuleConfig {
     fn from(rule: &TenantRetentionConfig) -> RetentionRuleConfig {
-        let (tenants, retention) = (rule.tenants.clone(), rule.retention);
+        let tenants = rule.tenants.clone();
+        let retention = rule.retention;
         RetentionRuleConfig { tenants, services: Vec::new(), levels: Vec::new(), resource: BTreeMap::new(), retention }
     }
 }
@@ -73,7 +74,7 @@ impl From<&TenantRetentionConfig> for RetentionRuleConfig {
 impl RetentionRuleConfig {
     pub(super) fn settings(&self) -> RetentionRule {
         RetentionRule {
-            tenants: tenants_of(&self.tenants),
+            tenants: tenant_names(&self.tenants),
             services: self.services.clone(),
             levels: self.levels.iter().map(|level| level.level()).collect(),
             resource: self.resource.clone().into_iter().collect(),
@@ -83,11 +84,12 @@ impl RetentionRuleConfig {
 
     /// True when this rule obviously matches every record that `other` matches.
     fn covers(&self, other: &RetentionRuleConfig) -> bool {
-        fn includes<T: PartialEq>(own: &[T], other: &[T]) -> bool {
-            own.is_empty() || (!other.is_empty() && other.iter().all(|item| own.contains(item)))
+        fn includes<T: PartialEq>(values: &[T], other: &[T]) -> bool {
+            values.is_empty() || (!other.is_empty() && other.iter().all(|item| values.contains(item)))
         }
         let is_any = |pattern: &String| !pattern.is_empty() && pattern.bytes().all(|byte| byte == b'*');
-        let includes_attribute = |(key, own)| other.resource.get(key).is_some_and(|other| other == own || is_any(own));
+        let includes_attribute =
+            |(key, value)| other.resource.get(key).is_some_and(|other| other == value || is_any(value));
         includes(&self.tenants, &other.tenants)
             && (self.services.iter().any(is_any) || includes(&self.services, &other.services))
             && includes(&self.levels, &other.levels)
@@ -126,12 +128,12 @@ pub(super) fn check(section: &str, rules: &[RetentionRuleConfig], check: &mut Ch
                 format!("a condition; {section}.retention is the default"),
             );
         }
-        let is_before = |(place, earlier): &(usize, &RetentionRuleConfig)| {
-            !check.is_invalid(&key_of(*place)) && earlier.covers(rule)
+        let is_before = |(index, earlier): &(usize, &RetentionRuleConfig)| {
+            !check.is_invalid(&key_of(*index)) && earlier.covers(rule)
         };
-        if let Some((place, _)) = rules[..index].iter().enumerate().find(is_before) {
+        if let Some((index, _)) = rules[..index].iter().enumerate().find(is_before) {
             let message =
-                format!("the rule never applies, because retention_rules[{place}] matches all its records first");
+                format!("the rule never applies, because retention_rules[{index}] matches all its records first");
             check.refuse(&[&key], message, "narrower rules before wider ones");
         }
     }

@@ -106,8 +106,8 @@ impl Default for RulesConfig {
 impl RulesConfig {
     /// Rules may use the process's own metrics, although no caller can act as that tenant.
     fn tenant(&self) -> Option<TenantName> {
-        let own = TenantName::self_tenant();
-        if self.tenant == own.as_str() { Some(own) } else { self.tenant.parse().ok() }
+        let self_tenant = TenantName::self_tenant();
+        if self.tenant == self_tenant.as_str() { Some(self_tenant) } else { self.tenant.parse().ok() }
     }
 
     /// Settings that are valid, but probably keep alerts from firing or from being sent. Each begins with its key.

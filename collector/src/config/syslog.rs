@@ -60,7 +60,7 @@ impl SyslogConfig {
                 SyslogProtocol::Tls => SyslogTransport::Tls,
             },
             tenant: self.tenant.parse().unwrap_or_else(|_| TenantName::default_tenant()),
-            allowed: self.allow.iter().filter_map(|network| network_of(network)).collect(),
+            allowed: self.allow.iter().filter_map(|network| parse_network(network)).collect(),
             zone: self
                 .timezone
                 .as_deref()
@@ -72,24 +72,24 @@ impl SyslogConfig {
 
 /// Reports invalid values, and listeners that no sender could use.
 pub(super) fn check(all: &[SyslogConfig], check: &mut Check<'_>) {
-    for (index, one) in all.iter().enumerate() {
+    for (index, destination) in all.iter().enumerate() {
         let key = |name: &str| format!("{KEY}[{index}].{name}");
-        for network in one.allow.iter().filter(|network| network_of(network).is_none()) {
+        for network in destination.allow.iter().filter(|network| parse_network(network).is_none()) {
             let allowed = "an IP address, or a network such as 10.0.0.0/8";
             check.refuse(&[&key("allow")], format!("{network:?} is not a valid network"), allowed);
         }
-        if one.tenant.parse::<TenantName>().is_err() {
+        if destination.tenant.parse::<TenantName>().is_err() {
             let allowed = "1 to 64 of a-z, 0-9, _ and -, beginning with a letter or digit";
-            check.refuse(&[&key("tenant")], format!("{:?} is not a valid tenant name", one.tenant), allowed);
+            check.refuse(&[&key("tenant")], format!("{:?} is not a valid tenant name", destination.tenant), allowed);
         }
-        if let Some(name) = one.timezone.as_ref().filter(|name| Zone::parse(name).is_none()) {
+        if let Some(name) = destination.timezone.as_ref().filter(|name| Zone::parse(name).is_none()) {
             check.refuse(
                 &[&key("timezone")],
                 format!("{name:?} is not a time zone"),
                 "UTC, +09:00, or a name such as Asia/Seoul",
             );
         }
-        let is_tls = one.protocol == SyslogProtocol::Tls;
+        let is_tls = destination.protocol == SyslogProtocol::Tls;
         if is_tls && !check.is_written("tls.certificate_file") {
             check.refuse(
                 &[&key("protocol")],
@@ -97,9 +97,11 @@ pub(super) fn check(all: &[SyslogConfig], check: &mut Check<'_>) {
                 "`tls` together with tls.certificate_file and tls.key_file",
             );
         }
-        let is_local = one.listen.resolve().iter().flatten().all(|address| address.ip().to_canonical().is_loopback());
-        if !is_local && one.allow.is_empty() && !(is_tls && check.is_written("security.client_certificates")) {
-            let message = format!("{} is reachable from the network, but no sender there is allowed", one.listen);
+        let is_local =
+            destination.listen.resolve().iter().flatten().all(|address| address.ip().to_canonical().is_loopback());
+        if !is_local && destination.allow.is_empty() && !(is_tls && check.is_written("security.client_certificates")) {
+            let message =
+                format!("{} is reachable from the network, but no sender there is allowed", destination.listen);
             let allowed = "a listener with a line such as `allow: [10.0.0.0/8]`, since syslog has no tokens";
             check.refuse(&[&key("listen")], message, allowed);
         }
@@ -107,7 +109,7 @@ pub(super) fn check(all: &[SyslogConfig], check: &mut Check<'_>) {
 }
 
 /// Reads `10.0.0.0/8`, or one address.
-fn network_of(text: &str) -> Option<IpRange> {
+fn parse_network(text: &str) -> Option<IpRange> {
     let (address, prefix) = text.split_once('/').map_or((text, None), |(address, prefix)| (address, Some(prefix)));
     let address: IpAddr = address.parse().ok()?;
     prefix.map_or_else(|| IpRange::new(address, address), |prefix| IpRange::network(address, prefix.parse().ok()?))

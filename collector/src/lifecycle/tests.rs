@@ -23,7 +23,8 @@ const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
 fn context(dir: &Path) -> ProcessContext {
-    let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
+    let budget = MemoryBudget::new(GIB);
+    let registry = Registry::new();
     ProcessContext {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
@@ -57,11 +58,12 @@ async fn started(dir: &Path) -> Collector {
 }
 
 async fn send(address: SocketAddr) -> std::io::Result<HttpResponse> {
-    let post = move || {
+    spawn_blocking(move || {
         let headers = [("content-type", "application/json")];
         HttpConnection::connect(address, DEADLINE)?.request("POST", "/v1/logs", &headers, ONE_RECORD.as_bytes())
-    };
-    spawn_blocking(post).await.unwrap()
+    })
+    .await
+    .unwrap()
 }
 
 async fn ask(address: SocketAddr, path: &'static str) -> HttpResponse {
@@ -218,7 +220,8 @@ async fn a_port_that_is_taken_is_named_and_nothing_is_left_behind() {
 async fn readiness_says_no_while_the_collector_stops() {
     let dir = tempfile::tempdir().unwrap();
     let collector = started(dir.path()).await;
-    let (web, health) = (collector.addresses().web, collector.health.clone());
+    let web = collector.addresses().web;
+    let health = collector.health.clone();
     health.wait_for("collector", "stopping");
     let response = ask(web, "/readyz").await;
     assert_eq!(response.status, 503);
@@ -247,7 +250,8 @@ mod suite_proofs {
         let collector = started(dir.path()).await;
         let body = Arc::new(long_request());
         for _ in 0..LONG_REQUESTS {
-            let (address, body) = (collector.addresses().otlp_http, body.clone());
+            let address = collector.addresses().otlp_http;
+            let body = body.clone();
             let post = move || {
                 let headers = [("content-type", "application/json")];
                 HttpConnection::connect(address, DEADLINE).unwrap().request(
@@ -264,7 +268,8 @@ mod suite_proofs {
         // More often than a replay may fail before its segment is passed over as poisonous.
         for _ in 0..5 {
             let collector = started(dir.path()).await;
-            let (log, store) = (collector.components.log.clone(), collector.components.logs.store.clone());
+            let log = collector.components.log.clone();
+            let store = collector.components.logs.store.clone();
             stopped_whole(collector).await;
             let pipeline::ReplayProgress { replayed_entries: position, entries: end, .. } = log.replay_progress();
             interrupted += usize::from(position < end);

@@ -47,7 +47,7 @@ fn an_account_is_shown_with_its_reasons() {
             stored: 6,
             rejected: [("too_old", 3)].into(),
             in_flight: 1,
-            refused: [("memory", pipeline::Refused { requests: 2, bytes: 900 })].into(),
+            refused: [("memory", pipeline::RefusalCounts { requests: 2, bytes: 900 })].into(),
             retries: 4,
             ..AccountView::default()
         };

@@ -1,5 +1,5 @@
 use super::*;
-use crate::whole_body::json_of;
+use crate::whole_body::response_json;
 
 fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
     ReadinessFacts {
@@ -15,19 +15,19 @@ fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
 
 #[test]
 fn a_collector_that_replays_takes_requests_and_says_that_responses_are_not_whole() {
-    let response = answer(&facts(&[]));
+    let response = respond(&facts(&[]));
     assert_eq!(response.status(), 200);
     let want = json!({
         "status": "degraded",
         "degraded": { "replay": "the write-ahead log is still being replayed; query results are incomplete until it finishes" },
         "replay": { "is_replaying": true, "replayed_entries": 40, "entries": 100 },
     });
-    assert_eq!(json_of(response), want);
+    assert_eq!(response_json(response), want);
 }
 
 #[test]
 fn a_disk_without_room_is_reported_before_the_first_request_is_refused() {
-    let status = |free_bytes| json_of(answer(&ReadinessFacts { is_replaying: false, free_bytes, ..facts(&[]) }));
+    let status = |free_bytes| response_json(respond(&ReadinessFacts { is_replaying: false, free_bytes, ..facts(&[]) }));
     let full = status(Some(3 * MIB));
     assert_eq!(full["status"], "degraded");
     assert!(full["degraded"]["disk"].as_str().unwrap().starts_with("only 3 MiB free"), "{full}");
@@ -37,10 +37,10 @@ fn a_disk_without_room_is_reported_before_the_first_request_is_refused() {
 
 #[test]
 fn whoever_waits_hears_for_what_and_when_to_ask_again() {
-    let response = answer(&facts(&[("collector", "stopping"), ("wal", "disk_full: no room")]));
+    let response = respond(&facts(&[("collector", "stopping"), ("wal", "disk_full: no room")]));
     assert_eq!(response.status(), 503);
     assert_eq!(response.headers().get(RETRY_AFTER).unwrap(), "1");
-    let body = json_of(response);
+    let body = response_json(response);
     assert_eq!(body["waiting_for"], json!({ "collector": "stopping", "wal": "disk_full: no room" }));
     assert_eq!(body["replay"]["entries"], 100);
 }

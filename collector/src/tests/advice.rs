@@ -7,11 +7,15 @@ use serde_json::{Value, json};
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
 fn attributes(pairs: &Value) -> Value {
-    let attribute = |(key, value): (&String, &Value)| {
-        let value = if value.is_string() { json!({ "stringValue": value }) } else { json!({ "intValue": value }) };
-        json!({ "key": key, "value": value })
-    };
-    pairs.as_object().unwrap().iter().map(attribute).collect()
+    pairs
+        .as_object()
+        .unwrap()
+        .iter()
+        .map(|(key, value)| {
+            let value = if value.is_string() { json!({ "stringValue": value }) } else { json!({ "intValue": value }) };
+            json!({ "key": key, "value": value })
+        })
+        .collect()
 }
 
 fn nanos(ago_ms: i64) -> String {
@@ -30,9 +34,9 @@ async fn send_logs(collector: &Harness, service: &str, count: usize, record: Val
     send(collector, "/v1/logs", &json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [scope] }] })).await;
 }
 
-async fn send_spans(collector: &Harness, resource: Value, own: Value) {
+async fn send_spans(collector: &Harness, resource: Value, own_attributes: Value) {
     let span = |number: u8| {
-        json!({ "traceId": TRACE, "spanId": format!("{number:016x}"), "name": "GET", "kind": 2, "attributes": attributes(&own),
+        json!({ "traceId": TRACE, "spanId": format!("{number:016x}"), "name": "GET", "kind": 2, "attributes": attributes(&own_attributes),
                 "startTimeUnixNano": nanos(9_000), "endTimeUnixNano": nanos(8_000) })
     };
     let scope = json!({ "spans": (1..=20).map(span).collect::<Value>() });
@@ -47,8 +51,12 @@ async fn send_metric(collector: &Harness, metric: Value) {
 }
 
 fn problems(advice: &Value) -> Vec<String> {
-    let line = |one: &Value| format!("{} {} {}", one["problem"], one["service"], one["count"]).replace('"', "");
-    advice.as_array().unwrap().iter().map(line).collect()
+    advice
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|entry| format!("{} {} {}", entry["problem"], entry["service"], entry["count"]).replace('"', ""))
+        .collect()
 }
 
 async fn advice(collector: &Harness) -> Vec<String> {
@@ -65,7 +73,8 @@ async fn why(collector: &Harness, signal: &str, query: &str) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_sender_is_told_what_it_lacks_and_an_empty_search_hears_what_may_be_its_reason() {
     let collector = Harness::start();
-    let (info, traced) = (json!({ "severityNumber": 9 }), json!({ "severityNumber": 9, "traceId": TRACE }));
+    let info = json!({ "severityNumber": 9 });
+    let traced = json!({ "severityNumber": 9, "traceId": TRACE });
     send_logs(&collector, "", 5, info.clone()).await;
     send_logs(&collector, "tiny", 3, json!({})).await;
     send_logs(&collector, "batch", 20, json!({})).await;
@@ -166,11 +175,19 @@ async fn a_metric_that_is_requested_by_its_scraped_name_points_to_the_name_it_ha
 /// Moves the times of recorded exports by the same amount.
 fn shift(json: &mut Value, by: i64) {
     match json {
-        Value::Array(items) => items.iter_mut().for_each(|item| shift(item, by)),
-        Value::Object(fields) => fields.iter_mut().for_each(|(key, value)| match key.ends_with("UnixNano") {
-            true => *value = (value.as_str().unwrap().parse::<i64>().unwrap() + by).to_string().into(),
-            false => shift(value, by),
-        }),
+        Value::Array(items) => {
+            for item in items.iter_mut() {
+                shift(item, by);
+            }
+        }
+        Value::Object(fields) => {
+            for (key, value) in fields.iter_mut() {
+                match key.ends_with("UnixNano") {
+                    true => *value = (value.as_str().unwrap().parse::<i64>().unwrap() + by).to_string().into(),
+                    false => shift(value, by),
+                }
+            }
+        }
         _ => {}
     }
 }
@@ -185,7 +202,8 @@ async fn recorded_senders_of_misleading_data_are_named() {
         ("exponential-zeros", "metrics", "coarse_histogram worker 0"),
         ("pg-pools", "metrics", "negative_connections web 0"),
     ] {
-        let (collector, by) = (Harness::start(), (now_ms() - RECORDED_MS) * 1_000_000);
+        let collector = Harness::start();
+        let by = (now_ms() - RECORDED_MS) * 1_000_000;
         let path = format!("{}/../tests/real-input/recorded/{name}.{signal}.jsonl", env!("CARGO_MANIFEST_DIR"));
         for (number, line) in std::fs::read_to_string(path).unwrap().lines().enumerate() {
             if number == 1 && name != "pg-pools" {

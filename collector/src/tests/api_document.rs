@@ -108,12 +108,13 @@ fn steady(key: &str, value: &Value) -> Value {
 
 /// A stream or lines, line by line.
 fn steady_lines(text: &str) -> Vec<Value> {
-    let line = |line: &str| match line.strip_prefix("data: ").unwrap_or(line) {
-        json if json.starts_with('{') => steady("", &serde_json::from_str(json).unwrap()),
-        id if id.starts_with("id: ") => json!("id"),
-        other => json!(other),
-    };
-    text.lines().map(line).collect()
+    text.lines()
+        .map(|line| match line.strip_prefix("data: ").unwrap_or(line) {
+            json if json.starts_with('{') => steady("", &serde_json::from_str(json).unwrap()),
+            id if id.starts_with("id: ") => json!("id"),
+            other => json!(other),
+        })
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,7 +123,8 @@ async fn every_example_is_answered_as_it_says() {
     let (_, document) = collector.get("/api/v1/openapi.json").await;
     let disk = collector.record("disk").await;
     let id = disk["id"].as_str().unwrap();
-    let (mut checked, mut wrong) = (0, String::new());
+    let mut checked = 0;
+    let mut wrong = String::new();
     let mut seen_paths = std::collections::BTreeSet::new();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for operation in methods.as_object().unwrap().values() {

@@ -167,12 +167,11 @@ fn attributes(pairs: &Value) -> Value {
 }
 
 /// Sends lines of services, a second apart, each with these attributes.
-async fn send_lines(sender: &Sender, lines: &[(&str, &str)], own: &Value) {
+async fn send_lines(sender: &Sender, lines: &[(&str, &str)], extra: &Value) {
     let of_line = |(second, (service, line)): (i64, &(&str, &str))| {
         let time =
             (sender.base_seconds * 1_000 + second * 1_000 / i64::try_from(lines.len() / 10 + 1).unwrap()) * 1_000_000;
-        let record =
-            json!({ "timeUnixNano": time.to_string(), "body": { "stringValue": line }, "attributes": attributes(own) });
+        let record = json!({ "timeUnixNano": time.to_string(), "body": { "stringValue": line }, "attributes": attributes(extra) });
         let resource = attributes(&json!({ "service.name": service, "host.name": "a" }));
         json!({ "resource": { "attributes": resource }, "scopeLogs": [{ "logRecords": [record] }] })
     };
@@ -182,20 +181,22 @@ async fn send_lines(sender: &Sender, lines: &[(&str, &str)], own: &Value) {
 }
 
 async fn logql(sender: &Sender, query: &str) -> Result<String, String> {
-    let (start, end, is_metric) = (sender.base_seconds, sender.base_seconds + 10, !query.starts_with('{'));
+    let start = sender.base_seconds;
+    let end = sender.base_seconds + 10;
+    let is_metric = !query.starts_with('{');
     let path = if is_metric { format!("query?time={end}") } else { format!("query_range?start={start}&end={end}") };
     let found = ask(sender, &format!("/loki/api/v1/{path}&query={}", encoded(query))).await?["data"]["result"].take();
     if is_metric {
-        let shown = |one: &Value| {
-            let labels = one["metric"].as_object().unwrap().iter().map(|(name, value)| (name.clone(), text(value)));
-            series(labels, &one["value"][1])
+        let shown = |value: &Value| {
+            let labels = value["metric"].as_object().unwrap().iter().map(|(name, value)| (name.clone(), text(value)));
+            series(labels, &value["value"][1])
         };
         return Ok(list(&found).map(shown).collect::<Vec<_>>().join(", "));
     }
     let mut lines: Vec<_> = list(&found).flat_map(|stream| list(&stream["values"])).collect();
     lines.sort_by_key(|line| text(&line[0]));
     let shown = |line: &Value| match LINES.iter().position(|(_, sent)| line[1] == *sent) {
-        Some(place) => (place + 1).to_string(),
+        Some(location) => (location + 1).to_string(),
         None => text(&line[1]),
     };
     Ok(lines.into_iter().map(shown).collect::<Vec<_>>().join(" "))
@@ -250,13 +251,14 @@ async fn a_rare_level_is_offered_and_a_cut_list_of_values_says_so() {
 
 /// Two traces: `a` calls `b` and `d`, and `b` the failing `c`. A second later `e` calls `f`, `g` and `h`.
 async fn send_traces(sender: &Sender) {
-    let span = |name: &str, (service, kind), ids, (start, millis), own: Value| {
+    let span = |name: &str, (service, kind), ids, (start, millis), extra: Value| {
         let mut span = sender.span(service, kind, ids, start, millis);
-        (span["name"], span["attributes"]) = (name.into(), attributes(&own));
+        span["name"] = name.into();
+        span["attributes"] = attributes(&extra);
         span
     };
-    let own = json!({ "region": "us", "used": 8, "limit": 5, "tags": ["coral", "teal"], "my key": "x" });
-    let mut root = span("a", ("shop", SERVER), (1, 1, 0), (1_000, 100), own);
+    let extra = json!({ "region": "us", "used": 8, "limit": 5, "tags": ["coral", "teal"], "my key": "x" });
+    let mut root = span("a", ("shop", SERVER), (1, 1, 0), (1_000, 100), extra);
     root["status"] = json!({ "code": 1 });
     let mut failed = span("c", ("pay", SERVER), (1, 3, 2), (1_020, 40), json!({ "http.status_code": 500 }));
     failed["status"] = json!({ "code": 2, "message": "too late" });
@@ -285,13 +287,14 @@ async fn traceql(sender: &Sender, query: &str) -> Result<String, String> {
         let found = ask(sender, &format!("/tempo/api/metrics/query?{rest}")).await?;
         let label =
             |label: &Value| (text(&label["key"]), text(label["value"].as_object().unwrap().values().next().unwrap()));
-        list(&found["series"]).map(|one| series(list(&one["labels"]).map(label), &one["value"])).collect()
+        list(&found["series"]).map(|entry| series(list(&entry["labels"]).map(label), &entry["value"])).collect()
     } else {
-        let names = |trace: &Value| {
-            let spans = list(&trace["spanSets"]).flat_map(|set| list(&set["spans"]));
-            spans.map(|span| text(&span["name"])).collect::<Vec<_>>().join(" ")
-        };
-        list(&ask(sender, &format!("/tempo/api/search?{rest}")).await?["traces"]).map(names).collect()
+        list(&ask(sender, &format!("/tempo/api/search?{rest}")).await?["traces"])
+            .map(|trace| {
+                let spans = list(&trace["spanSets"]).flat_map(|set| list(&set["spans"]));
+                spans.map(|span| text(&span["name"])).collect::<Vec<_>>().join(" ")
+            })
+            .collect()
     };
     Ok(shown.join(", "))
 }
@@ -300,30 +303,32 @@ async fn traceql(sender: &Sender, query: &str) -> Result<String, String> {
 async fn each_construct_of_traceql_gives_its_result_or_is_refused_by_name() {
     let sender = Sender::start();
     send_traces(&sender).await;
-    let check = async || {
-        check_table("## TraceQL\n", TRACEQL, async |query| traceql(&sender, query).await).await;
-        for (ours, count) in
-            [("tags=coral", 1), ("tags in (red, teal)", 2), ("tags:* NOT tags=coral", 1), ("tags=cora", 0)]
-        {
-            let found = sender.get(&format!("/api/v1/spans/search?q={}", encoded(ours))).await;
-            assert_eq!(list(&found["records"]).count(), count, "{ours}");
-        }
-    };
-    sender.check(check).await;
+    sender
+        .check(async || {
+            check_table("## TraceQL\n", TRACEQL, async |query| traceql(&sender, query).await).await;
+            for (ours, count) in
+                [("tags=coral", 1), ("tags in (red, teal)", 2), ("tags:* NOT tags=coral", 1), ("tags=cora", 0)]
+            {
+                let found = sender.get(&format!("/api/v1/spans/search?q={}", encoded(ours))).await;
+                assert_eq!(list(&found["records"]).count(), count, "{ours}");
+            }
+        })
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn traceql_treats_lists_events_lines_and_durations_alike_in_every_place() {
     let sender = Sender::start();
     let event = |kind: &str, number: u8| json!({ "name": kind, "attributes": attributes(&json!({ "n": number })) });
-    let (mut one, mut two) =
-        (sender.span("one", SERVER, (1, 1, 0), 1_000, 100), sender.span("two", SERVER, (2, 1, 0), 2_000, 100));
+    let mut single = sender.span("one", SERVER, (1, 1, 0), 1_000, 100);
+    let mut two = sender.span("two", SERVER, (2, 1, 0), 2_000, 100);
     let (evens, odds): (Vec<u32>, Vec<u32>) = (0..20_000).partition(|number| number % 2 == 0);
-    one["attributes"] =
+    single["attributes"] =
         attributes(&json!({ "a": evens, "b": odds, "c": ["x", "7", 4], "text": "l1\nl2", "d": 2_000_000_000, "x": 4 }));
-    (one["events"], two["events"]) = (json!([event("T", 3)]), json!([event("T", 3), event("U", 4)]));
+    single["events"] = json!([event("T", 3)]);
+    two["events"] = json!([event("T", 3), event("U", 4)]);
     two["status"] = json!({ "code": 2, "message": "boom" });
-    sender.send(&[one, two]).await;
+    sender.send(&[single, two]).await;
     for (query, wanted) in [
         ("{ span.a != span.b && span.a > span.b && span.a < span.b && span.c = span.a && span.b = span.c }", "one"),
         (r#"{ span.text =~ ".*l2" && span.x -2^2 = 0 }"#, "one"),
@@ -341,7 +346,8 @@ async fn traceql_treats_lists_events_lines_and_durations_alike_in_every_place() 
 async fn a_span_counts_in_the_step_in_which_it_began() {
     let sender = Sender::start();
     send_traces(&sender).await;
-    let (start, query) = (sender.base_seconds, encoded("{ kind = client } | rate()"));
+    let start = sender.base_seconds;
+    let query = encoded("{ kind = client } | rate()");
     let found =
         sender.get(&format!("/tempo/api/metrics/query_range?start={start}&end={}&step=1s&q={query}", start + 4)).await;
     let sample =

@@ -77,7 +77,8 @@ impl Past {
             logs.observed_time_unix_nano.push(0);
             logs.severity.push(9);
         }
-        let (fleet, history) = (self.fleet(), &self.collector.components.metrics.history);
+        let fleet = self.fleet();
+        let history = &self.collector.components.metrics.history;
         let arrival = Arrival { tenant: TenantId::DEFAULT, received: self.time(self.now), is_replayed: false };
         fleet.advance(fleet.next(), || {
             fleet.count_spans(arrival, &spans, &mut |write| history.write(arrival.tenant, |sink| write(sink)));
@@ -89,7 +90,9 @@ impl Past {
     fn run(&mut self, seconds: i64, delay: Option<i64>) {
         for _ in 0..seconds {
             self.now += 1;
-            if let Some(delay) = delay.filter(|_| self.now % 5 == 0) {
+            if let Some(delay) = delay
+                && self.now % 5 == 0
+            {
                 self.send(self.now - delay - 5..self.now - delay, 10);
             }
             if self.now % 15 == 7 {
@@ -120,7 +123,8 @@ impl Past {
     }
 
     async fn chart(&self, query: &str, seconds: Range<i64>, step: i64) -> Vec<f64> {
-        let (start, end) = (self.begin + seconds.start, self.begin + seconds.end);
+        let start = self.begin + seconds.start;
+        let end = self.begin + seconds.end;
         let series = self.ask(query, &format!("query_range?start={start}&end={end}&step={step}")).await;
         let points = series["values"].as_array().unwrap_or_else(|| panic!("{query} has no values"));
         assert_eq!(i64::try_from(points.len()).unwrap(), (end - start) / step + 1, "{query} has gaps");
@@ -149,8 +153,8 @@ impl Past {
     }
 
     fn scraped_calls(&self) -> u64 {
-        let (mut scrape, mut text) =
-            (self.fleet().scrape(TenantId::DEFAULT, Format::Text, None, self.time(self.now)), Vec::new());
+        let mut scrape = self.fleet().scrape(TenantId::DEFAULT, Format::Text, None, self.time(self.now));
+        let mut text = Vec::new();
         while scrape.step(&mut text) {}
         let text = String::from_utf8(text).unwrap();
         let line = text.lines().find(|line| line.starts_with(CALLS) && line.contains("cart"));
@@ -223,7 +227,8 @@ async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap()
         past.seal();
     }
     assert_eq!(past.scraped_calls(), past.requests - 1_200);
-    let (history, mut merges) = (&past.collector.components.metrics.history, 0);
+    let history = &past.collector.components.metrics.history;
+    let mut merges = 0;
     while let MergeOutcome::Merged(_) = history.lifecycle().merge(past.time(3 * DAY), &|| false).unwrap() {
         merges += 1;
     }
@@ -236,8 +241,8 @@ async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap()
 async fn the_outage_of_the_collector_is_filled_and_totals_continue_after_it() {
     let mut past = Past::new();
     past.run(600, Some(0));
-    let (fleet, history) =
-        (past.collector.components.metrics.fleet.clone(), past.collector.components.metrics.history.clone());
+    let fleet = past.collector.components.metrics.fleet.clone();
+    let history = past.collector.components.metrics.history.clone();
     past.seal();
     fleet.restore(&history.read_newest().unwrap().unwrap()).unwrap();
     past.now += 900;

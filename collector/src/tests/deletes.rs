@@ -49,21 +49,21 @@ async fn deleted_records_are_in_no_response_in_head_and_parts_and_after_a_kill()
     );
     assert!(deleted["oldest"].as_str().unwrap() <= deleted["newest"].as_str().unwrap());
     send_as(&collector, caller(), &["anna comes after the delete"]).await;
-    let look = async |collector: &Harness| {
+    let check = async |collector: &Harness| {
         collector.wait_until_stored().await;
         assert_eq!(counts(collector, "anna").await, [1; 4], "only what was stored before goes");
         assert_eq!(counts(collector, "bob").await, [2; 4]);
         assert_eq!(collector.account().await["stored"], 6, "what was stored stays counted");
     };
-    look(&collector).await;
+    check(&collector).await;
     let copy = Harness::open(collector.setup().copied());
-    look(&copy).await;
+    check(&copy).await;
     drop(copy);
     assert!(collector.store().freeze());
     collector.store().seal().unwrap();
-    look(&collector).await;
+    check(&collector).await;
     let collector = Harness::open(collector.stop());
-    look(&collector).await;
+    check(&collector).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Full};
-use maintenance::{Maintenance, Sealing};
+use maintenance::{Maintenance, SealPolicy};
 use opentelemetry_proto::tonic::collector::logs::v1::{ExportLogsServiceRequest, ExportLogsServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value::Value};
 use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs};
@@ -44,19 +44,19 @@ pub(super) struct Harness {
 /// What a collector is opened with. Clones share the disk or the directory.
 #[derive(Clone)]
 pub(super) struct Setup {
-    pub(super) place: Place,
+    pub(super) location: Location,
     pub(super) memory_bytes: u64,
     pub(super) wal_budget_bytes: u64,
     pub(super) metrics: live_series::LiveSeriesSettings,
     pub(super) ingest: IngestSettings,
     pub(super) api: QuerySettings,
     /// Nothing is sealed but by [`Harness::seal`].
-    pub(super) sealing: Sealing,
+    pub(super) sealing: SealPolicy,
 }
 
 /// Where the data is stored.
 #[derive(Clone)]
-pub(super) enum Place {
+pub(super) enum Location {
     Directory(Arc<tempfile::TempDir>),
     /// A disk in memory that can be made to fail.
     Faulty(FaultyDisk),
@@ -65,42 +65,42 @@ pub(super) enum Place {
 impl Default for Setup {
     fn default() -> Setup {
         Setup {
-            place: Place::Directory(Arc::new(tempfile::tempdir().unwrap())),
+            location: Location::Directory(Arc::new(tempfile::tempdir().unwrap())),
             memory_bytes: GIB,
             wal_budget_bytes: 64 * MIB,
             metrics: live_series::LiveSeriesSettings::default(),
             ingest: IngestSettings::default(),
             api: api_settings(),
-            sealing: Sealing::default(),
+            sealing: SealPolicy::default(),
         }
     }
 }
 
 impl Setup {
     pub(super) fn on(disk: &FaultyDisk) -> Setup {
-        Setup { place: Place::Faulty(disk.clone()), ..Setup::default() }
+        Setup { location: Location::Faulty(disk.clone()), ..Setup::default() }
     }
 
     /// This setup on a file-by-file copy of the directory as it is now: what a killed process would leave.
     pub(super) fn copied(&self) -> Setup {
-        let Place::Directory(from) = &self.place else { panic!("a faulty disk is copied by itself") };
+        let Location::Directory(from) = &self.location else { panic!("a faulty disk is copied by itself") };
         let to = tempfile::tempdir().unwrap();
         copy_dir(from.path(), to.path());
-        Setup { place: Place::Directory(Arc::new(to)), ..self.clone() }
+        Setup { location: Location::Directory(Arc::new(to)), ..self.clone() }
     }
 
     /// The directory of the data.
     pub(super) fn dir(&self) -> &Path {
-        match &self.place {
-            Place::Directory(dir) => dir.path(),
-            Place::Faulty(_) => Path::new("/data"),
+        match &self.location {
+            Location::Directory(dir) => dir.path(),
+            Location::Faulty(_) => Path::new("/data"),
         }
     }
 
     fn disk(&self) -> Arc<dyn Disk> {
-        match &self.place {
-            Place::Directory(_) => Arc::new(OsDisk),
-            Place::Faulty(disk) => Arc::new(disk.clone()),
+        match &self.location {
+            Location::Directory(_) => Arc::new(OsDisk),
+            Location::Faulty(disk) => Arc::new(disk.clone()),
         }
     }
 }
@@ -192,7 +192,9 @@ impl Harness {
     }
 
     pub(super) fn begin_replay(&self) {
-        self.start_of_replay.iter().for_each(|start| start.try_send(()).unwrap());
+        for start in self.start_of_replay.iter() {
+            start.try_send(()).unwrap();
+        }
     }
 
     /// What it was opened with; opening that again is a restart.
@@ -331,15 +333,16 @@ impl Harness {
     /// What stores the process's own metrics, which are those of `registry`.
     pub(super) fn own_metrics(&self, registry: Registry) -> OwnMetrics {
         let MetricComponents { fleet, history, ingest, .. } = self.components.metrics.clone();
-        let (clock, instance) = (Arc::new(SystemClock::new()), "here".to_owned());
+        let clock = Arc::new(SystemClock::new());
+        let instance = "here".to_owned();
         OwnMetrics { registry, fleet, history, ingest, rules: self.components.book.clone(), clock, instance }
     }
 
     /// Has the process see to it that its own metrics can be saved, and waits until they can.
     pub(super) fn move_log_of_metrics(&self) {
-        let own = self.own_metrics(Registry::new());
-        own.move_log();
-        eventually("the log of metrics has moved", || own.fleet.next() > own.history.sealed());
+        let self_metrics = self.own_metrics(Registry::new());
+        self_metrics.move_log();
+        eventually("the log of metrics has moved", || self_metrics.fleet.next() > self_metrics.history.sealed());
     }
 
     /// Moves all records into parts.
@@ -428,17 +431,17 @@ impl Harness {
         let sum = |value: &serde_json::Value| -> u64 {
             value.as_object().map_or(0, |map| map.values().filter_map(serde_json::Value::as_u64).sum())
         };
-        let mut own = serde_json::Value::Null;
+        let mut own_account = serde_json::Value::Null;
         for account in page["accounts"].as_array_mut().unwrap() {
             let count = |name: &str| account[name].as_u64().unwrap();
             let placed = count("stored") + sum(&account["rejected"]) + sum(&account["dropped"]) + count("in_flight");
             assert_eq!(count("received"), placed, "{account}");
             assert_eq!(account["is_balanced"], true);
             if account["tenant"] == "default" {
-                own = account.take();
+                own_account = account.take();
             }
         }
-        own
+        own_account
     }
 
     /// Waits for the records of all tenants.
@@ -446,7 +449,7 @@ impl Harness {
         eventually_async("no record is in flight", async || {
             let view = self.components.logs.ingest.ledger().view();
             let (_, response) = self.get("/api/v1/logs/search?limit=1").await;
-            let is_stored = view.values().all(|account| account.in_flight + account.doubtful == 0);
+            let is_stored = view.values().all(|account| account.in_flight + account.maybe_duplicate == 0);
             if is_stored && response["cut_short"].is_null() { Ok(()) } else { Err(view) }
         })
         .await;

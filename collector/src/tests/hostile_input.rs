@@ -3,10 +3,10 @@
 use super::harness::{EXPORT, Harness, JSON, PROTOBUF, TestResponse, encoded_request, grpc_frame, gzip, post, record};
 use basics::MIB;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// What the whole of a small attack may take. Reading, decompressing and surveying run on the thread that is measured.
 const ATTACK_BYTES_MAX: u64 = 32 * MIB;
@@ -38,22 +38,22 @@ impl Attack {
     }
 
     #[track_caller]
-    fn answer(&self, send: impl Future<Output = TestResponse>) -> TestResponse {
-        let (answer, taken) = measure(|| self.runtime.block_on(send));
+    fn respond(&self, send: impl Future<Output = TestResponse>) -> TestResponse {
+        let (response, taken) = measure(|| self.runtime.block_on(send));
         assert!(taken.peak_bytes <= ATTACK_BYTES_MAX, "{taken:?}");
-        answer
+        response
     }
 
     /// Sends a body over HTTP: its status.
     #[track_caller]
     fn http(&self, kind: &str, coding: &str, body: Vec<u8>) -> TestResponse {
-        self.answer(self.collector.post(&[("content-type", kind), ("content-encoding", coding)], body))
+        self.respond(self.collector.post(&[("content-type", kind), ("content-encoding", coding)], body))
     }
 
     /// Sends a message over gRPC: its status.
     #[track_caller]
     fn grpc(&self, message: &[u8], encoding: Option<&str>) -> String {
-        self.answer(self.collector.export(message, encoding)).grpc_status().to_owned()
+        self.respond(self.collector.export(message, encoding)).grpc_status().to_owned()
     }
 
     /// Others are served, and nothing stays reserved but what the store holds of them.
@@ -110,15 +110,15 @@ fn lengths_that_lie_are_invalid_and_reserve_nothing() {
         let mut frame = grpc_frame(b"", false).to_vec();
         frame[1..5].copy_from_slice(&length.to_be_bytes());
         let request = post(EXPORT, &[("content-type", "application/grpc")], frame);
-        assert_eq!(attack.answer(attack.collector.otlp(request)).grpc_status(), "3", "{length} bytes are claimed");
+        assert_eq!(attack.respond(attack.collector.otlp(request)).grpc_status(), "3", "{length} bytes are claimed");
     }
     let frame = [&[0, 0xff, 0xff, 0xff, 0xff][..], b"x"].concat();
     let request = post(EXPORT, &[("content-type", "application/grpc")], frame);
-    assert_eq!(attack.answer(attack.collector.otlp(request)).grpc_status(), "8");
+    assert_eq!(attack.respond(attack.collector.otlp(request)).grpc_status(), "8");
     let claims = [("content-type", PROTOBUF), ("content-length", "66000000")];
-    assert_eq!(attack.answer(attack.collector.post(&claims, "x")).status, 400);
+    assert_eq!(attack.respond(attack.collector.post(&claims, "x")).status, 400);
     let claims = [("content-type", PROTOBUF), ("content-length", "68000000")];
-    assert_eq!(attack.answer(attack.collector.post(&claims, "x")).status, 413);
+    assert_eq!(attack.respond(attack.collector.post(&claims, "x")).status, 413);
     attack.end();
 }
 

@@ -40,9 +40,9 @@ async fn counts_of_other_tenants_are_for_admin() {
     collector.seal_head();
     let (_, all) = collector.get("/api/v1/ingest").await;
     assert_eq!((&all["parts"]["records"], all["wal"].is_object()), (&json!(2), true), "{all}");
-    let own = TokenHolder::new(&[Scope::Query]).caller;
-    let other = Caller { tenant: "other".parse().unwrap(), ..own.clone() };
-    for (caller, records) in [(own, 2), (other, 0)] {
+    let caller = TokenHolder::new(&[Scope::Query]).caller;
+    let other = Caller { tenant: "other".parse().unwrap(), ..caller.clone() };
+    for (caller, records) in [(caller, 2), (other, 0)] {
         let (status, page) = collector.get_as(caller, "/api/v1/ingest").await;
         assert_eq!(status, 200);
         assert!(page["wal"].is_null(), "{page}");
@@ -86,13 +86,13 @@ async fn a_search_says_cut_short_until_the_replay_is_done() {
 
 /// An error is answered with its place in the text, and with what may be meant.
 #[track_caller]
-fn check_error(response: &(StatusCode, Value), query: &str, place: &str, suggestion: Option<&str>) {
+fn check_error(response: &(StatusCode, Value), query: &str, location: &str, suggestion: Option<&str>) {
     let (status, body) = response;
     assert_eq!(status.as_u16(), 400, "{body}");
     let error = &body["error"];
     assert_eq!((&error["class"], &error["parameter"]), (&json!("invalid"), &json!("q")), "{error}");
     let end = |name: &str| usize::try_from(error["span"][name].as_u64().unwrap()).unwrap();
-    assert_eq!(&query[end("start")..end("end")], place, "{error}");
+    assert_eq!(&query[end("start")..end("end")], location, "{error}");
     assert_eq!(error.get("suggestion").and_then(Value::as_str), suggestion, "{error}");
     assert!(!error["message"].as_str().unwrap().is_empty());
 }
@@ -100,7 +100,7 @@ fn check_error(response: &(StatusCode, Value), query: &str, place: &str, suggest
 #[tokio::test(flavor = "multi_thread")]
 async fn an_invalid_query_is_answered_with_its_place_and_a_suggestion() {
     let collector = Harness::start();
-    for (query, place, suggestion) in [
+    for (query, location, suggestion) in [
         ("검색 level:eror", "eror", Some("error")),
         ("a \"never closed", "\"never closed", Some("\"never closed\"")),
         ("code:[400 TO", "[400 TO", None),
@@ -110,7 +110,7 @@ async fn an_invalid_query_is_answered_with_its_place_and_a_suggestion() {
         let histogram = collector.get(&format!("/api/v1/logs/histogram?q={}", encoded(query))).await;
         assert_eq!(search, histogram);
         let suggestion = suggestion.or(search.1["error"]["suggestion"].as_str());
-        check_error(&search, query, place, suggestion);
+        check_error(&search, query, location, suggestion);
         let posted = collector.search_by_post(&json!({ "q": query })).await;
         assert_eq!(posted, search);
     }

@@ -20,7 +20,8 @@ async fn send(collector: &Harness, job: &str, is_delta: bool, start_ms: i64, num
     let (first, temporality) = if is_delta { (number, 1) } else { (0, 2) };
     let count: u64 = GROWTH[first..=number].iter().sum();
     let data = |mut point: Value| {
-        (point["startTimeUnixNano"], point["timeUnixNano"]) = (time(first).into(), time(number + 1).into());
+        point["startTimeUnixNano"] = time(first).into();
+        point["timeUnixNano"] = time(number + 1).into();
         json!({ "aggregationTemporality": temporality, "dataPoints": [point] })
     };
     let mut sum = data(json!({ "asInt": count }));
@@ -39,7 +40,8 @@ async fn send(collector: &Harness, job: &str, is_delta: bool, start_ms: i64, num
 
 /// The values at the end of each interval from the fourth on.
 async fn values(collector: &Harness, query: &str, start_ms: i64) -> Vec<f64> {
-    let (first, last) = (start_ms / 1_000 + 120, start_ms / 1_000 + 330);
+    let first = start_ms / 1_000 + 120;
+    let last = start_ms / 1_000 + 330;
     let target = format!("/api/v1/query_range?start={first}&end={last}&step=30&query={}", encoded(query));
     let (status, found) = collector.get(&target).await;
     assert_eq!(status, 200, "{found}");
@@ -69,7 +71,7 @@ async fn counters_and_histograms_have_the_same_rates_in_any_order_and_at_any_del
             .map(|growth| (mean(growth) / 30.0 * share * 1e3).round() / 1e3)
             .collect()
     };
-    for place in ["memory", "parts"] {
+    for location in ["memory", "parts"] {
         collector.wait_until_stored().await;
         let mut wrong = Vec::new();
         for (job, start_ms, is_delta) in &jobs {
@@ -81,14 +83,14 @@ async fn counters_and_histograms_have_the_same_rates_in_any_order_and_at_any_del
             ] {
                 let query = query.replace("JOB", &format!("job={job:?}"));
                 let found = values(&collector, &query, *start_ms).await;
-                wrong.extend((found != wanted).then(|| format!("{query} in {place}: {found:?}, not {wanted:?}")));
+                wrong.extend((found != wanted).then(|| format!("{query} in {location}: {found:?}, not {wanted:?}")));
             }
             // The first point counts too.
             let query = format!(
                 "max_over_time(orders_total{{job={job:?}}}[1h]) - min_over_time(orders_total{{job={job:?}}}[1h])"
             );
             let all = values(&collector, &query, *start_ms).await.pop();
-            wrong.extend((all != Some(375.0)).then(|| format!("{query} in {place}: {all:?}")));
+            wrong.extend((all != Some(375.0)).then(|| format!("{query} in {location}: {all:?}")));
         }
         assert!(wrong.is_empty(), "{}", wrong.join("\n"));
         collector.save_metrics();
@@ -111,14 +113,14 @@ async fn deltas_without_start_times_have_the_same_rates_in_any_order() {
             assert_eq!(response.status.as_u16(), 200);
         }
     }
-    for place in ["memory", "parts"] {
+    for location in ["memory", "parts"] {
         collector.wait_until_stored().await;
         for query in ["rate(orders_total{order='#'}[90s])", "increase(orders_total{order='#'}[10m])"] {
             let punctual = values(&collector, &query.replace('#', "punctual"), start_ms).await;
             assert_eq!(punctual.len(), 8);
             for (order, _) in ORDERS {
                 let query = query.replace('#', order);
-                assert_eq!(values(&collector, &query, start_ms).await, punctual, "{query} in {place}");
+                assert_eq!(values(&collector, &query, start_ms).await, punctual, "{query} in {location}");
             }
         }
         collector.save_metrics();

@@ -7,14 +7,17 @@ use serde_json::{Value, json};
 /// Four JSON lines of the stream `{app="a"}`, with three levels and four traces. One has an exception.
 async fn pushed(metadata: impl Fn(&str) -> Value) -> Sender {
     let sender = Sender::start();
-    let entry = |(number, level): (u32, &str)| {
-        let mut line = json!({ "level": level, "msg": "paid", "trace_id": trace_id(0xabc0 + number) });
-        if level == "error" {
-            line["err"] = json!({ "type": "Error", "message": "no", "stack": "Error: no\n    at pay (/app/a.js:1:2)" });
-        }
-        json!([format!("{}00000000{number}", sender.base_seconds), line.to_string(), metadata(level)])
-    };
-    let values: Value = (1..).zip(["info", "warn", "error", "info"]).map(entry).collect();
+    let values: Value = (1..)
+        .zip(["info", "warn", "error", "info"])
+        .map(|(number, level)| {
+            let mut line = json!({ "level": level, "msg": "paid", "trace_id": trace_id(0xabc0 + number) });
+            if level == "error" {
+                line["err"] =
+                    json!({ "type": "Error", "message": "no", "stack": "Error: no\n    at pay (/app/a.js:1:2)" });
+            }
+            json!([format!("{}00000000{number}", sender.base_seconds), line.to_string(), metadata(level)])
+        })
+        .collect();
     let body = json!({ "streams": [{ "stream": { "app": "a" }, "values": values }] }).to_string();
     let response = sender.collector.otlp(post("/loki/api/v1/push", &[("content-type", JSON)], body)).await;
     assert_eq!(response.status, 204);

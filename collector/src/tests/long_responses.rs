@@ -33,20 +33,20 @@ struct Stream {
 type Event = (String, Option<String>, Value);
 
 impl Stream {
-    fn of(response: Response<ResponseBody>) -> Stream {
+    fn new(response: Response<ResponseBody>) -> Stream {
         assert_eq!(response.status(), 200);
         assert_eq!(response.headers()["content-type"], "text/event-stream");
         Stream { body: response.into_body(), rest: String::new() }
     }
 
     async fn open(collector: &Harness, path: &str) -> Stream {
-        Stream::of(timeout(DEADLINE, collector.get_unread(path)).await.expect("the stream begins"))
+        Stream::new(timeout(DEADLINE, collector.get_unread(path)).await.expect("the stream begins"))
     }
 
     /// Goes on behind an event.
     async fn reopen(collector: &Harness, path: &str, id: &str) -> Stream {
         let response = collector.get_with(path, "last-event-id", id);
-        Stream::of(timeout(DEADLINE, response).await.expect("the stream begins"))
+        Stream::new(timeout(DEADLINE, response).await.expect("the stream begins"))
     }
 
     /// The next event; `None` when the stream has ended.
@@ -238,15 +238,18 @@ async fn an_export_has_the_records_of_the_search_in_its_order_and_form() {
     let mut got = lines(&collector.get_text("/api/v1/logs/export?q=export&limit=7").await);
     assert_eq!(got.pop().unwrap()["summary"]["records"], 7);
     assert_eq!(got, want[..7]);
-    let place = want[9]["id"].as_str().unwrap();
-    let mut got = lines(&collector.get_text(&format!("/api/v1/logs/export?q=export&cursor={place}")).await);
+    let location = want[9]["id"].as_str().unwrap();
+    let mut got = lines(&collector.get_text(&format!("/api/v1/logs/export?q=export&cursor={location}")).await);
     got.pop();
     assert_eq!(got, want[10..]);
 }
 
 /// Rows of CSV, read by the letter of RFC 4180.
 fn rows(text: &str) -> Vec<Vec<String>> {
-    let (mut rows, mut row, mut field, mut is_quoted) = (Vec::new(), Vec::new(), String::new(), false);
+    let mut rows = Vec::new();
+    let mut row = Vec::new();
+    let mut field = String::new();
+    let mut is_quoted = false;
     let mut characters = text.chars().peekable();
     while let Some(next) = characters.next() {
         match next {
@@ -356,7 +359,7 @@ async fn the_tail_ends_when_its_token_goes() {
     let collector = Harness::start();
     let kim = TokenHolder::new(&[Scope::Query]);
     let response = collector.get_unread_as(kim.caller.clone(), "/api/v1/logs/tail?q=tick").await;
-    let mut stream = Stream::of(response).begun().await;
+    let mut stream = Stream::new(response).begun().await;
     send_bodies(&collector, ["tick 1".to_owned()]).await;
     assert_eq!(stream.bodies(1).await, ["tick 1"]);
     kim.revoke();

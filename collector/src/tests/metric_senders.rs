@@ -15,7 +15,8 @@ fn now() -> u64 {
 
 /// The request with every time that it holds set to now, in the unit that it is in.
 fn sent_now(request: &[u8]) -> Vec<u8> {
-    let (mut sent, mut at) = (request.to_vec(), 0);
+    let mut sent = request.to_vec();
+    let mut at = 0;
     while let Some(word) = sent.get(at..at + 8) {
         let time = u64::from_le_bytes(word.try_into().unwrap());
         if let Some(unit) = [1, 1_000].into_iter().find(|unit| SENT.contains(&time.saturating_mul(*unit))) {
@@ -58,7 +59,9 @@ async fn javascript_has_the_names_of_other_languages_and_what_is_no_number_is_no
     let request = include_str!("metric_senders/javascript.json");
     let mut pieces = request.split("UnixNano\":\"");
     let mut sent = pieces.next().unwrap().to_owned();
-    pieces.for_each(|piece| sent.push_str(&format!("UnixNano\":\"{}{}", now(), &piece[19..])));
+    for piece in pieces {
+        sent.push_str(&format!("UnixNano\":\"{}{}", now(), &piece[19..]));
+    }
     let wanted = [
         "pool_big_ratio{SOURCE} 100000000000000000000",
         "pool_usage_ratio{SOURCE} 0.5",

@@ -11,7 +11,7 @@ use opentelemetry_proto::tonic::metrics::v1::{
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use prost::Message;
 use testkit::eventually_async;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 const EXPORT: &str = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
 
@@ -104,7 +104,7 @@ async fn sums_go_on_where_they_were_after_a_power_cut_with_and_without_a_snapsho
         if round % 2 == 1 {
             collector.save_metrics();
         }
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         let setup = collector.stop();
         disk.start_again();
         collector = Harness::open(setup);

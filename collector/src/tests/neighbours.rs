@@ -18,9 +18,9 @@ fn greedy() -> Caller {
 }
 
 /// A body of which some bytes come, and never the end.
-struct Unfinished(Option<Bytes>);
+struct UnfinishedBody(Option<Bytes>);
 
-impl Body for Unfinished {
+impl Body for UnfinishedBody {
     type Data = Bytes;
     type Error = Infallible;
 
@@ -29,9 +29,9 @@ impl Body for Unfinished {
     }
 }
 
-fn unfinished(path: &str, content_type: &str, bytes: usize) -> Request<Unfinished> {
+fn unfinished(path: &str, content_type: &str, bytes: usize) -> Request<UnfinishedBody> {
     let request = Request::post(path).header("content-type", content_type).extension(greedy());
-    request.body(Unfinished(Some(vec![b' '; bytes].into()))).unwrap()
+    request.body(UnfinishedBody(Some(vec![b' '; bytes].into()))).unwrap()
 }
 
 /// Runs a request until it waits.
@@ -97,7 +97,8 @@ async fn forms_marks_and_error_messages_have_limits() {
 #[tokio::test(flavor = "multi_thread")]
 async fn regular_expressions_of_searches_are_charged() {
     let collector = Harness::with_memory(32 * MIB);
-    let (large, parsing) = (r"/\w{8}/ ".repeat(8), format!("*{}", r" | parse regex /(?P<a>\w{8})/".repeat(8)));
+    let large = r"/\w{8}/ ".repeat(8);
+    let parsing = format!("*{}", r" | parse regex /(?P<a>\w{8})/".repeat(8));
     for (route, text) in [("search", &large), ("histogram", &large), ("tail", &large), ("query", &parsing)] {
         let response = collector.get_unread(&format!("/api/v1/logs/{route}?q={}", encoded(text))).await;
         assert_eq!(response.status(), 503, "{route}");

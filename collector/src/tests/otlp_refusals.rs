@@ -293,8 +293,8 @@ fn with_scopes(scopes: &[Scope]) -> Caller {
 async fn who_may_not_send_is_told_so_and_gets_nothing_in() {
     let collector = Harness::start();
     let message = encoded_request(vec![record("forbidden")]);
-    let own = Caller { tenant: TenantName::self_tenant(), ..with_scopes(&[Scope::Ingest]) };
-    for caller in [Some(with_scopes(&[Scope::Query])), Some(own), None] {
+    let caller = Caller { tenant: TenantName::self_tenant(), ..with_scopes(&[Scope::Ingest]) };
+    for caller in [Some(with_scopes(&[Scope::Query])), Some(caller), None] {
         let headers = [("content-type", "application/grpc")];
         let grpc = collector.otlp_as(caller.clone(), post(EXPORT, &headers, grpc_frame(&message, false))).await;
         check_grpc(&grpc, 7, false);

@@ -1,7 +1,7 @@
 //! A store that is behind slows its senders, and turns them away before memory is full.
 
 use super::harness::{Harness, PROTOBUF, Setup, encoded_request, record};
-use maintenance::Sealing;
+use maintenance::SealPolicy;
 use serde_json::json;
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ async fn send(collector: &Harness, body: &str) -> super::harness::TestResponse {
 
 /// A collector whose first head waits to be sealed, and whose next one is full.
 async fn behind() -> Harness {
-    let sealing = Sealing { head_bytes: SMALL, ..Sealing::default() };
+    let sealing = SealPolicy { head_bytes: SMALL, ..SealPolicy::default() };
     let collector = Harness::open(Setup { sealing, ..Setup::default() });
     assert_eq!(send(&collector, "first").await.status, 200);
     collector.wait_until_stored().await;

@@ -4,7 +4,7 @@ use super::harness::{Harness, JSON, Setup, caller, post};
 use serde_json::{Value, json};
 use service::Caller;
 use testkit::eventually_async;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 const MINUTE_MS: i64 = 60_000;
 
@@ -80,7 +80,7 @@ async fn series_that_are_written_here_are_there_after_power_cuts_before_and_afte
             if round % 2 == 1 {
                 collector.save_metrics();
             }
-            disk.cut_power(Unsynced::Lost);
+            disk.cut_power(UnsyncedFate::Lost);
             let setup = collector.stop();
             disk.start_again();
             collector = Harness::open(setup);
@@ -109,7 +109,8 @@ async fn a_bad_sample_is_reported_and_costs_no_other() {
 #[tokio::test(flavor = "multi_thread")]
 async fn responses_have_the_frame_that_grafana_reads() {
     let collector = Harness::start();
-    let (now, name) = (now_ms(), ("__name__", "orders_total"));
+    let now = now_ms();
+    let name = ("__name__", "orders_total");
     let samples: Vec<(i64, f64)> =
         (0..5).map(|minute| (now - (5 - minute) * MINUTE_MS, minute as f64 * 60.0)).collect();
     for job in ["cart", "stock"] {

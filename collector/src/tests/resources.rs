@@ -8,11 +8,13 @@ const UUID: &str = "8223ebcb-43fa-453d-9daa-368a8a3d94d1";
 
 /// One point of a gauge. `resource` is written as `key=value key=value`.
 fn gauge(resource: &str, name: &str, value: usize, time_ms: i64) -> Value {
-    let attribute = |pair: &str| {
-        let (key, text) = pair.split_once('=').unwrap();
-        json!({ "key": key, "value": { "stringValue": text } })
-    };
-    let attributes: Vec<Value> = resource.split_whitespace().map(attribute).collect();
+    let attributes: Vec<Value> = resource
+        .split_whitespace()
+        .map(|pair| {
+            let (key, text) = pair.split_once('=').unwrap();
+            json!({ "key": key, "value": { "stringValue": text } })
+        })
+        .collect();
     let point = json!({ "asInt": value, "timeUnixNano": format!("{time_ms}000000") });
     let metric = json!({ "name": name, "gauge": { "dataPoints": [point] } });
     json!({ "resource": { "attributes": attributes }, "scopeMetrics": [{ "metrics": [metric] }] })
@@ -98,8 +100,8 @@ async fn whatever_tells_resources_apart_keeps_their_series_apart_in_any_order() 
             assert_eq!(results(&collector, &format!("case{case}"), &[]).await, ["1", "2", "3"], "{resource}");
         }
         assert_eq!(advice(&collector).await, [Value::Null; 0]);
-        let (_, answer) = collector.get(&format!("/api/v1/series?match[]={}", encoded("{__name__=~'case.+'}"))).await;
-        answers.push(answer);
+        let (_, response) = collector.get(&format!("/api/v1/series?match[]={}", encoded("{__name__=~'case.+'}"))).await;
+        answers.push(response);
     }
     assert_eq!(answers[0], answers[1]);
 }

@@ -13,7 +13,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use testkit::eventually_async;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -62,7 +62,8 @@ async fn send_variously(collector: &Harness) {
 async fn a_stopped_collector_finds_everything_again_as_it_was() {
     let collector = Harness::start();
     send_variously(&collector).await;
-    let (before, mut account) = (everything(&collector).await, collector.account().await);
+    let before = everything(&collector).await;
+    let mut account = collector.account().await;
     assert_eq!((before.len(), &account["stored"], &account["received"]), (9, &9.into(), &16.into()));
     let collector = Harness::open(collector.stop());
     assert_eq!(everything(&collector).await, before, "times, sequences, streams and values");
@@ -108,7 +109,8 @@ fn times_found(found: &[Value]) -> BTreeMap<String, u32> {
 /// Under load, takes what a crash would leave at some moments, and opens each: all that was acknowledged before the
 /// moment is there once, nothing is there twice.
 async fn check_crashes(collector: &Harness, moments: u32, leave: impl Fn(u32) -> Setup) {
-    let (is_over, acknowledged) = (AtomicBool::new(false), Mutex::new(Vec::new()));
+    let is_over = AtomicBool::new(false);
+    let acknowledged = Mutex::new(Vec::new());
     let senders = async {
         tokio::join!(
             send_until(collector, "a", &is_over, &acknowledged),
@@ -151,7 +153,7 @@ async fn a_power_cut_in_the_middle_of_requests_loses_and_doubles_nothing() {
     let collector = Harness::open(Setup::on(&disk));
     check_crashes(&collector, 9, |moment| {
         let copy = disk.copy();
-        copy.cut_power([Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot][moment as usize % 3]);
+        copy.cut_power([UnsyncedFate::Lost, UnsyncedFate::Kept, UnsyncedFate::ByLot][moment as usize % 3]);
         Setup::on(&copy)
     })
     .await;
@@ -199,8 +201,8 @@ async fn a_damaged_entry_is_counted_and_the_others_are_served() {
     let mut is_damaged = false;
     for path in segments(setup.dir()) {
         let mut bytes = std::fs::read(&path).unwrap_or_default();
-        if let Some(place) = bytes.windows(8).position(|bytes| bytes == b"entry 17") {
-            bytes[place + 7] ^= 1;
+        if let Some(index) = bytes.windows(8).position(|bytes| bytes == b"entry 17") {
+            bytes[index + 7] ^= 1;
             std::fs::write(&path, bytes).unwrap();
             is_damaged = true;
         }

@@ -6,7 +6,7 @@ use service::{Caller, Proof, Scope, Scopes};
 
 const VIEWS: &str = "/api/v1/views";
 
-fn of_tenant(name: &str, scope: Scope) -> Caller {
+fn tenant_caller(name: &str, scope: Scope) -> Caller {
     Caller { tenant: name.parse().unwrap(), scopes: Scopes::from_iter([scope]), proof: Proof::Token, ..caller() }
 }
 
@@ -35,9 +35,9 @@ async fn a_view_is_saved_replaced_renamed_and_deleted_for_all_of_a_tenant() {
 
     let collector = Harness::open(collector.stop());
     assert_eq!(collector.get(VIEWS).await.1, json!({ "views": [view("payment", "/ui/traces")] }));
-    let (status, other) = collector.get_as(of_tenant("other", Scope::Query), VIEWS).await;
+    let (status, other) = collector.get_as(tenant_caller("other", Scope::Query), VIEWS).await;
     assert_eq!((status.as_u16(), other), (200, json!({ "views": [] })));
-    assert_eq!(collector.get_as(of_tenant("default", Scope::Ingest), VIEWS).await.0, 403);
+    assert_eq!(collector.get_as(tenant_caller("default", Scope::Ingest), VIEWS).await.0, 403);
 
     assert_eq!(collector.delete(&format!("{VIEWS}?name=payment")).await, (200, json!({ "views": [] })));
     assert_eq!(collector.delete(&format!("{VIEWS}?name=payment")).await.0, 404);

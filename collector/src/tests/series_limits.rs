@@ -26,13 +26,14 @@ impl Form {
     /// Sends a point of value 1 for each id. Returns how many the response calls dropped.
     async fn send(self, collector: &Harness, ids: Range<u32>, time_ms: i64) -> u64 {
         let points = |fields: Value| -> Vec<Value> {
-            let point = |id: u32| {
-                let mut point = fields.clone();
-                point["timeUnixNano"] = format!("{time_ms}000000").into();
-                point["attributes"] = json!([{ "key": "id", "value": { "intValue": id } }]);
-                point
-            };
-            ids.clone().map(point).collect()
+            ids.clone()
+                .map(|id| {
+                    let mut point = fields.clone();
+                    point["timeUnixNano"] = format!("{time_ms}000000").into();
+                    point["attributes"] = json!([{ "key": "id", "value": { "intValue": id } }]);
+                    point
+                })
+                .collect()
         };
         let metric = match self {
             Form::Gauge => json!({ "name": "g", "gauge": { "dataPoints": points(json!({ "asInt": 1 })) } }),
@@ -44,8 +45,8 @@ impl Form {
                 json!({ "name": "g", "histogram": { "aggregationTemporality": 2, "dataPoints": points } })
             }
             Form::RemoteWrite => {
-                let one = |id: u32| series(&[("__name__", "g"), ("id", &id.to_string())], &[(time_ms, 1.0)]);
-                let (status, message) = write(collector, &ids.flat_map(one).collect::<Vec<u8>>()).await;
+                let gauge = |id: u32| series(&[("__name__", "g"), ("id", &id.to_string())], &[(time_ms, 1.0)]);
+                let (status, message) = write(collector, &ids.flat_map(gauge).collect::<Vec<u8>>()).await;
                 assert_eq!(status, if message.is_empty() { 204 } else { 400 }, "{message}");
                 return message.split(' ').next().unwrap().parse().unwrap_or(0);
             }
@@ -79,7 +80,8 @@ fn with_series_max(series_max: u32, setup: Setup) -> Setup {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_deltas() {
     for (form, total, series) in [(Form::Gauge, 100, 10), (Form::Delta, 150, 100)] {
-        let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
+        let collector = Harness::start();
+        let time_ms = now_ms() - 10_000;
         form.send(&collector, 0..50, time_ms).await;
         collector.wait_until_stored().await;
         collector.save_metrics();
@@ -92,7 +94,8 @@ async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_d
 #[tokio::test(flavor = "multi_thread")]
 async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_reported() {
     for form in Form::ALL {
-        let (collector, time_ms) = (Harness::with_memory(SMALL_BYTES), now_ms());
+        let collector = Harness::with_memory(SMALL_BYTES);
+        let time_ms = now_ms();
         let mut told = 0;
         for first in (0..4_000).step_by(200) {
             told += form.send(&collector, first..first + 200, time_ms).await;
@@ -107,7 +110,8 @@ async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_rep
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
-    let (mut collector, time_ms) = (Harness::open(with_series_max(150, Setup::default())), now_ms());
+    let mut collector = Harness::open(with_series_max(150, Setup::default()));
+    let time_ms = now_ms();
     for _ in 0..2 {
         for (ids, dropped) in [(0..100, 0), (50..250, 100), (50..250, 100), (0..150, 0), (149..151, 1)] {
             assert_eq!(Form::Gauge.send(&collector, ids, time_ms).await, dropped);
@@ -119,7 +123,8 @@ async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn points_that_are_acknowledged_during_a_replay_are_kept_whatever_the_limit() {
-    let (collector, time_ms) = (Harness::start(), now_ms());
+    let collector = Harness::start();
+    let time_ms = now_ms();
     Form::Gauge.send(&collector, 0..50, time_ms).await;
     let collector = Harness::open_held(with_series_max(10, collector.stop()));
     assert_eq!(Form::Gauge.send(&collector, 50..100, time_ms).await, 0);
@@ -129,7 +134,8 @@ async fn points_that_are_acknowledged_during_a_replay_are_kept_whatever_the_limi
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_delta_that_is_reported_as_dropped_is_in_no_total() {
-    let (collector, time_ms) = (Harness::with_memory(SMALL_BYTES), now_ms() - 600_000);
+    let collector = Harness::with_memory(SMALL_BYTES);
+    let time_ms = now_ms() - 600_000;
     // Remote write fills the history, and leaves the table of newest values empty.
     for first in (1_000..5_000).step_by(200) {
         Form::RemoteWrite.send(&collector, first..first + 200, time_ms).await;
@@ -214,7 +220,8 @@ mod suite_proofs {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
         for form in Form::ALL {
-            let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
+            let collector = Harness::start();
+            let time_ms = now_ms() - 10_000;
             for (ids, later_ms) in [(0..1_000, 0), (1_000..5_000, 0), (0..1_000, 1_000)] {
                 assert_eq!(form.send(&collector, ids, time_ms + later_ms).await, 0);
             }

@@ -16,7 +16,9 @@ fn with(mut span: Value, key: &str, value: &Value) -> Value {
 async fn shop() -> Sender {
     let sender = Sender::start();
     let trace = |number: u32| {
-        let (start, millis, fails) = (i64::from(number) * 1_000, i64::from(number) * 10, number.is_multiple_of(5));
+        let start = i64::from(number) * 1_000;
+        let millis = i64::from(number) * 10;
+        let fails = number.is_multiple_of(5);
         let attributes = json!([
             { "key": "http.route", "value": { "stringValue": format!("/Items/{}", number % 3) } },
             { "key": "http.status_code", "value": { "intValue": if fails { "500" } else { "200" } } },
@@ -66,13 +68,13 @@ async fn a_selector_finds_the_traces_of_the_same_search_in_our_language() {
             let tempo = &shop.get(&format!("/tempo/api/search?limit=7&q={}", encoded(selector))).await["traces"];
             let ours = &shop.get(&format!("/api/v1/traces/search?limit=7&q={}", encoded(ours))).await["traces"];
             assert_ne!(ours, &json!([]), "{selector}");
-            for (theirs, own) in [
+            for (theirs, own_ours) in [
                 ("/traceID", "/trace_id"),
                 ("/rootServiceName", "/root/service"),
                 ("/startTimeUnixNano", "/time_unix_nano"),
                 ("/spanSets/0/matched", "/matched"),
             ] {
-                assert_eq!(each(tempo, theirs), each(ours, own), "{selector}");
+                assert_eq!(each(tempo, theirs), each(ours, own_ours), "{selector}");
             }
         }
     };
@@ -82,7 +84,8 @@ async fn a_selector_finds_the_traces_of_the_same_search_in_our_language() {
 #[tokio::test(flavor = "multi_thread")]
 async fn conditions_on_whole_traces_tags_and_durations_find_the_newest_that_meet_them() {
     let shop = shop().await;
-    let (q, tags) = (|text| format!("q={}", encoded(text)), |text| format!("tags={}", encoded(text)));
+    let q = |text| format!("q={}", encoded(text));
+    let tags = |text| format!("tags={}", encoded(text));
     let range = format!("start={}&end={}", shop.base_seconds + 3, shop.base_seconds + 5);
     let check = async || {
         for (parameters, wanted) in [
@@ -289,11 +292,12 @@ async fn a_negation_needs_its_attribute_and_one_event_that_differs() {
         span
     };
     sender.send(&[span(1, &[true], &["retry"]), span(2, &[false], &["retry", "done"]), span(3, &[], &[])]).await;
-    let check = async || {
-        for query in ["{ !span.hit }", r#"{ event:name != "retry" }"#, "{ event.try != 1 }"] {
-            let found = sender.get(&format!("/tempo/api/search?q={}", encoded(query))).await;
-            assert_eq!(each(&found["traces"], "/traceID"), json!([trace_id(2)]), "{query}");
-        }
-    };
-    sender.check(check).await;
+    sender
+        .check(async || {
+            for query in ["{ !span.hit }", r#"{ event:name != "retry" }"#, "{ event.try != 1 }"] {
+                let found = sender.get(&format!("/tempo/api/search?q={}", encoded(query))).await;
+                assert_eq!(each(&found["traces"], "/traceID"), json!([trace_id(2)]), "{query}");
+            }
+        })
+        .await;
 }

@@ -74,8 +74,8 @@ pub(super) fn each(list: &Value, pointer: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_api_shows_copies_once_and_a_shared_id_as_two_spans() {
     let sender = Sender::start();
-    let (call, response) =
-        (sender.span("shop", CLIENT, (1, 1, 0), 0, 90), sender.span("pay", SERVER, (1, 1, 0), 5, 80));
+    let call = sender.span("shop", CLIENT, (1, 1, 0), 0, 90);
+    let response = sender.span("pay", SERVER, (1, 1, 0), 5, 80);
     sender.send(&[call, response.clone()]).await;
     sender.send(&[response, sender.span("pay", CLIENT, (1, 2, 1), 10, 20)]).await;
     let id = trace_id(1);
@@ -108,8 +108,8 @@ async fn every_api_names_a_wrong_clock_and_keeps_the_times() {
         let native = sender.get(&format!("/api/v1/traces/{id}")).await;
         let skews = json!([{ "service": "stock", "offset_nano": -5_000_000_000i64, "message": WARNING }]);
         assert_eq!(each(&native["spans"], "/time_unix_nano"), each(&json!(spans), "/startTimeUnixNano"));
-        let (listed, journey) =
-            (sender.get("/api/v1/traces/search").await, sender.get(&format!("/api/v1/traces/{id}/journey")).await);
+        let listed = sender.get("/api/v1/traces/search").await;
+        let journey = sender.get(&format!("/api/v1/traces/{id}/journey")).await;
         for trace in [&native["trace"], &listed["traces"][0], &journey["traces"][0]] {
             assert_eq!((&trace["clock_skews"], &trace["duration_nano"]), (&skews, &json!(200_000_000)));
         }
@@ -129,41 +129,48 @@ async fn every_api_names_a_wrong_clock_and_keeps_the_times() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_long_job_that_just_ended_is_found_and_its_message_is_a_dependency() {
     let sender = Sender::start();
-    let (mut send, mut job) =
-        (sender.span("order", 4, (1, 1, 0), -7_201_000, 5), sender.span("bill", 5, (2, 1, 0), -7_200_000, 7_200_000));
+    let mut send = sender.span("order", 4, (1, 1, 0), -7_201_000, 5);
+    let mut job = sender.span("bill", 5, (2, 1, 0), -7_200_000, 7_200_000);
     send["attributes"] = json!([{ "key": "messaging.system", "value": { "stringValue": "kafka" } }]);
     job["links"] = json!([{ "traceId": trace_id(1), "spanId": send["spanId"] }]);
     job["traceState"] = json!("ot=th:c");
     sender.send(&[send, job]).await;
-    let (found, since) = (json!([trace_id(2)]), sender.base_seconds - 300);
-    let check = async || {
-        assert_eq!(each(&sender.get("/api/v1/traces/search?since=1h").await["traces"], "/trace_id"), found);
-        assert_eq!(each(&sender.get(&format!("/api/traces?start={since}000000")).await["data"], "/traceID"), found);
-        assert_eq!(each(&sender.get(&format!("/tempo/api/search?start={since}")).await["traces"], "/traceID"), found);
-        assert_eq!(
-            each(&sender.get("/api/v1/services/bill/operations?since=1h").await["operations"], "/requests"),
-            json!([4])
-        );
-        let calls = sender.get("/api/dependencies").await;
-        assert_eq!(calls["data"], json!([{ "parent": "order", "child": "bill", "callCount": 4, "source": "" }]));
-    };
-    sender.check(check).await;
+    let found = json!([trace_id(2)]);
+    let since = sender.base_seconds - 300;
+    sender
+        .check(async || {
+            assert_eq!(each(&sender.get("/api/v1/traces/search?since=1h").await["traces"], "/trace_id"), found);
+            assert_eq!(each(&sender.get(&format!("/api/traces?start={since}000000")).await["data"], "/traceID"), found);
+            assert_eq!(
+                each(&sender.get(&format!("/tempo/api/search?start={since}")).await["traces"], "/traceID"),
+                found
+            );
+            assert_eq!(
+                each(&sender.get("/api/v1/services/bill/operations?since=1h").await["operations"], "/requests"),
+                json!([4])
+            );
+            let calls = sender.get("/api/dependencies").await;
+            assert_eq!(calls["data"], json!([{ "parent": "order", "child": "bill", "callCount": 4, "source": "" }]));
+        })
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_span_that_comes_again_in_another_request_is_stored_once_unless_it_has_changed() {
     let sender = Sender::start();
-    let (root, call) = (sender.span("shop", SERVER, (1, 1, 0), 0, 90), sender.span("shop", CLIENT, (1, 2, 1), 1, 80));
+    let root = sender.span("shop", SERVER, (1, 1, 0), 0, 90);
+    let call = sender.span("shop", CLIENT, (1, 2, 1), 1, 80);
     let callee = sender.span("pay", SERVER, (1, 3, 2), 5, 70);
     sender.send(&[root.clone(), call.clone()]).await;
     sender.send(&[call.clone(), callee.clone(), root]).await;
     sender.send(&[callee]).await;
-    let check = async || {
-        assert_eq!(each(&sender.get("/api/v1/services").await["services"], "/requests"), json!([1, 1]));
-        assert_eq!(sender.get("/api/dependencies").await["data"][0]["callCount"], 1);
-        assert_eq!(sender.get("/api/v1/spans/query?q=*%20%7C%20stats%20count()").await["rows"], json!([[3]]));
-    };
-    sender.check(check).await;
+    sender
+        .check(async || {
+            assert_eq!(each(&sender.get("/api/v1/services").await["services"], "/requests"), json!([1, 1]));
+            assert_eq!(sender.get("/api/dependencies").await["data"][0]["callCount"], 1);
+            assert_eq!(sender.get("/api/v1/spans/query?q=*%20%7C%20stats%20count()").await["rows"], json!([[3]]));
+        })
+        .await;
     let mut changed = call.clone();
     changed["attributes"] = json!([{ "key": "late", "value": { "boolValue": true } }]);
     sender.send(&[call, changed]).await;

@@ -49,7 +49,8 @@ impl PurgeRule {
     }
 
     pub(super) fn decide(&mut self, resident_bytes: u64) -> PurgeStep {
-        let (is_large, is_above) = (resident_bytes > LARGE_BYTES, resident_bytes > self.budget_bytes);
+        let is_large = resident_bytes > LARGE_BYTES;
+        let is_above = resident_bytes > self.budget_bytes;
         // From half on, because a burst between two checks can take the other half.
         let delay_ms = if resident_bytes > self.budget_bytes / 2 {
             0

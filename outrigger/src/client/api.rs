@@ -3,7 +3,7 @@
 use super::connection::Connection;
 use super::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
-use crate::terminal::text::{columns_of, escaped};
+use crate::terminal::text::{display_width, escaped};
 use api_types::completeness::MissingCollector;
 use api_types::no_results::Nothing;
 use api_types::search::SearchResponse;
@@ -84,18 +84,18 @@ pub(crate) fn decode<'de, T: Deserialize<'de>>(json: impl Deserializer<'de>) -> 
 }
 
 #[cfg(test)]
-pub(crate) fn sequence_of(record: &Value) -> u64 {
+pub(crate) fn record_sequence(record: &Value) -> u64 {
     record["sequence"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 impl ApiClient {
     /// A client of the search.
     pub(crate) fn new(connection: &Connection) -> Result<ApiClient, Failure> {
-        ApiClient::of(connection, "/api/v1/logs/search")
+        ApiClient::from_connection(connection, "/api/v1/logs/search")
     }
 
     /// A client of one path of the API.
-    pub(crate) fn of(connection: &Connection, path: &str) -> Result<ApiClient, Failure> {
+    pub(crate) fn from_connection(connection: &Connection, path: &str) -> Result<ApiClient, Failure> {
         // Advice about a missing token names the scope that this path needs.
         let kind = match path.rsplit('/').next() {
             Some("backup" | "delete") => &ServiceKind { scopes: "admin", ..COLLECTOR },
@@ -120,7 +120,7 @@ impl ApiClient {
                 body[key] = json!(true);
             }
         }
-        self.post(&body, call.query).await.and_then(decode).map(page_of)
+        self.post(&body, call.query).await.and_then(decode).map(page_from_response)
     }
 
     /// Sends parameters, and returns the response if the request succeeded.
@@ -155,7 +155,8 @@ impl ApiClient {
     /// Turns a refusal into a message, with a mark under the place in the query that the collector names.
     fn refusal(&self, status: StatusCode, response: &Value, query: &str) -> Failure {
         if is_of_otlp(response) {
-            let (host, scheme) = (self.endpoint.host(), self.endpoint.url().split(':').next().unwrap_or("http"));
+            let host = self.endpoint.host();
+            let scheme = self.endpoint.url().split(':').next().unwrap_or("http");
             return Failure::usage(format!(
                 "{host} is an OTLP endpoint and does not serve queries ({})\n  use the address in \
                  collector.http.listen, 127.0.0.1:7070 by default: --url {scheme}://127.0.0.1:7070, or \
@@ -178,7 +179,7 @@ fn is_of_otlp(response: &Value) -> bool {
     response["code"].is_u64() && response["message"].is_string() && response["error"].is_null()
 }
 
-fn page_of(SearchResponse { records, summary }: SearchResponse) -> Page {
+fn page_from_response(SearchResponse { records, summary }: SearchResponse) -> Page {
     Page {
         next: summary.next,
         cut_short: summary.cut_short.reason().map(str::to_owned),
@@ -193,8 +194,9 @@ fn page_of(SearchResponse { records, summary }: SearchResponse) -> Page {
 }
 
 fn marked(query: &str, start: usize, end: usize) -> String {
-    let (Some(before), Some(inside)) = (query.get(..start), query.get(start..end)) else { return String::new() };
-    let columns = |text: &str| columns_of(&escaped(text));
+    let Some(before) = query.get(..start) else { return String::new() };
+    let Some(inside) = query.get(start..end) else { return String::new() };
+    let columns = |text: &str| display_width(&escaped(text));
     let mark = "^".repeat(columns(inside).max(1));
     format!("\n  {}\n  {:indent$}{mark}", escaped(query), "", indent = columns(before))
 }

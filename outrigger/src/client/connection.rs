@@ -81,7 +81,7 @@ impl ConnectionArgs {
     pub(crate) fn resolve_for(&self, config: &OutriggerConfig) -> Connection {
         let is_named = self.url.is_some() || std::env::var_os(URL_VARIABLE).is_some_and(|url| !url.is_empty());
         let connection = self.resolve();
-        match url_of(config) {
+        match url_from_config(config) {
             Some(url) if !is_named => Connection { url, ..connection },
             Some(_) | None => connection,
         }
@@ -197,7 +197,7 @@ impl Connection {
 }
 
 /// Where this machine reaches the HTTP API of a configuration; `None` if the system chooses the port.
-fn url_of(config: &OutriggerConfig) -> Option<String> {
+fn url_from_config(config: &OutriggerConfig) -> Option<String> {
     let listen = &config.collector.http.listen;
     let scheme = if config.tls.certificate_file.is_some() { "https" } else { "http" };
     let address = match listen.to_string().parse::<SocketAddr>() {

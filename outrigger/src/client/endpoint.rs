@@ -144,9 +144,8 @@ impl Endpoint {
     pub(crate) async fn bytes(&self, response: Response<Incoming>) -> Result<Bytes, Failure> {
         let body = Limited::new(response.into_body(), self.kind.response_bytes_max).collect();
         let body = tokio::time::timeout(RESPONSE_TIMEOUT, body).await.map_err(|_| self.late())?;
-        let interrupted =
-            |error| Failure::unavailable(format!("the response from {} was interrupted: {error}", self.host));
-        body.map(http_body_util::Collected::to_bytes).map_err(interrupted)
+        body.map(http_body_util::Collected::to_bytes)
+            .map_err(|error| Failure::unavailable(format!("the response from {} was interrupted: {error}", self.host)))
     }
 
     /// Returns a successful response, and turns any other into its [`Endpoint::refusal`].
@@ -156,13 +155,15 @@ impl Endpoint {
     }
 
     pub(crate) fn not_json(&self, status: StatusCode) -> Failure {
-        let (host, name) = (&self.host, self.kind.name);
+        let host = &self.host;
+        let name = self.kind.name;
         Failure::unavailable(format!("{host} returned {status} with a body that is not JSON; is it a {name}?"))
     }
 
     /// Turns a refusal into a message for the user. `more` is appended to the reason that the service gave.
     pub(crate) fn refusal(&self, status: StatusCode, response: &Value, more: &str) -> Failure {
-        let (host, ServiceKind { name, scopes, .. }) = (&self.host, self.kind);
+        let host = &self.host;
+        let ServiceKind { name, scopes, .. } = self.kind;
         // The services, OTLP and the Prometheus API put the reason in different places.
         let reason = [&response["error"]["message"], &response["message"], &response["error"]]
             .into_iter()
@@ -210,11 +211,12 @@ impl Endpoint {
     }
 
     fn unreachable(&self, error: &HttpClientError) -> Failure {
-        let (host, ServiceKind { name, url_option, .. }) = (&self.host, self.kind);
+        let host = &self.host;
+        let ServiceKind { name, url_option, .. } = self.kind;
         // The root cause: `connection refused` says more than `connect error`.
         let cause = causes(error).last().unwrap_or(error);
         let is_not_http = causes(error).any(|cause| cause.downcast_ref().is_some_and(hyper::Error::is_parse));
-        let advice = match tls_advice::of(error) {
+        let advice = match tls_advice::for_error(error) {
             Some(advice) => advice.to_owned(),
             None if matches!(error, HttpClientError::AmbiguousPath | HttpClientError::InvalidProxy(_)) => {
                 return Failure::usage(error.to_string());

@@ -30,7 +30,7 @@ pub(crate) async fn get(
     query: &str,
 ) -> Result<Value, Failure> {
     check_environment(connection, parameters).await;
-    ApiClient::of(connection, &with_parameters(path, parameters.iter()))?.get(query).await
+    ApiClient::from_connection(connection, &with_parameters(path, parameters.iter()))?.get(query).await
 }
 
 fn with_parameters<'a>(path: &str, parameters: impl Iterator<Item = &'a (&'a str, String)>) -> String {
@@ -41,16 +41,22 @@ fn with_parameters<'a>(path: &str, parameters: impl Iterator<Item = &'a (&'a str
 /// Says once if the selected environment has sent nothing in the time range of `parameters`: a misspelt one would look healthy.
 pub(crate) async fn check_environment(connection: &Connection, parameters: &[(&str, String)]) {
     static IS_CHECKED: AtomicBool = AtomicBool::new(false);
-    let Some(own) = connection.environment.as_deref().filter(|_| !IS_CHECKED.swap(true, Ordering::Relaxed)) else {
+    let Some(environment) = connection.environment.as_deref().filter(|_| !IS_CHECKED.swap(true, Ordering::Relaxed))
+    else {
         return;
     };
     let times = parameters.iter().filter(|(name, _)| ["since", "start", "end", "tz"].contains(name));
     // The command's own request reports what is wrong with the connection.
-    let Ok(client) = ApiClient::of(connection, &with_parameters("/api/v1/environments", times)) else { return };
+    let Ok(client) = ApiClient::from_connection(connection, &with_parameters("/api/v1/environments", times)) else {
+        return;
+    };
     let Ok(known) = client.get("").await else { return };
-    let names: Vec<&str> = list(&known, "environments").iter().filter_map(|one| one["name"].as_str()).collect();
-    if !names.is_empty() && !names.contains(&own) {
-        note(&escaped(&format!("environment {own} has no recent logs or spans; these have: {}", names.join(", "))));
+    let names: Vec<&str> = list(&known, "environments").iter().filter_map(|entry| entry["name"].as_str()).collect();
+    if !names.is_empty() && !names.contains(&environment) {
+        note(&escaped(&format!(
+            "environment {environment} has no recent logs or spans; these have: {}",
+            names.join(", ")
+        )));
     }
 }
 

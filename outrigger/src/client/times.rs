@@ -22,7 +22,7 @@ impl TimesArgs {
     }
 
     pub(crate) fn parameters(&self) -> Vec<(&'static str, String)> {
-        let since = Some(&self.since).filter(|_| self.start.is_none() && self.end.is_none());
+        let since = if self.start.is_none() && self.end.is_none() { Some(&self.since) } else { None };
         let all = [("since", since), ("start", self.start.as_ref()), ("end", self.end.as_ref())];
         all.into_iter().filter_map(|(name, value)| Some((name, value?.clone()))).collect()
     }

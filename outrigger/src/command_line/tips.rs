@@ -34,11 +34,8 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
         return error;
     }
-    let (Some(command), Some(ContextValue::String(found))) =
-        (command_with_query(&error), error.get(ContextKind::InvalidArg))
-    else {
-        return error;
-    };
+    let Some(command) = command_with_query(&error) else { return error };
+    let Some(ContextValue::String(found)) = error.get(ContextKind::InvalidArg) else { return error };
     // For an option that resembles a known one, the parser has its own suggestion.
     if error.kind() != ErrorKind::UnknownArgument || error.get(ContextKind::SuggestedArg).is_some() {
         return error;
@@ -67,7 +64,7 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
 fn time_tip(error: &clap::Error) -> Option<String> {
     let Some(ContextValue::String(found)) = error.get(ContextKind::InvalidArg) else { return None };
     let is_end = error.kind() == ErrorKind::UnknownArgument && found.split('=').next() == Some("--until");
-    let (name, _) = command_of(error)?;
+    let (name, _) = suggested_command(error)?;
     let command = name
         .split(' ')
         .skip(1)
@@ -90,13 +87,13 @@ fn condition_name(option: &str) -> String {
 
 /// The word that was typed after an option.
 fn value_behind<'w>(words: &'w [String], option: &str) -> &'w str {
-    let place = words.iter().position(|word| word == option);
-    place.and_then(|place| words.get(place + 1)).map_or("VALUE", String::as_str)
+    let index = words.iter().position(|word| word == option);
+    index.and_then(|index| words.get(index + 1)).map_or("VALUE", String::as_str)
 }
 
 /// The name of the misused command, if it takes a query: `outrigger delete logs`.
 fn command_with_query(error: &clap::Error) -> Option<String> {
-    let (name, usage) = command_of(error)?;
+    let (name, usage) = suggested_command(error)?;
     usage.contains("QUERY").then_some(name)
 }
 
@@ -104,7 +101,7 @@ fn command_with_query(error: &clap::Error) -> Option<String> {
 fn config_tip(error: &clap::Error) -> Option<String> {
     let found = error.get(ContextKind::InvalidArg).or_else(|| error.get(ContextKind::InvalidSubcommand));
     let Some(ContextValue::String(file)) = found else { return None };
-    let (name, _) = command_of(error)?;
+    let (name, _) = suggested_command(error)?;
     let is_file = !file.starts_with('-') && (file.ends_with(".yaml") || file.ends_with(".yml"));
     (is_file && CONFIGURED.contains(&name.as_str()))
         .then(|| format!("pass a configuration file with --config: {name} --config {file}"))
@@ -114,7 +111,7 @@ fn config_tip(error: &clap::Error) -> Option<String> {
 const CONFIGURED: [&str; 4] = ["outrigger", "outrigger collector", "outrigger cache-proxy", "outrigger queue-bridge"];
 
 /// The name of the misused command, and its usage.
-fn command_of(error: &clap::Error) -> Option<(String, String)> {
+fn suggested_command(error: &clap::Error) -> Option<(String, String)> {
     let Some(ContextValue::StyledStr(usage)) = error.get(ContextKind::Usage) else { return None };
     let usage = usage.to_string();
     let words = usage.trim_start_matches("Usage:").split_whitespace();

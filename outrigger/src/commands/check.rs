@@ -23,7 +23,7 @@ pub(crate) struct CheckArgs {
 
 /// The files of a check that found no error.
 #[derive(Debug)]
-struct Checked {
+struct CheckedFiles {
     /// What to print.
     text: String,
     /// The name and the text of each rule file.
@@ -39,7 +39,7 @@ pub(crate) async fn run(args: CheckArgs) -> Result<(), Failure> {
 }
 
 /// Checks the configuration and the files it names.
-fn check(args: &CheckArgs) -> Result<Checked, Failure> {
+fn check(args: &CheckArgs) -> Result<CheckedFiles, Failure> {
     if !args.files.is_empty() {
         let report = collector::check_rules(&args.files);
         if report.files == 0 {
@@ -74,16 +74,22 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
 /// Suggests `--config` to users who named a configuration file without it.
 fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     // The error of a file whose first key is not that of a rule file.
-    if let ([file], true) = (files, failure.message.contains("; allowed: groups\n")) {
+    if let [file] = files
+        && failure.message.contains("; allowed: groups\n")
+    {
         let tip = format!("pass a configuration file with --config: outrigger check --config {}", file.display());
         failure.message.push_str(&format!("\n  tip: {tip}"));
     }
     failure
 }
 
-fn passed(before: String, report: collector::RulesReport, config: Option<OutriggerConfig>) -> Result<Checked, Failure> {
+fn passed(
+    before: String,
+    report: collector::RulesReport,
+    config: Option<OutriggerConfig>,
+) -> Result<CheckedFiles, Failure> {
     let found = match report.errors {
-        0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, config }),
+        0 => return Ok(CheckedFiles { text: before + &report.text, rule_files: report.texts, config }),
         1 => "1 error or failed test".to_owned(),
         count => format!("{count} errors or failed tests"),
     };

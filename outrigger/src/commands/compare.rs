@@ -87,7 +87,9 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
 }
 
 fn report(response: &Compared, noun: &str) -> String {
-    let (matched, compared, totals) = (&response.matched, &response.compared, &response.totals);
+    let matched = &response.matched;
+    let compared = &response.compared;
+    let totals = &response.totals;
     let mut text = String::new();
     if let Some(slow) = response.slow_operations.first() {
         let [operation, selected] = [escaped(&slow.q), escaped(&slow.selected)];
@@ -134,11 +136,11 @@ fn table(title: &str, differences: &[FieldCondition], compared: &SideCounts) -> 
     if differences.is_empty() {
         return String::new();
     }
-    let rows = differences.iter().map(|one| {
-        let selected = format!("{} of {}", one.counts.selected, compared.selected);
-        let others = format!("{} of {}", one.counts.others, compared.others);
-        let remark = one.explained_by.as_ref().map(|reason| format!("explained by the {reason}"));
-        [one.q.clone(), selected, others, remark.unwrap_or_default()]
+    let rows = differences.iter().map(|difference| {
+        let selected = format!("{} of {}", difference.counts.selected, compared.selected);
+        let others = format!("{} of {}", difference.counts.others, compared.others);
+        let remark = difference.explained_by.as_ref().map(|reason| format!("explained by the {reason}"));
+        [difference.q.clone(), selected, others, remark.unwrap_or_default()]
     });
     Table::new(rows).header([title, "selection", "rest", ""]).fit(columns()).to_string()
 }

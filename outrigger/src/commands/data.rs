@@ -48,7 +48,7 @@ impl CheckDataArgs {
     fn locked(&self) -> Result<(PathBuf, DataLock), Failure> {
         let dir = data_dir(self.dir.as_ref(), &self.config)?;
         // A running process could remove parts while this one reads them.
-        let lock = DataLock::take(&dir).map_err(|error| Failure::of(error.class(), &error))?;
+        let lock = DataLock::take(&dir).map_err(|error| Failure::new(error.class(), &error))?;
         Ok((dir, lock))
     }
 }
@@ -67,7 +67,7 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     // A patch release changes no format, and these commands start no service.
     let directories = data_version::directories(&dir, ServiceSelection::ALL);
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, Downgrade::Allowed)?;
-    collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::of(error.class(), &error))?;
+    collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::new(error.class(), &error))?;
     Ok(dir)
 }
 
@@ -90,9 +90,8 @@ pub(crate) fn check(args: &CheckDataArgs) -> Result<(), Failure> {
 /// Like [`check`], for a directory that is locked already.
 fn check_dir(dir: &Path) -> Result<(), Failure> {
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
-    let of = |error: CollectorError| Failure::of(error.class(), &error);
     let mut worst = Ok(());
-    for (signal, found) in collector::check_data(&disk, dir).map_err(of)? {
+    for (signal, found) in collector::check_data(&disk, dir).map_err(|error| Failure::new(error.class(), &error))? {
         match found {
             None => crate::terminal::print(&format!("{}: nothing is stored yet\n", signal.name()))?,
             Some(mut found) => {
@@ -123,9 +122,10 @@ fn check_dir(dir: &Path) -> Result<(), Failure> {
 pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
     let (dir, _lock) = args.locked()?;
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
-    let of = |error: CollectorError| Failure::of(error.class(), &error);
     let mut bad = 0;
-    for (signal, done) in collector::rebuild_indexes(&disk, &dir).map_err(of)? {
+    for (signal, done) in
+        collector::rebuild_indexes(&disk, &dir).map_err(|error| Failure::new(error.class(), &error))?
+    {
         match done {
             None => crate::terminal::print(&format!("{}: nothing is stored yet\n", signal.name()))?,
             Some(mut done) => {
@@ -151,12 +151,13 @@ fn excuse_evicted(
     signal: Telemetry,
     damaged: &mut Vec<(PartId, String)>,
 ) -> Result<(), Failure> {
-    let evicted = collector::evicted_parts(disk, dir, signal).map_err(|error| Failure::of(error.class(), &error))?;
+    let evicted = collector::evicted_parts(disk, dir, signal).map_err(|error| Failure::new(error.class(), &error))?;
     if evicted.is_empty() {
         return Ok(());
     }
     damaged.retain(|(part, _)| !evicted.contains(part));
-    let (signal, parts) = (signal.name(), evicted.len());
+    let signal = signal.name();
+    let parts = evicted.len();
     crate::terminal::print(&format!(
         "{signal}: skipped {} stored only in the bucket; download with `outrigger data fetch`\n",
         counted(parts, "part")

@@ -47,8 +47,8 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
         DeleteCommand::Spans(args) => ("/api/v1/spans/delete", args),
         DeleteCommand::Metrics(args) => return delete_series(&args).await,
     };
-    let client = ApiClient::of(&args.connection.resolve(), path)?;
-    let body = body_of(&args);
+    let client = ApiClient::from_connection(&args.connection.resolve(), path)?;
+    let body = body_from_args(&args);
     let mut total = 0;
     loop {
         let response: DeleteResponse = decode(client.post(&body, &args.query).await?)?;
@@ -73,11 +73,13 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
 }
 
 async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
-    let client = ApiClient::of(&args.connection.resolve(), "/api/v1/metrics/delete")?;
+    let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/metrics/delete")?;
     let body =
         json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
     let response: SeriesDeleteResponse = decode(client.post(&body, &args.query).await?)?;
-    response.notes.iter().for_each(|note| eprintln!("note: {note}"));
+    for note in response.notes.iter() {
+        eprintln!("note: {note}");
+    }
     let matched = response.matched;
     if !args.dry_run {
         return crate::terminal::print(&format!("{matched} series deleted\n"));
@@ -90,7 +92,7 @@ fn is_whole(response: &DeleteResponse) -> bool {
     !response.has_more && response.cut_short.reason().is_none()
 }
 
-fn body_of(args: &DeleteArgs) -> Value {
+fn body_from_args(args: &DeleteArgs) -> Value {
     let mut body = json!({ "q": args.query, "dry_run": args.dry_run, "partial": args.in_steps });
     for (key, value) in [("since", &args.since), ("start", &args.start), ("end", &args.end)] {
         if let Some(value) = value {

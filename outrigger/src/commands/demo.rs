@@ -65,7 +65,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
     let sender = Sender(otlp_endpoint(&args.connection, &args.otlp).await?);
     let opened = Timestamp(now()?.0.saturating_sub(HOUR));
-    let incidents = if args.calm { Incidents::NONE } else { Incidents::of(&args.incidents) };
+    let incidents = if args.calm { Incidents::NONE } else { Incidents::new(&args.incidents) };
     let mut live = Live {
         shop: Shop::new(args.seed.unwrap_or_else(|| fastrand::u64(..)), args.rate).with(incidents),
         emitted: Emitted::default(),
@@ -150,7 +150,8 @@ impl Live {
 
     /// A summary of what was sent and what was refused.
     fn account(&self) -> String {
-        let (spans, records) = (self.spans, self.records);
+        let spans = self.spans;
+        let records = self.records;
         let sent = format!("{} requests: {} spans, {} log records", self.shop.requests(), spans.taken, records.taken);
         match spans.refused + records.refused + self.samples.refused {
             0 => sent,

@@ -9,7 +9,7 @@ use crate::output::report::{Format, Report};
 use crate::output::response::{incomplete_text, print};
 use crate::terminal::text::escaped;
 use api_types::completeness::MISSING;
-use api_types::gate::{Diff, DiffSides, Side, SideFigures, SideResponse};
+use api_types::gate::{Diff, DiffSides, Side, SideResponse, SideStats};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -55,7 +55,8 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
         return Err(Failure::usage("--against takes at most one version and one URL".to_owned()));
     }
     let here = args.connection.resolve();
-    let (token_file, tenant) = (args.against_token_file.clone(), args.against_tenant.clone());
+    let token_file = args.against_token_file.clone();
+    let tenant = args.against_tenant.clone();
     let there = match urls.first() {
         Some(url) => Connection { url: (*url).clone(), token_file, tenant, typed_for_tls: None, ..here.clone() },
         None if token_file.is_none() && tenant.is_none() => here.clone(),
@@ -69,15 +70,15 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     };
     let new = side(&args, &here, args.version.as_ref(), args.times.parameters()).await?;
     let old = side(&args, &there, versions.first().copied(), old_times).await?;
-    let figures = json!(DiffSides { new: new.figures, old: old.figures });
-    let mut json = ApiClient::of(&here, "/api/v1/diff")?.post(&figures, "").await?;
+    let stats = json!(DiffSides { new: new.stats, old: old.stats });
+    let mut json = ApiClient::from_connection(&here, "/api/v1/diff")?.post(&stats, "").await?;
     let diff: Diff = decode(&json)?;
     let summary = match diff.changes.len() {
         0 => "no significant changes".to_owned(),
         1 => "1 change".to_owned(),
         count => format!("{count} changes"),
     };
-    let report = Report::of_diff(
+    let report = Report::from_diff(
         &diff,
         format!("{}: {summary}", escaped(&args.service)),
         [(&new.side, &here), (&old.side, &there)],
@@ -90,7 +91,7 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
 
 struct FetchedSide {
     side: Side,
-    figures: SideFigures,
+    stats: SideStats,
     /// The response as `--json` prints it.
     json: Value,
 }
@@ -105,10 +106,13 @@ async fn side(
     let given = [("service", Some(&args.service)), ("version", version), ("field", args.field.as_ref())];
     parameters.extend(given.into_iter().filter_map(|(name, value)| Some((name, value?.clone()))));
     let mut json = get(connection, "/api/v1/diff/side", &parameters, "").await?;
-    let SideResponse { range, observations, figures, effort } = decode(&json)?;
-    let (query, cut_short) = (escaped(&figures.q), effort.cut_short.reason());
+    let SideResponse { range, observations, stats, effort } = decode(&json)?;
+    let query = escaped(&stats.q);
+    let cut_short = effort.cut_short.reason();
     let url = service::secret::shown(&connection.url);
-    if let Some(reason) = incomplete_text(&effort.cut_short).filter(|_| cut_short == Some(MISSING)) {
+    if let Some(reason) = incomplete_text(&effort.cut_short)
+        && cut_short == Some(MISSING)
+    {
         return Err(Failure::unavailable(format!("{url} returned partial results for {query}: {reason}")));
     }
     if cut_short.is_some() {
@@ -121,6 +125,7 @@ async fn side(
             "{url} has no data for {query} in this time range; check the names, or widen --since"
         )));
     }
-    (json["figures"], json["q"]) = (Value::Null, json!(query));
-    Ok(FetchedSide { side: Side { version: version.cloned(), range, observations, q: query }, figures, json })
+    json["figures"] = Value::Null;
+    json["q"] = json!(query);
+    Ok(FetchedSide { side: Side { version: version.cloned(), range, observations, q: query }, stats, json })
 }

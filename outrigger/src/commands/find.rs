@@ -41,7 +41,8 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     let text = args.text.join(" ");
     let mut parameters = vec![("q", text.clone()), ("limit", args.limit.to_string())];
     parameters.extend((!args.kind.is_empty()).then(|| ("kind", args.kind.join(","))));
-    let (connection, started) = (args.connection.resolve(), Instant::now());
+    let connection = args.connection.resolve();
+    let started = Instant::now();
     // Each request indexes some more, so there is no pause between them.
     let (response, json) = loop {
         let json = get(&connection, "/api/v1/names", &parameters, &text).await?;

@@ -12,7 +12,7 @@ use crate::output::response::print;
 use crate::output::values::{duration, quoted, second};
 use crate::terminal::note;
 use crate::terminal::text::{escaped, uncoloured};
-use api_types::findings::{Fault, FaultDetail, FaultFigures, Findings, NewPattern, SharedAttribute};
+use api_types::findings::{Fault, FaultDetail, FaultStats, Findings, NewPattern, SharedAttribute};
 use service::json::Time;
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ pub(crate) struct FindingsArgs {
 /// `outrigger findings`
 pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     if let Some(id) = &args.close {
-        ApiClient::of(&args.connection.resolve(), "/api/v1/findings/close")?
+        ApiClient::from_connection(&args.connection.resolve(), "/api/v1/findings/close")?
             .post(&serde_json::json!({ "id": id }), "")
             .await?;
         return crate::terminal::print(&format!("closed incident {}\n", escaped(id)));
@@ -70,17 +70,23 @@ fn shown(response: &Findings, options: &str) -> String {
         if !text.is_empty() {
             text.push('\n');
         }
-        lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
+        for line in lines.iter() {
+            text.push_str(&format!("{line}\n"));
+        }
     };
     // The findings of an older incident file have no incidents.
     let ids = response.incidents.iter().map(|incident| (incident.id.as_str(), Some(incident))).chain([("", None)]);
     for (id, incident) in ids {
-        let faults =
-            response.faults.iter().filter(|one| one.incident == id).map(|one| (&one.id, fault(one, end, options)));
-        let patterns = response.patterns.iter().filter(|one| one.incident == id);
-        let mut all: Vec<_> = faults.chain(patterns.map(|one| (&one.id, pattern(one, end, options)))).collect();
+        let faults = response
+            .faults
+            .iter()
+            .filter(|fault| fault.incident == id)
+            .map(|finding| (&finding.id, fault(finding, end, options)));
+        let patterns = response.patterns.iter().filter(|pattern| pattern.incident == id);
+        let mut all: Vec<_> =
+            faults.chain(patterns.map(|finding| (&finding.id, pattern(finding, end, options)))).collect();
         all.sort_by_key(|(id, _)| incident.is_some_and(|incident| incident.finding != **id));
-        for (place, (_, mut lines)) in all.into_iter().enumerate() {
+        for (index, (_, mut lines)) in all.into_iter().enumerate() {
             if let Some(incident) = incident {
                 if let Some(environment) = &incident.environment {
                     lines[0].insert_str(0, &format!("[{}] ", escaped(environment)));
@@ -93,7 +99,7 @@ fn shown(response: &Findings, options: &str) -> String {
                 let related = format!("  part of the incident at {}", escaped(&incident.service));
                 lines.splice(
                     1..1,
-                    if place > 0 { Some(related) } else { incident.is_open.then_some(open).or(dismissed) },
+                    if index > 0 { Some(related) } else { incident.is_open.then_some(open).or(dismissed) },
                 );
             }
             paragraph(lines);
@@ -167,9 +173,10 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
         (false, None) => format!("{has} been slow"),
         (false, Some(_)) => format!("{was} slow"),
     };
-    let (during, before) = (&fault.during, &fault.before);
+    let during = &fault.during;
+    let before = &fault.before;
     let slow = duration(fault.slow_from_nano);
-    let share = |of: &FaultFigures| match is_failure {
+    let share = |of: &FaultStats| match is_failure {
         true => format!("{} of {} failed", of.errors, of.spans),
         false => format!("{} of {} took {slow} or more", of.slow, of.spans),
     };
@@ -225,7 +232,7 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
 }
 
 fn in_common(shared: &[SharedAttribute]) -> Option<String> {
-    let shared: Vec<String> = shared.iter().map(|one| attribute(&one.field, &one.value)).collect();
+    let shared: Vec<String> = shared.iter().map(|entry| attribute(&entry.field, &entry.value)).collect();
     (!shared.is_empty()).then(|| format!("  common attributes: {}", shared.join(", ")))
 }
 

@@ -71,12 +71,14 @@ pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
     crate::client::queries::check_environment(&connection, &[]).await;
     let (response, json) = watch(&args, &connection).await?;
-    let report = Report::of_gate(&response, &connection);
+    let report = Report::from_gate(&response, &connection);
     print(&json, false, |json| if args.json { report::json(json) } else { report.shown(args.format) })?;
     if let Some(path) = &args.junit {
         warn_unless_written(std::fs::write(path, report.junit(&args.service)), "the JUnit file");
     }
-    if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|_| args.format == Format::Github) {
+    if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY")
+        && args.format == Format::Github
+    {
         let file = std::fs::OpenOptions::new().append(true).create(true).open(path);
         warn_unless_written(file.and_then(|mut file| file.write_all(report.markdown().as_bytes())), "the job summary");
     }
@@ -106,7 +108,9 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
     if args.at.is_some() && needs_time && args.since.is_none() {
         return Err(Failure::usage("--at requires a version, or --since with the deployment time".to_owned()));
     }
-    let (mut has_responded, mut progress, mut last_state) = (false, Instant::now(), String::new());
+    let mut has_responded = false;
+    let mut progress = Instant::now();
+    let mut last_state = String::new();
     loop {
         let given = [
             ("service", Some(args.service.clone())),

@@ -81,9 +81,9 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
     match command {
         IncidentCommand::Save(args) => save(*args).await,
         IncidentCommand::Open { file, port } => open(&file, port.unwrap_or(0)).await,
-        IncidentCommand::Show { file, json: false } => crate::terminal::print(&described(&summary_of(&file)?, None)),
+        IncidentCommand::Show { file, json: false } => crate::terminal::print(&described(&read_summary(&file)?, None)),
         IncidentCommand::Show { file, json: true } => {
-            crate::output::response::print(&serde_json::json!(summary_of(&file)?), true, |_| String::new())
+            crate::output::response::print(&serde_json::json!(read_summary(&file)?), true, |_| String::new())
         }
     }
 }
@@ -105,7 +105,7 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
     ];
     let parameters = parameters.iter().filter_map(|(name, value)| Some(format!("{name}={}", encoded(value.as_ref()?))));
     let path = format!("/api/v1/incident/file?{}", parameters.collect::<Vec<_>>().join("&"));
-    let mut body = ApiClient::of(&connection.resolve(), &path)?.start_get("").await?.into_body();
+    let mut body = ApiClient::from_connection(&connection.resolve(), &path)?.start_get("").await?.into_body();
 
     // The file gets its name only once it is complete and verified.
     let mut signals = Signals::listen()?;
@@ -121,7 +121,7 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
         out.write_all(&data).map_err(cannot_write)?;
     }
     let bytes = out.sync_all().and_then(|()| out.metadata()).map_err(cannot_write)?.len();
-    let summary = summary_of(&partial.0)?;
+    let summary = read_summary(&partial.0)?;
     // Unlike a rename, a link never replaces a file that has appeared meanwhile. Some file systems have no links.
     match std::fs::hard_link(&partial.0, &file) {
         Ok(()) => {}
@@ -133,19 +133,22 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
 
 async fn open(path: &Path, port: u16) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
-    let input = input_of(path)?;
+    let input = open_input(path)?;
     let data_dir = std::env::temp_dir().join(format!("outrigger-incident-{:x}", random_u64()));
-    let cannot_create = |error| Failure::unavailable(format!("cannot create {}: {error}", data_dir.display()));
-    DirBuilder::new().mode(0o700).create(&data_dir).map_err(cannot_create)?;
+    DirBuilder::new()
+        .mode(0o700)
+        .create(&data_dir)
+        .map_err(|error| Failure::unavailable(format!("cannot create {}: {error}", data_dir.display())))?;
     let empty_stores = Temporary(data_dir.clone());
     let config = OutriggerConfig { data_dir, ..OutriggerConfig::default() };
     let context = start::context(&config, &Credentials::open(&config)?, BUDGET_BYTES);
     let incident = OpenIncident::load(input, port, &context).map_err(|error| match error {
         CollectorError::Incident(error) => unreadable(path, &error),
-        other => Failure::of(other.class(), &other),
+        other => Failure::new(other.class(), &other),
     })?;
     drop(empty_stores);
-    let (summary, address) = (&incident.file.summary, incident.address);
+    let summary = &incident.file.summary;
+    let address = incident.address;
     let url = format!("http://{address}{}", summary.view);
     crate::terminal::print(&format!("{}Press Ctrl-C to stop.\n", described(summary, Some(("open", &url)))))?;
     signals.next().await;
@@ -153,7 +156,7 @@ async fn open(path: &Path, port: u16) -> Result<(), Failure> {
     Ok(())
 }
 
-fn input_of(path: &Path) -> Result<File, Failure> {
+fn open_input(path: &Path) -> Result<File, Failure> {
     File::open(path).map_err(|error| Failure::usage(format!("cannot read {}: {error}", path.display())))
 }
 
@@ -161,8 +164,8 @@ fn unreadable(path: &Path, error: &impl ToString) -> Failure {
     Failure::corrupt(format!("cannot read {}: {}", path.display(), escaped(&error.to_string())))
 }
 
-fn summary_of(path: &Path) -> Result<IncidentSummary, Failure> {
-    read_incident(input_of(path)?, &mut |_| {}).map(|file| file.summary).map_err(|error| unreadable(path, &error))
+fn read_summary(path: &Path) -> Result<IncidentSummary, Failure> {
+    read_incident(open_input(path)?, &mut |_| {}).map(|file| file.summary).map_err(|error| unreadable(path, &error))
 }
 
 fn described(summary: &IncidentSummary, last_row: Option<(&str, &String)>) -> String {

@@ -28,6 +28,6 @@ pub(crate) async fn run(args: MarkArgs) -> Result<(), Failure> {
             body[key] = json!(value);
         }
     }
-    ApiClient::of(&args.connection.resolve(), "/api/v1/marks")?.post(&body, "").await?;
+    ApiClient::from_connection(&args.connection.resolve(), "/api/v1/marks")?.post(&body, "").await?;
     crate::terminal::print("marked\n")
 }

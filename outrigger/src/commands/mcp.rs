@@ -36,7 +36,8 @@ pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
     let mut lines = BufReader::new(tokio::io::stdin()).split(b'\n');
     let mut calls: JoinSet<Option<Value>> = JoinSet::new();
     let mut by_id: HashMap<String, AbortHandle> = HashMap::new();
-    let (mut negotiated, mut is_open) = (Value::Null, true);
+    let mut negotiated = Value::Null;
+    let mut is_open = true;
     while is_open || !calls.is_empty() {
         tokio::select! {
             Some(ended) = calls.join_next() => {

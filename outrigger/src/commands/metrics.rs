@@ -57,7 +57,9 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let Some(query) = &args.query else { return names(&connection, args.json).await };
     let is_built = !args.matchers.is_empty() || !args.by.is_empty();
     let built = if is_built { Some(builder::query(&connection, query, &args.matchers, &args.by).await?) } else { None };
-    built.iter().for_each(|built| note(&format!("the query is {}", escaped(built))));
+    for built in built.iter() {
+        note(&format!("the query is {}", escaped(built)));
+    }
     let query = built.as_ref().unwrap_or(query);
     let mut parameters = vec![("query", query.clone())];
     parameters.extend(args.times.moments());
@@ -127,15 +129,14 @@ fn first_metric(query: &str) -> Option<&str> {
 /// Lists all metrics with their types and help texts.
 async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
     let response = get(connection, "/api/v1/metadata", &[], "").await?;
-    let rows = |response: &Value| {
+    print(&response, as_json, |response: &Value| {
         let metrics = response["data"].as_object().into_iter().flatten();
         let rows = metrics.map(|(name, metadata)| {
             let text = |key: &str| metadata[0][key].as_str().unwrap_or_default();
             [text("type"), name.as_str(), text("help")]
         });
         Table::new(rows).to_string()
-    };
-    print(&response, as_json, rows)?;
+    })?;
     if response["data"].as_object().is_none_or(serde_json::Map::is_empty) {
         note("no metrics received yet; see docs/metrics.md for how to send them");
     }
@@ -147,12 +148,12 @@ fn drawn(response: &Value, columns: usize) -> String {
     let floats = list(&response["data"], "result").iter().filter(|series| series["values"].is_array());
     let floats: Vec<&Value> = floats.collect();
     let shared = shared_labels(&floats);
-    let lines: Vec<Line> = floats.iter().take(SERIES_MAX).map(|series| line_of(series, &shared)).collect();
+    let lines: Vec<Line> = floats.iter().take(SERIES_MAX).map(|series| series_line(series, &shared)).collect();
     if lines.is_empty() { String::new() } else { chart::drawn(&lines, columns) + &shared_line(&shared) }
 }
 
 /// The labels except the name, each as `name="value"`.
-fn labels_of(series: &Value) -> Vec<String> {
+fn series_labels(series: &Value) -> Vec<String> {
     let labels = series["metric"].as_object().into_iter().flatten().filter(|(name, _)| *name != "__name__");
     let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
     labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), text(value))).collect()
@@ -161,9 +162,9 @@ fn labels_of(series: &Value) -> Vec<String> {
 /// The labels that several series all have. They are printed once, so that a row has room for those that differ.
 fn shared_labels(all: &[&Value]) -> Vec<String> {
     let [first, _, ..] = all else { return Vec::new() };
-    let mut shared = labels_of(first);
-    for own in all.iter().map(|series| labels_of(series)) {
-        shared.retain(|label| own.contains(label));
+    let mut shared = series_labels(first);
+    for labels in all.iter().map(|series| series_labels(series)) {
+        shared.retain(|label| labels.contains(label));
     }
     shared
 }
@@ -172,8 +173,8 @@ fn shared_line(shared: &[String]) -> String {
     if shared.is_empty() { String::new() } else { format!("common labels: {}\n", shared.join(", ")) }
 }
 
-fn line_of(series: &Value, shared: &[String]) -> Line {
-    let mut named = labels_of(series);
+fn series_line(series: &Value, shared: &[String]) -> Line {
+    let mut named = series_labels(series);
     named.retain(|label| !shared.contains(label));
     let metric = escaped(series["metric"]["__name__"].as_str().unwrap_or_default());
     let name =

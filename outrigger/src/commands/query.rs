@@ -48,9 +48,9 @@ pub(crate) struct QueryArgs {
 
 /// Runs the query and prints the response.
 pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
-    let client = ApiClient::of(&args.connection.resolve(), "/api/v1/logs/query")?;
+    let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/logs/query")?;
     let mut body = json!({ "q": args.query, "why": true });
-    let since = Some(&args.since).filter(|_| args.start.is_none() && args.end.is_none());
+    let since = if args.start.is_none() && args.end.is_none() { Some(&args.since) } else { None };
     for (key, value) in
         [("since", since), ("start", args.start.as_ref()), ("end", args.end.as_ref()), ("tz", args.tz.as_ref())]
     {

@@ -243,7 +243,7 @@ pub(crate) async fn run(command: QueueCommand) -> Result<(), Failure> {
     }
 }
 
-fn of_subscription(topic: &str, subscription: &str) -> String {
+fn subscription_path(topic: &str, subscription: &str) -> String {
     format!("/topics/{}/subscriptions/{}", encoded(topic), encoded(subscription))
 }
 
@@ -295,7 +295,7 @@ fn wait_ms(text: &str) -> Result<u64, String> {
 
 async fn pull(args: PullArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
-    let path = of_subscription(&args.topic, &args.subscription);
+    let path = subscription_path(&args.topic, &args.subscription);
     let body = json!({ "max_messages": args.limit, "wait_ms": args.wait });
     let Deliveries::<Vec<Value>> { messages } = client.call(Call::post(format!("{path}/pull"), &body)).await?;
     if messages.is_empty() {
@@ -342,7 +342,7 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
 }
 
 async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
-    let path = format!("{}/messages?limit={limit}", of_subscription(&of.topic, &of.subscription));
+    let path = format!("{}/messages?limit={limit}", subscription_path(&of.topic, &of.subscription));
     let Backlog::<Value> { messages, limitation } = of.connection.client()?.call(Call::get(&path)).await?;
     print(&view::lines(&messages))?;
     match limitation {
@@ -354,7 +354,7 @@ async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
 }
 
 async fn consumers(of: SubscriptionArgs) -> Result<(), Failure> {
-    let path = format!("{}/consumers", of_subscription(&of.topic, &of.subscription));
+    let path = format!("{}/consumers", subscription_path(&of.topic, &of.subscription));
     let ConsumerList { consumers } = of.connection.client()?.call(Call::get(&path)).await?;
     if consumers.is_empty() {
         eprintln!("outrigger: no pulls in the last hour; webhooks and native clients of a broker are not listed");
@@ -364,7 +364,8 @@ async fn consumers(of: SubscriptionArgs) -> Result<(), Failure> {
 }
 
 async fn purge(PurgeArgs { yes, of }: PurgeArgs) -> Result<(), Failure> {
-    let (client, path) = (of.connection.client()?, of_subscription(&of.topic, &of.subscription));
+    let client = of.connection.client()?;
+    let path = subscription_path(&of.topic, &of.subscription);
     if !yes {
         let SubscriptionBody { depth, .. } = client.call(Call::get(&path)).await?;
         return Err(Failure::usage(format!(
@@ -377,7 +378,7 @@ async fn purge(PurgeArgs { yes, of }: PurgeArgs) -> Result<(), Failure> {
 }
 
 async fn dead(args: DeadArgs) -> Result<(), Failure> {
-    let path = of_subscription(&args.topic, &args.subscription);
+    let path = subscription_path(&args.topic, &args.subscription);
     let call = Call::get(&format!("{path}/dead-letters?limit={}", args.limit));
     let DeadLetters::<Value> { dead_letters, next } = args.connection.client()?.call(call).await?;
     if dead_letters.is_empty() {
@@ -396,7 +397,7 @@ async fn redrive(args: RedriveArgs) -> Result<(), Failure> {
         (None, true) => json!({ "all": true }),
         (None, false) => json!({ "sequences": args.sequences }),
     };
-    let path = format!("{}/dead-letters/redrive", of_subscription(&args.topic, &args.subscription));
+    let path = format!("{}/dead-letters/redrive", subscription_path(&args.topic, &args.subscription));
     let Changed { count, ttl_removed } = args.connection.client()?.call(Call::post(path, &which)).await?;
     let ttl = match ttl_removed {
         None | Some(0) => String::new(),

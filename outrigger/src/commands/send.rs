@@ -74,14 +74,18 @@ fn zone(text: &str) -> Result<Zone, &'static str> {
 pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
     args.attributes
         .extend(args.connection.environment.take().map(|name| ("deployment.environment.name".to_owned(), name)));
-    let local = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name));
-    let zone = args.timezone.or_else(local).unwrap_or(Zone::Utc);
+    let zone = args
+        .timezone
+        .or_else(|| service::clock::local_zone_name().and_then(|name| Zone::parse(&name)))
+        .unwrap_or(Zone::Utc);
     let source = |path: &PathBuf| Source::new(path, args.service.as_deref(), &args.attributes, zone);
     let sources = args.files.iter().map(source).collect::<Result<Vec<_>, _>>()?;
     // A pipe ends by itself, so there is nothing to follow.
     let is_following = args.follow && !matches!(&sources[..], [only] if only.is_pipe());
     if !is_following {
-        sources.iter().try_for_each(Source::check_readable)?;
+        for source in sources.iter() {
+            source.check_readable()?;
+        }
     }
     let changes_lines = args.follow || args.service.is_some() || !args.attributes.is_empty();
     if changes_lines && let Some(source) = sources.iter().find(|source| otlp_file::has_requests(&source.path)) {
@@ -102,7 +106,8 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
         position_files = sources.iter().map(open).collect::<Result<_, _>>()?;
     }
 
-    let (stop, (tx, mut rx)) = (Shutdown::new(), mpsc::channel(BATCHES_MAX));
+    let stop = Shutdown::new();
+    let (tx, mut rx) = mpsc::channel(BATCHES_MAX);
     let mut batcher = Batcher::new(tx, stop.clone(), progress.clone());
     let positions: Vec<_> = position_files.iter().map(PositionFile::saved).collect();
     let read = move || {
@@ -112,7 +117,9 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
                 &mut batcher,
             );
         } else {
-            sources.iter().for_each(|source| source.read_all(&mut batcher));
+            for source in sources.iter() {
+                source.read_all(&mut batcher);
+            }
         }
         batcher.hand_over(Vec::new());
     };
@@ -127,7 +134,9 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
         while let Some(Batch { request, positions, counts, errors }) = rx.recv().await {
             summary.note_errors(errors);
             summary.add(counts, uploader.upload(request, &progress).await?);
-            position_files.iter_mut().zip(positions).try_for_each(|(file, position)| file.save(position))?;
+            for (file, position) in position_files.iter_mut().zip(positions) {
+                file.save(position)?;
+            }
         }
         Ok(())
     };

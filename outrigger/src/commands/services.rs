@@ -11,9 +11,7 @@ use crate::output::table::table;
 use crate::output::values::{duration, quoted, text};
 use crate::terminal::note;
 use api_types::no_results::Nothing;
-use api_types::services::{
-    GraphEdge, OperationFigures, Operations, RequestFigures, ServiceFigures, ServiceGraph, Services,
-};
+use api_types::services::{GraphEdge, OperationStats, Operations, RequestStats, ServiceGraph, ServiceStats, Services};
 
 /// Show requests, errors and latency of each service.
 #[derive(Debug, clap::Args)]
@@ -41,7 +39,7 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
     };
     let connection = args.connection.resolve();
     let json = get(&connection, &path, &args.times.parameters(), "").await?;
-    let (names, rows, effort): (&[&str], Vec<FiguresRow>, _) = if args.service.is_some() {
+    let (names, rows, effort): (&[&str], Vec<StatsRow>, _) = if args.service.is_some() {
         let Operations { operations, effort, .. } = decode(&json)?;
         (&["name", "kind"], operations.into_iter().map(operation_row).collect(), effort)
     } else if args.calls {
@@ -51,7 +49,7 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
         let Services { services, effort, .. } = decode(&json)?;
         (&["service"], services.into_iter().map(service_row).collect(), effort)
     };
-    print(&json, args.json, |_| figures_table(names, &rows) + &proxy_lines(&rows))?;
+    print(&json, args.json, |_| stats_table(names, &rows) + &proxy_lines(&rows))?;
     if rows.is_empty() && effort.cut_short.reason().is_none() {
         if let Some(service) = &args.service {
             let query = format!("service=\"{}\"", service.replace('\\', r"\\").replace('"', r#"\""#));
@@ -71,10 +69,11 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
 }
 
 /// A line for each service or call that has a proxy.
-fn proxy_lines(rows: &[FiguresRow]) -> String {
-    let line =
-        |row: &FiguresRow| Some(format!("  {}: {}\n", row.proxy_name, proxies::summary(row.figures.proxy.as_ref()?)));
-    let lines: String = rows.iter().filter_map(line).collect();
+fn proxy_lines(rows: &[StatsRow]) -> String {
+    let lines: String = rows
+        .iter()
+        .filter_map(|row| Some(format!("  {}: {}\n", row.proxy_name, proxies::summary(row.stats.proxy.as_ref()?))))
+        .collect();
     if lines.is_empty() { lines } else { format!("\nsidecars and gateways\n{lines}") }
 }
 
@@ -91,45 +90,45 @@ fn near_services(nothing: Option<&Nothing>) -> Option<String> {
     ))
 }
 
-const FIGURES: [&str; 6] = ["requests", "req/s", "errors", "p50", "p95", "p99"];
+const STATS: [&str; 6] = ["requests", "req/s", "errors", "p50", "p95", "p99"];
 
 /// A service, an operation or a call.
-struct FiguresRow {
+struct StatsRow {
     /// The cells before the figures.
     names: Vec<String>,
     /// Its name in the list of proxies.
     proxy_name: String,
-    figures: RequestFigures,
+    stats: RequestStats,
 }
 
-fn service_row(service: ServiceFigures<'_>) -> FiguresRow {
+fn service_row(service: ServiceStats<'_>) -> StatsRow {
     let name = text(&service.service);
-    FiguresRow { names: vec![name.clone()], proxy_name: name, figures: service.requests }
+    StatsRow { names: vec![name.clone()], proxy_name: name, stats: service.requests }
 }
 
-fn operation_row(operation: OperationFigures<'_>) -> FiguresRow {
-    FiguresRow { names: vec![text(&operation.name), text(&operation.kind)], ..service_row(operation.figures) }
+fn operation_row(operation: OperationStats<'_>) -> StatsRow {
+    StatsRow { names: vec![text(&operation.name), text(&operation.kind)], ..service_row(operation.stats) }
 }
 
-fn call_row(edge: GraphEdge<'_>) -> FiguresRow {
+fn call_row(edge: GraphEdge<'_>) -> StatsRow {
     let names = vec![text(&edge.from), text(&edge.to)];
-    FiguresRow { proxy_name: names.join(" to "), names, figures: edge.requests }
+    StatsRow { proxy_name: names.join(" to "), names, stats: edge.requests }
 }
 
 /// The given columns, followed by the columns of figures.
-fn figures_table(names: &[&str], rows: &[FiguresRow]) -> String {
-    let cells = |FiguresRow { names, figures, .. }: &FiguresRow| {
-        let rate = figures.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
-        let counts = [figures.requests.to_string(), rate, errors(figures)];
-        let percentiles = [figures.p50_nano, figures.p95_nano, figures.p99_nano].map(duration);
+fn stats_table(names: &[&str], rows: &[StatsRow]) -> String {
+    let cells = |StatsRow { names, stats, .. }: &StatsRow| {
+        let rate = stats.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
+        let counts = [stats.requests.to_string(), rate, errors(stats)];
+        let percentiles = [stats.p50_nano, stats.p95_nano, stats.p99_nano].map(duration);
         names.iter().cloned().chain(counts).chain(percentiles).collect()
     };
-    table(&[names, &FIGURES].concat(), names.len()..names.len() + FIGURES.len(), rows.iter().map(cells))
+    table(&[names, &STATS].concat(), names.len()..names.len() + STATS.len(), rows.iter().map(cells))
 }
 
 /// How many failed, and their share.
-fn errors(figures: &RequestFigures) -> String {
-    let RequestFigures { errors, requests, .. } = *figures;
+fn errors(stats: &RequestStats) -> String {
+    let RequestStats { errors, requests, .. } = *stats;
     if errors == 0 || requests == 0 {
         return errors.to_string();
     }

@@ -56,10 +56,10 @@ pub(crate) struct AddArgs {
 
 /// `outrigger silence`
 pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
-    let client = |connection: &ConnectionArgs, path| ApiClient::of(&connection.resolve(), path);
+    let client = |connection: &ConnectionArgs, path| ApiClient::from_connection(&connection.resolve(), path);
     match command {
         SilenceCommand::Add(AddArgs { matchers, duration, until, reason, by, connection }) => {
-            let matchers: Vec<Value> = matchers.iter().map(|text| matcher_of(text)).collect();
+            let matchers: Vec<Value> = matchers.iter().map(|text| parse_matcher(text)).collect();
             let by = by.or_else(|| std::env::var("USER").ok());
             let body = json!({ "matchers": matchers, "for": duration, "until": until, "reason": reason, "by": by });
             let added: AddedSilence =
@@ -88,24 +88,31 @@ const OPERATORS: [(&str, bool, bool); 4] =
     [("=~", true, true), ("!~", true, false), ("!=", false, false), ("=", false, true)];
 
 /// A text without an operator is the name of an alert. A value may be in double quotes.
-fn matcher_of(text: &str) -> Value {
-    let places = OPERATORS.iter().filter_map(|operator| Some((text.find(operator.0)?, operator)));
-    let Some((place, (sign, is_regex, is_equal))) = places.min_by_key(|(place, _)| *place) else {
+fn parse_matcher(text: &str) -> Value {
+    let positions = OPERATORS.iter().filter_map(|operator| Some((text.find(operator.0)?, operator)));
+    let Some((index, (sign, is_regex, is_equal))) = positions.min_by_key(|(index, _)| *index) else {
         return json!({ "name": "alertname", "value": text });
     };
-    let value = text[place + sign.len()..].trim();
+    let value = text[index + sign.len()..].trim();
     let value = serde_json::from_str::<String>(value).unwrap_or_else(|_| value.to_owned());
-    json!({ "name": text[..place].trim(), "value": value, "isRegex": is_regex, "isEqual": is_equal })
+    json!({ "name": text[..index].trim(), "value": value, "isRegex": is_regex, "isEqual": is_equal })
 }
 
 fn described(silence: ShownSilence<Matcher>) -> String {
-    let matcher = |one: &Matcher| {
-        let sign =
-            OPERATORS.iter().find(|(_, is_regex, is_equal)| one.is_regex == *is_regex && one.is_equal == *is_equal);
-        format!(" {}{}{:?}", text(&one.name), sign.map_or("=", |operator| operator.0), text(&one.value))
-    };
-    let (id, until, by, reason) = (text(&silence.id), silence.until, text(&silence.by), text(&silence.reason));
-    let matchers: String = silence.matchers.iter().map(matcher).collect();
+    let id = text(&silence.id);
+    let until = silence.until;
+    let by = text(&silence.by);
+    let reason = text(&silence.reason);
+    let matchers: String = silence
+        .matchers
+        .iter()
+        .map(|matcher| {
+            let sign = OPERATORS
+                .iter()
+                .find(|(_, is_regex, is_equal)| matcher.is_regex == *is_regex && matcher.is_equal == *is_equal);
+            format!(" {}{}{:?}", text(&matcher.name), sign.map_or("=", |operator| operator.0), text(&matcher.value))
+        })
+        .collect();
     let made_in = silence.made_in.map(|name| format!("  created in {}\n", text(&name)));
     let notes: String =
         silence.missing_in.iter().map(|name| format!("  not yet in {}\n", text(name))).chain(made_in).collect();

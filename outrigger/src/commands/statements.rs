@@ -46,7 +46,8 @@ pub(crate) async fn run(args: StatementsArgs) -> Result<(), Failure> {
     if let Some(id) = &args.id {
         let message =
             format!("no statement with the id {id:?} in this time range; list them with `outrigger statements`");
-        let statement = statements.iter().find(|one| one.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
+        let statement =
+            statements.iter().find(|statement| statement.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
         return print(&json, false, |_| details(statement, if is_sampled { "sampled requests" } else { "requests" }));
     }
     print(&json, args.json, |_| table(&statements))?;
@@ -62,51 +63,55 @@ fn table(statements: &[Statement]) -> String {
     if statements.is_empty() {
         return String::new();
     }
-    let rows = statements.iter().map(|one| {
-        let most = one
+    let rows = statements.iter().map(|statement| {
+        let most = statement
             .callers
             .iter()
             .map(|caller| caller.calls_p50)
             .max()
             .map_or_else(|| "-".to_owned(), |calls| calls.to_string());
         [
-            one.id.chars().take(SHOWN_ID_LENGTH).collect(),
-            duration(i64::try_from(one.total_nano).ok()),
-            one.calls.to_string(),
-            duration(one.p95_nano),
-            one.errors.to_string(),
-            if one.is_n_plus_one { format!("N+1 {most}") } else { most },
-            one.database.to_string(),
-            one.text.to_string(),
+            statement.id.chars().take(SHOWN_ID_LENGTH).collect(),
+            duration(i64::try_from(statement.total_nano).ok()),
+            statement.calls.to_string(),
+            duration(statement.p95_nano),
+            statement.errors.to_string(),
+            if statement.is_n_plus_one { format!("N+1 {most}") } else { most },
+            statement.database.to_string(),
+            statement.text.to_string(),
         ]
     });
     let header = ["id", "total", "calls", "p95", "errors", "per request", "database", "statement"];
     Table::new(rows).header(header).align_right(1..6).fit(columns()).to_string()
 }
 
-fn details(one: &Statement, requests: &str) -> String {
-    let (total, p95) = (duration(i64::try_from(one.total_nano).ok()), duration(one.p95_nano));
-    let services: Vec<&str> = one.services.iter().map(|caller| &*caller.service).collect();
+fn details(statement: &Statement, requests: &str) -> String {
+    let total = duration(i64::try_from(statement.total_nano).ok());
+    let p95 = duration(statement.p95_nano);
+    let services: Vec<&str> = statement.services.iter().map(|caller| &*caller.service).collect();
     let facts = [
-        ("database", one.database.to_string()),
+        ("database", statement.database.to_string()),
         ("services", services.join(", ")),
-        ("calls", format!("{} ({} failed)", one.calls, one.errors)),
-        ("time", format!("{total} in total, p50 {}, p95 {p95}", duration(one.p50_nano))),
+        ("calls", format!("{} ({} failed)", statement.calls, statement.errors)),
+        ("time", format!("{total} in total, p50 {}, p95 {p95}", duration(statement.p50_nano))),
     ];
-    let mut text =
-        format!("{}\n{}\n", escaped(&one.text), Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2));
-    let callers = one.callers.iter().map(|caller| {
+    let mut text = format!(
+        "{}\n{}\n",
+        escaped(&statement.text),
+        Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2)
+    );
+    let callers = statement.callers.iter().map(|caller| {
         let [count, p50, p90] = [caller.requests, caller.calls_p50, caller.calls_p90].map(|number| number.to_string());
         let mark = if caller.is_n_plus_one { "N+1" } else { "" };
         [caller.service.to_string(), caller.operation.to_string(), count, p50, p90, mark.to_owned()]
     });
-    if !one.callers.is_empty() {
+    if !statement.callers.is_empty() {
         let header = ["service", "operation", requests, "calls at p50", "at p90", ""];
         text += &format!("{}\n", Table::new(callers).header(header).align_right(2..5));
     }
-    if one.has_more_callers {
+    if statement.has_more_callers {
         text += "more operations run it; to see those of one service, use --service\n";
     }
-    text.extend(one.trace_id.iter().map(|id| format!("outrigger trace {}\n", escaped(id))));
-    format!("{text}outrigger traces {}\n", quoted(&escaped(&one.q)))
+    text.extend(statement.trace_id.iter().map(|id| format!("outrigger trace {}\n", escaped(id))));
+    format!("{text}outrigger traces {}\n", quoted(&escaped(&statement.q)))
 }

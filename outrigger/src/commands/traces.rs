@@ -46,11 +46,13 @@ pub(crate) async fn run(args: TracesArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
     if args.query.contains('|') {
         let mut body = json!({ "q": args.query });
-        args.times.parameters().into_iter().for_each(|(name, value)| body[name] = json!(value));
+        for (name, value) in args.times.parameters() {
+            body[name] = json!(value);
+        }
         if let Some(limit) = args.limit {
             body["limit"] = json!(limit.to_string());
         }
-        let json = ApiClient::of(&connection, "/api/v1/spans/query")?.post(&body, &args.query).await?;
+        let json = ApiClient::from_connection(&connection, "/api/v1/spans/query")?.post(&body, &args.query).await?;
         let response: QueryResponse = decode(&json)?;
         // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
         if !matches!(response, QueryResponse::WithoutPipes(_)) {

@@ -16,16 +16,16 @@ struct Transparent(Outer);
 #[test]
 fn an_operator_reads_what_was_attempted_and_every_cause_on_one_line() {
     let error = Outer(Inner(io::Error::from(io::ErrorKind::StorageFull)));
-    let failure = Failure::of(ErrorClass::Unavailable, &error);
+    let failure = Failure::new(ErrorClass::Unavailable, &error);
     assert_eq!(failure.message, "cannot open the write-ahead log: cannot create data/wal: no storage space");
     assert_eq!(failure.exit_code, 69);
     let error = Transparent(Outer(Inner(io::Error::from(io::ErrorKind::StorageFull))));
-    assert_eq!(Failure::of(ErrorClass::Unavailable, &error).message, failure.message, "nothing is said twice");
+    assert_eq!(Failure::new(ErrorClass::Unavailable, &error).message, failure.message, "nothing is said twice");
 }
 
 #[test]
 fn the_class_of_an_error_decides_the_code() {
-    let code_of = |class| Failure::of(class, &io::Error::other("x")).exit_code;
+    let code_of = |class| Failure::new(class, &io::Error::other("x")).exit_code;
     assert_eq!(code_of(ErrorClass::Invalid), 78);
     assert_eq!(code_of(ErrorClass::Forbidden), 77);
     assert_eq!(code_of(ErrorClass::Corrupt), 65);

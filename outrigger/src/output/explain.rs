@@ -28,8 +28,9 @@ fn added(mut sum: Explanation, other: &Explanation) -> Explanation {
     sum.row_groups.skipped_by_words += other.row_groups.skipped_by_words;
     if let Some(other) = &other.clickhouse {
         let all = sum.clickhouse.get_or_insert_default();
-        (all.statements, all.rows, all.bytes) =
-            (all.statements + other.statements, all.rows + other.rows, all.bytes + other.bytes);
+        all.statements = all.statements + other.statements;
+        all.rows = all.rows + other.rows;
+        all.bytes = all.bytes + other.bytes;
         for statement in &other.sql {
             match all.sql.iter_mut().find(|known| known.sql == statement.sql) {
                 Some(known) => known.rows += statement.rows,
@@ -49,9 +50,12 @@ pub(crate) fn describe(explained: &Explanation, scanned: u64, took_ms: f64) -> S
     };
     line(format_args!("scanned {} in {took_ms:.1} ms", counted(scanned, "record")));
     if let Some(reads) = clickhouse {
-        let (rows, bytes) = (counted(reads.rows, "row"), basics::ByteSize(reads.bytes).rounded());
+        let rows = counted(reads.rows, "row");
+        let bytes = basics::ByteSize(reads.bytes).rounded();
         line(format_args!("fetched from ClickHouse: {rows} ({bytes}) in {}", counted(reads.statements, "statement")));
-        reads.sql.iter().for_each(|one| line(format_args!("{}: {}", counted(one.rows, "row"), escaped(&one.sql))));
+        for read in reads.sql.iter() {
+            line(format_args!("{}: {}", counted(read.rows, "row"), escaped(&read.sql)));
+        }
         if parts.all + batches_in_memory == 0 {
             return out;
         }

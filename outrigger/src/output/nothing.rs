@@ -9,7 +9,11 @@ const NOTHING: &str = "no records found";
 pub(crate) fn unknown_fields(nothing: &Nothing) -> Option<String> {
     has_not(nothing, &|field| {
         let near: Vec<String> = field.near.iter().map(|name| escaped(name)).collect();
-        if near.is_empty() { name_of(field) } else { format!("{} (similar: {})", name_of(field), near.join(", ")) }
+        if near.is_empty() {
+            field_name(field)
+        } else {
+            format!("{} (similar: {})", field_name(field), near.join(", "))
+        }
     })
 }
 
@@ -18,7 +22,7 @@ fn has_not(nothing: &Nothing, shown: &dyn Fn(&UnknownField) -> String) -> Option
     (!fields.is_empty()).then(|| format!("no record in this range has the field {}", fields.join(", or ")))
 }
 
-fn name_of(field: &UnknownField) -> String {
+fn field_name(field: &UnknownField) -> String {
     escaped(&field.name)
 }
 
@@ -47,7 +51,7 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
             }
         }
         // Similar names are suggested below, as complete queries.
-        lines.extend(has_not(nothing, &name_of).map(|text| format!("  {text}")));
+        lines.extend(has_not(nothing, &field_name).map(|text| format!("  {text}")));
         if conditions.len() > 1 {
             for condition in conditions.iter().filter(|condition| !is_unmet(condition)) {
                 lines.push(format!("  {} {}", count(condition), text(&condition.q)));
@@ -57,7 +61,8 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
             lines.push(format!("  without the rest, {} {}", count(without), text(&without.q)));
         }
         for near in &nothing.near {
-            let (asked, found) = (escaped(&near.asked), escaped(&near.found));
+            let asked = escaped(&near.asked);
+            let found = escaped(&near.found);
             lines.push(match near.q.as_deref() {
                 Some(query) if found.starts_with('*') => {
                     format!("  {asked} occurs within longer words; try: {}", escaped(query))
@@ -72,7 +77,9 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
         if let Some(time) = nothing.first_after {
             lines.push(format!("  the first match after this range was at {time}; use a later --end"));
         }
-        lines.extend(nothing.advice.iter().map(|one| format!("  {}; {}", escaped(&one.message), escaped(&one.remedy))));
+        lines.extend(
+            nothing.advice.iter().map(|advice| format!("  {}; {}", escaped(&advice.message), escaped(&advice.remedy))),
+        );
         if nothing.cut_short.0.is_some() {
             lines.push("  some of these checks timed out".to_owned());
         }

@@ -23,7 +23,7 @@ pub(crate) fn refusal(name: Option<&str>) -> Option<String> {
 }
 
 /// Marks the span of a sidecar; empty for any other.
-pub(crate) fn layer_of(span: &Value) -> &'static str {
+pub(crate) fn span_layer(span: &Value) -> &'static str {
     match span["resource"]["outrigger.proxy"].as_str() {
         Some("inbound") => "[sidecar in] ",
         Some("outbound") => "[sidecar out] ",

@@ -34,9 +34,9 @@ pub(crate) struct View {
 impl View {
     /// Appends a record and a newline.
     pub(crate) fn render(&self, record: &Value, out: &mut String) {
-        let time = fitted(&milliseconds(text_of(record, "time")), TIME_COLUMNS);
-        let level = text_of(record, "level");
-        let service = text_of(record, "service");
+        let time = fitted(&milliseconds(field_text(record, "time")), TIME_COLUMNS);
+        let level = field_text(record, "level");
+        let service = field_text(record, "service");
         self.painted(out, "2", &time);
         out.push(' ');
         self.painted(out, level_color(level), &fitted(&level.to_uppercase(), LEVEL_COLUMNS));
@@ -45,7 +45,7 @@ impl View {
         self.painted(out, "36", &fitted(if service.is_empty() { "-" } else { service }, service_columns));
         out.push(' ');
         let indent = TIME_COLUMNS + LEVEL_COLUMNS + service_columns + 3;
-        let own_message = record.get("message").filter(|_| !self.shows_bodies);
+        let own_message = if !self.shows_bodies { record.get("message") } else { None };
         self.wrapped(&message(record, own_message), indent, out);
         out.push('\n');
     }
@@ -86,7 +86,7 @@ fn message(record: &Value, own_message: Option<&Value>) -> String {
             other => escaped(&other.to_string()),
         };
     for key in ["duration", "status", "status_message"] {
-        let own_text = text_of(record, key);
+        let own_text = field_text(record, key);
         if !own_text.is_empty() {
             push(&mut text, format_args!(" {key}={}", escaped(&quoted(own_text))));
         }
@@ -102,7 +102,7 @@ fn message(record: &Value, own_message: Option<&Value>) -> String {
             push(&mut text, format_args!(" {}={}", escaped(key), escaped(&quoted(&shown))));
         }
     }
-    let trace = text_of(record, "trace_id");
+    let trace = field_text(record, "trace_id");
     if !trace.is_empty() {
         push(&mut text, format_args!(" trace_id={}", escaped(trace)));
     }
@@ -133,7 +133,7 @@ fn level_color(level: &str) -> &'static str {
     }
 }
 
-fn text_of<'a>(record: &'a Value, key: &str) -> &'a str {
+fn field_text<'a>(record: &'a Value, key: &str) -> &'a str {
     record.get(key).and_then(Value::as_str).unwrap_or("")
 }
 

@@ -47,20 +47,22 @@ pub(crate) fn json(response: &Value) -> String {
 }
 
 impl Report {
-    pub(crate) fn of_gate(gate: &Gate, connection: &Connection) -> Report {
-        let (verdict, summary, has_more) = (plain(&gate.verdict), plain(&gate.summary), gate.has_more);
+    pub(crate) fn from_gate(gate: &Gate, connection: &Connection) -> Report {
+        let verdict = plain(&gate.verdict);
+        let summary = plain(&gate.summary);
+        let has_more = gate.has_more;
         let Some(Compared { new, old, .. }) = &gate.compared else {
             return Report { verdict, summary, sides: Vec::new(), changes: Vec::new(), has_more };
         };
-        Report { verdict, has_more, ..Report::of(&gate.changes, summary, [(new, connection), (old, connection)]) }
+        Report { verdict, has_more, ..Report::new(&gate.changes, summary, [(new, connection), (old, connection)]) }
     }
 
-    pub(crate) fn of_diff(diff: &Diff, summary: String, sources: [Source<'_>; 2]) -> Report {
-        Report { has_more: diff.has_more, ..Report::of(&diff.changes, summary, sources) }
+    pub(crate) fn from_diff(diff: &Diff, summary: String, sources: [Source<'_>; 2]) -> Report {
+        Report { has_more: diff.has_more, ..Report::new(&diff.changes, summary, sources) }
     }
 
     /// `sources` are the new side and the old one.
-    fn of(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
+    fn new(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
         let sides = ["new", "old"].into_iter().zip(sources).map(|(name, (side, _))| {
             let [start, end] = [side.range.start, side.range.end].map(super::values::second);
             format!("{name}: {}, {start} to {end}, sample size {}", plain(&side.q), side.observations)
@@ -108,7 +110,8 @@ impl Report {
 
     /// One test case, which fails if the version is worse and is an error if that cannot be told.
     pub(crate) fn junit(&self, service: &str) -> String {
-        let (summary, details) = (xml(&self.summary), xml(&self.shown(Format::Text)));
+        let summary = xml(&self.summary);
+        let details = xml(&self.shown(Format::Text));
         let (failures, errors, outcome) = match self.verdict.as_str() {
             "no_worse" => (0, 0, format!("<system-out>{details}</system-out>")),
             "worse" => (1, 0, format!("<failure message=\"{summary}\">{details}</failure>")),

@@ -5,7 +5,7 @@
 //! - a row is one line, and nothing is truncated unless the table is fitted to a width.
 
 use crate::terminal::columns;
-use crate::terminal::text::{columns_of, escaped, fitted, uncoloured};
+use crate::terminal::text::{display_width, escaped, fitted, uncoloured};
 use comfy_table::{CellAlignment, ColumnConstraint, ContentArrangement, Row, Width, presets};
 use std::fmt;
 use std::ops::Range;
@@ -54,10 +54,10 @@ impl Table {
     /// Splits a row into the cells to align and the cells that overflow. comfy-table has no overflow, and wraps at 65,535.
     fn split<'r>(&self, cells: &'r [String]) -> (Row, &'r [String]) {
         if let Some(width) = self.width {
-            let shorten = |cell: &String| if columns_of(cell) > width { fitted(cell, width) } else { cell.clone() };
+            let shorten = |cell: &String| if display_width(cell) > width { fitted(cell, width) } else { cell.clone() };
             return (cells.iter().map(shorten).into(), &[]);
         }
-        let aligned_count = cells.iter().take_while(|cell| columns_of(cell) <= ALIGNED_WIDTH_MAX).count();
+        let aligned_count = cells.iter().take_while(|cell| display_width(cell) <= ALIGNED_WIDTH_MAX).count();
         let (aligned, overflow) = cells.split_at(aligned_count);
         (aligned.iter().map(String::as_str).chain(overflow.first().map(|_| PLACEHOLDER)).into(), overflow)
     }
@@ -83,14 +83,16 @@ impl Table {
 
 impl fmt::Display for Table {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (mut table, mut overflows) = (comfy_table::Table::new(), Vec::new());
+        let mut table = comfy_table::Table::new();
+        let mut overflows = Vec::new();
         for (mut row, overflow) in self.rows.iter().map(|cells| self.split(cells)) {
             row.max_height(1);
             table.add_row(row);
             overflows.push(overflow);
         }
         self.arrange(&mut table);
-        let (indent, gap) = (" ".repeat(self.indent), " ".repeat(GAP.into()));
+        let indent = " ".repeat(self.indent);
+        let gap = " ".repeat(GAP.into());
         for (line, overflow) in table.lines().zip(overflows) {
             let line = line.trim_end();
             let aligned = if overflow.is_empty() { line } else { line.trim_end_matches(PLACEHOLDER) };

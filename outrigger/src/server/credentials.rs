@@ -25,7 +25,7 @@ impl Credentials {
         let tokens = match &security.token_file {
             None => None,
             Some(path) => {
-                let file = TokenFile::open(path).map_err(|errors| Failure::of_errors("the token file", &errors))?;
+                let file = TokenFile::open(path).map_err(|errors| Failure::from_errors("the token file", &errors))?;
                 Some(Arc::new(file))
             }
         };
@@ -33,7 +33,7 @@ impl Credentials {
             (Some(certificate), Some(key)) => {
                 let client_authority = config.tls.client_authority_file.clone();
                 let files = TlsFiles { certificate: certificate.clone(), key: key.clone(), client_authority };
-                Some(Tls::open(files).map_err(|error| Failure::of(error.class(), &error))?)
+                Some(Tls::open(files).map_err(|error| Failure::new(error.class(), &error))?)
             }
             (None, _) | (_, None) => None,
         };

@@ -58,17 +58,22 @@ pub(crate) fn directories(data_dir: &Path, chosen: ServiceSelection) -> Vec<Path
 }
 
 /// Fails if a version later than `own` has run on one of the directories. Changes nothing.
-pub(crate) fn refuse_newer(disk: &dyn Disk, dirs: &[PathBuf], own: &str, downgrade: Downgrade) -> Result<(), Failure> {
-    let Some(own) = Version::parse(own) else { return Ok(()) };
+pub(crate) fn refuse_newer(
+    disk: &dyn Disk,
+    dirs: &[PathBuf],
+    running: &str,
+    downgrade: Downgrade,
+) -> Result<(), Failure> {
+    let Some(running) = Version::parse(running) else { return Ok(()) };
     for dir in dirs {
         let found = match FORMAT.read(disk, &dir.join(FILE_NAME)) {
             Ok(Some(text)) => str::from_utf8(&text).ok().and_then(Version::parse),
-            Err(StateError::OtherVersion { .. }) => return Err(refusal(dir, "a later version", own, "")),
+            Err(StateError::OtherVersion { .. }) => return Err(refusal(dir, "a later version", running, "")),
             // The service reports a failing disk better, and the other files have their own versions.
             Ok(None) | Err(StateError::Disk { .. } | StateError::Damaged { .. }) => None,
         };
-        let Some(found) = found.filter(|found| *found > own) else { continue };
-        let has_same_formats = (found.major, found.minor) == (own.major, own.minor);
+        let Some(found) = found.filter(|found| *found > running) else { continue };
+        let has_same_formats = (found.major, found.minor) == (running.major, running.minor);
         let also = match (has_same_formats, downgrade) {
             (true, Downgrade::Allowed) => continue,
             (true, Downgrade::Refused) => {
@@ -76,28 +81,28 @@ pub(crate) fn refuse_newer(disk: &dyn Disk, dirs: &[PathBuf], own: &str, downgra
             }
             (false, _) => "",
         };
-        return Err(refusal(dir, &format!("version {found}"), own, also));
+        return Err(refusal(dir, &format!("version {found}"), running, also));
     }
     Ok(())
 }
 
-fn refusal(dir: &Path, found: &str, own: Version, also: &str) -> Failure {
+fn refusal(dir: &Path, found: &str, running: Version, also: &str) -> Failure {
     Failure::invalid(format!(
-        "the data in {} was written by {found} of Outrigger, and this is {own}; use that version, or a backup from before the \
+        "the data in {} was written by {found} of Outrigger, and this is {running}; use that version, or a backup from before the \
          upgrade{also}",
         dir.display()
     ))
 }
 
 /// Notes that `own` runs on the directories, which the caller has locked.
-pub(crate) fn record(disk: &dyn Disk, dirs: &[PathBuf], own: &str) {
+pub(crate) fn record(disk: &dyn Disk, dirs: &[PathBuf], running: &str) {
     // A queue-bridge on a broker has no directory.
     for dir in dirs.iter().filter(|dir| dir.is_dir()) {
         let path = dir.join(FILE_NAME);
-        if FORMAT.read(disk, &path).is_ok_and(|found| found.as_deref() == Some(own.as_bytes())) {
+        if FORMAT.read(disk, &path).is_ok_and(|found| found.as_deref() == Some(running.as_bytes())) {
             continue;
         }
-        if let Err(error) = FORMAT.write(disk, &path, &[own.as_bytes()]) {
+        if let Err(error) = FORMAT.write(disk, &path, &[running.as_bytes()]) {
             tracing::warn!(error = error_chain(&error), "cannot record the version; will retry at the next start");
         }
     }

@@ -29,9 +29,9 @@ impl ServiceSelection {
 
 /// Services whose ports are bound. Clients that connect wait until they are served.
 pub(crate) struct PreparedServices {
-    pub(crate) collector: Option<collector::Prepared>,
-    pub(crate) cache_proxy: Option<cache_proxy::Prepared>,
-    pub(crate) queue_bridge: Option<queue_bridge::Prepared>,
+    pub(crate) collector: Option<collector::PreparedCollector>,
+    pub(crate) cache_proxy: Option<cache_proxy::PreparedProxy>,
+    pub(crate) queue_bridge: Option<queue_bridge::PreparedBridge>,
     lock: Option<DataLock>,
 }
 
@@ -52,24 +52,24 @@ impl PreparedServices {
     ) -> Result<PreparedServices, Failure> {
         // The collector's files are in the data directory itself; the other services lock their own subdirectories.
         let lock = match chosen.collector {
-            true => Some(DataLock::take(&context.data_dir).map_err(|error| Failure::of(error.class(), &error))?),
+            true => Some(DataLock::take(&context.data_dir).map_err(|error| Failure::new(error.class(), &error))?),
             false => None,
         };
         let mut services = PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, lock };
         if chosen.cache_proxy {
             let prepared = CacheProxy::prepare(&config.cache, context.clone()).await;
-            services.cache_proxy = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
+            services.cache_proxy = Some(prepared.map_err(|error| Failure::new(error.class(), &error))?);
         }
         if chosen.queue_bridge {
             let prepared = QueueBridge::prepare(&config.queue, context.clone()).await;
-            services.queue_bridge = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
+            services.queue_bridge = Some(prepared.map_err(|error| Failure::new(error.class(), &error))?);
         }
         if chosen.collector {
             let prepared = Collector::prepare(&config.collector, context.clone()).await;
-            let prepared = prepared.map_err(|error| Failure::of(error.class(), &error))?;
+            let prepared = prepared.map_err(|error| Failure::new(error.class(), &error))?;
             services.collector = Some(prepared.beside(LocalBridges {
-                cache: services.cache_proxy.as_ref().map(cache_proxy::Prepared::neighbour),
-                queue: services.queue_bridge.as_ref().map(queue_bridge::Prepared::neighbour),
+                cache: services.cache_proxy.as_ref().map(cache_proxy::PreparedProxy::neighbour),
+                queue: services.queue_bridge.as_ref().map(queue_bridge::PreparedBridge::neighbour),
                 queue_address: services.queue_bridge.as_ref().map(|bridge| bridge.addresses().http),
             }));
         }
@@ -79,9 +79,9 @@ impl PreparedServices {
     /// Starts serving requests; this cannot fail.
     pub(crate) fn serve(self) -> Services {
         Services {
-            collector: self.collector.map(collector::Prepared::serve),
-            cache_proxy: self.cache_proxy.map(cache_proxy::Prepared::serve),
-            queue_bridge: self.queue_bridge.map(queue_bridge::Prepared::serve),
+            collector: self.collector.map(collector::PreparedCollector::serve),
+            cache_proxy: self.cache_proxy.map(cache_proxy::PreparedProxy::serve),
+            queue_bridge: self.queue_bridge.map(queue_bridge::PreparedBridge::serve),
             _lock: self.lock,
         }
     }
@@ -92,15 +92,16 @@ impl Services {
     pub(crate) async fn failed(&mut self) -> Failure {
         let Services { collector, cache_proxy, queue_bridge, .. } = self;
         tokio::select! {
-            error = wait_if_some(collector.as_mut().map(Collector::failed)) => Failure::of(error.class(), &error),
-            error = wait_if_some(cache_proxy.as_mut().map(CacheProxy::failed)) => Failure::of(error.class(), &error),
-            error = wait_if_some(queue_bridge.as_mut().map(QueueBridge::failed)) => Failure::of(error.class(), &error),
+            error = wait_if_some(collector.as_mut().map(Collector::failed)) => Failure::new(error.class(), &error),
+            error = wait_if_some(cache_proxy.as_mut().map(CacheProxy::failed)) => Failure::new(error.class(), &error),
+            error = wait_if_some(queue_bridge.as_mut().map(QueueBridge::failed)) => Failure::new(error.class(), &error),
         }
     }
 
     /// Stops the services that report to the collector; returns what missed the deadline.
     pub(crate) async fn stop_bridges(&mut self, within: Duration) -> Vec<&'static str> {
-        let (cache_proxy, queue_bridge) = (self.cache_proxy.take(), self.queue_bridge.take());
+        let cache_proxy = self.cache_proxy.take();
+        let queue_bridge = self.queue_bridge.take();
         let cache = async {
             match cache_proxy {
                 Some(service) => service.stop(within).await,

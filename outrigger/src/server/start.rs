@@ -4,7 +4,7 @@ use super::credentials::Credentials;
 use super::data_version::{self, Downgrade};
 use super::services::{PreparedServices, ServiceSelection, Services};
 use super::start_text::{CollectorFacts, StartFacts, program_name};
-use crate::config::{self, ConfigArgs, Loaded, OutriggerConfig};
+use crate::config::{self, ConfigArgs, LoadedConfig, OutriggerConfig};
 use crate::failure::Failure;
 use crate::signals::Signals;
 use basics::{ErrorClass, MemoryBudget, OsDisk};
@@ -41,7 +41,7 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
         return Err(Failure::usage(READ_ONLY_REMOVED.to_owned()));
     }
     let speedup = std::env::var_os(timers::SPEEDUP_VARIABLE);
-    timers::set_speedup(speedup.as_deref()).map_err(|error| Failure::of(ErrorClass::Invalid, &error))?;
+    timers::set_speedup(speedup.as_deref()).map_err(|error| Failure::new(ErrorClass::Invalid, &error))?;
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     super::unfinished::refuse_unfinished(&loaded.config.data_dir)?;
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, downgrade)?;
     collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
-        .map_err(|error| Failure::of(error.class(), &error))?;
+        .map_err(|error| Failure::new(error.class(), &error))?;
     if let Some(path) = loaded.config.security.token_file_to_create() {
         super::token_file::create_file(path)?;
     }
@@ -79,12 +79,13 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
 }
 
 /// The part of a run between its first log record and its last.
-async fn live(loaded: &Loaded, chosen: ServiceSelection, credentials: Credentials) -> Result<(), Failure> {
+async fn live(loaded: &LoadedConfig, chosen: ServiceSelection, credentials: Credentials) -> Result<(), Failure> {
     let mut about_us = loaded.config.telemetry.clone();
     if !chosen.collector {
-        (about_us.self_logs, about_us.self_traces) = (false, false);
+        about_us.self_logs = false;
+        about_us.self_traces = false;
     }
-    let mut telemetry = telemetry::init(&about_us).map_err(|error| Failure::of(error.class(), &error))?;
+    let mut telemetry = telemetry::init(&about_us).map_err(|error| Failure::new(error.class(), &error))?;
     service::tasks::install_panic_hook(|| ());
     if timers::speedup() > 1 {
         tracing::warn!(
@@ -100,7 +101,7 @@ async fn live(loaded: &Loaded, chosen: ServiceSelection, credentials: Credential
 }
 
 async fn serve(
-    loaded: &Loaded,
+    loaded: &LoadedConfig,
     chosen: ServiceSelection,
     credentials: Credentials,
     telemetry: &Telemetry,
@@ -124,7 +125,8 @@ async fn serve(
         }
     }
 
-    let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
+    let tasks = Tasks::new();
+    let shutdown = Shutdown::new();
     tasks.spawn("event loop watch", service::watch_loop("main", registry.clone(), shutdown.clone()));
     tasks.spawn("memory purge", allocator::purge_above(context.budget.limit_bytes(), shutdown.clone()));
     tasks.spawn("credentials watch", credentials.watch(shutdown.clone()));
@@ -147,7 +149,8 @@ async fn serve(
 
 /// What the services of a process share.
 pub(crate) fn context(config: &OutriggerConfig, credentials: &Credentials, budget_bytes: u64) -> ProcessContext {
-    let (budget, registry) = (MemoryBudget::new(budget_bytes).with_headroom(), Registry::new());
+    let budget = MemoryBudget::new(budget_bytes).with_headroom();
+    let registry = Registry::new();
     let plan = connection_plan(config);
     ProcessContext {
         disk: Arc::new(OsDisk),
@@ -213,7 +216,7 @@ async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
     }
 }
 
-fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices) -> StartFacts {
+fn facts(loaded: &LoadedConfig, credentials: &Credentials, prepared: &PreparedServices) -> StartFacts {
     let config = &loaded.config;
     let bucket = config.collector.bucket.as_ref();
     let collector = prepared.collector.as_ref().map(|collector| CollectorFacts {
@@ -231,8 +234,8 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices
     StartFacts {
         collector,
         embedded_cache: config.cache.backend.url.is_none().then_some((keys_bytes_max, config.cache.when_full)),
-        cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::Prepared::addresses),
-        queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::Prepared::addresses),
+        cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::PreparedProxy::addresses),
+        queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::PreparedBridge::addresses),
         data_dir: readable(&config.data_dir),
         configuration: loaded.source.to_string(),
         memory_budget_bytes: memory_budget_bytes(config),

@@ -86,7 +86,9 @@ impl StartFacts {
             match &collector.oidc {
                 None => text.push_str(&format!("\nOpen {} in a browser.\n", self.local_url(addresses.web))),
                 Some(oidc) => {
-                    let (page, name, redirect) = (oidc.public_origin(), oidc.shown_name(), oidc.redirect_uri());
+                    let page = oidc.public_origin();
+                    let name = oidc.shown_name();
+                    let redirect = oidc.redirect_uri();
                     text.push_str(&format!("\nOpen {page} in a browser, and sign in with {name}.\n"));
                     text.push_str(&format!("The provider must allow the redirect URI {redirect}\n"));
                 }
@@ -136,7 +138,9 @@ impl StartFacts {
         }
         rows.push(("data", self.data_dir.clone(), "data_dir"));
         rows.push(("memory", self.memory(), "memory.budget"));
-        if let Some((bytes, when_full)) = self.embedded_cache.filter(|_| self.cache_proxy.is_some()) {
+        if let Some((bytes, when_full)) = self.embedded_cache
+            && self.cache_proxy.is_some()
+        {
             let when_full = match when_full {
                 cache_proxy::WhenFull::Evict => "evict the least frequently used keys",
                 cache_proxy::WhenFull::Refuse => "refuse new data",

@@ -99,7 +99,7 @@ pub(crate) fn fitted(text: &str, columns: usize) -> String {
     out
 }
 
-pub(crate) fn columns_of(text: &str) -> usize {
+pub(crate) fn display_width(text: &str) -> usize {
     width(text)
 }
 

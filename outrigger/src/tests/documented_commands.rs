@@ -73,13 +73,16 @@ fn a_script_is_split_as_a_shell_would() {
 #[test]
 fn every_configuration_of_the_documentation_is_valid() {
     const SECTIONS: [&str; 8] = ["cache", "collector", "data_dir", "memory", "queue", "security", "telemetry", "tls"];
-    let variable = |name: &str| Some(if name == "BUCKET_URL" { "s3://telemetry" } else { "secret" }.to_owned());
-    let (mut count, mut errors) = (0, Vec::new());
+    let mut count = 0;
+    let mut errors = Vec::new();
     for page in pages() {
         let text = fs::read_to_string(&page).unwrap();
         for block in blocks(&text, "yaml").filter(|block| SECTIONS.contains(&block.split(':').next().unwrap())) {
             count += 1;
-            let parsed = service::config::parse::<OutriggerConfig>(&page.display().to_string(), block, &variable);
+            let parsed =
+                service::config::parse::<OutriggerConfig>(&page.display().to_string(), block, &|name: &str| {
+                    Some(if name == "BUCKET_URL" { "s3://telemetry" } else { "secret" }.to_owned())
+                });
             let text = parsed.err().map(|errors| errors.to_string()).unwrap_or_default();
             // The examples name files that the reader provides, and assume the build of a release.
             let is_wrong = |line: &&str| !line.contains("No such file") && !line.contains("has no Kafka client");

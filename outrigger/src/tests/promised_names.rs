@@ -88,8 +88,10 @@ fn names_of_operation(document: &Value, operation: &Value) -> BTreeSet<String> {
     let responses = members(&operation["responses"])
         .map(|(status, response)| (if status.starts_with('2') { "answer" } else { "error" }, response));
     let mut fields = Fields { document, followed: Vec::new(), found: &mut names };
-    for (place, message) in responses.chain([("body", &operation["requestBody"])]) {
-        members(&message["content"]).for_each(|(_, content)| fields.add(place, &content["schema"]));
+    for (index, message) in responses.chain([("body", &operation["requestBody"])]) {
+        for (_, content) in members(&message["content"]) {
+            fields.add(index, &content["schema"]);
+        }
     }
     names
 }
@@ -114,20 +116,22 @@ fn api() -> Names {
 /// Reads the page of metrics, which another test keeps equal to the code.
 fn metrics() -> Names {
     let rows = include_str!("../../../docs/reference/metrics.md").lines().filter_map(|line| line.strip_prefix("| `"));
-    let metric = |row: &str| {
+    rows.map(|row| {
         let cells: Vec<&str> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
         let labels = cells[2].split([',', ' ']).filter(|label| !label.is_empty()).map(str::to_owned);
         (format!("{} {}", cells[1], cells[0]), labels.collect())
-    };
-    rows.map(metric).collect()
+    })
+    .collect()
 }
 
 fn as_list(names: &Names) -> String {
-    let line = |(owner, names): (&String, &BTreeSet<String>)| {
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        format!("{owner}\t{}", names.join(" ")).trim_end().to_owned() + "\n"
-    };
-    names.iter().map(line).collect()
+    names
+        .iter()
+        .map(|(owner, names)| {
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            format!("{owner}\t{}", names.join(" ")).trim_end().to_owned() + "\n"
+        })
+        .collect()
 }
 
 fn removed(list: &str, present: &Names) -> Vec<String> {
@@ -147,12 +151,15 @@ fn removed(list: &str, present: &Names) -> Vec<String> {
 #[track_caller]
 fn check(file: &str, present: &Names) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/names");
-    let own = folder.join(env!("CARGO_PKG_VERSION"));
-    if std::env::var_os("UPDATE_EXPECT").is_some() && !own.join(file).exists() {
-        fs::create_dir_all(&own).unwrap();
-        fs::write(own.join(file), as_list(present)).unwrap();
+    let version_folder = folder.join(env!("CARGO_PKG_VERSION"));
+    if std::env::var_os("UPDATE_EXPECT").is_some() && !version_folder.join(file).exists() {
+        fs::create_dir_all(&version_folder).unwrap();
+        fs::write(version_folder.join(file), as_list(present)).unwrap();
     }
-    assert!(own.join(file).exists(), "this version has no {file} in tests/names; write it with UPDATE_EXPECT=1");
+    assert!(
+        version_folder.join(file).exists(),
+        "this version has no {file} in tests/names; write it with UPDATE_EXPECT=1"
+    );
     for version in fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name()) {
         let removed = removed(&fs::read_to_string(folder.join(&version).join(file)).unwrap(), present);
         assert!(

@@ -46,11 +46,14 @@ fn check(name: &str, text: &str) {
 
 /// Escapes what Markdown would take for HTML or emphasis, outside of code spans.
 fn escaped(text: &str) -> String {
-    let escape = |(index, piece): (usize, &str)| match index % 2 {
-        0 => piece.replace('<', "\\<").replace('*', "\\*"),
-        _ => piece.to_owned(),
-    };
-    text.split('`').enumerate().map(escape).collect::<Vec<_>>().join("`")
+    text.split('`')
+        .enumerate()
+        .map(|(index, piece)| match index % 2 {
+            0 => piece.replace('<', "\\<").replace('*', "\\*"),
+            _ => piece.to_owned(),
+        })
+        .collect::<Vec<_>>()
+        .join("`")
 }
 
 fn table(header: &str, rows: impl Iterator<Item = [String; 2]>) -> String {
@@ -81,7 +84,9 @@ fn command_sections(path: &str, command: &mut Command) -> String {
     let options = command.get_arguments().filter(|argument| !argument.is_hide_set() && argument.get_id() != "help");
     let mut text =
         format!("\n{level} {path}\n\n{about}\n\n```text\n{usage}\n```\n{}", table("Option", options.map(option)));
-    for subcommand in command.get_subcommands_mut().filter(|one| !one.is_hide_set() && one.get_name() != "help") {
+    for subcommand in
+        command.get_subcommands_mut().filter(|candidate| !candidate.is_hide_set() && candidate.get_name() != "help")
+    {
         text += &command_sections(&format!("{path} {}", subcommand.get_name()), subcommand);
     }
     text
@@ -96,10 +101,11 @@ fn endpoint(document: &Value, operation: &Value) -> String {
     let paragraphs = ["summary", "description"].iter().filter_map(|key| operation[key].as_str());
     let text: String = paragraphs.map(|text| format!("\n{}\n", escaped(text))).collect();
     let parameters = items(&operation["parameters"]).map(|parameter| resolved(document, parameter));
-    let parameters = parameters.map(|one| field(one["name"].as_str().unwrap(), one["required"] == true, one));
+    let parameters = parameters
+        .map(|parameter| field(parameter["name"].as_str().unwrap(), parameter["required"] == true, parameter));
     let body = resolved(document, &operation["requestBody"]["content"]["application/json"]["schema"]);
     let body = resolved(document, body.get("items").unwrap_or(body));
-    let is_required = |name: &String| items(&body["required"]).any(|one| one == name);
+    let is_required = |name: &String| items(&body["required"]).any(|candidate| candidate == name);
     let fields = members(&body["properties"]).map(|(name, schema)| field(name, is_required(name), schema));
     text + &table("Parameter", parameters) + &table("Body field", fields)
 }

@@ -5,9 +5,9 @@ use crate::error::BackendError;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
 use queue_engine::{
-    Action, DeadLetter, Delivery, Name, NewMessage, Page, PageSize, Published, PullRequest, Receipt, Redriven,
-    Selected, Settled, SubscriptionId, SubscriptionRef, SubscriptionSettings, SubscriptionView, TopicPosition,
-    TopicSettings, TopicView, Unsettled,
+    Action, DeadLetter, DeadLetterSelection, Delivery, Name, NewMessage, Page, PageSize, PublishOutcome, PullRequest,
+    Receipt, Redriven, SettleOutcome, SubscriptionId, SubscriptionRef, SubscriptionSettings, SubscriptionView,
+    TopicPosition, TopicSettings, TopicView, UnsettledMessage,
 };
 use service::Secret;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The outcome for each message of a publish, in order.
-pub type Verdicts = Vec<Result<Published, BackendError>>;
+pub type Verdicts = Vec<Result<PublishOutcome, BackendError>>;
 /// Edits the settings of a topic.
 pub type TopicChange = Box<dyn FnOnce(&mut TopicSettings) + Send>;
 /// Edits the settings of a subscription.
@@ -99,7 +99,7 @@ pub trait QueueBackend: Send + Sync {
         &self,
         of: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
-    ) -> Result<Vec<Settled>, BackendError>;
+    ) -> Result<Vec<SettleOutcome>, BackendError>;
 
     /// The topics of a tenant. Only the owner of a subscription knows its counts; elsewhere they are 0.
     async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError>;
@@ -122,7 +122,7 @@ pub trait QueueBackend: Send + Sync {
 
     /// The oldest unsettled messages of a subscription, as far as [`Capability::Peeking`](crate::Capability::Peeking) goes. None is
     /// leased.
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError>;
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError>;
 
     /// Drops the unsettled messages of a subscription, which ends its leases. Dead letters stay.
     async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError>;
@@ -150,10 +150,10 @@ pub trait QueueBackend: Send + Sync {
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError>;
 
     /// Returns dead letters to their subscription, without their attempts and their expiry.
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<Redriven, BackendError>;
+    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError>;
 
     /// Deletes dead letters, and returns how many.
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<usize, BackendError>;
+    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError>;
 
     /// The subscriptions of this replica that have a note in their settings, each with the note. May block.
     fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)>;

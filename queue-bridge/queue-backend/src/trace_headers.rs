@@ -9,5 +9,5 @@ pub const TRACE_HEADERS: [&str; 3] = [TRACE_PARENT, TRACE_STATE, "baggage"];
 
 /// The specified name of a trace header, whatever its case; `None` for every other header.
 pub fn trace_name(name: &str) -> Option<&'static str> {
-    TRACE_HEADERS.into_iter().find(|own| own.eq_ignore_ascii_case(name))
+    TRACE_HEADERS.into_iter().find(|trace_header| trace_header.eq_ignore_ascii_case(name))
 }

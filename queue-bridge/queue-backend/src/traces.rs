@@ -18,10 +18,10 @@ use std::sync::Arc;
 /// Reports spans, and remembers the messages of sampled traces that consumers have.
 pub struct Traces {
     clock: Arc<dyn Clock>,
-    pulled: Mutex<HashMap<Receipt, Pulled>>,
+    pulled: Mutex<HashMap<Receipt, PulledMessage>>,
 }
 
-struct Pulled {
+struct PulledMessage {
     work: Work,
     lease_until: Timestamp,
 }
@@ -92,7 +92,9 @@ impl Traces {
             let Some(context) = TraceContext::parse(parent, state).filter(TraceContext::is_sampled) else { continue };
             // The span of the request, if it belongs to the same trace.
             let request = TraceContext::current().filter(|request| is_one_trace(request, &context));
-            let Some(span) = of_topic(&request.unwrap_or(context), SpanKind::Producer, "send", topic) else { continue };
+            let Some(span) = topic_span(&request.unwrap_or(context), SpanKind::Producer, "send", topic) else {
+                continue;
+            };
             let first = members.first().and_then(|index| messages.get(*index));
             let span = match (members.len(), first) {
                 (1, Some(message)) => span.with("messaging.message.id", message.id.clone()),
@@ -122,9 +124,9 @@ impl Traces {
                 .with("messaging.destination.subscription.name", of.subscription.as_str().to_owned())
                 .with("outrigger.queue.attempt", i64::from(delivery.attempt))
         };
-        let waited = of_topic(&context, SpanKind::Internal, "wait in", of.topic)?;
+        let waited = topic_span(&context, SpanKind::Internal, "wait in", of.topic)?;
         describe(waited).report(of.tenant, message.published_at(), began);
-        let span = describe(of_topic(&context, SpanKind::Consumer, name, of.topic)?);
+        let span = describe(topic_span(&context, SpanKind::Consumer, name, of.topic)?);
         Some(Work { span, tenant: of.tenant.clone(), began })
     }
 
@@ -138,7 +140,7 @@ impl Traces {
             let mut pulled = self.pulled.lock();
             // Beyond it, messages have no span of their consumer.
             if pulled.len() < TRACED_WORK_MAX {
-                pulled.insert(delivery.receipt, Pulled { work, lease_until: delivery.lease_until });
+                pulled.insert(delivery.receipt, PulledMessage { work, lease_until: delivery.lease_until });
             }
         }
     }
@@ -151,7 +153,8 @@ impl Traces {
     /// Records how a consumer settled its messages.
     pub fn settled<'a>(&self, actions: impl Iterator<Item = (Receipt, &'a Action)>) {
         let mut pulled = self.pulled.lock();
-        let (now, request) = (self.clock.now(), TraceContext::current());
+        let now = self.clock.now();
+        let request = TraceContext::current();
         for (receipt, action) in actions {
             if let Action::Extend(lease) = action {
                 if let Some(known) = pulled.get_mut(&receipt) {
@@ -159,7 +162,7 @@ impl Traces {
                 }
                 continue;
             }
-            let Some(Pulled { mut work, .. }) = pulled.remove(&receipt) else { continue };
+            let Some(PulledMessage { mut work, .. }) = pulled.remove(&receipt) else { continue };
             if let Some(request) = &request {
                 work.span = work.span.linked_to(request);
             }
@@ -171,7 +174,7 @@ impl Traces {
     pub fn end_leases(&self) {
         let now = self.clock.now();
         let mut pulled = self.pulled.lock();
-        for (_, Pulled { work, lease_until }) in pulled.extract_if(|_, known| known.lease_until <= now) {
+        for (_, PulledMessage { work, lease_until }) in pulled.extract_if(|_, known| known.lease_until <= now) {
             let error = "its lease ended before it was settled".to_owned();
             work.end(&Action::Nack { delay: None, error }, lease_until);
         }
@@ -179,7 +182,7 @@ impl Traces {
 }
 
 /// A span about a topic, named and described as OpenTelemetry does it for messaging.
-fn of_topic(parent: &TraceContext, kind: SpanKind, operation: &'static str, topic: &Name) -> Option<SpanReport> {
+fn topic_span(parent: &TraceContext, kind: SpanKind, operation: &'static str, topic: &Name) -> Option<SpanReport> {
     let span = SpanReport::below(parent, kind, format!("{operation} {topic}"))?;
     let span = span.with("messaging.system", "outrigger").with("messaging.operation.name", operation);
     Some(span.with("messaging.destination.name", topic.as_str().to_owned()))
@@ -189,8 +192,8 @@ fn text<'m>(headers: &'m [(String, HeaderValue)], wanted: &str) -> Option<&'m st
     headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case(wanted)).find_map(|(_, value)| value.text())
 }
 
-fn is_one_trace(one: &TraceContext, other: &TraceContext) -> bool {
+fn is_one_trace(context: &TraceContext, other: &TraceContext) -> bool {
     // The version and the id of the trace.
     const ID_END: usize = 35;
-    one.trace_parent().get(..ID_END) == other.trace_parent().get(..ID_END)
+    context.trace_parent().get(..ID_END) == other.trace_parent().get(..ID_END)
 }

@@ -21,8 +21,8 @@ use queue_backend::{
     TopicChange, Verdicts,
 };
 use queue_engine::{
-    Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven, Selected, Settled,
-    SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, Unsettled,
+    Action, DeadLetter, DeadLetterSelection, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven,
+    SettleOutcome, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, UnsettledMessage,
 };
 use service::{Health, ProcessContext, Shutdown, Tasks};
 use std::collections::HashMap;
@@ -135,13 +135,13 @@ impl BrokerBackend {
         lock.lock_owned().await
     }
 
-    fn owner_of(&self, queue: &str) -> Owner {
+    fn owner_for(&self, queue: &str) -> Owner {
         let claimed_at = self.sessions.lock().get(queue).map(|claim| claim.since.0);
         self.replicas.lock().owner(queue, claimed_at)
     }
 
     fn owns(&self, queue: &str) -> bool {
-        matches!(self.owner_of(queue), Owner::Here)
+        matches!(self.owner_for(queue), Owner::Here)
     }
 }
 
@@ -191,8 +191,10 @@ impl QueueBackend for BrokerBackend {
         &self,
         of: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
-    ) -> Result<Vec<Settled>, BackendError> {
-        actions.iter().try_for_each(|(_, action)| action.check())?;
+    ) -> Result<Vec<SettleOutcome>, BackendError> {
+        for (_, action) in actions.iter() {
+            action.check()?;
+        }
         self.settle_in_session(&self.find(of)?.queue.name, actions).await
     }
 
@@ -221,7 +223,7 @@ impl QueueBackend for BrokerBackend {
         self.count(&*self.find(of)?).await
     }
 
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError> {
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError> {
         // Starting a session would take the queue from its native consumers.
         let session = self.session(&self.find(of)?.queue.name);
         Ok(session.map(|session| session.read(|window, now| window.peek(most, now))).unwrap_or_default())
@@ -267,17 +269,20 @@ impl QueueBackend for BrokerBackend {
         self.list_dead(&self.find(of)?.queue, from, most).await
     }
 
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<Redriven, BackendError> {
+    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError> {
         self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Redrive).await
     }
 
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<usize, BackendError> {
+    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError> {
         Ok(self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Delete).await?.count)
     }
 
     fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
-        let noted = self.owned_subscriptions().into_iter().filter(|one| !one.settings.note.is_empty());
-        noted.map(|one| (one.id.clone(), one.settings.note.clone())).collect()
+        let noted = self
+            .owned_subscriptions()
+            .into_iter()
+            .filter(|owned_subscription| !owned_subscription.settings.note.is_empty());
+        noted.map(|subscription| (subscription.id.clone(), subscription.settings.note.clone())).collect()
     }
 
     fn snapshot(&self) -> Vec<TopicView> {
@@ -285,7 +290,7 @@ impl QueueBackend for BrokerBackend {
     }
 
     fn owner(&self, of: SubscriptionRef<'_>) -> Owner {
-        self.owner_of(&names::queue(of))
+        self.owner_for(&names::queue(of))
     }
 
     fn report_unreachable(&self, replica: u64) {
@@ -295,7 +300,9 @@ impl QueueBackend for BrokerBackend {
     async fn stop(&self, within: Duration) -> Vec<&'static str> {
         // Sessions send their last acknowledgements and end before the others are told to take over.
         self.stop.request();
-        self.sessions.lock().values().for_each(|claim| claim.session.closing.request());
+        for claim in self.sessions.lock().values() {
+            claim.session.closing.request();
+        }
         let late = self.tasks.join(within * 3 / 4).await;
         let leaving = async {
             basics::ignore_error(self.announce_once().await, "the others notice the silence");

@@ -34,7 +34,7 @@ pub enum Destination {
 
 /// A message to publish. Its delay and expiry are those of the envelope.
 #[derive(Debug, Clone)]
-pub struct Outgoing<'m> {
+pub struct OutgoingMessage<'m> {
     /// The publisher's part.
     pub message: &'m NewMessage,
     /// Ours.
@@ -43,7 +43,7 @@ pub struct Outgoing<'m> {
 
 /// A message as the broker delivers it, with our headers still among the others.
 #[derive(Debug)]
-pub struct Received {
+pub struct ReceivedMessage {
     /// What it is acknowledged by. Tags grow in the order of delivery.
     pub tag: u64,
     /// The message; its id is empty if it has none.
@@ -100,7 +100,7 @@ pub trait LogReader: Send {
 #[async_trait]
 pub trait DeadLetterScan: Send {
     /// The next dead letters, at most [`crate::limits::BATCH_MESSAGES`]; none at the end.
-    async fn next_batch(&mut self) -> Result<Vec<Received>, BackendError>;
+    async fn next_batch(&mut self) -> Result<Vec<ReceivedMessage>, BackendError>;
 
     /// Deletes dead letters of the last batch, by their tags.
     async fn remove(&mut self, tags: &[u64]) -> Result<(), BackendError>;
@@ -166,7 +166,7 @@ pub trait Broker: Send + Sync {
 
     /// Publishes messages in order, and returns for each whether the broker has confirmed that it is stored. The error
     /// `NoTopic` asks the caller to create the topic and its queues again.
-    async fn publish(&self, to: &Destination, messages: &[Outgoing<'_>]) -> Vec<Result<(), BackendError>>;
+    async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>>;
 
     /// Feeds a session from its queue, and passes its acknowledgements on, until the session closes or the connection fails.
     /// What is not acknowledged by then goes back to the queue, in order. A missing queue is created again.

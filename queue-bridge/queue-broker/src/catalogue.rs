@@ -128,10 +128,12 @@ impl Catalogue {
                 };
                 let settings = settings.read();
                 settings.check().ok()?;
-                let (name, topic) = (names::queue(id.as_ref()), names::topic(&id.tenant, &id.topic));
+                let name = names::queue(id.as_ref());
+                let topic = names::topic(&id.tenant, &id.topic);
                 // Of two subscriptions that are created at once, the first record wins.
-                let is_taken =
-                    self.subscriptions_of(&topic).any(|one| one.queue.takes_backlog && one.queue.name != name);
+                let is_taken = self
+                    .subscriptions(&topic)
+                    .any(|subscription| subscription.queue.takes_backlog && subscription.queue.name != name);
                 let queue = Queue { name, topic: Some(topic), takes_backlog: takes_backlog && !is_taken, generation };
                 let subscription = Subscription { id, queue, created_at: Timestamp(created_at), settings };
                 self.subscriptions.insert(subscription.queue.name.clone(), Arc::new(subscription));
@@ -147,19 +149,21 @@ impl Catalogue {
     }
 
     /// The subscriptions of a topic, by its name at the broker.
-    pub(crate) fn subscriptions_of<'c>(&'c self, topic: &'c str) -> impl Iterator<Item = &'c Arc<Subscription>> {
+    pub(crate) fn subscriptions<'c>(&'c self, topic: &'c str) -> impl Iterator<Item = &'c Arc<Subscription>> {
         let begun = self.subscriptions.range(format!("{topic}.")..format!("{topic}/"));
-        begun.map(|(_, one)| one).filter(move |one| one.queue.topic.as_deref() == Some(topic))
+        begun
+            .map(|(_, subscription)| subscription)
+            .filter(move |subscription| subscription.queue.topic.as_deref() == Some(topic))
     }
 
     /// How many topics and subscriptions a tenant has.
-    pub(crate) fn count_of(&self, tenant: &TenantName) -> usize {
+    pub(crate) fn count_for(&self, tenant: &TenantName) -> usize {
         self.topics.values().filter(|topic| topic.tenant == *tenant).count()
-            + self.subscriptions.values().filter(|one| one.id.tenant == *tenant).count()
+            + self.subscriptions.values().filter(|subscription| subscription.id.tenant == *tenant).count()
     }
 
     /// The generation of a destination; `None` if it does not exist.
-    pub(crate) fn generation_of(&self, destination: &Destination) -> Option<u32> {
+    pub(crate) fn generation(&self, destination: &Destination) -> Option<u32> {
         match destination {
             Destination::Topic(name) => Some(self.topics.get(name)?.generation),
             Destination::Queue(name) | Destination::DeadLetters(name) => {
@@ -174,7 +178,7 @@ impl Catalogue {
             Destination::DeadLetters(queue) => &Destination::Queue(queue.clone()),
             Destination::Topic(_) | Destination::Queue(_) => destination,
         };
-        self.generation_of(defined).unwrap_or_else(|| self.next_generation(defined)) > generation
+        self.generation(defined).unwrap_or_else(|| self.next_generation(defined)) > generation
     }
 
     /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.
@@ -194,7 +198,7 @@ impl Subscription {
             generation: self.queue.generation,
             takes_backlog: self.queue.takes_backlog,
             settings: StoredSettings {
-                filter: settings.filter.as_ref().map(StoredFilter::of),
+                filter: settings.filter.as_ref().map(StoredFilter::new),
                 max_attempts: settings.attempts_max,
                 lease_ms: unsigned_millis(settings.lease),
                 backoff_min_ms: unsigned_millis(settings.backoff_min),
@@ -220,14 +224,14 @@ impl StoredSettings {
 }
 
 impl StoredFilter {
-    fn of(filter: &Filter) -> StoredFilter {
+    fn new(filter: &Filter) -> StoredFilter {
         match filter {
             Filter::Exact(name, text) => StoredFilter::Exact(name.clone(), text.clone()),
             Filter::Prefix(name, text) => StoredFilter::Prefix(name.clone(), text.clone()),
             Filter::Suffix(name, text) => StoredFilter::Suffix(name.clone(), text.clone()),
-            Filter::All(filters) => StoredFilter::All(filters.iter().map(StoredFilter::of).collect()),
-            Filter::Any(filters) => StoredFilter::Any(filters.iter().map(StoredFilter::of).collect()),
-            Filter::Not(filter) => StoredFilter::Not(Box::new(StoredFilter::of(filter))),
+            Filter::All(filters) => StoredFilter::All(filters.iter().map(StoredFilter::new).collect()),
+            Filter::Any(filters) => StoredFilter::Any(filters.iter().map(StoredFilter::new).collect()),
+            Filter::Not(filter) => StoredFilter::Not(Box::new(StoredFilter::new(filter))),
         }
     }
 

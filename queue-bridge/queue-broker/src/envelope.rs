@@ -1,6 +1,6 @@
 //! What the queue-bridge knows about a message beyond its content. It travels in headers, so the payload stays as it is.
 
-use crate::broker::{Destination, Received};
+use crate::broker::{Destination, ReceivedMessage};
 use basics::Timestamp;
 use queue_backend::new_id;
 use queue_engine::limits::ERROR_BYTES_MAX;
@@ -78,12 +78,13 @@ impl Sequences {
 
 impl Envelope {
     /// The envelope of a message that is published at `now`.
-    pub(crate) fn of_new(message: &NewMessage, sequence: u64, now: Timestamp) -> Envelope {
+    pub(crate) fn for_new(message: &NewMessage, sequence: u64, now: Timestamp) -> Envelope {
         let at = |when| match when {
             When::In(time) => now.saturating_add(time),
             When::At(at) => at,
         };
-        let (deliver_at, expires_at) = (message.not_before.map(at), message.expires_at.map(at));
+        let deliver_at = message.not_before.map(at);
+        let expires_at = message.expires_at.map(at);
         Envelope { sequence, deliver_at, expires_at, ..Envelope::default() }
     }
 
@@ -119,10 +120,11 @@ impl Envelope {
 
     /// Takes the envelope out of the headers. A value that cannot be read counts as absent, and the sequence as 0.
     pub(crate) fn take_from(headers: &mut Vec<(String, HeaderValue)>) -> Envelope {
-        let own: Vec<_> = headers.extract_if(.., |(name, _)| Envelope::is_own_header(name)).collect();
-        let text = |wanted: &str| own.iter().find(|(name, _)| name == wanted)?.1.text();
+        let internal: Vec<_> = headers.extract_if(.., |(name, _)| Envelope::is_own_header(name)).collect();
+        let text = |wanted: &str| internal.iter().find(|(name, _)| name == wanted)?.1.text();
         let time = |name: &str| Timestamp::parse_rfc3339(text(name)?);
-        let reason = text(DEAD_REASON).and_then(|name| DeadReason::ALL.into_iter().find(|one| one.name() == name));
+        let reason =
+            text(DEAD_REASON).and_then(|name| DeadReason::ALL.into_iter().find(|reason| reason.name() == name));
         let destination = text(DESTINATION).and_then(|text| match text.split_once(':')? {
             ("topic", name) => Some(Destination::Topic(name.to_owned())),
             ("queue", name) => Some(Destination::Queue(name.to_owned())),
@@ -144,19 +146,19 @@ impl Envelope {
     }
 
     /// Splits what a broker delivered. A native client's message gets a sequence, and an id if it has none.
-    pub(crate) fn open(received: Received, sequences: &Sequences, now: Timestamp) -> (Message, Envelope) {
-        let Received { mut message, published_at, .. } = received;
+    pub(crate) fn open(received: ReceivedMessage, sequences: &Sequences, now: Timestamp) -> (Message, Envelope) {
+        let ReceivedMessage { mut message, published_at, .. } = received;
         let mut envelope = Envelope::take_from(&mut message.headers);
         if envelope.sequence == 0 {
             envelope.sequence = sequences.take(1, now);
             envelope.published_at = envelope.published_at.or(published_at);
-            envelope.expires_at = envelope.expires_at.or(Envelope::of_new(&message, 0, now).expires_at);
+            envelope.expires_at = envelope.expires_at.or(Envelope::for_new(&message, 0, now).expires_at);
         }
         if message.id.is_empty() {
             message.id = new_id(now);
         }
         let of_sequence = Timestamp::from_unsigned_nanos(envelope.sequence.saturating_mul(1_000)).unwrap_or(now);
-        (Message::of_broker(message, envelope.sequence, envelope.published_at.unwrap_or(of_sequence)), envelope)
+        (Message::from_broker(message, envelope.sequence, envelope.published_at.unwrap_or(of_sequence)), envelope)
     }
 }
 

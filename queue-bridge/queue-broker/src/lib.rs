@@ -27,7 +27,8 @@ mod window;
 
 pub use backend::{BrokerBackend, BrokerSettings};
 pub use broker::{
-    Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, Outgoing, Queue, QueueCounts, Received,
+    Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, OutgoingMessage, Queue, QueueCounts,
+    ReceivedMessage,
 };
 pub use envelope::Envelope;
 pub use session::Session;

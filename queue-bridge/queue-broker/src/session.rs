@@ -2,7 +2,7 @@
 //!
 //! When a session ends, its leases are lost and the broker delivers its messages again.
 
-use crate::broker::{Queue, Received};
+use crate::broker::{Queue, ReceivedMessage};
 use crate::envelope::{Envelope, Sequences};
 use crate::limits::{SESSION_BYTES_MAX, SESSION_IDLE};
 use crate::window::{Now, Window};
@@ -50,7 +50,7 @@ pub struct Session {
     /// Wakes one pull.
     pub(crate) ready: Arc<Notify>,
     /// Wakes the task that publishes parcels.
-    pub(crate) parcels: Notify,
+    pub(crate) republishes: Notify,
     /// Wakes the settlements that wait for their parcels.
     pub(crate) moved: Notify,
     acks: Notify,
@@ -70,7 +70,8 @@ impl Session {
     pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, context: SessionContext) -> Session {
         // Tags start again in each session. The random id keeps an old receipt from settling another message.
         let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
-        let (memory, used_at) = (context.memory.fair_share().try_reserve(0), context.clock.monotonic());
+        let memory = context.memory.fair_share().try_reserve(0);
+        let used_at = context.clock.monotonic();
         Session {
             queue,
             context,
@@ -78,7 +79,7 @@ impl Session {
             phase: watch::Sender::new(Phase::Opening),
             closing: Shutdown::new(),
             ready: Arc::default(),
-            parcels: Notify::new(),
+            republishes: Notify::new(),
             moved: Notify::new(),
             acks: Notify::new(),
         }
@@ -119,12 +120,16 @@ impl Session {
     }
 
     /// Hands over messages from the broker, in order.
-    pub fn deliver(&self, batch: Vec<Received>) {
+    pub fn deliver(&self, batch: Vec<ReceivedMessage>) {
         let now = self.context.clock.now();
-        let open = |received: Received| (received.tag, Envelope::open(received, &self.context.sequences, now));
-        let batch: Vec<_> = batch.into_iter().map(open).collect();
+        let batch: Vec<_> = batch
+            .into_iter()
+            .map(|received| (received.tag, Envelope::open(received, &self.context.sequences, now)))
+            .collect();
         self.change(|window, now| {
-            batch.into_iter().for_each(|(tag, (message, envelope))| window.add(tag, message, envelope, now));
+            for (tag, (message, envelope)) in batch {
+                window.add(tag, message, envelope, now);
+            }
         });
     }
 
@@ -165,8 +170,10 @@ impl Session {
 
     /// Changes the window, and wakes the tasks for which it then has work.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Window, Now) -> T) -> T {
-        let (now, mut state) = (self.context.now(), self.state.lock());
-        let (parcel_before, timer_before) = (state.window.next_parcel(), state.window.next_timer());
+        let now = self.context.now();
+        let mut state = self.state.lock();
+        let republish_before = state.window.next_republish();
+        let timer_before = state.window.next_timer();
         let result = change(&mut state.window, now);
         let bytes = state.window.bytes();
         // The messages are already in memory, so a failed reservation refuses nothing and only stops further fetching.
@@ -184,8 +191,8 @@ impl Session {
         if window.has_ready() || is_earlier(window.next_timer(), timer_before) {
             self.ready.notify_one();
         }
-        if is_earlier(window.next_parcel(), parcel_before) {
-            self.parcels.notify_one();
+        if is_earlier(window.next_republish(), republish_before) {
+            self.republishes.notify_one();
         }
         if window.has_acks() {
             self.acks.notify_one();
@@ -204,7 +211,8 @@ impl Session {
 
     /// Tells whether it has had no pull for long, and loses nothing by closing.
     pub(crate) fn is_idle(&self) -> bool {
-        let (now, state) = (self.context.clock.monotonic(), self.state.lock());
+        let now = self.context.clock.monotonic();
+        let state = self.state.lock();
         // Closing returns the messages to the broker. A queue that another program declared may count that towards a
         // delivery limit, so its session closes only when it is empty.
         let may_return = if state.is_kept_while_idle { state.window.len() == 0 } else { state.window.is_untouched() };

@@ -7,17 +7,17 @@
 //! broker's confirm.
 
 use crate::backend::BrokerBackend;
-use crate::broker::Outgoing;
+use crate::broker::OutgoingMessage;
 use crate::envelope::Envelope;
 use crate::limits::{BATCH_MESSAGES, RETRY_PAUSE};
 use basics::{Clock, MemoryBudget, TenantName, error_chain};
 use parking_lot::Mutex;
 use queue_backend::limits::{PULL_BYTES_MAX, WAIT_MAX};
 use queue_backend::{BackendError, Pull, QueueBackend, Verdicts};
-use queue_embedded::Embedded;
+use queue_embedded::EmbeddedQueue;
 use queue_engine::{
-    Action, DeadReason, Delivery, HeaderValue, Name, NewMessage, Published, PullRequest, Selected, SubscriptionRef,
-    SubscriptionSettings, TopicPosition,
+    Action, DeadLetterSelection, DeadReason, Delivery, HeaderValue, Name, NewMessage, PublishOutcome, PullRequest,
+    SubscriptionRef, SubscriptionSettings, TopicPosition,
 };
 use service::{ProcessContext, Shutdown, Tasks};
 use std::collections::HashSet;
@@ -36,7 +36,7 @@ const REFUSED_KEPT_FOR: Duration = Duration::from_hours(10 * 365 * 24);
 
 /// A local queue in front of a broker.
 pub struct Spool {
-    local: Arc<Embedded>,
+    local: Arc<EmbeddedQueue>,
     remote: Arc<BrokerBackend>,
     name: Name,
     clock: Arc<dyn Clock>,
@@ -49,7 +49,7 @@ pub struct Spool {
 
 impl Spool {
     /// Starts forwarding what the local queue holds from earlier runs. Must be called inside a runtime.
-    pub fn start(local: Arc<Embedded>, remote: Arc<BrokerBackend>, context: &ProcessContext) -> Arc<Spool> {
+    pub fn start(local: Arc<EmbeddedQueue>, remote: Arc<BrokerBackend>, context: &ProcessContext) -> Arc<Spool> {
         let spool = Arc::new(Spool {
             local,
             remote,
@@ -61,7 +61,9 @@ impl Spool {
             stop: Shutdown::new(),
         });
         let topics = spool.local.snapshot().into_iter().filter(|topic| topic.name == spool.name);
-        topics.for_each(|topic| spool.ensure_forwarded(&topic.tenant));
+        for topic in topics {
+            spool.ensure_forwarded(&topic.tenant);
+        }
         spool
     }
 
@@ -76,9 +78,9 @@ impl Spool {
         messages: &[NewMessage],
     ) -> Result<Verdicts, BackendError> {
         let mut wrapped = Vec::with_capacity(messages.len());
-        let mut keep = |outgoing: Outgoing<'_>| {
+        let mut keep = |outgoing: OutgoingMessage<'_>| {
             wrapped.push(wrap(&outgoing, topic));
-            Published { sequence: outgoing.envelope.sequence, is_duplicate: false }
+            PublishOutcome { sequence: outgoing.envelope.sequence, is_duplicate: false }
         };
         let admitted = self.remote.admit(messages, self.clock.now())?;
         let mut verdicts: Verdicts = admitted.into_iter().map(|outgoing| outgoing.map(&mut keep)).collect();
@@ -116,7 +118,8 @@ impl Spool {
         let mut is_new = true;
         while !self.stop.is_requested() {
             let Err(error) = self.forward(of, &mut is_new).await else { continue };
-            let (tenant, error) = (tenant.as_str(), error_chain(&error));
+            let tenant = tenant.as_str();
+            let error = error_chain(&error);
             tracing::warn!(tenant, error = error.as_str(), "messages wait in the spool until the broker accepts them");
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -127,11 +130,12 @@ impl Spool {
         if *is_new {
             self.local.change_topic(of.tenant, of.topic, Box::new(|topic| topic.retention = Duration::ZERO)).await?;
             let keep_refused = |settings: &mut SubscriptionSettings| {
-                (settings.dead_kept_for, settings.dead_bytes_max) = (REFUSED_KEPT_FOR, u64::MAX);
+                settings.dead_kept_for = REFUSED_KEPT_FOR;
+                settings.dead_bytes_max = u64::MAX;
             };
             self.local.change_subscription(of, Box::new(keep_refused), TopicPosition::Earliest).await?;
             // The operator may have raised the limit that they exceeded.
-            self.local.redrive(of, Selected::All).await?;
+            self.local.redrive(of, DeadLetterSelection::All).await?;
             *is_new = false;
         }
         self.local.take_back(of).await?;
@@ -140,7 +144,7 @@ impl Spool {
         let pull = Pull { backend: self.local.as_ref(), of, request, memory: &self.memory, stop: &self.stop };
         while !self.stop.is_requested() {
             let deliveries = pull.within(WAIT_MAX).await?;
-            for run in deliveries.chunk_by(|one, other| one.message.header(TOPIC) == other.message.header(TOPIC)) {
+            for run in deliveries.chunk_by(|left, right| left.message.header(TOPIC) == right.message.header(TOPIC)) {
                 self.forward_run(of, run).await?;
             }
         }
@@ -151,7 +155,8 @@ impl Spool {
     async fn forward_run(&self, of: SubscriptionRef<'_>, run: &[Delivery]) -> Result<(), BackendError> {
         let topic = run.first().and_then(|first| first.message.header(TOPIC)).unwrap_or_default();
         let messages: Vec<(NewMessage, Envelope)> = run.iter().map(unwrap).collect();
-        let admitted = messages.iter().map(|(message, envelope)| Ok(Outgoing { message, envelope: envelope.clone() }));
+        let admitted =
+            messages.iter().map(|(message, envelope)| Ok(OutgoingMessage { message, envelope: envelope.clone() }));
         let published = match topic.parse::<Name>() {
             Ok(topic) => self.remote.publish_admitted(of.tenant, &topic, admitted.collect()).await,
             Err(error) => Err(error.into()),
@@ -161,14 +166,16 @@ impl Spool {
             Ok(verdicts) => verdicts.iter().map(|verdict| verdict.as_ref().map(drop)).collect(),
             Err(error) => vec![Err(error); run.len()],
         };
-        let (mut actions, mut failure) = (Vec::with_capacity(run.len()), Ok(()));
+        let mut actions = Vec::with_capacity(run.len());
+        let mut failure = Ok(());
         for (delivery, outcome) in run.iter().zip(outcomes) {
             match outcome {
                 Ok(()) => actions.push((delivery.receipt, Action::Ack)),
                 // It stays leased, and is taken back with the messages after it.
                 Err(error) if is_temporary(error) => failure = Err(error.repeated(self.remote.kind())),
                 Err(error) => {
-                    let (id, error) = (delivery.message.id(), error.to_string());
+                    let id = delivery.message.id();
+                    let error = error.to_string();
                     tracing::error!(
                         topic,
                         id,
@@ -184,14 +191,14 @@ impl Spool {
     }
 }
 
-fn wrap(outgoing: &Outgoing<'_>, topic: &Name) -> NewMessage {
+fn wrap(outgoing: &OutgoingMessage<'_>, topic: &Name) -> NewMessage {
     let mut message =
         NewMessage { is_id_idempotent: false, not_before: None, expires_at: None, ..outgoing.message.clone() };
     let is_own = |name: &str| Envelope::is_own_header(name) || name.to_ascii_lowercase().starts_with(SPOOL);
     message.headers.retain(|(name, _)| !is_own(name));
     let key = message.ordering_key.take().map(|key| (ORDERING_KEY, key));
-    let own = outgoing.envelope.headers().chain([(TOPIC, topic.to_string())]).chain(key);
-    message.headers.extend(own.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
+    let internal = outgoing.envelope.headers().chain([(TOPIC, topic.to_string())]).chain(key);
+    message.headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
     message
 }
 

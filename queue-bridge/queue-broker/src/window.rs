@@ -1,7 +1,7 @@
 //! The messages of one queue that a replica has fetched and not yet acknowledged: their leases, pauses and ordering keys.
 //!
 //! It decides only. The session acknowledges the tags of [`Window::take_acks`], and publishes the parcels of
-//! [`Window::take_parcels`].
+//! [`Window::take_republishes`].
 //!
 //! Always true:
 //! - of the messages with one ordering key only the oldest is ever leased, and it stays here during its retry pause;
@@ -14,7 +14,7 @@ use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
 use queue_engine::{
     Action, DeadReason, Delivery, Message, PageSize, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
-    Unsettled,
+    UnsettledMessage,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub(crate) struct Now {
 
 /// A message that has to be published elsewhere before it is acknowledged.
 #[derive(Debug)]
-pub(crate) struct Parcel {
+pub(crate) struct Republish {
     pub(crate) tag: u64,
     pub(crate) message: Message,
     pub(crate) envelope: Envelope,
@@ -60,7 +60,7 @@ enum State {
 }
 
 #[derive(Debug)]
-struct Held {
+struct HeldMessage {
     message: Message,
     envelope: Envelope,
     /// The hash of its ordering key; 0 if it holds none.
@@ -71,7 +71,7 @@ struct Held {
     failed_moves: u8,
 }
 
-impl Held {
+impl HeldMessage {
     /// Tells whether it is a delayed message that its destination has refused too often in a row.
     fn is_refused(&self) -> bool {
         self.envelope.delayed.is_some() && self.failed_moves >= MOVE_ATTEMPTS_MAX
@@ -85,7 +85,7 @@ pub(crate) struct Window {
     queue: Queue,
     pub(crate) settings: SubscriptionSettings,
     pub(crate) counts: SubscriptionCounts,
-    held: BTreeMap<u64, Held>,
+    held: BTreeMap<u64, HeldMessage>,
     ready: BTreeSet<u64>,
     /// When leases and pauses end.
     timers: BTreeSet<(Duration, u64)>,
@@ -117,7 +117,9 @@ impl Window {
         let is_step = self.queue.topic.is_none();
         if !is_step {
             // Any client of the broker can write these headers into a topic.
-            (envelope.dead, envelope.delayed, envelope.generation) = (None, None, self.queue.generation);
+            envelope.dead = None;
+            envelope.delayed = None;
+            envelope.generation = self.queue.generation;
         }
         // A delay step only moves messages, and leaves their expiry to the subscription that receives them.
         let is_expired = !is_step && envelope.expires_at.is_some_and(|at| at <= now.wall);
@@ -148,7 +150,8 @@ impl Window {
             self.by_key.entry(key).or_default().push_back(tag);
         }
         self.bytes += HELD_BYTES + message.stored_len() as u64;
-        self.held.insert(tag, Held { message, envelope, key, state: State::Blocked, deliveries: 0, failed_moves: 0 });
+        self.held
+            .insert(tag, HeldMessage { message, envelope, key, state: State::Blocked, deliveries: 0, failed_moves: 0 });
         match leaves_in {
             Some(time) => self.set(tag, State::Leaving { at: now.steady.saturating_add(time) }),
             None if is_blocked => {}
@@ -160,7 +163,8 @@ impl Window {
     pub(crate) fn pull(&mut self, request: PullRequest, now: Now) -> Vec<Delivery> {
         self.end_timers(now);
         let lease = request.lease.unwrap_or(self.settings.lease);
-        let (mut deliveries, mut bytes) = (Vec::new(), 0);
+        let mut deliveries = Vec::new();
+        let mut bytes = 0;
         // The byte limit is tested before a message is added and never for the first, so a large one is still
         // delivered.
         while deliveries.len() < request.messages_max.clamp(1, PULL_MESSAGES_MAX)
@@ -190,7 +194,7 @@ impl Window {
             held.deliveries = held.deliveries.wrapping_add(1);
             bytes += held.message.stored_len() as u64;
             deliveries.push(Delivery {
-                receipt: Receipt::of_session(self.session, tag, held.deliveries),
+                receipt: Receipt::from_session(self.session, tag, held.deliveries),
                 message: held.message.clone(),
                 attempt: envelope.attempts,
                 is_last_attempt: envelope.attempts >= self.settings.attempts_max,
@@ -207,8 +211,11 @@ impl Window {
         let (tag, delivery) = receipt.in_session(self.session)?;
         // A receipt stays valid after its lease has expired, until the message is delivered again. So the work of a
         // slow consumer is not repeated needlessly.
-        let is_leased = |held: &&mut Held| matches!(held.state, State::Leased { .. } | State::LeaseEnded);
-        let held = self.held.get_mut(&tag).filter(is_leased).filter(|held| held.deliveries == delivery)?;
+        let held = self
+            .held
+            .get_mut(&tag)
+            .filter(|held| matches!(held.state, State::Leased { .. } | State::LeaseEnded))
+            .filter(|held| held.deliveries == delivery)?;
         let envelope = &mut held.envelope;
         if let Action::Nack { error, .. } | Action::Postpone { error, .. } | Action::Reject { error, .. } = &action {
             envelope.error = cut(error);
@@ -219,7 +226,8 @@ impl Window {
         }
         // The backoff's jitter comes from the sequence. The multiplier spreads consecutive sequences, so messages that
         // failed together are not retried together.
-        let (attempts, lot) = (envelope.attempts, envelope.sequence.wrapping_mul(0x9e37_79b9));
+        let attempts = envelope.attempts;
+        let lot = envelope.sequence.wrapping_mul(0x9e37_79b9);
         match action {
             Action::Ack => {
                 self.counts.done += 1;
@@ -238,14 +246,16 @@ impl Window {
     }
 
     /// The messages that are due to be published elsewhere, in order. Each needs a call of [`Window::moved`].
-    pub(crate) fn take_parcels(&mut self, now: Now) -> Vec<Parcel> {
+    pub(crate) fn take_republishes(&mut self, now: Now) -> Vec<Republish> {
         let mut tags: Vec<u64> = self.leaving.range(..=(now.steady, u64::MAX)).map(|(_, tag)| *tag).collect();
         // Tags follow the broker's order of delivery, which the copies must keep even if their due times differ.
         tags.sort_unstable();
-        tags.iter().for_each(|tag| self.set(*tag, State::Moving));
-        let parcel = |tag: u64| {
+        for tag in tags.iter() {
+            self.set(*tag, State::Moving);
+        }
+        let republish = |tag: u64| {
             let held = self.held.get(&tag)?;
-            let Held { message, envelope, .. } = held;
+            let HeldMessage { message, envelope, .. } = held;
             // A message of a delay step continues to its destination. Any other goes to this subscription's dead
             // letters or its own queue, never to the topic, whose other subscriptions would get it twice.
             let destination = match (&envelope.dead, &envelope.delayed) {
@@ -263,9 +273,9 @@ impl Window {
                 envelope.delayed = Some((destination.clone(), now.wall));
                 envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(pause)));
             }
-            Some(Parcel { tag, message: message.clone(), envelope, destination })
+            Some(Republish { tag, message: message.clone(), envelope, destination })
         };
-        tags.into_iter().filter_map(parcel).collect()
+        tags.into_iter().filter_map(republish).collect()
     }
 
     /// Records whether the broker has confirmed a parcel. If not, it is sent again after a pause.
@@ -288,10 +298,12 @@ impl Window {
         // A leased message may still be settled, and one that is leaving is removed when its copy is confirmed.
         let is_waiting = |state| !matches!(state, State::Leased { .. } | State::Leaving { .. } | State::Moving);
         let is_expired =
-            |held: &Held| is_waiting(held.state) && held.envelope.expires_at.is_some_and(|at| at <= now.wall);
+            |held: &HeldMessage| is_waiting(held.state) && held.envelope.expires_at.is_some_and(|at| at <= now.wall);
         let tags: Vec<u64> = self.held.iter().filter(|(_, held)| is_expired(held)).map(|(tag, _)| *tag).collect();
         self.counts.expired += tags.len() as u64;
-        tags.into_iter().for_each(|tag| self.remove(tag));
+        for tag in tags {
+            self.remove(tag);
+        }
     }
 
     /// The tags to acknowledge at the broker.
@@ -313,7 +325,7 @@ impl Window {
     }
 
     /// When the next parcel is due, on the steady clock.
-    pub(crate) fn next_parcel(&self) -> Option<Duration> {
+    pub(crate) fn next_republish(&self) -> Option<Duration> {
         self.leaving.first().map(|(at, _)| *at)
     }
 
@@ -324,7 +336,7 @@ impl Window {
 
     /// Tells whether giving all messages back would forget nothing: no lease, no pause, no attempt.
     pub(crate) fn is_untouched(&self) -> bool {
-        let is_waiting = |held: &Held| matches!(held.state, State::Ready | State::Blocked);
+        let is_waiting = |held: &HeldMessage| matches!(held.state, State::Ready | State::Blocked);
         // Attempts that arrived in a header survive a redelivery. Those that were counted here exist only in memory.
         self.held.values().all(|held| is_waiting(held) && (held.deliveries == 0 || held.envelope.attempts == 0))
     }
@@ -344,19 +356,22 @@ impl Window {
     }
 
     /// Its first messages.
-    pub(crate) fn peek(&self, most: PageSize, now: Now) -> Vec<Unsettled> {
+    pub(crate) fn peek(&self, most: PageSize, now: Now) -> Vec<UnsettledMessage> {
         let mut bytes = 0;
-        let fits = |held: &&Held| {
-            let is_below = bytes < most.bytes;
-            bytes += held.message.stored_len() as u64;
-            is_below
-        };
-        let shown = |held: &Held| Unsettled {
-            message: held.message.clone(),
-            is_leased: matches!(held.state, State::Leased { until } if until > now.steady),
-            attempts: held.envelope.attempts,
-        };
-        self.held.values().take(most.messages).take_while(fits).map(shown).collect()
+        self.held
+            .values()
+            .take(most.messages)
+            .take_while(|held| {
+                let is_below = bytes < most.bytes;
+                bytes += held.message.stored_len() as u64;
+                is_below
+            })
+            .map(|held| UnsettledMessage {
+                message: held.message.clone(),
+                is_leased: matches!(held.state, State::Leased { until } if until > now.steady),
+                attempts: held.envelope.attempts,
+            })
+            .collect()
     }
 
     /// When its oldest message was published.
@@ -377,7 +392,8 @@ impl Window {
 
     fn give_up(&mut self, tag: u64, reason: DeadReason, now: Now) {
         if let Some(held) = self.held.get_mut(&tag) {
-            (held.envelope.dead, held.envelope.deliver_at) = (Some((reason, now.wall)), None);
+            held.envelope.dead = Some((reason, now.wall));
+            held.envelope.deliver_at = None;
         }
         // The message keeps its ordering key until the broker has confirmed the dead letter. If the session ends before
         // that, the message is delivered again, and must still be ahead of the others with its key.

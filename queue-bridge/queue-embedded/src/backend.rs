@@ -1,6 +1,6 @@
 //! [`QueueBackend`] for the embedded queue.
 
-use crate::Embedded;
+use crate::EmbeddedQueue;
 use crate::durable::{blocking, callback, durable, durable_off_loop};
 use crate::limits::INLINE_RECEIPTS_MAX;
 use async_trait::async_trait;
@@ -8,8 +8,9 @@ use basics::{MemoryBudget, TenantName};
 use queue_backend::limits::INLINE_BYTES_MAX;
 use queue_backend::{BackendError, BackendKind, PullOutcome, QueueBackend, SubscriptionChange, TopicChange, Verdicts};
 use queue_engine::{
-    Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Pulled, QueueError, Receipt, Redriven, Selected,
-    Settled, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, Unsettled,
+    Action, DeadLetter, DeadLetterSelection, Name, NewMessage, Page, PageSize, PullBatch, PullRequest, QueueError,
+    Receipt, Redriven, SettleOutcome, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
+    UnsettledMessage,
 };
 use service::BodyLimits;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ fn encoding_work(message: &NewMessage) -> u64 {
 }
 
 #[async_trait]
-impl QueueBackend for Embedded {
+impl QueueBackend for EmbeddedQueue {
     fn kind(&self) -> BackendKind {
         BackendKind::Embedded
     }
@@ -41,7 +42,9 @@ impl QueueBackend for Embedded {
         if messages.iter().map(encoding_work).sum::<u64>() <= INLINE_BYTES_MAX {
             self.engine.publish(tenant, topic, &messages, done)?;
         } else {
-            let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+            let engine = self.engine.clone();
+            let tenant = tenant.clone();
+            let topic = topic.clone();
             blocking(move || engine.publish(&tenant, &topic, &messages, done)).await?;
         }
         Ok(waiting.await?.into_iter().map(|verdict| verdict.map_err(BackendError::Queue)).collect())
@@ -59,16 +62,17 @@ impl QueueBackend for Embedded {
     ) -> Result<PullOutcome, BackendError> {
         let subscription = self.engine.subscription_number(of)?;
         // Made before pulling, so that a wake-up in between leaves a permit.
-        let ready = self.waiters.of(subscription.0);
+        let ready = self.waiters.get(subscription.0);
         // Skipping many messages moves to a blocking thread.
         let mut is_long = false;
         // Covers what was read from the disk until the lease is durable.
         let mut read = None;
         loop {
-            let ((done, waiting), engine) = (callback(), self.engine.clone());
+            let (done, waiting) = callback();
+            let engine = self.engine.clone();
             let pull = move || engine.pull(subscription, request, done);
             match if is_long { blocking(pull).await? } else { pull()? } {
-                Pulled::Messages(deliveries) => {
+                PullBatch::Messages(deliveries) => {
                     // There may be more messages for the next waiting pull.
                     ready.notify_one();
                     return match waiting.await {
@@ -77,15 +81,15 @@ impl QueueBackend for Embedded {
                         Err(error) => Err(error),
                     };
                 }
-                Pulled::Nothing { next_due } => return Ok(PullOutcome::Nothing { ready, next_due }),
-                Pulled::Unread(group) => {
+                PullBatch::Nothing { next_due } => return Ok(PullOutcome::Nothing { ready, next_due }),
+                PullBatch::Unread(group) => {
                     drop(read.take());
                     let bytes_max = group.bytes().min(memory.limit_bytes() / 2);
                     read = Some(BodyLimits { budget: memory.clone(), bytes_max }.reserve(bytes_max).await?);
                     let engine = self.engine.clone();
                     blocking(move || engine.read(&group)).await?;
                 }
-                Pulled::Again => is_long = true,
+                PullBatch::Again => is_long = true,
             }
         }
     }
@@ -94,21 +98,25 @@ impl QueueBackend for Embedded {
         &self,
         of: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
-    ) -> Result<Vec<Settled>, BackendError> {
+    ) -> Result<Vec<SettleOutcome>, BackendError> {
         if actions.len() <= INLINE_RECEIPTS_MAX {
             return durable(|done| self.engine.settle(of, actions, done)).await;
         }
-        let (engine, of) = (self.engine.clone(), of.to_id());
+        let engine = self.engine.clone();
+        let of = of.to_id();
         durable_off_loop(move |done| engine.settle(of.as_ref(), actions, done)).await
     }
 
     async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError> {
-        let (engine, tenant) = (self.engine.clone(), tenant.clone());
+        let engine = self.engine.clone();
+        let tenant = tenant.clone();
         blocking(move || Ok(engine.topics(Some(&tenant)))).await
     }
 
     async fn topic(&self, tenant: &TenantName, topic: &Name) -> Result<TopicView, BackendError> {
-        let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+        let engine = self.engine.clone();
+        let tenant = tenant.clone();
+        let topic = topic.clone();
         blocking(move || engine.topic(&tenant, &topic)).await
     }
 
@@ -121,17 +129,21 @@ impl QueueBackend for Embedded {
     }
 
     async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, BackendError> {
-        let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+        let engine = self.engine.clone();
+        let tenant = tenant.clone();
+        let topic = topic.clone();
         blocking(move || engine.browse(&tenant, &topic, from, most)).await
     }
 
     async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
+        let engine = self.engine.clone();
+        let of = of.to_id();
         blocking(move || engine.subscription(of.as_ref())).await
     }
 
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError> {
+        let engine = self.engine.clone();
+        let of = of.to_id();
         blocking(move || engine.peek(of.as_ref(), most)).await
     }
 
@@ -145,7 +157,7 @@ impl QueueBackend for Embedded {
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError> {
-        let next = match self.sequence_of(of, start).await {
+        let next = match self.sequence(of, start).await {
             // The topic is created with the subscription, and has no messages yet.
             Err(BackendError::Queue(QueueError::NoTopic(_))) => 1,
             found => found?,
@@ -158,7 +170,7 @@ impl QueueBackend for Embedded {
     }
 
     async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
-        let next = self.sequence_of(of, to).await?;
+        let next = self.sequence(of, to).await?;
         durable(|done| self.engine.seek(of, next, done)).await
     }
 
@@ -168,17 +180,20 @@ impl QueueBackend for Embedded {
         from: u64,
         most: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
+        let engine = self.engine.clone();
+        let of = of.to_id();
         blocking(move || engine.dead_letters(of.as_ref(), from, most)).await
     }
 
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<Redriven, BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
+    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError> {
+        let engine = self.engine.clone();
+        let of = of.to_id();
         durable_off_loop(move |done| engine.redrive(of.as_ref(), &which, done)).await
     }
 
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<usize, BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
+    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError> {
+        let engine = self.engine.clone();
+        let of = of.to_id();
         durable_off_loop(move |done| engine.delete_dead(of.as_ref(), &which, done)).await
     }
 
@@ -196,9 +211,10 @@ impl QueueBackend for Embedded {
     }
 }
 
-impl Embedded {
-    async fn sequence_of(&self, of: SubscriptionRef<'_>, place: TopicPosition) -> Result<u64, BackendError> {
-        let (engine, of) = (self.engine.clone(), of.to_id());
-        blocking(move || engine.sequence_of(&of.tenant, &of.topic, place)).await
+impl EmbeddedQueue {
+    async fn sequence(&self, of: SubscriptionRef<'_>, index: TopicPosition) -> Result<u64, BackendError> {
+        let engine = self.engine.clone();
+        let of = of.to_id();
+        blocking(move || engine.sequence(&of.tenant, &of.topic, index)).await
     }
 }

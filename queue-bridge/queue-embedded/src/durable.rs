@@ -7,10 +7,10 @@ use queue_engine::{QueueError, WhenDurable};
 use tokio::sync::oneshot;
 
 /// The callback that an engine operation takes.
-type Done<T> = Box<dyn FnOnce(Result<T, QueueError>) + Send>;
+type Completion<T> = Box<dyn FnOnce(Result<T, QueueError>) + Send>;
 
 /// Returns a callback for the engine, and a future that waits for it up to the deadline for disk writes.
-pub(crate) fn callback<T: Send + 'static>() -> (Done<T>, impl Future<Output = Result<T, BackendError>>) {
+pub(crate) fn callback<T: Send + 'static>() -> (Completion<T>, impl Future<Output = Result<T, BackendError>>) {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
         ignore_error(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");

@@ -2,7 +2,7 @@
 //!
 //! Always true: no call blocks the event loop on the disk.
 //!
-//! Start at [`Embedded::open`].
+//! Start at [`EmbeddedQueue::open`].
 
 mod backend;
 mod durable;
@@ -15,27 +15,28 @@ pub use error::OpenError;
 
 use parking_lot::Mutex;
 use queue_backend::BackendError;
-use queue_engine::{Engine, EngineContext, EngineSettings, OpenReport, Opened, SubscriptionRef};
+use queue_engine::{Engine, EngineContext, EngineSettings, OpenReport, OpenedEngine, SubscriptionRef};
 use service::{DataLock, MaintenanceLock, ProcessContext};
 use std::sync::Arc;
 use threads::Threads;
 use waiters::Waiters;
 
 /// The embedded queue, with its threads running. [`queue_backend::QueueBackend::stop`] ends them.
-pub struct Embedded {
+pub struct EmbeddedQueue {
     engine: Engine,
     waiters: Arc<Waiters>,
     /// Taken when it stops.
     running: Mutex<Option<(Threads, DataLock)>>,
 }
 
-impl Embedded {
+impl EmbeddedQueue {
     /// Locks the directory of `settings`, recovers its data and starts the threads. Blocks on the disk.
     ///
     /// # Errors
     /// When any of these fails; nothing is left running.
-    pub fn open(settings: EngineSettings, context: &ProcessContext) -> Result<Embedded, OpenError> {
-        let (lock, maintenance) = (DataLock::take(&settings.dir)?, MaintenanceLock::open(&settings.dir)?);
+    pub fn open(settings: EngineSettings, context: &ProcessContext) -> Result<EmbeddedQueue, OpenError> {
+        let lock = DataLock::take(&settings.dir)?;
+        let maintenance = MaintenanceLock::open(&settings.dir)?;
         let waiters = Arc::new(Waiters::default());
         let woken = waiters.clone();
         let engine_context = EngineContext {
@@ -47,12 +48,13 @@ impl Embedded {
             on_ready: Box::new(move |subscription| woken.wake(subscription)),
         };
         let no_backup = maintenance.hold();
-        let Opened { engine, wal_writer, segment_preparer, report } = queue_engine::open(settings, engine_context)?;
+        let OpenedEngine { engine, wal_writer, segment_preparer, report } =
+            queue_engine::open(settings, engine_context)?;
         drop(no_backup);
         log_opened(&report);
         let health = context.health.clone();
         let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance)?;
-        Ok(Embedded { engine, waiters, running: Mutex::new(Some((threads, lock))) })
+        Ok(EmbeddedQueue { engine, waiters, running: Mutex::new(Some((threads, lock))) })
     }
 
     /// The engine, for its figures and for calls that need not be awaited.

@@ -33,7 +33,8 @@ impl Threads {
         health: Health,
         lock: MaintenanceLock,
     ) -> Result<Threads, OpenError> {
-        let (log, maintenance) = (Tasks::new(), Tasks::new());
+        let log = Tasks::new();
+        let maintenance = Tasks::new();
         let (stop, stopped) = sync_channel(1);
         let maintained = engine.clone();
         writer(&log, "queue wal writer", move || wal_writer.run())?;

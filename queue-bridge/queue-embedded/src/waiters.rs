@@ -12,7 +12,7 @@ pub(crate) struct Waiters(Mutex<HashMap<u32, Arc<Notify>>>);
 
 impl Waiters {
     /// What wakes the pulls of a subscription.
-    pub(crate) fn of(&self, subscription: u32) -> Arc<Notify> {
+    pub(crate) fn get(&self, subscription: u32) -> Arc<Notify> {
         let mut all = self.0.lock();
         if all.len() >= IDLE_WAKERS_MAX && !all.contains_key(&subscription) {
             all.retain(|_, notify| Arc::strong_count(notify) > 1);

@@ -5,7 +5,7 @@ use crate::clocks::Now;
 use crate::deferred::Cause;
 use crate::edit::Edit;
 use crate::engine::{Engine, SubscriptionId, SubscriptionRef, WhenDurable};
-use crate::limits::LOOKED_AT_ONCE;
+use crate::limits::EXAMINED_AT_ONCE;
 use crate::message::Message;
 use crate::name::Name;
 use crate::settings::{SubscriptionSettings, TopicSettings};
@@ -102,13 +102,13 @@ struct OldestOnDisk {
 /// A view whose `oldest_at` may be too early, until [`Engine::exact`] has read the message.
 type Estimate = (SubscriptionView, Option<OldestOnDisk>);
 
-fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Estimate {
+fn estimate_view(topic: &Topic, subscription: &mut Subscription, now: Now) -> Estimate {
     let unseen = topic.unseen_from(subscription.next, now);
     let deferred = Cause::ALL.map(|cause| subscription.deferred(cause));
     let deferred_count: u64 = deferred.iter().map(|deferred| deferred.message_count()).sum();
     let first_deferred = deferred.iter().filter_map(|deferred| deferred.within(0..=u64::MAX).next()).min();
-    let (oldest_open, stored) =
-        (subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now));
+    let oldest_open = subscription.oldest_open();
+    let stored = topic.oldest_from(first_deferred.unwrap_or(subscription.next), now);
     let oldest = [oldest_open, stored.map(|(time, _)| time)];
     let on_disk = stored.and_then(|(time, sequence)| sequence.filter(|_| oldest_open.is_none_or(|open| open > time)));
     let on_disk = on_disk.map(|sequence| OldestOnDisk { topic: subscription.topic, sequence, oldest_open });
@@ -135,7 +135,7 @@ impl QueueState {
         let topic = self.topics.get(&topic)?;
         let mut subscriptions = Vec::with_capacity(topic.subscriptions.len());
         for id in topic.subscriptions.values() {
-            subscriptions.extend(self.subscriptions.get_mut(id).map(|of| view_of(topic, of, now)));
+            subscriptions.extend(self.subscriptions.get_mut(id).map(|of| estimate_view(topic, of, now)));
         }
         let view = TopicView {
             tenant: topic.tenant.clone(),
@@ -164,20 +164,26 @@ impl Engine {
     }
 
     fn exact_topic(&self, (view, subscriptions): (TopicView, Vec<Estimate>)) -> TopicView {
-        TopicView { subscriptions: subscriptions.into_iter().map(|one| self.exact(one)).collect(), ..view }
+        TopicView {
+            subscriptions: subscriptions.into_iter().map(|subscription| self.exact(subscription)).collect(),
+            ..view
+        }
     }
 
     /// The topics of one tenant, or of all. Each view is consistent in itself; the lock is released between topics. May block on
     /// the disk, as [`Engine::topic`] and [`Engine::subscription`] may.
     pub fn topics(&self, tenant: Option<&TenantName>) -> Vec<TopicView> {
-        let (now, mut views, mut from) = (self.shared.now(), Vec::new(), 0);
+        let now = self.shared.now();
+        let mut views = Vec::new();
+        let mut from = 0;
         'all: loop {
             let mut state = self.shared.lock();
-            let mut looked_at = 0;
-            while looked_at < LOOKED_AT_ONCE {
+            let mut examined = 0;
+            while examined < EXAMINED_AT_ONCE {
                 let Some((id, topic)) = state.topics.range(from..).next() else { break 'all };
-                let (id, is_meant) = (*id, tenant.is_none_or(|tenant| topic.tenant == *tenant));
-                looked_at += 1 + if is_meant { topic.subscriptions.len() } else { 0 };
+                let id = *id;
+                let is_meant = tenant.is_none_or(|tenant| topic.tenant == *tenant);
+                examined += 1 + if is_meant { topic.subscriptions.len() } else { 0 };
                 views.extend(is_meant.then(|| state.view(id, now)).flatten());
                 from = id + 1;
             }
@@ -263,7 +269,7 @@ impl Engine {
         let state = &mut *guard;
         let subscription = state.subscription_id(&of)?;
         let subscription = state.subscriptions.get_mut(&subscription);
-        let found = subscription.and_then(|found| Some(view_of(state.topics.get(&found.topic)?, found, now)));
+        let found = subscription.and_then(|found| Some(estimate_view(state.topics.get(&found.topic)?, found, now)));
         drop(guard);
         found.map(|view| self.exact(view)).ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
     }
@@ -328,7 +334,8 @@ impl Engine {
         // Expired messages were already reported: wherever the cursor moves, they are neither forgotten nor counted
         // twice.
         let expired_from = |from| state.topics.get(&topic).map_or(0, |topic| topic.unseen_from(from, now).expired);
-        let (then, from_now) = (expired_from(before), expired_from(next));
+        let then = expired_from(before);
+        let from_now = expired_from(next);
         if let Some(of) = state.subscriptions.get_mut(&subscription) {
             of.counts.expired = (of.counts.expired + then).saturating_sub(from_now);
         }
@@ -343,7 +350,9 @@ impl Engine {
     /// When there is no such topic, or the disk fails.
     pub fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, QueueError> {
         let id = self.shared.lock().topic_id(tenant, topic)?;
-        let (mut next, mut bytes, mut messages) = (from, 0, Vec::new());
+        let mut next = from;
+        let mut bytes = 0;
+        let mut messages = Vec::new();
         while let Some(message) = self.fetch_from(id, next)? {
             if messages.len() >= most.messages || bytes >= most.bytes {
                 return Ok(Page { messages, next: Some(message.sequence()) });
@@ -359,18 +368,18 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such topic, or the disk fails.
-    pub fn sequence_of(&self, tenant: &TenantName, topic: &Name, place: TopicPosition) -> Result<u64, QueueError> {
+    pub fn sequence(&self, tenant: &TenantName, topic: &Name, index: TopicPosition) -> Result<u64, QueueError> {
         let (id, begin, end) = {
             let state = self.shared.lock();
             let id = state.topic_id(tenant, topic)?;
             let topic = state.topics.get(&id).ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
-            let begin = match place {
+            let begin = match index {
                 TopicPosition::Time(at) => topic.before(at),
                 TopicPosition::Earliest | TopicPosition::Latest | TopicPosition::Sequence(_) => 1,
             };
             (id, begin, topic.next)
         };
-        match place {
+        match index {
             TopicPosition::Earliest => Ok(self.fetch_from(id, 1)?.map_or(end, |message| message.sequence())),
             TopicPosition::Latest => Ok(end),
             TopicPosition::Sequence(sequence) => Ok(sequence.clamp(1, end)),

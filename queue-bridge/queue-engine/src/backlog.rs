@@ -4,14 +4,14 @@ use crate::administration::PageSize;
 use crate::deferred::Cause;
 use crate::engine::{Engine, SubscriptionRef};
 use crate::error::QueueError;
-use crate::limits::LOOKED_AT_ONCE;
+use crate::limits::EXAMINED_AT_ONCE;
 use crate::message::Message;
 use crate::open_message::OpenState;
 use std::collections::BTreeMap;
 
 /// A message that is neither settled nor a dead letter.
 #[derive(Debug, Clone)]
-pub struct Unsettled {
+pub struct UnsettledMessage {
     /// The message.
     pub message: Message,
     /// A consumer has it.
@@ -27,15 +27,15 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such subscription, or the disk fails.
-    pub fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, QueueError> {
+    pub fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, QueueError> {
         let now = self.shared.now();
         let (topic, mut next, filter, mut behind) = {
             let state = self.shared.lock();
             let found = state.subscriptions.get(&state.subscription_id(&of)?);
             let found = found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))?;
             let open = found.alive().iter().take(most.messages);
-            let open = open.map(|(sequence, one)| {
-                (*sequence, (one.state == OpenState::Leased && one.due > now.steady, one.attempts))
+            let open = open.map(|(sequence, entry)| {
+                (*sequence, (entry.state == OpenState::Leased && entry.due > now.steady, entry.attempts))
             });
             let deferred =
                 Cause::ALL.into_iter().flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(most.messages));
@@ -43,8 +43,9 @@ impl Engine {
                 deferred.map(|sequence| (sequence, (false, 0))).chain(open).collect();
             (found.topic, found.next, found.settings.filter.clone(), behind)
         };
-        let (mut messages, mut bytes) = (Vec::new(), 0);
-        for _ in 0..most.messages + LOOKED_AT_ONCE {
+        let mut messages = Vec::new();
+        let mut bytes = 0;
+        for _ in 0..most.messages + EXAMINED_AT_ONCE {
             if messages.len() >= most.messages || bytes >= most.bytes {
                 break;
             }
@@ -60,7 +61,7 @@ impl Engine {
             if is_due {
                 let (is_leased, attempts) = taken.map_or((false, 0), |(_, state)| state);
                 bytes += message.bytes().len() as u64;
-                messages.push(Unsettled { message, is_leased, attempts });
+                messages.push(UnsettledMessage { message, is_leased, attempts });
             }
         }
         Ok(messages)

@@ -16,7 +16,7 @@
 
 use crate::QueueError;
 use crate::clocks::Now;
-use crate::compaction::{CompactionInput, Job, Kept};
+use crate::compaction::{CompactionInput, Job, KeptMessages};
 use crate::deferred::Cause;
 use crate::edit::Edit;
 use crate::engine::{ENTRY_MARK, Engine, EngineShared};
@@ -25,7 +25,7 @@ use crate::limits::{
     STATE_AGE_MAX, STATE_BYTES_MAX,
 };
 use crate::message::Message;
-use crate::part::{Part, PartWriter, path_of};
+use crate::part::{Part, PartWriter, part_path};
 use crate::snapshot;
 use crate::state::{QueueState, Remains};
 use crate::state_file::{self, Positions};
@@ -50,7 +50,7 @@ pub(crate) struct Maintenance {
     /// Position of the first message that is in the log and not covered by the state file.
     messages_from: Position,
     /// Time of the last check for messages that can be freed.
-    looked_at: Duration,
+    examined: Duration,
     /// Earliest time for a retry after a failure.
     retry_at: Duration,
     retry_pause: Duration,
@@ -65,7 +65,7 @@ impl Maintenance {
             made_at: Duration::ZERO,
             made_to: 0,
             messages_from,
-            looked_at: Duration::ZERO,
+            examined: Duration::ZERO,
             retry_at: Duration::ZERO,
             retry_pause: RETRY_PAUSE_MIN,
             expiry_from: 0,
@@ -145,10 +145,10 @@ impl Engine {
     fn can_free(&self, maintenance: &mut Maintenance, steady: Duration) -> bool {
         let is_wanted = self.shared.is_space_wanted.load(Ordering::Relaxed);
         let pause = if is_wanted { RECLAIM_PAUSE } else { STATE_AGE_MAX };
-        if steady.saturating_sub(maintenance.looked_at) < pause {
+        if steady.saturating_sub(maintenance.examined) < pause {
             return false;
         }
-        maintenance.looked_at = steady;
+        maintenance.examined = steady;
         self.shared.is_space_wanted.store(false, Ordering::Relaxed);
         self.prune_ids();
         let ends = self.shared.lock().ends();
@@ -183,7 +183,8 @@ impl Engine {
         };
         let mut messages_from = wait_for(&mark)?;
         let plans: Vec<TopicPlan> = self.plans(&ends).collect();
-        let (mut results, mut failure) = (Vec::new(), None);
+        let mut results = Vec::new();
+        let mut failure = None;
         for plan in plans {
             match self.write_parts(plan) {
                 Ok(result) => results.push(result),
@@ -196,11 +197,14 @@ impl Engine {
         }
         let dir = &shared.parts_dir;
         if let Err(error) = shared.disk.sync_dir(dir) {
-            results.iter().for_each(|result| self.remove_begun(&result.begun));
+            for result in results.iter() {
+                self.remove_begun(&result.begun);
+            }
             return Err(QueueError::disk("sync", dir)(error));
         }
         for result in results {
-            let (topic, is_dropping) = (result.topic, !result.dropped.is_empty());
+            let topic = result.topic;
+            let is_dropping = !result.dropped.is_empty();
             let mut state = shared.lock();
             maintenance.garbage.extend(install(&mut state, result, dir, shared.now()));
             let subscriptions =
@@ -210,13 +214,15 @@ impl Engine {
             let remains = std::mem::take(&mut state.remains);
             drop(state);
             drop(remains);
-            woken.into_iter().for_each(|subscription| (shared.on_ready)(subscription));
+            for subscription in woken {
+                (shared.on_ready)(subscription);
+            }
         }
         self.prune_ids();
         let (failed_before, mark) = {
             let mut state = shared.lock();
             let orphans = std::mem::take(&mut state.orphans);
-            maintenance.garbage.extend(orphans.iter().map(|part| garbage_of(part, dir)));
+            maintenance.garbage.extend(orphans.iter().map(|part| part_garbage(part, dir)));
             shared.note_sizes(&state);
             (state.failed_entries, shared.mark(&mut state)?)
         };
@@ -242,14 +248,17 @@ impl Engine {
             state.next_part += 1;
             state.next_part - 1
         };
-        result.begun.push(path_of(&self.shared.parts_dir, result.topic, id));
+        result.begun.push(part_path(&self.shared.parts_dir, result.topic, id));
         PartWriter::begin(self.shared.disk.as_ref(), &self.shared.parts_dir, result.topic, id)
     }
 
     /// Writes the new parts of a topic. On an error no file is left behind.
     fn write_parts(&self, plan: TopicPlan) -> Result<TopicResult, QueueError> {
         let TopicPlan { topic, sealed_to, messages, jobs, .. } = plan;
-        let (added, removed, dropped, begun) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let added = Vec::new();
+        let removed = Vec::new();
+        let dropped = Vec::new();
+        let begun = Vec::new();
         let mut result = TopicResult { topic, sealed_to, added, removed, dropped, begun };
         let written = jobs.into_iter().try_for_each(|job| match job {
             Job::Free(part) => {
@@ -296,7 +305,12 @@ impl Engine {
     }
 
     /// Merges parts into a new one. If a group is damaged or unreadable, they are left unchanged.
-    fn rewrite(&self, parts: Vec<Arc<Part>>, kept: Option<&Kept>, result: &mut TopicResult) -> Result<(), QueueError> {
+    fn rewrite(
+        &self,
+        parts: Vec<Arc<Part>>,
+        kept: Option<&KeptMessages>,
+        result: &mut TopicResult,
+    ) -> Result<(), QueueError> {
         let mut messages = Vec::new();
         for part in &parts {
             for index in 0..part.groups.len() {
@@ -309,13 +323,14 @@ impl Engine {
                         return Ok(());
                     }
                 };
-                let is_kept = |message: &Message| kept.is_none_or(|kept| kept.contains(message));
-                messages.extend(group.into_iter().filter(is_kept));
+                messages.extend(group.into_iter().filter(|message| kept.is_none_or(|kept| kept.contains(message))));
             }
         }
         if !messages.is_empty() {
             let mut writer = self.new_part(result)?;
-            messages.into_iter().try_for_each(|message| writer.push(message))?;
+            for message in messages {
+                writer.push(message)?;
+            }
             result.added.push(writer.finish()?);
         }
         result.removed.extend(parts);
@@ -393,8 +408,8 @@ impl QueueState {
 fn plan(state: &QueueState, id: u32, sealed_to: u64, now: Now, is_short_of_space: bool) -> Option<TopicPlan> {
     let topic = state.topics.get(&id)?;
     let subscriptions = topic.subscriptions.values().filter_map(|id| state.subscriptions.get(id)).collect();
-    let judged = CompactionInput { topic, subscriptions, now, sealed_to, is_short_of_space };
-    let (jobs, messages) = judged.decide();
+    let evaluated = CompactionInput { topic, subscriptions, now, sealed_to, is_short_of_space };
+    let (jobs, messages) = evaluated.decide();
     let frees = messages.len() < topic.recent.partition_point(|message| message.sequence() <= sealed_to)
         || jobs.iter().any(|job| !matches!(job, Job::Rewrite { kept: None, .. }));
     let is_idle = jobs.is_empty() && topic.recent.is_empty();
@@ -406,13 +421,17 @@ fn install(state: &mut QueueState, result: TopicResult, dir: &Path, now: Now) ->
     let TopicResult { topic: id, sealed_to, added, removed, dropped, .. } = result;
     let Some(topic) = state.topics.get_mut(&id) else {
         // The topic was deleted meanwhile, so its new parts are garbage.
-        return added.iter().map(|part| garbage_of(part, dir)).collect();
+        return added.iter().map(|part| part_garbage(part, dir)).collect();
     };
     let subscriptions: Vec<u32> = topic.subscriptions.values().copied().collect();
-    let expired_before: Vec<u64> = subscriptions.iter().map(|of| expired_of(state, id, *of, now)).collect();
+    let expired_before: Vec<u64> = subscriptions.iter().map(|of| expired_count(state, id, *of, now)).collect();
     let Some(topic) = state.topics.get_mut(&id) else { return Vec::new() };
-    removed.iter().chain(&dropped).for_each(|part| topic.remove_part(part));
-    added.into_iter().for_each(|part| topic.add_part(Arc::new(part)));
+    for part in removed.iter().chain(&dropped) {
+        topic.remove_part(part);
+    }
+    for part in added {
+        topic.add_part(Arc::new(part));
+    }
     topic.wanted_bytes = 0;
     topic.counts.dropped += dropped.iter().map(|part| part.count()).sum::<u64>();
     let (forgotten, freed) = topic.forget_recent(sealed_to);
@@ -423,21 +442,21 @@ fn install(state: &mut QueueState, result: TopicResult, dir: &Path, now: Now) ->
     }
     // Those that expired and are gone stay counted.
     for (of, before) in subscriptions.iter().zip(expired_before) {
-        let gone = before.saturating_sub(expired_of(state, id, *of, now));
+        let gone = before.saturating_sub(expired_count(state, id, *of, now));
         if let Some(subscription) = state.subscriptions.get_mut(of) {
             subscription.counts.expired += gone;
         }
     }
-    removed.iter().chain(&dropped).map(|part| garbage_of(part, dir)).collect()
+    removed.iter().chain(&dropped).map(|part| part_garbage(part, dir)).collect()
 }
 
 /// Messages that expired before the subscription looked at them.
-fn expired_of(state: &QueueState, topic: u32, subscription: u32, now: Now) -> u64 {
+fn expired_count(state: &QueueState, topic: u32, subscription: u32, now: Now) -> u64 {
     let cursor = state.subscriptions.get(&subscription).map_or(u64::MAX, |of| of.next);
     state.topics.get(&topic).map_or(0, |topic| topic.unseen_from(cursor, now).expired)
 }
 
-fn garbage_of(part: &Part, dir: &Path) -> Garbage {
+fn part_garbage(part: &Part, dir: &Path) -> Garbage {
     Garbage { path: part.path(dir), is_damaged: part.has_damage() }
 }
 
@@ -445,7 +464,9 @@ fn garbage_of(part: &Part, dir: &Path) -> Garbage {
 fn pass_over(state: &mut QueueState, subscriptions: &[u32], part: &Part) {
     for id in subscriptions {
         let Some(subscription) = state.subscriptions.get_mut(id) else { continue };
-        let (mut open, mut keys, mut dead) = (Vec::new(), BTreeSet::new(), 0);
+        let mut open = Vec::new();
+        let mut keys = BTreeSet::new();
+        let mut dead = 0;
         for (sequence, message) in subscription.open_within(part.first()..=part.last()) {
             open.push(sequence);
             keys.insert(message.key);
@@ -460,7 +481,9 @@ fn pass_over(state: &mut QueueState, subscriptions: &[u32], part: &Part) {
             chunks.map(move |chunk| Edit::Chunk { subscription: *id, cause, chunk })
         });
         let edits: Vec<Edit> = settled.chain(cursor).chain(chunks).collect();
-        edits.into_iter().for_each(|edit| state.apply(edit));
+        for edit in edits {
+            state.apply(edit);
+        }
         for key in keys {
             let released = state.subscriptions.get(id).and_then(|subscription| subscription.released(key));
             if let Some((sequence, message)) = released {

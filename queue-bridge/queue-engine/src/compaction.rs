@@ -25,18 +25,18 @@ pub(crate) enum Job {
     /// Its topic is full and set to drop its oldest messages, needed or not.
     Drop(Arc<Part>),
     /// These become one, with the messages named here, or all of them.
-    Rewrite { parts: Vec<Arc<Part>>, kept: Option<Kept> },
+    Rewrite { parts: Vec<Arc<Part>>, kept: Option<KeptMessages> },
 }
 
 /// The messages that a rewrite keeps.
 #[derive(Debug)]
-pub(crate) struct Kept {
+pub(crate) struct KeptMessages {
     open: BTreeSet<u64>,
     /// If set, also all that had not expired at this time.
     unexpired_at: Option<Now>,
 }
 
-impl Kept {
+impl KeptMessages {
     pub(crate) fn contains(&self, message: &Message) -> bool {
         self.open.contains(&message.sequence()) || self.unexpired_at.is_some_and(|now| !message.is_expired(now))
     }
@@ -69,7 +69,8 @@ impl CompactionInput<'_> {
         let (jobs, mut excess) = self.jobs();
         // All messages in memory may have been published since `sealed_to` was taken.
         let first = self.topic.recent.front().map_or(self.sealed_to, Message::sequence).min(self.sealed_to);
-        let (cursor, open) = (self.cursor(), self.open_within(first..=self.sealed_to));
+        let cursor = self.cursor();
+        let open = self.open_within(first..=self.sealed_to);
         let mut is_needed = |message: &&Message| {
             let sequence = message.sequence();
             let is_replayable = || excess == 0 && self.is_replayable(message.published_at());
@@ -133,7 +134,10 @@ impl CompactionInput<'_> {
                 return Some(Job::Free(part.clone()));
             }
             if open.len() as u64 * 2 <= part.count() && !part.has_damage() {
-                return Some(Job::Rewrite { parts: vec![part.clone()], kept: Some(Kept { open, unexpired_at: None }) });
+                return Some(Job::Rewrite {
+                    parts: vec![part.clone()],
+                    kept: Some(KeptMessages { open, unexpired_at: None }),
+                });
             }
         }
         None
@@ -142,7 +146,8 @@ impl CompactionInput<'_> {
     /// Rewrites a part without its expired messages, if that is worthwhile.
     fn without_expired(&self, part: &Arc<Part>, is_over: bool) -> Option<Job> {
         (self.expired_bytes(part, is_over) > 0).then(|| {
-            let kept = Kept { open: self.open_within(part.first()..=part.last()), unexpired_at: Some(self.now) };
+            let kept =
+                KeptMessages { open: self.open_within(part.first()..=part.last()), unexpired_at: Some(self.now) };
             Job::Rewrite { parts: vec![part.clone()], kept: Some(kept) }
         })
     }

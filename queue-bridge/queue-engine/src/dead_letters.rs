@@ -36,7 +36,7 @@ pub struct Redriven {
 
 /// Which dead letters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Selected {
+pub enum DeadLetterSelection {
     /// All of them.
     All,
     /// All with this reason.
@@ -66,15 +66,20 @@ impl Engine {
             (subscription.topic, dead.collect::<Vec<(u64, OpenMessage)>>())
         };
         let now = self.shared.now();
-        let (mut letters, mut bytes) = (Vec::with_capacity(found.len()), 0);
+        let mut letters = Vec::with_capacity(found.len());
+        let mut bytes = 0;
         for (sequence, open) in found {
             if letters.len() >= most.messages || bytes >= most.bytes {
                 return Ok((letters, Some(sequence)));
             }
             let message = self.fetch_from(topic, sequence)?.filter(|message| message.sequence() == sequence);
-            if let (Some(message), OpenState::Dead(reason)) = (message, open.state) {
+            if let Some(message) = message
+                && let OpenState::Dead(reason) = open.state
+            {
                 bytes += message.bytes().len() as u64;
-                let (error, attempts, dead_since) = (open.error.into(), open.attempts, now.shown(open.due));
+                let error = open.error.into();
+                let attempts = open.attempts;
+                let dead_since = now.shown(open.due);
                 letters.push(DeadLetter { message: message.detached(), reason, error, attempts, dead_since });
             }
         }
@@ -89,7 +94,7 @@ impl Engine {
     pub fn redrive(
         &self,
         of: SubscriptionRef<'_>,
-        which: &Selected,
+        which: &DeadLetterSelection,
         done: WhenDurable,
     ) -> Result<Redriven, QueueError> {
         let mut redriven = Redriven::default();
@@ -111,7 +116,7 @@ impl Engine {
     pub fn delete_dead(
         &self,
         of: SubscriptionRef<'_>,
-        which: &Selected,
+        which: &DeadLetterSelection,
         done: WhenDurable,
     ) -> Result<usize, QueueError> {
         let mut count = 0;
@@ -127,43 +132,46 @@ impl Engine {
     fn change_dead(
         &self,
         of: SubscriptionRef<'_>,
-        which: &Selected,
+        which: &DeadLetterSelection,
         mut change: impl FnMut(OpenMessage) -> Option<OpenMessage>,
         done: WhenDurable,
     ) -> Result<(), QueueError> {
         let wanted: Option<BTreeSet<u64>> = match which {
-            Selected::Sequences(sequences) if sequences.len() > SELECTED_MAX => {
+            DeadLetterSelection::Sequences(sequences) if sequences.len() > SELECTED_MAX => {
                 return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")));
             }
-            Selected::Sequences(sequences) => Some(sequences.iter().copied().collect()),
-            Selected::All | Selected::Reason(_) => None,
+            DeadLetterSelection::Sequences(sequences) => Some(sequences.iter().copied().collect()),
+            DeadLetterSelection::All | DeadLetterSelection::Reason(_) => None,
         };
         let is_meant = |sequence: u64, open: &OpenMessage| match which {
-            Selected::All => true,
-            Selected::Reason(reason) => open.state == OpenState::Dead(*reason),
-            Selected::Sequences(_) => wanted.as_ref().is_some_and(|wanted| wanted.contains(&sequence)),
+            DeadLetterSelection::All => true,
+            DeadLetterSelection::Reason(reason) => open.state == OpenState::Dead(*reason),
+            DeadLetterSelection::Sequences(_) => wanted.as_ref().is_some_and(|wanted| wanted.contains(&sequence)),
         };
-        let (mut from, mut end) = (0, None);
+        let mut from = 0;
+        let mut end = None;
         loop {
             let mut state = self.shared.lock();
             let id = state.subscription_id(&of)?;
             let Some(subscription) = state.subscriptions.get(&id) else { return Ok(()) };
             // Messages that become dead letters meanwhile are left for the next request.
             let end = *end.get_or_insert_with(|| subscription.dead().last_key_value().map_or(0, |(last, _)| *last));
-            let looked_at = subscription.dead().range(from..end + 1).take(CHANGED_AT_ONCE);
-            let looked_at: Vec<(u64, OpenMessage)> = looked_at.map(|(at, open)| (*at, open.clone())).collect();
-            let is_last = looked_at.len() < CHANGED_AT_ONCE;
-            from = looked_at.last().map_or(from, |(last, _)| last + 1);
+            let examined = subscription.dead().range(from..end + 1).take(CHANGED_AT_ONCE);
+            let examined: Vec<(u64, OpenMessage)> = examined.map(|(at, open)| (*at, open.clone())).collect();
+            let is_last = examined.len() < CHANGED_AT_ONCE;
+            from = examined.last().map_or(from, |(last, _)| last + 1);
             let mut changes = Changes::new(&mut state, id);
             let mut keys = BTreeSet::new();
-            for (sequence, open) in looked_at.into_iter().filter(|(sequence, open)| is_meant(*sequence, open)) {
+            for (sequence, open) in examined.into_iter().filter(|(sequence, open)| is_meant(*sequence, open)) {
                 keys.insert(open.key);
                 match change(open) {
                     Some(message) => changes.open(sequence, message),
                     None => changes.settle(sequence),
                 }
             }
-            keys.into_iter().for_each(|key| release_key(&mut changes, key));
+            for key in keys {
+                release_key(&mut changes, key);
+            }
             if is_last {
                 // The log writes in order: once this is durable, all before it is.
                 changes.log(&self.shared, done)?;

@@ -57,7 +57,7 @@ pub(crate) struct Chunk {
 
 /// A subscription's deferred messages of one cause.
 #[derive(Debug, Default)]
-pub(crate) struct Deferred {
+pub(crate) struct DeferredMessages {
     /// By their first sequence; none is empty.
     chunks: BTreeMap<u64, Chunk>,
     due: Timers,
@@ -165,12 +165,13 @@ impl Chunk {
         let first = reader.u64().filter(|first| first.is_multiple_of(CHUNK_SEQUENCES))?;
         let bits = reader.array()?;
         let mut earliest = || Some(Earliest { steady: Timestamp(reader.i64()?), wall: Timestamp(reader.i64()?) });
-        let (due, expires) = (earliest()?, earliest()?);
+        let due = earliest()?;
+        let expires = earliest()?;
         Some(Chunk { first, bits, due, expires, review_from: reader.u64()? })
     }
 }
 
-impl Deferred {
+impl DeferredMessages {
     pub(crate) fn message_count(&self) -> u64 {
         self.message_count
     }
@@ -180,15 +181,16 @@ impl Deferred {
     }
 
     /// A copy of the chunk that a sequence belongs to; it may be empty.
-    pub(crate) fn chunk_of(&self, sequence: u64) -> Chunk {
-        let (first, never) = (sequence - sequence % CHUNK_SEQUENCES, Earliest::NEVER);
+    pub(crate) fn chunk(&self, sequence: u64) -> Chunk {
+        let first = sequence - sequence % CHUNK_SEQUENCES;
+        let never = Earliest::NEVER;
         let empty = Chunk { first, bits: [0; 64], due: never, expires: never, review_from: 0 };
         self.chunks.get(&first).copied().unwrap_or(empty)
     }
 
     /// Replaces a chunk.
     pub(crate) fn put(&mut self, chunk: Chunk) {
-        let before = self.chunk_of(chunk.first);
+        let before = self.chunk(chunk.first);
         for timer in before.due_timers() {
             self.due.remove(&timer);
         }
@@ -217,7 +219,9 @@ impl Deferred {
         let (first, last) = range.into_inner();
         self.chunks.range(first - first % CHUNK_SEQUENCES..=last).map(move |(_, before)| {
             let mut chunk = *before;
-            before.sequences_from(first).take_while(|at| *at <= last).for_each(|at| chunk.remove(at));
+            for at in before.sequences_from(first).take_while(|at| *at <= last) {
+                chunk.remove(at);
+            }
             chunk
         })
     }
@@ -229,6 +233,6 @@ impl Deferred {
 
     /// A chunk in which a message may have expired.
     pub(crate) fn first_expired(&self, now: Now) -> Option<Chunk> {
-        past(&self.expiring, now).next().map(|(_, first)| self.chunk_of(first))
+        past(&self.expiring, now).next().map(|(_, first)| self.chunk(first))
     }
 }

@@ -175,8 +175,11 @@ fn read_body(kind: u8, body: &mut Reader<'_>) -> Option<Edit> {
         1 => read_topic(body)?,
         2 => Edit::TopicGone { id: body.u32()? },
         3 => {
-            let (id, topic, next) = (body.u32()?, body.u32()?, body.u64()?);
-            let (created_at, name) = (Timestamp(body.i64()?), body.text()?.parse().ok()?);
+            let id = body.u32()?;
+            let topic = body.u32()?;
+            let next = body.u64()?;
+            let created_at = Timestamp(body.i64()?);
+            let name = body.text()?.parse().ok()?;
             Edit::Subscription { id, topic, next, name, created_at, settings: read_subscription_settings(body)? }
         }
         4 => Edit::SubscriptionGone { id: body.u32()? },
@@ -194,12 +197,14 @@ fn read_body(kind: u8, body: &mut Reader<'_>) -> Option<Edit> {
         12 => Edit::Clocks(StoredClocks { ahead: body.i64()?, steady: Timestamp(body.i64()?) }),
         13 => Edit::Run { id: body.u64()? },
         14 => {
-            let (subscription, code) = (body.u32()?, body.u8()?);
+            let subscription = body.u32()?;
+            let code = body.u8()?;
             let cause = Cause::ALL.into_iter().find(|cause| cause.code() == code)?;
             Edit::Chunk { subscription, cause, chunk: Chunk::read(body)? }
         }
         15 => {
-            let (subscription, key) = (body.u32()?, body.u64()?);
+            let subscription = body.u32()?;
+            let key = body.u64()?;
             Edit::Backlog { subscription, key, backlog: Backlog { first: body.u64()?, last: body.u64()? } }
         }
         _ => return None,
@@ -207,7 +212,9 @@ fn read_body(kind: u8, body: &mut Reader<'_>) -> Option<Edit> {
 }
 
 fn read_topic(body: &mut Reader<'_>) -> Option<Edit> {
-    let (id, next, created_at) = (body.u32()?, body.u64()?, Timestamp(body.i64()?));
+    let id = body.u32()?;
+    let next = body.u64()?;
+    let created_at = Timestamp(body.i64()?);
     let settings = TopicSettings {
         retention: Duration::from_nanos(body.u64()?),
         bytes_max: Some(body.u64()?).filter(|bytes| *bytes != u64::MAX),
@@ -270,7 +277,9 @@ fn write_part(out: &mut Vec<u8>, part: &Part) {
 }
 
 fn read_part(body: &mut Reader<'_>) -> Option<Part> {
-    let (topic, id, ends_at) = (body.u32()?, body.u64()?, Timestamp(body.i64()?));
+    let topic = body.u32()?;
+    let id = body.u64()?;
+    let ends_at = Timestamp(body.i64()?);
     let count = body.u32()?;
     let groups = (0..count).map(|_| {
         Some(Group {
@@ -290,7 +299,8 @@ fn read_part(body: &mut Reader<'_>) -> Option<Part> {
 }
 
 fn read_expiries(body: &mut Reader<'_>) -> Option<Expiries> {
-    let (count, mut expiries) = (body.u32()?, Expiries::default());
+    let count = body.u32()?;
+    let mut expiries = Expiries::default();
     for _ in 0..count {
         let until = read_moment(body)??;
         expiries.put(until, body.u32()?);

@@ -33,7 +33,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use wal::{Done, NewEntry, Wal, WalStats};
+use wal::{Completion, NewEntry, Wal, WalStats};
 
 /// Kinds of entries in the log.
 pub(crate) const ENTRY_EDITS: u8 = 1;
@@ -82,7 +82,12 @@ impl EngineShared {
     }
 
     /// Appends an entry, after the changes that the log failed to write. On an error it was not appended.
-    pub(crate) fn log(self: &Arc<Self>, state: &mut QueueState, entry: NewEntry, done: Done) -> Result<(), QueueError> {
+    pub(crate) fn log(
+        self: &Arc<Self>,
+        state: &mut QueueState,
+        entry: NewEntry,
+        done: Completion,
+    ) -> Result<(), QueueError> {
         while let Some((number, edits)) = state.unwritten.pop_first() {
             let appended = self.append_edits(number, edits.clone(), Box::new(|_| ()));
             if appended.is_err() {
@@ -105,10 +110,10 @@ impl EngineShared {
         self.wal.append(entry, when_written).map_err(QueueError::Refused)
     }
 
-    fn entry_of_edits(self: &Arc<Self>, number: u64, edits: Bytes, done: WhenDurable) -> (NewEntry, Done) {
+    fn entry_of_edits(self: &Arc<Self>, number: u64, edits: Bytes, done: WhenDurable) -> (NewEntry, Completion) {
         let entry = NewEntry { kind: ENTRY_EDITS, slices: vec![edits.clone()] };
         let owner = self.clone();
-        let when_written: Done = Box::new(move |outcome| {
+        let when_written: Completion = Box::new(move |outcome| {
             if outcome.is_err() {
                 let mut state = owner.lock();
                 state.failed_entries += 1;
@@ -176,7 +181,7 @@ impl<'s> Changes<'s> {
     /// Records which messages of a chunk are deferred.
     pub(crate) fn put_chunk(&mut self, cause: Cause, chunk: Chunk) {
         let subscription = self.subscription;
-        let Some(before) = self.subscription().map(|of| of.deferred(cause).chunk_of(chunk.first)) else { return };
+        let Some(before) = self.subscription().map(|of| of.deferred(cause).chunk(chunk.first)) else { return };
         self.make(Edit::Chunk { subscription, cause, chunk }, Edit::Chunk { subscription, cause, chunk: before });
     }
 
@@ -212,7 +217,9 @@ impl<'s> Changes<'s> {
         let outcome = shared.log_edits(self.state, bytes, done);
         if outcome.is_err() {
             let undo = std::mem::take(&mut self.undo);
-            undo.into_iter().rev().for_each(|edit| self.state.apply(edit));
+            for edit in undo.into_iter().rev() {
+                self.state.apply(edit);
+            }
             let counts = self.counts;
             if let Some(subscription) = self.subscription() {
                 subscription.counts = counts;
@@ -257,7 +264,8 @@ impl Engine {
     /// # Errors
     /// When the disk fails; a retry may succeed.
     pub fn read(&self, group: &UnreadGroup) -> Result<(), QueueError> {
-        let (part, index) = (&group.part, group.index);
+        let part = &group.part;
+        let index = group.index;
         match self.read_group(part, index) {
             Ok(messages) => {
                 self.shared.lock().cache.add(part.id, index, messages, self.shared.settings.table_bytes_max / 4);
@@ -281,7 +289,8 @@ impl Engine {
         if !state.is_present(part) {
             return;
         }
-        if let (Some(topic), Some(damaged)) = (state.topics.get_mut(&part.topic), part.groups.get(index))
+        if let Some(topic) = state.topics.get_mut(&part.topic)
+            && let Some(damaged) = part.groups.get(index)
             && !damaged.is_damaged.swap(true, Ordering::Relaxed)
         {
             topic.counts.damaged += u64::from(damaged.count);

@@ -35,7 +35,7 @@ pub(crate) struct Unseen {
 }
 
 /// The precision with which a message of this time to live is counted: a power of two in nanoseconds, by its exponent.
-pub(crate) fn precision_of(ttl: Duration) -> u8 {
+pub(crate) fn ttl_precision(ttl: Duration) -> u8 {
     let nanos = u64::try_from(ttl.as_nanos()).unwrap_or(u64::MAX);
     u8::try_from((nanos / STEPS_PER_TTL).max(1).ilog2()).expect("an exponent of 64 bits is short")
 }
@@ -59,7 +59,9 @@ impl Expiries {
     }
 
     pub(crate) fn absorb(&mut self, other: &Expiries) {
-        other.0.iter().for_each(|(until, count)| self.put(*until, *count));
+        for (until, count) in other.0.iter() {
+            self.put(*until, *count);
+        }
     }
 
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (Moment, u32)> {

@@ -9,7 +9,7 @@ use crate::checkpoint::Maintenance;
 use crate::clocks::Now;
 use crate::deferred::{Cause, Earliest};
 use crate::engine::{Changes, Engine};
-use crate::limits::{CHANGED_AT_ONCE, CHUNKS_EXPIRED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX, LOOKED_AT_ONCE};
+use crate::limits::{CHANGED_AT_ONCE, CHUNKS_EXPIRED_AT_ONCE, EXAMINED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX};
 use crate::pull::release_key;
 use crate::shares::fair_cut;
 use crate::state::QueueState;
@@ -17,29 +17,29 @@ use basics::{TenantName, ignore_error};
 use std::collections::{BTreeSet, HashMap};
 
 /// Subscriptions scanned per call. The next call resumes after them.
-const LOOKED_AT_MAX: usize = 40 * LOOKED_AT_ONCE;
+const EXAMINED_MAX: usize = 40 * EXAMINED_AT_ONCE;
 
 impl Engine {
     /// Scans some subscriptions for expired messages.
     pub(crate) fn end_expired(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
         let now = self.shared.now();
-        for _ in 0..LOOKED_AT_MAX / LOOKED_AT_ONCE {
+        for _ in 0..EXAMINED_MAX / EXAMINED_AT_ONCE {
             let (found, next) = {
                 let state = self.shared.lock();
-                let mut looked_at = state.subscriptions.range(maintenance.expiry_from..);
+                let mut examined = state.subscriptions.range(maintenance.expiry_from..);
                 let has_expired = |of: &crate::subscription::Subscription| {
                     !of.expired(now, 1).is_empty()
                         || !of.excess_dead(now, 1).is_empty()
                         || Cause::ALL.into_iter().any(|cause| of.deferred(cause).first_expired(now).is_some())
                 };
-                let found = looked_at.by_ref().take(LOOKED_AT_ONCE).filter(|(_, of)| has_expired(of));
+                let found = examined.by_ref().take(EXAMINED_AT_ONCE).filter(|(_, of)| has_expired(of));
                 let found: Vec<u32> = found.map(|(id, _)| *id).collect();
-                (found, looked_at.next().map(|(id, _)| *id))
+                (found, examined.next().map(|(id, _)| *id))
             };
             for subscription in found {
-                while self.end_expired_of(subscription, now)? >= CHANGED_AT_ONCE {}
+                while self.end_expired_for(subscription, now)? >= CHANGED_AT_ONCE {}
                 for cause in Cause::ALL {
-                    ignore_error(self.end_deferred_of(subscription, cause, now), "the next maintenance pass retries");
+                    ignore_error(self.end_deferred(subscription, cause, now), "the next maintenance pass retries");
                 }
             }
             maintenance.expiry_from = next.unwrap_or(0);
@@ -53,7 +53,9 @@ impl Engine {
     /// Forgets idempotency keys that have expired.
     pub(crate) fn prune_ids(&self) {
         let topics: Vec<u32> = self.shared.lock().topics.keys().copied().collect();
-        topics.into_iter().for_each(|topic| self.prune_ids_of(topic, IDS_PER_TOPIC_MAX));
+        for topic in topics {
+            self.prune_ids_for(topic, IDS_PER_TOPIC_MAX);
+        }
     }
 
     /// Forgets idempotency keys early when they exceed their memory: the oldest of the tenants and topics that have the most.
@@ -74,12 +76,12 @@ impl Engine {
         for topics in by_tenant.into_values() {
             let topic_max = fair_cut(topics.iter().map(|(_, count)| *count).collect(), tenant_max);
             for (topic, _) in topics.into_iter().filter(|(_, count)| *count > topic_max) {
-                self.prune_ids_of(topic, topic_max);
+                self.prune_ids_for(topic, topic_max);
             }
         }
     }
 
-    fn prune_ids_of(&self, topic: u32, kept_max: usize) {
+    fn prune_ids_for(&self, topic: u32, kept_max: usize) {
         let now = self.shared.now().steady;
         loop {
             let mut state = self.shared.lock();
@@ -92,14 +94,15 @@ impl Engine {
     }
 
     /// Removes the expired messages from some chunks of deferred ones; blocks on the disk.
-    fn end_deferred_of(&self, subscription: u32, cause: Cause, now: Now) -> Result<(), QueueError> {
+    fn end_deferred(&self, subscription: u32, cause: Cause, now: Now) -> Result<(), QueueError> {
         let first_expired = |state: &QueueState| {
             let of = state.subscriptions.get(&subscription)?;
             Some((of.topic, of.deferred(cause).first_expired(now)?))
         };
         for _ in 0..CHUNKS_EXPIRED_AT_ONCE {
             let Some((topic, before)) = first_expired(&self.shared.lock()) else { break };
-            let (mut chunk, mut expired_count) = (before, 0);
+            let mut chunk = before;
+            let mut expired_count = 0;
             chunk.expires = Earliest::NEVER;
             for sequence in before.sequences_from(0) {
                 match self.fetch_from(topic, sequence)?.filter(|message| message.sequence() == sequence) {
@@ -126,19 +129,24 @@ impl Engine {
     }
 
     /// Removes a batch of expired messages; returns how many.
-    fn end_expired_of(&self, subscription: u32, now: Now) -> Result<usize, QueueError> {
+    fn end_expired_for(&self, subscription: u32, now: Now) -> Result<usize, QueueError> {
         let mut state = self.shared.lock();
         let mut changes = Changes::new(&mut state, subscription);
         let Some(of) = changes.subscription() else { return Ok(0) };
-        let (expired, dead) = (of.expired(now, CHANGED_AT_ONCE), of.excess_dead(now, CHANGED_AT_ONCE));
+        let expired = of.expired(now, CHANGED_AT_ONCE);
+        let dead = of.excess_dead(now, CHANGED_AT_ONCE);
         let keys: BTreeSet<u64> = expired.iter().filter_map(|sequence| Some(of.get(*sequence)?.key)).collect();
         of.counts.expired += expired.len() as u64;
         let old = dead.iter().filter(|(_, is_old)| *is_old).count();
         of.counts.dead_expired.age += old as u64;
         of.counts.dead_expired.size += (dead.len() - old) as u64;
         let count = expired.len().max(dead.len());
-        expired.into_iter().chain(dead.into_iter().map(|(sequence, _)| sequence)).for_each(|at| changes.settle(at));
-        keys.into_iter().for_each(|key| release_key(&mut changes, key));
+        for at in expired.into_iter().chain(dead.into_iter().map(|(sequence, _)| sequence)) {
+            changes.settle(at);
+        }
+        for key in keys {
+            release_key(&mut changes, key);
+        }
         if !changes.is_empty() {
             changes.log(&self.shared, Box::new(|_| ()))?;
             drop(state);

@@ -114,7 +114,8 @@ impl Filter {
         let kind = reader.u8()?;
         match kind {
             1..=3 => {
-                let (name, text) = (reader.text()?.to_owned(), reader.text()?.to_owned());
+                let name = reader.text()?.to_owned();
+                let text = reader.text()?.to_owned();
                 Some(match kind {
                     1 => Filter::Exact(name, text),
                     2 => Filter::Prefix(name, text),

@@ -75,8 +75,8 @@ impl KnownIds {
     }
 
     /// Up to `count` keys from an index on, and the next index if there are more.
-    pub(crate) fn some_from(&self, place: u64, count: usize) -> (impl Iterator<Item = &KnownId>, Option<u64>) {
-        let at = usize::try_from(place.saturating_sub(self.pruned)).unwrap_or(usize::MAX).min(self.in_order.len());
+    pub(crate) fn some_from(&self, index: u64, count: usize) -> (impl Iterator<Item = &KnownId>, Option<u64>) {
+        let at = usize::try_from(index.saturating_sub(self.pruned)).unwrap_or(usize::MAX).min(self.in_order.len());
         let end = at.saturating_add(count).min(self.in_order.len());
         let keys = self.in_order.range(at..end);
         let keys = keys.filter_map(|(at, id)| self.by_id.get(id).filter(|known| known.at == *at));

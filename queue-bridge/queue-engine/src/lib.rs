@@ -48,21 +48,21 @@ mod subscription;
 mod topic;
 
 pub use administration::{Page, PageSize, SubscriptionView, TopicPosition, TopicView};
-pub use backlog::Unsettled;
+pub use backlog::UnsettledMessage;
 pub use clocks::When;
-pub use dead_letters::{DeadLetter, Redriven, Selected};
+pub use dead_letters::{DeadLetter, DeadLetterSelection, Redriven};
 pub use engine::{Engine, OnReady, SubscriptionId, SubscriptionRef, UnreadGroup, WhenDurable};
 pub use error::QueueError;
 pub use filter::Filter;
 pub use message::{HeaderValue, Message, NewMessage};
 pub use name::Name;
 pub use open_message::DeadReason;
-pub use opening::{EngineContext, OpenReport, Opened, open};
-pub use publish::{Published, Verdicts, WhenPublished};
-pub use pull::{Delivery, PullRequest, Pulled, SubscriptionNumber};
+pub use opening::{EngineContext, OpenReport, OpenedEngine, open};
+pub use publish::{PublishOutcome, Verdicts, WhenPublished};
+pub use pull::{Delivery, PullBatch, PullRequest, SubscriptionNumber};
 pub use receipt::Receipt;
 pub use settings::{EngineSettings, Overflow, SubscriptionSettings, TopicSettings};
-pub use settle::{Action, Settled};
+pub use settle::{Action, SettleOutcome};
 pub use subscription::{DeadExpired, SubscriptionCounts};
 pub use topic::TopicCounts;
 

@@ -52,7 +52,7 @@ pub const ERROR_BYTES_MAX: usize = 256;
 /// Open messages that one operation changes before it releases the lock.
 pub const CHANGED_AT_ONCE: usize = 1_000;
 /// Subscriptions that are scanned before the lock is released.
-pub const LOOKED_AT_ONCE: usize = 500;
+pub const EXAMINED_AT_ONCE: usize = 500;
 /// Longest note that the API can store with a subscription.
 pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 

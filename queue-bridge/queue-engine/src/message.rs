@@ -8,7 +8,7 @@
 use crate::QueueError;
 use crate::bytes_at::{Reader, length_u32};
 use crate::clocks::{Moment, Now, When};
-use crate::expiries::{Expiries, precision_of, rounded};
+use crate::expiries::{Expiries, rounded, ttl_precision};
 use crate::limits::{FIELD_BYTES_MAX, HEADERS_BYTES_MAX, HEADERS_MAX, PAYLOAD_BYTES_MAX};
 use basics::{ByteSize, Timestamp};
 use bytes::Bytes;
@@ -68,7 +68,7 @@ pub struct NewMessage {
 
 /// Messages of one publish, encoded one behind the other.
 #[derive(Debug)]
-pub(crate) struct Encoded {
+pub(crate) struct EncodedMessages {
     bytes: Vec<u8>,
 }
 
@@ -82,7 +82,7 @@ pub(crate) struct Fingerprint {
 
 impl Fingerprint {
     /// Ids of CloudEvents differ within their source only.
-    fn of(source: &str, id: &str, payload: &[u8]) -> Fingerprint {
+    fn new(source: &str, id: &str, payload: &[u8]) -> Fingerprint {
         let name = [source.as_bytes(), &[0], id.as_bytes()].concat();
         Fingerprint { id: xxh3_128(&name), payload: xxh3_64(payload) }
     }
@@ -134,7 +134,7 @@ impl NewMessage {
             HeaderValue::Text(text) if name.eq_ignore_ascii_case(SOURCE) => Some(text.as_str()),
             HeaderValue::Text(_) | HeaderValue::Bytes(_) | HeaderValue::Amqp { .. } => None,
         });
-        self.is_id_idempotent.then(|| Fingerprint::of(source.unwrap_or_default(), &self.id, &self.payload))
+        self.is_id_idempotent.then(|| Fingerprint::new(source.unwrap_or_default(), &self.id, &self.payload))
     }
 }
 
@@ -173,10 +173,10 @@ fn placed(when: Option<When>, now: Now, flag: u8, steady_flag: u8) -> (Timestamp
     }
 }
 
-impl Encoded {
+impl EncodedMessages {
     /// Allocates for messages of this total size.
-    pub(crate) fn with_capacity(bytes: u64) -> Encoded {
-        Encoded { bytes: Vec::with_capacity(usize::try_from(bytes).unwrap_or(0)) }
+    pub(crate) fn with_capacity(bytes: u64) -> EncodedMessages {
+        EncodedMessages { bytes: Vec::with_capacity(usize::try_from(bytes).unwrap_or(0)) }
     }
 
     /// Adds a message that was checked, published at `now`.
@@ -192,7 +192,7 @@ impl Encoded {
         out.extend_from_slice(&now.wall.0.to_le_bytes());
         out.extend_from_slice(&not_before.0.to_le_bytes());
         out.extend_from_slice(&expires_at.0.to_le_bytes());
-        out.extend_from_slice(&[flags, precision_of(life), 0, 0]);
+        out.extend_from_slice(&[flags, ttl_precision(life), 0, 0]);
         for length in [message.id.len(), key.len(), message.content_type.len(), message.headers.len()] {
             let length = u16::try_from(length).expect("a checked message has short texts");
             out.extend_from_slice(&length.to_le_bytes());
@@ -214,8 +214,10 @@ impl Encoded {
     }
 
     /// Gives the messages their topic and their sequences, one for each. Those without a sequence are left out.
-    pub(crate) fn place(self, topic: u32, sequences: impl Iterator<Item = Option<u64>>) -> Bytes {
-        let (mut bytes, mut from, mut to) = (self.bytes, 0, 0);
+    pub(crate) fn position(self, topic: u32, sequences: impl Iterator<Item = Option<u64>>) -> Bytes {
+        let mut bytes = self.bytes;
+        let mut from = 0;
+        let mut to = 0;
         for sequence in sequences {
             let length = length_of_first(&bytes[from..]).expect("each sequence has its message");
             if let Some(sequence) = sequence {
@@ -242,7 +244,7 @@ impl Message {
     /// Encodes a message that a broker holds, without its delay and its expiry.
     ///
     /// Any client of the broker may have published it, so texts are cut to [`FIELD_BYTES_MAX`] instead of refused.
-    pub fn of_broker(mut message: NewMessage, sequence: u64, published_at: Timestamp) -> Message {
+    pub fn from_broker(mut message: NewMessage, sequence: u64, published_at: Timestamp) -> Message {
         message.headers.truncate(u16::MAX.into());
         let names = message.headers.iter_mut().map(|(name, _)| name);
         let mut length = FIXED_BYTES + message.payload.len();
@@ -251,10 +253,10 @@ impl Message {
             length += text.len();
         }
         length += message.headers.iter().map(|(_, value)| 8 + value.bytes().len()).sum::<usize>();
-        let mut encoded = Encoded::with_capacity(length as u64);
+        let mut encoded = EncodedMessages::with_capacity(length as u64);
         let now = Now { wall: published_at, steady: published_at };
         encoded.push(&NewMessage { not_before: None, expires_at: None, ..message }, now);
-        Message(encoded.place(0, std::iter::once(Some(sequence))))
+        Message(encoded.position(0, std::iter::once(Some(sequence))))
     }
 
     /// The same message to publish again, without a delay, an expiry or an idempotency key.
@@ -271,7 +273,7 @@ impl Message {
         }
     }
 
-    /// The messages that [`Encoded::place`] returned.
+    /// The messages that [`EncodedMessages::position`] returned.
     pub(crate) fn each_placed(mut bytes: Bytes) -> impl Iterator<Item = Message> {
         std::iter::from_fn(move || length_of_first(&bytes).map(|length| Message(bytes.split_to(length))))
     }
@@ -324,7 +326,8 @@ impl Message {
     }
 
     fn moment(&self, at: usize, flag: u8, steady_flag: u8) -> Option<Moment> {
-        let ([flags], time) = (self.fixed::<1>(40), Timestamp(i64::from_le_bytes(self.fixed(at))));
+        let [flags] = self.fixed::<1>(40);
+        let time = Timestamp(i64::from_le_bytes(self.fixed(at)));
         let moment = if flags & steady_flag == 0 { Moment::Wall(time) } else { Moment::Steady(time) };
         (flags & flag != 0).then_some(moment)
     }
@@ -446,6 +449,6 @@ impl Message {
     /// As [`NewMessage::fingerprint`].
     pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
         let source = self.header(SOURCE).unwrap_or_default();
-        self.is_id_idempotent().then(|| Fingerprint::of(source, self.id(), &self.payload()))
+        self.is_id_idempotent().then(|| Fingerprint::new(source, self.id(), &self.payload()))
     }
 }

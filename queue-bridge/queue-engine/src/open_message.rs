@@ -182,7 +182,8 @@ pub(crate) fn put_moment(out: &mut Vec<u8>, moment: Option<Moment>) {
 
 /// The outer `None` is for bytes that are no moment.
 pub(crate) fn read_moment(reader: &mut Reader<'_>) -> Option<Option<Moment>> {
-    let (clock, at) = (reader.u8()?, Timestamp(reader.i64()?));
+    let clock = reader.u8()?;
+    let at = Timestamp(reader.i64()?);
     match clock {
         0 => Some(None),
         1 => Some(Some(Moment::Steady(at))),

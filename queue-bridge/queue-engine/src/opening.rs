@@ -38,7 +38,7 @@ pub struct EngineContext {
 }
 
 /// The engine, and the bodies of its log's threads.
-pub struct Opened {
+pub struct OpenedEngine {
     /// The engine.
     pub engine: Engine,
     /// The writer of the log.
@@ -66,12 +66,12 @@ pub struct OpenReport {
 ///
 /// # Errors
 /// When the disk fails, or the state is damaged.
-pub fn open(settings: EngineSettings, context: EngineContext) -> Result<Opened, QueueError> {
+pub fn open(settings: EngineSettings, context: EngineContext) -> Result<OpenedEngine, QueueError> {
     let EngineContext { disk, clock, budget, salt_seed, run_id, on_ready } = context;
     let parts_dir = settings.dir.join("parts");
     disk.create_dir_all(&parts_dir).map_err(QueueError::disk("create", &parts_dir))?;
     let stored = state_file::read(disk.as_ref(), &settings.dir)?;
-    let wal::Opened { wal, writer, preparer, recovery } =
+    let wal::OpenedLog { wal, writer, preparer, recovery } =
         wal::open(disk.clone(), settings.wal.clone(), salt_seed).map_err(QueueError::Log)?;
     if stored.is_none() && recovery.first > Position(1) {
         let path = settings.dir.join("state");
@@ -81,7 +81,8 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<Opened, 
     let (mut state, positions) = stored.unwrap_or_else(|| (QueueState::new(), nothing));
     // Directory entries from the previous run may not have been synced.
     disk.sync_dir(&settings.dir).map_err(QueueError::disk("sync", &settings.dir))?;
-    let (mut entries, mut lost_entries) = (0, 0);
+    let mut entries = 0;
+    let mut lost_entries = 0;
     let mut reader = wal.replay(positions.messages_from);
     loop {
         match reader.next() {
@@ -103,7 +104,9 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<Opened, 
     debug_assert!(is_charged || state.recent_bytes > 0, "charging zero bytes always succeeds");
     drop(std::mem::take(&mut state.remains));
     // Logged before the first entry of this start, so that opening itself writes nothing.
-    let (run, number, mut bytes) = (Edit::Run { id: run_id }, state.next_entry(), Vec::new());
+    let run = Edit::Run { id: run_id };
+    let number = state.next_entry();
+    let mut bytes = Vec::new();
     run.write(&mut bytes);
     state.unwritten.insert(number, bytes.into());
     state.apply(run);
@@ -126,7 +129,7 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<Opened, 
     };
     let report = OpenReport { recovery, entries, lost_entries, damaged_parts };
     let engine = Engine { shared: Arc::new(shared) };
-    Ok(Opened { engine, wal_writer: writer, segment_preparer: preparer, report })
+    Ok(OpenedEngine { engine, wal_writer: writer, segment_preparer: preparer, report })
 }
 
 /// Applies an entry unless the state already has it; `false` when it cannot be decoded.
@@ -135,7 +138,9 @@ fn replay(state: &mut QueueState, entry: ReadEntry, positions: Positions) -> boo
         ENTRY_MESSAGES => {
             let messages = Message::all_of(Bytes::from(entry.body));
             let is_whole = messages.is_some();
-            messages.into_iter().flatten().for_each(|message| state.add_message(message));
+            for message in messages.into_iter().flatten() {
+                state.add_message(message);
+            }
             is_whole
         }
         ENTRY_EDITS if entry.position >= positions.edits_from => {
@@ -155,12 +160,15 @@ fn replay(state: &mut QueueState, entry: ReadEntry, positions: Positions) -> boo
 fn compare_parts(state: &QueueState, disk: &dyn Disk, dir: &Path) -> Result<Vec<String>, QueueError> {
     let listing = disk.list(dir).map_err(QueueError::disk("list", dir))?;
     let files: BTreeMap<&str, u64> = listing.iter().map(|entry| (entry.name.as_str(), entry.bytes)).collect();
-    let (mut damaged, mut named) = (Vec::new(), BTreeSet::new());
+    let mut damaged = Vec::new();
+    let mut named = BTreeSet::new();
     for part in state.topics.values().flat_map(|topic| topic.parts.values()) {
         let path = part.path(dir);
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         if files.get(name.as_str()).is_none_or(|bytes| *bytes < part.bytes()) {
-            part.groups.iter().for_each(|group| group.is_damaged.store(true, Ordering::Relaxed));
+            for group in part.groups.iter() {
+                group.is_damaged.store(true, Ordering::Relaxed);
+            }
             damaged.push(name.clone());
         }
         named.insert(name);

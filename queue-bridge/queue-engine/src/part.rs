@@ -77,8 +77,12 @@ impl Group {
     fn matches(&self, bytes: &[u8]) -> Option<bool> {
         let (header, messages) = bytes.split_at_checked(GROUP_HEADER_BYTES)?;
         let mut reader = Reader(header);
-        let (magic, length, first) = (reader.u32()?, reader.u32()?, reader.u64()?);
-        let (last, count, checksum) = (reader.u64()?, reader.u32()?, reader.u32()?);
+        let magic = reader.u32()?;
+        let length = reader.u32()?;
+        let first = reader.u64()?;
+        let last = reader.u64()?;
+        let count = reader.u32()?;
+        let checksum = reader.u32()?;
         let found = crc32c::crc32c_append(crc32c::crc32c(header.get(..GROUP_HEADER_BYTES - 4)?), messages);
         Some(
             magic == GROUP_MAGIC
@@ -92,7 +96,9 @@ impl Group {
 impl Part {
     pub(crate) fn new(id: u64, topic: u32, ends_at: Timestamp, groups: Vec<Group>) -> Part {
         let mut expiries = Expiries::default();
-        groups.iter().for_each(|group| expiries.absorb(&group.expiries));
+        for group in groups.iter() {
+            expiries.absorb(&group.expiries);
+        }
         let count = groups.iter().map(|group| u64::from(group.count)).sum();
         Part { id, topic, ends_at, groups, count, expiries }
     }
@@ -127,7 +133,7 @@ impl Part {
     }
 
     pub(crate) fn path(&self, dir: &Path) -> PathBuf {
-        path_of(dir, self.topic, self.id)
+        part_path(dir, self.topic, self.id)
     }
 
     /// Reads the messages of a group.
@@ -143,7 +149,7 @@ impl Part {
 }
 
 /// Where the file of a part is.
-pub(crate) fn path_of(dir: &Path, topic: u32, part: u64) -> PathBuf {
+pub(crate) fn part_path(dir: &Path, topic: u32, part: u64) -> PathBuf {
     dir.join(format!("{topic:08x}-{part:016x}.part"))
 }
 
@@ -163,7 +169,7 @@ pub(crate) struct PartWriter {
 
 impl PartWriter {
     pub(crate) fn begin(disk: &dyn Disk, dir: &Path, topic: u32, id: u64) -> Result<PartWriter, QueueError> {
-        let path = path_of(dir, topic, id);
+        let path = part_path(dir, topic, id);
         let file = disk.open(&path, OpenMode::CreateNew).map_err(QueueError::disk("create", &path))?;
         let mut header = Vec::with_capacity(HEADER_BYTES);
         header.extend_from_slice(MAGIC);
@@ -205,7 +211,8 @@ impl PartWriter {
 
     fn end_group(&mut self) -> Result<(), QueueError> {
         let waiting = std::mem::take(&mut self.waiting);
-        let (Some(first), Some(last)) = (waiting.first(), waiting.last()) else { return Ok(()) };
+        let Some(first) = waiting.first() else { return Ok(()) };
+        let Some(last) = waiting.last() else { return Ok(()) };
         let length = u32::try_from(self.waiting_bytes).expect("a group is short, or one message");
         let mut header = Vec::with_capacity(GROUP_HEADER_BYTES);
         header.extend_from_slice(&GROUP_MAGIC.to_le_bytes());
@@ -221,7 +228,9 @@ impl PartWriter {
         self.file.write_all_at(&mut slices, self.written_bytes).map_err(QueueError::disk("write", &self.path))?;
         let bytes = length + length_u32(GROUP_HEADER_BYTES);
         let mut expiries = Expiries::default();
-        waiting.iter().for_each(|message| message.count_into(&mut expiries));
+        for message in waiting.iter() {
+            message.count_into(&mut expiries);
+        }
         self.groups.push(Group {
             offset: self.written_bytes,
             bytes,
@@ -243,7 +252,9 @@ impl PartWriter {
         self.end_group()?;
         self.file.sync_data().map_err(QueueError::disk("sync", &self.path))?;
         let mut bytes = Vec::new();
-        self.groups.iter().try_for_each(|group| group.read(self.file.as_ref(), &self.path, &mut bytes))?;
+        for group in self.groups.iter() {
+            group.read(self.file.as_ref(), &self.path, &mut bytes)?;
+        }
         Ok(Part::new(self.id, self.topic, self.ends_at, self.groups))
     }
 }

@@ -8,7 +8,7 @@ use crate::ids::KnownId;
 use crate::limits::{
     DEFINITION_BYTES, DELAY_MAX, ID_BYTES, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX, SETTLE_SHARE, SPARE_SHARE,
 };
-use crate::message::{Encoded, Fingerprint, Message, NewMessage};
+use crate::message::{EncodedMessages, Fingerprint, Message, NewMessage};
 use crate::name::Name;
 use crate::settings::{Overflow, TopicSettings};
 use crate::state::QueueState;
@@ -19,11 +19,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use wal::{Done, NewEntry};
+use wal::{Completion, NewEntry};
 
 /// What became of one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Published {
+pub struct PublishOutcome {
     /// Its place in the topic.
     pub sequence: u64,
     /// It was there already.
@@ -31,7 +31,7 @@ pub struct Published {
 }
 
 /// The outcome for each message of a publish, in order.
-pub type Verdicts = Vec<Result<Published, QueueError>>;
+pub type Verdicts = Vec<Result<PublishOutcome, QueueError>>;
 /// Called when the messages are durable or have failed.
 pub type WhenPublished = Box<dyn FnOnce(Result<Verdicts, QueueError>) + Send>;
 
@@ -64,13 +64,16 @@ impl Engine {
             return Err(QueueError::Invalid(format!("a batch may contain at most {PUBLISH_MESSAGES_MAX} messages")));
         }
         let mut bytes = 0u64;
-        let unplaced = Published { sequence: 0, is_duplicate: false };
-        let checked = |message| check(message, now).inspect(|length| bytes += length).map(|_| unplaced);
-        let verdicts: Verdicts = messages.iter().map(checked).collect();
+        let unplaced = PublishOutcome { sequence: 0, is_duplicate: false };
+        let verdicts: Verdicts = messages
+            .iter()
+            .map(|message| check(message, now).inspect(|length| bytes += length).map(|_| unplaced))
+            .collect();
         if bytes > PUBLISH_BYTES_MAX {
             return Err(QueueError::TooLarge { bytes, limit_bytes: PUBLISH_BYTES_MAX });
         }
-        let (mut encoded, mut fingerprints) = (Encoded::with_capacity(bytes), Vec::new());
+        let mut encoded = EncodedMessages::with_capacity(bytes);
+        let mut fingerprints = Vec::new();
         let valid = messages.iter().zip(&verdicts).filter(|(_, verdict)| verdict.is_ok());
         for (index, (message, _)) in valid.enumerate() {
             encoded.push(message, now);
@@ -97,22 +100,24 @@ fn check(message: &NewMessage, now: Now) -> Result<u64, QueueError> {
 /// that have one, with their index among the encoded.
 fn plan(
     (id, topic): (u32, &Topic),
-    encoded: Encoded,
+    encoded: EncodedMessages,
     mut verdicts: Verdicts,
     fingerprints: Vec<(usize, Fingerprint)>,
     now: Timestamp,
 ) -> Plan {
-    let (mut sequences, mut new_ids, mut old_ids) = (topic.next..topic.next, Vec::new(), Vec::new());
+    let mut sequences = topic.next..topic.next;
+    let mut new_ids = Vec::new();
+    let mut old_ids = Vec::new();
     let mut fingerprints = fingerprints.into_iter().peekable();
     let mut of_this_publish = BTreeMap::new();
-    let decide = |(index, verdict): (usize, &mut Result<Published, QueueError>)| {
+    let decide = |(index, verdict): (usize, &mut Result<PublishOutcome, QueueError>)| {
         let sequence = sequences.end;
         if let Some((_, new)) = fingerprints.next_if(|(at, _)| *at == index) {
             let earlier = of_this_publish.get(&new.id).copied();
             match earlier.or_else(|| topic.ids.find(new.id, now).map(|known| (known.fingerprint, known.sequence))) {
                 Some((known, sequence)) if known == new => {
                     old_ids.push((new.id, sequence));
-                    *verdict = Ok(Published { sequence, is_duplicate: true });
+                    *verdict = Ok(PublishOutcome { sequence, is_duplicate: true });
                     return None;
                 }
                 Some(_) => {
@@ -126,10 +131,10 @@ fn plan(
             }
         }
         sequences.end += 1;
-        *verdict = Ok(Published { sequence, is_duplicate: false });
+        *verdict = Ok(PublishOutcome { sequence, is_duplicate: false });
         Some(sequence)
     };
-    let messages = encoded.place(id, verdicts.iter_mut().filter(|verdict| verdict.is_ok()).enumerate().map(decide));
+    let messages = encoded.position(id, verdicts.iter_mut().filter(|verdict| verdict.is_ok()).enumerate().map(decide));
     Plan { verdicts, sequences, new_ids, old_ids, messages }
 }
 
@@ -163,7 +168,8 @@ impl EngineShared {
             self.admit_definition(state, tenant, DEFINITION_BYTES)?;
         }
         let id = known.unwrap_or(state.next_topic);
-        let (tenant, name) = (tenant.clone(), name.clone());
+        let tenant = tenant.clone();
+        let name = name.clone();
         self.change(state, Edit::Topic { id, next: 1, tenant, name, created_at: now, settings }, done)?;
         Ok(id)
     }
@@ -184,8 +190,10 @@ impl EngineShared {
 
     /// Fails unless there is space for a publish. Settles have a reserve beyond that.
     fn check_space(&self, state: &mut QueueState, id: u32, bytes: u64) -> Result<(), QueueError> {
-        let outcome = self.room(state, id, bytes);
-        if let (Err(error), Some(topic)) = (&outcome, state.topics.get_mut(&id)) {
+        let outcome = self.capacity(state, id, bytes);
+        if let Err(error) = &outcome
+            && let Some(topic) = state.topics.get_mut(&id)
+        {
             topic.counts.refused += 1;
             if matches!(error, QueueError::Full { .. } | QueueError::DiskFull) {
                 if topic.settings.overflow == Overflow::Refuse {
@@ -197,7 +205,7 @@ impl EngineShared {
         outcome
     }
 
-    fn room(&self, state: &QueueState, id: u32, bytes: u64) -> Result<(), QueueError> {
+    fn capacity(&self, state: &QueueState, id: u32, bytes: u64) -> Result<(), QueueError> {
         if self.is_disk_full.load(Ordering::Relaxed) {
             return Err(QueueError::DiskFull);
         }
@@ -252,7 +260,7 @@ impl EngineShared {
             topic.into_iter().flat_map(|topic| topic.subscriptions.values().copied()).collect();
         let owner = self.clone();
         let duplicates = old_ids.len() as u64;
-        let when_written: Done = Box::new(move |outcome| {
+        let when_written: Completion = Box::new(move |outcome| {
             let outcome = match outcome {
                 // The message that a duplicate repeats was on its way to the disk before this entry.
                 Ok(_) => owner.confirm(id, &old_ids),
@@ -262,7 +270,9 @@ impl EngineShared {
                 }
             };
             if outcome.is_ok() && count > 0 {
-                subscriptions.iter().for_each(|subscription| (owner.on_ready)(*subscription));
+                for subscription in subscriptions.iter() {
+                    (owner.on_ready)(*subscription);
+                }
             }
             done(outcome.map(|()| verdicts));
         });
@@ -273,9 +283,13 @@ impl EngineShared {
         topic.counts.published += count;
         topic.counts.duplicates += duplicates;
         state.new_id_count += new_ids.len() as u64;
-        new_ids.into_iter().for_each(|known| topic.ids.add(known));
+        for known in new_ids {
+            topic.ids.add(known);
+        }
         state.recent_bytes += messages.len() as u64;
-        Message::each_placed(messages).for_each(|message| topic.push_recent(message));
+        for message in Message::each_placed(messages) {
+            topic.push_recent(message);
+        }
         Ok(())
     }
 
@@ -304,7 +318,9 @@ impl EngineShared {
         let mut bytes = Vec::new();
         topic.restated(undo.topic).write(&mut bytes);
         state.unwritten.insert(undo.entry, bytes.into());
-        undo.ids.iter().for_each(|known| topic.ids.undo(known.fingerprint.id, known.sequence));
+        for known in undo.ids.iter() {
+            topic.ids.undo(known.fingerprint.id, known.sequence);
+        }
         topic.counts.published -= undo.sequences.end - undo.sequences.start;
         state.recent_bytes -= topic.undo(&undo.sequences);
     }

@@ -69,7 +69,7 @@ pub struct Delivery {
 
 /// The result of a pull.
 #[derive(Debug)]
-pub enum Pulled {
+pub enum PullBatch {
     /// Messages that may be delivered once the callback confirms that their leases are durable.
     Messages(Vec<Delivery>),
     /// Nothing to hand out. After `next_due` there may be something again, or as soon as the engine says so.
@@ -134,14 +134,15 @@ impl Engine {
         let before = known.and_then(|id| state.subscriptions.get(&id)).map_or(0, |known| known.settings.memory_bytes());
         self.shared.admit_definition(state, of.tenant, settings.memory_bytes().saturating_sub(before))?;
         let id = known.unwrap_or(state.next_subscription);
-        let (name, created_at) = (of.subscription.clone(), self.shared.now().wall);
+        let name = of.subscription.clone();
+        let created_at = self.shared.now().wall;
         let edit = Edit::Subscription { id, topic, next, name, created_at, settings };
         self.shared.change(state, edit, done)?;
         Ok(id)
     }
 
     /// Hands out messages. They may be shown to the consumer once `done` is called with `Ok`; it is called for
-    /// [`Pulled::Messages`] only.
+    /// [`PullBatch::Messages`] only.
     ///
     /// # Errors
     /// When there is no such subscription, or the log refuses.
@@ -150,7 +151,7 @@ impl Engine {
         subscription: SubscriptionNumber,
         request: PullRequest,
         done: WhenDurable,
-    ) -> Result<Pulled, QueueError> {
+    ) -> Result<PullBatch, QueueError> {
         request.check()?;
         let now = self.shared.now();
         let mut state = self.shared.lock();
@@ -172,18 +173,18 @@ impl Engine {
         let Selection { changes, deliveries, .. } = selection;
         if !deliveries.is_empty() {
             changes.log(&self.shared, done)?;
-            return Ok(Pulled::Messages(deliveries));
+            return Ok(PullBatch::Messages(deliveries));
         }
         if !changes.is_empty() {
             changes.log(&self.shared, Box::new(|_| ()))?;
         }
         Ok(match stopped {
-            Stop::Unread(group) => Pulled::Unread(group),
-            Stop::Scanned => Pulled::Again,
+            Stop::Unread(group) => PullBatch::Unread(group),
+            Stop::Scanned => PullBatch::Again,
             Stop::End => {
                 let of = state.subscriptions.get(&subscription.0);
                 let next_due = of.into_iter().flat_map(|of| of.next_due(now)).map(|due| due.after(now)).min();
-                Pulled::Nothing { next_due }
+                PullBatch::Nothing { next_due }
             }
         })
     }
@@ -246,7 +247,7 @@ impl Selection<'_> {
             && due.is_none_or(|open| (since, first) < open)
             && self.may_open_deferred()
         {
-            let chunk = delayed.chunk_of(first);
+            let chunk = delayed.chunk(first);
             return self.review_delayed(chunk).inspect(|_| self.set_due_streak(due_streak + DUE_STREAK_PER_REVIEW));
         }
         if let Some((_, sequence)) = due {
@@ -275,7 +276,7 @@ impl Selection<'_> {
             return self.search_backlog(key);
         }
         if self.is_full(subscription.entry_count(), 1) {
-            return self.make_room().map(|()| 0);
+            return self.free_capacity().map(|()| 0);
         }
         let cursor = subscription.next;
         let message = self.message_from(cursor)?.ok_or(Stop::End)?;
@@ -284,7 +285,8 @@ impl Selection<'_> {
 
     /// Examines the message after the cursor although others are due. Their turn returns once one is handed out, or none can be.
     fn step_ahead_of_due(&mut self) -> Result<usize, Stop> {
-        let (subscription, delivery_count) = (self.view()?, self.deliveries.len());
+        let subscription = self.view()?;
+        let delivery_count = self.deliveries.len();
         let next =
             if self.is_full(subscription.entry_count(), 1) { None } else { self.message_from(subscription.next)? };
         // A delayed message must not overtake those with its key that became due earlier.
@@ -313,7 +315,8 @@ impl Selection<'_> {
 
     /// Tells whether `count` open messages reach one `share`th of what the subscription may have.
     fn is_full(&self, count: usize, share: u64) -> bool {
-        let (state, count) = (&self.changes.state, count as u64 * share);
+        let state = &self.changes.state;
+        let count = count as u64 * share;
         // Subscriptions with few open messages continue, so that one subscription's dead letters do not stop the others.
         let few = (self.open_max / 4 / state.subscriptions.len() as u64).max(OPEN_SHARE as u64);
         let is_admitted = |of: &Subscription| state.open.admits(&of.tenant, 1, self.open_max / share);
@@ -356,8 +359,8 @@ impl Selection<'_> {
             self.block(&message, open);
         } else if open.attempts >= subscription.settings.attempts_max {
             subscription.counts.dead_lettered += 1;
-            let (key, error) =
-                (open.key, if open.error.is_empty() { "its lease ended".into() } else { open.error.clone() });
+            let key = open.key;
+            let error = if open.error.is_empty() { "its lease ended".into() } else { open.error.clone() };
             let state = OpenState::Dead(DeadReason::AttemptsUsed);
             self.note(sequence, OpenMessage { state, due: now.steady, error, ..open });
             release_key(&mut self.changes, key);
@@ -368,7 +371,8 @@ impl Selection<'_> {
 
     /// Examines the message after the cursor. Returns the steps it cost beyond those of a plain message.
     fn hand_out_new(&mut self, message: Message) -> usize {
-        let (sequence, now) = (message.sequence(), self.now);
+        let sequence = message.sequence();
+        let now = self.now;
         self.changes.move_cursor(sequence + 1);
         let Some(subscription) = self.subscription() else { return 0 };
         // After a replay: it has been a dead letter since.
@@ -398,7 +402,8 @@ impl Selection<'_> {
     }
 
     fn hand_out(&mut self, message: Message, open: OpenMessage) {
-        let (sequence, now) = (message.sequence(), self.now);
+        let sequence = message.sequence();
+        let now = self.now;
         let leased = OpenMessage {
             state: OpenState::Leased,
             due: self.lease_until,
@@ -410,7 +415,8 @@ impl Selection<'_> {
         let Some(subscription) = self.subscription() else { return };
         subscription.counts.delivered += 1;
         subscription.counts.redelivered += u64::from(leased.deliveries > 1);
-        let (epoch, attempts_max) = (subscription.epoch, subscription.settings.attempts_max);
+        let epoch = subscription.epoch;
+        let attempts_max = subscription.settings.attempts_max;
         self.bytes += message.bytes().len() as u64;
         self.deliveries.push(Delivery {
             receipt: Receipt {

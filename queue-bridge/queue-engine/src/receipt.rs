@@ -22,13 +22,13 @@ pub struct Receipt {
 
 impl Receipt {
     /// A receipt for the `delivery`th delivery of a message that a broker gave to a session under `tag`.
-    pub fn of_session(session: u64, tag: u64, delivery: u32) -> Receipt {
+    pub fn from_session(session: u64, tag: u64, delivery: u32) -> Receipt {
         Receipt { subscription: 0, sequence: tag, delivery, epoch: 0, run_id: session }
     }
 
-    /// The tag and the delivery, if [`Receipt::of_session`] made the receipt for this session.
+    /// The tag and the delivery, if [`Receipt::from_session`] made the receipt for this session.
     pub fn in_session(self, session: u64) -> Option<(u64, u32)> {
-        (self == Receipt::of_session(session, self.sequence, self.delivery)).then_some((self.sequence, self.delivery))
+        (self == Receipt::from_session(session, self.sequence, self.delivery)).then_some((self.sequence, self.delivery))
     }
 }
 

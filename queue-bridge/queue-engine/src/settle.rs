@@ -63,7 +63,7 @@ impl Action {
 
 /// What became of one receipt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Settled {
+pub enum SettleOutcome {
     /// The action was applied.
     Done,
     /// The message is settled or was handed out again since; nothing has changed.
@@ -82,22 +82,24 @@ impl Engine {
         of: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
         done: WhenDurable,
-    ) -> Result<Vec<Settled>, QueueError> {
+    ) -> Result<Vec<SettleOutcome>, QueueError> {
         let now = self.shared.now();
-        actions.iter().try_for_each(|(_, action)| action.check())?;
+        for (_, action) in actions.iter() {
+            action.check()?;
+        }
         let mut state = self.shared.lock();
         let id = state.subscription_id(&of)?;
         let mut changes = Changes::new(&mut state, id);
         let settled = actions.into_iter().map(|(receipt, action)| {
             if receipt.subscription == id && settle_one(&mut changes, receipt, action, now) {
-                Settled::Done
+                SettleOutcome::Done
             } else if is_own(changes.state, receipt) {
-                Settled::LeaseLost
+                SettleOutcome::LeaseLost
             } else {
-                Settled::Foreign
+                SettleOutcome::Foreign
             }
         });
-        let settled: Vec<Settled> = settled.collect();
+        let settled: Vec<SettleOutcome> = settled.collect();
         changes.log(&self.shared, done)?;
         drop(state);
         // Settling may unblock messages that wait for the same key, or make these messages due again.
@@ -148,7 +150,7 @@ fn is_own(state: &QueueState, receipt: Receipt) -> bool {
 fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: Now) -> bool {
     let Receipt { sequence, delivery, epoch, run_id, .. } = receipt;
     let Some(subscription) = changes.subscription() else { return false };
-    let open = subscription.get(sequence).filter(|_| subscription.epoch == epoch);
+    let open = if subscription.epoch == epoch { subscription.get(sequence) } else { None };
     let is_current =
         |open: &&OpenMessage| open.state == OpenState::Leased && (open.deliveries, open.run_id) == (delivery, run_id);
     let Some(open) = open.filter(is_current).cloned() else { return false };
@@ -175,7 +177,8 @@ fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: 
             Some(OpenMessage { state: OpenState::Waiting, due: AT_ONCE, attempts, ..open })
         }
         Action::Postpone { delay, error } => {
-            let (due, attempts) = (now.steady.saturating_add(delay), open.attempts.saturating_sub(1));
+            let due = now.steady.saturating_add(delay);
+            let attempts = open.attempts.saturating_sub(1);
             Some(OpenMessage { state: OpenState::Waiting, due, attempts, error: cut(&error), ..open })
         }
         Action::Extend(lease) => Some(OpenMessage { due: now.steady.saturating_add(lease), ..open }),

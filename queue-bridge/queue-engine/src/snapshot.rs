@@ -7,7 +7,7 @@
 
 use crate::edit::Edit;
 use crate::engine::EngineShared;
-use crate::limits::LOOKED_AT_ONCE;
+use crate::limits::EXAMINED_AT_ONCE;
 use crate::state::QueueState;
 
 /// The body, while it is written.
@@ -25,7 +25,9 @@ pub(crate) fn body(shared: &EngineShared, bytes_max: u64) -> Vec<u8> {
     body.piece(|state, take| {
         take(Edit::Ids { topic: state.next_topic, subscription: state.next_subscription, part: state.next_part });
         take(Edit::Clocks(shared.now().stored()));
-        state.run_ids.iter().for_each(|id| take(Edit::Run { id: *id }));
+        for id in state.run_ids.iter() {
+            take(Edit::Run { id: *id });
+        }
     });
     body.topics();
     body.subscriptions();
@@ -50,12 +52,14 @@ impl Body<'_> {
             self.piece(|state, take| {
                 let mut count = 0;
                 for (id, topic) in state.topics.range(from..) {
-                    if count >= LOOKED_AT_ONCE {
+                    if count >= EXAMINED_AT_ONCE {
                         next = Some(*id);
                         return;
                     }
                     take(topic.restated(*id));
-                    topic.parts.values().for_each(|part| take(Edit::Part(part.clone())));
+                    for part in topic.parts.values() {
+                        take(Edit::Part(part.clone()));
+                    }
                     count += 1 + topic.parts.values().map(|part| part.groups.len()).sum::<usize>();
                 }
             });
@@ -70,7 +74,7 @@ impl Body<'_> {
             self.piece(|state, take| {
                 let mut count = 0;
                 for (id, subscription) in state.subscriptions.range(from..) {
-                    if count >= LOOKED_AT_ONCE {
+                    if count >= EXAMINED_AT_ONCE {
                         next = Some((*id, 0));
                         return;
                     }
@@ -80,7 +84,7 @@ impl Body<'_> {
                         subscription.restated(*id).for_each(&mut *take);
                     }
                     for (sequence, message) in subscription.open_from(open_from) {
-                        if count >= LOOKED_AT_ONCE {
+                        if count >= EXAMINED_AT_ONCE {
                             next = Some((*id, sequence));
                             return;
                         }
@@ -102,8 +106,10 @@ impl Body<'_> {
             let written = self.piece(|state, take| {
                 let Some((id, topic)) = state.topics.range(from..).next() else { return };
                 let keys_from = if *id == from { keys_from } else { 0 };
-                let (keys, rest) = topic.ids.some_from(keys_from, LOOKED_AT_ONCE);
-                keys.for_each(|known| take(Edit::Id { topic: *id, known: *known }));
+                let (keys, rest) = topic.ids.some_from(keys_from, EXAMINED_AT_ONCE);
+                for known in keys {
+                    take(Edit::Id { topic: *id, known: *known });
+                }
                 next = Some(rest.map_or((id + 1, 0), |rest| (*id, rest)));
             });
             if written.is_none() {

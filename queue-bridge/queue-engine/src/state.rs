@@ -142,8 +142,8 @@ impl QueueState {
                 if !self.topics.contains_key(&id) {
                     self.definitions.resize(&tenant, 0, DEFINITION_BYTES);
                 }
-                let make = || Topic::new(tenant.clone(), name.clone(), created_at);
-                let topic = self.topics.entry(id).or_insert_with(make);
+                let topic =
+                    self.topics.entry(id).or_insert_with(|| Topic::new(tenant.clone(), name.clone(), created_at));
                 topic.next = topic.next.max(next);
                 topic.settings = settings;
                 self.names.entry(tenant).or_default().insert(name, id);
@@ -175,12 +175,14 @@ impl QueueState {
                 }
                 self.forget_subscription(id);
             }
-            Edit::Cursor { subscription, next } => self.of(subscription, |of| of.next = next),
-            Edit::Open { subscription, sequence, message } => self.of(subscription, |of| of.put(sequence, message)),
-            Edit::Settled { subscription, sequence } => self.of(subscription, |of| of.settle(sequence)),
+            Edit::Cursor { subscription, next } => self.with_subscription(subscription, |of| of.next = next),
+            Edit::Open { subscription, sequence, message } => {
+                self.with_subscription(subscription, |of| of.put(sequence, message))
+            }
+            Edit::Settled { subscription, sequence } => self.with_subscription(subscription, |of| of.settle(sequence)),
             Edit::Seek { subscription, next, epoch } => {
                 let mut forgotten = None;
-                self.of(subscription, |of| forgotten = Some(of.seek(next, epoch)));
+                self.with_subscription(subscription, |of| forgotten = Some(of.seek(next, epoch)));
                 self.remains.extend(forgotten.map(Box::new).map(Remains::Open));
             }
             Edit::Part(part) => {
@@ -209,13 +211,17 @@ impl QueueState {
                     self.run_ids.pop_front();
                 }
             }
-            Edit::Chunk { subscription, cause, chunk } => self.of(subscription, |of| of.put_chunk(cause, chunk)),
-            Edit::Backlog { subscription, key, backlog } => self.of(subscription, |of| of.put_backlog(key, backlog)),
+            Edit::Chunk { subscription, cause, chunk } => {
+                self.with_subscription(subscription, |of| of.put_chunk(cause, chunk))
+            }
+            Edit::Backlog { subscription, key, backlog } => {
+                self.with_subscription(subscription, |of| of.put_backlog(key, backlog))
+            }
         }
     }
 
     /// Changes a subscription and keeps count of what is open.
-    fn of(&mut self, subscription: u32, change: impl FnOnce(&mut Subscription)) {
+    fn with_subscription(&mut self, subscription: u32, change: impl FnOnce(&mut Subscription)) {
         if let Some(subscription) = self.subscriptions.get_mut(&subscription) {
             let before = subscription.entry_count();
             change(subscription);

@@ -43,7 +43,8 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<(QueueState, Po
 }
 
 fn parse(bytes: &[u8]) -> Option<(QueueState, Positions)> {
-    let (mut state, mut reader) = (QueueState::new(), Reader(bytes));
+    let mut state = QueueState::new();
+    let mut reader = Reader(bytes);
     let positions = Positions { messages_from: Position(reader.u64()?), edits_from: Position(reader.u64()?) };
     while !reader.0.is_empty() {
         state.apply(Edit::read(&mut reader)?);

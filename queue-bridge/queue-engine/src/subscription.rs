@@ -7,7 +7,7 @@
 //!   [`Subscription::settle`] and [`Subscription::put_backlog`].
 
 use crate::clocks::{Moment, Now};
-use crate::deferred::{Backlog, Cause, Chunk, Deferred, Timers, firsts, past};
+use crate::deferred::{Backlog, Cause, Chunk, DeferredMessages, Timers, firsts, past};
 use crate::edit::Edit;
 use crate::limits::DEAD_PER_SUBSCRIPTION_MAX;
 use crate::name::Name;
@@ -79,8 +79,8 @@ pub(crate) struct Alive {
     /// Messages that wait for the one before them, by key.
     blocked: BTreeSet<(u64, u64)>,
     leased: usize,
-    deferred_delayed: Deferred,
-    deferred_blocked: Deferred,
+    deferred_delayed: DeferredMessages,
+    deferred_blocked: DeferredMessages,
     /// By key; none is empty.
     backlogs: BTreeMap<u64, Backlog>,
     /// The first sequence and the key of each backlog whose key no message holds.
@@ -134,7 +134,7 @@ impl Subscription {
         self.open_count() + chunk_count + self.alive.backlogs.len()
     }
 
-    pub(crate) fn deferred(&self, cause: Cause) -> &Deferred {
+    pub(crate) fn deferred(&self, cause: Cause) -> &DeferredMessages {
         match cause {
             Cause::Delayed => &self.alive.deferred_delayed,
             Cause::Blocked => &self.alive.deferred_blocked,
@@ -310,7 +310,8 @@ impl Subscription {
 
     /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.
     pub(crate) fn excess_dead(&self, now: Now, count_max: usize) -> Vec<(u64, bool)> {
-        let (mut bytes, mut count) = (self.dead.bytes, self.dead.messages.len());
+        let mut bytes = self.dead.bytes;
+        let mut count = self.dead.messages.len();
         let excess = self.dead.by_age.iter().map_while(|(since, sequence)| {
             let is_old = since.saturating_add(self.settings.dead_kept_for) <= now.steady;
             let is_large = bytes > self.settings.dead_bytes_max || count > DEAD_PER_SUBSCRIPTION_MAX;

@@ -137,7 +137,9 @@ impl Topic {
                 unseen += part.run().unseen(sequence, now);
             } else {
                 let groups = part.groups.iter().rev().take_while(|group| group.last >= sequence);
-                groups.for_each(|group| unseen += group.run().unseen(sequence, now));
+                for group in groups {
+                    unseen += group.run().unseen(sequence, now);
+                }
             }
         }
         for run in self.runs.iter().rev().take_while(|run| run.last >= sequence) {
@@ -165,14 +167,13 @@ impl Topic {
                 return Some((group.begins_at, (sequence > group.first).then_some(sequence)));
             }
         }
-        let is_waiting = |message: &&Message| !message.is_expired(now);
         for run in self.runs.iter().filter(|run| run.last >= sequence) {
             if sequence <= run.first && run.run().unseen(sequence, now).waiting == 0 {
                 continue;
             }
             let mut messages =
                 self.recent_from(sequence.max(run.first)).take_while(|message| message.sequence() <= run.last);
-            if let Some(waiting) = messages.find(is_waiting) {
+            if let Some(waiting) = messages.find(|message| !message.is_expired(now)) {
                 return Some((waiting.published_at(), None));
             }
         }
@@ -230,8 +231,12 @@ impl Topic {
         if let Some(cut) = self.runs.pop_front_if(|run| run.first <= sequence) {
             let mut left = VecDeque::new();
             let of_run = self.recent.iter().take_while(|message| message.sequence() <= cut.last);
-            of_run.for_each(|message| count_recent(&mut left, message));
-            left.into_iter().rev().for_each(|run| self.runs.push_front(run));
+            for message in of_run {
+                count_recent(&mut left, message);
+            }
+            for run in left.into_iter().rev() {
+                self.runs.push_front(run);
+            }
         }
         (forgotten, bytes)
     }
@@ -244,7 +249,9 @@ impl Topic {
         while self.runs.pop_back_if(|run| run.last >= sequences.start).is_some() {}
         let counted_to = self.runs.back().map_or(0, |run| run.last);
         let at = self.recent.partition_point(|message| message.sequence() <= counted_to);
-        self.recent.range(at..).for_each(|message| count_recent(&mut self.runs, message));
+        for message in self.recent.range(at..) {
+            count_recent(&mut self.runs, message);
+        }
         before - self.recent_bytes
     }
 }

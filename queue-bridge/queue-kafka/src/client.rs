@@ -19,7 +19,7 @@ use clients::{Clients, KIND, Producers};
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::names::internal;
-use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, Outgoing, Queue, QueueCounts, Session};
+use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts, Session};
 use queue_engine::{NewMessage, QueueError, TopicPosition};
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -90,14 +90,15 @@ impl Broker for Kafka {
     }
 
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        let (own, dead) = (own_topic(&queue.name), dead_topic(&queue.name));
+        let internal_topic = own_topic(&queue.name);
+        let dead = dead_topic(&queue.name);
         match &queue.topic {
             Some(topic) => {
                 self.topics
-                    .ensure(&[(topic, Purpose::Messages), (&own, Purpose::Waiting), (&dead, Purpose::Kept)])
+                    .ensure(&[(topic, Purpose::Messages), (&internal_topic, Purpose::Waiting), (&dead, Purpose::Kept)])
                     .await
             }
-            None => self.topics.ensure(&[(&own, Purpose::Waiting)]).await,
+            None => self.topics.ensure(&[(&internal_topic, Purpose::Waiting)]).await,
         }
     }
 
@@ -117,7 +118,7 @@ impl Broker for Kafka {
         Ok(QueueCounts { waiting, dead })
     }
 
-    async fn publish(&self, to: &Destination, messages: &[Outgoing<'_>]) -> Vec<Result<(), BackendError>> {
+    async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
         let (topic, purpose) = match to {
             Destination::Topic(topic) => (topic.clone(), Purpose::Messages),
             Destination::Queue(queue) => (own_topic(queue), Purpose::Waiting),

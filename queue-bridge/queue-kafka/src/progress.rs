@@ -24,7 +24,7 @@ pub(crate) struct Progress {
 
 /// What to do with a fetched message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fetched {
+pub(crate) enum FetchAction {
     Deliver,
     /// It is settled already.
     Skip,
@@ -40,21 +40,22 @@ impl Progress {
             // The lengths are relative to the offset that they were written with. If a tool has moved the offset and
             // kept the metadata, they would skip messages that were never settled.
             words.next().filter(|word| word.parse() == Ok(end))?;
-            let range = |pair: &str| {
-                let (open, settled) = pair.split_once('.')?;
-                let start = end.checked_add_unsigned(u64::from_str_radix(open, 16).ok()?)?;
-                end = start.checked_add_unsigned(u64::from_str_radix(settled, 16).ok()?)?;
-                Some(start..end)
-            };
-            words.map(range).collect()
+            words
+                .map(|pair| {
+                    let (open, settled) = pair.split_once('.')?;
+                    let start = end.checked_add_unsigned(u64::from_str_radix(open, 16).ok()?)?;
+                    end = start.checked_add_unsigned(u64::from_str_radix(settled, 16).ok()?)?;
+                    Some(start..end)
+                })
+                .collect()
         };
         Progress { next: offset, open: BTreeSet::new(), settled_ahead: offset.and_then(ranges).unwrap_or_default() }
     }
 
-    pub(crate) fn fetched(&mut self, offset: i64) -> Fetched {
+    pub(crate) fn fetched(&mut self, offset: i64) -> FetchAction {
         if self.next.is_some_and(|next| offset < next) {
             if !self.open.is_empty() {
-                return Fetched::Rewound;
+                return FetchAction::Rewound;
             }
             // The committed offset is beyond the partition's end, and the client has started over.
             *self = Progress::default();
@@ -64,22 +65,22 @@ impl Progress {
             self.settled_ahead.iter().take_while(|range| range.start <= offset).any(|range| offset < range.end);
         self.pass(offset + 1);
         if is_settled {
-            return Fetched::Skip;
+            return FetchAction::Skip;
         }
         self.open.insert(offset);
-        Fetched::Deliver
+        FetchAction::Deliver
     }
 
     /// Notes that nothing is left to fetch below `next`, and tells whether that is news. Markers of transactions have offsets,
     /// and are no messages.
     pub(crate) fn pass(&mut self, next: i64) -> bool {
-        let is_news = self.next < Some(next);
+        let is_new = self.next < Some(next);
         self.next = self.next.max(Some(next));
         while self.settled_ahead.pop_front_if(|range| range.end <= next).is_some() {}
         if let Some(first) = self.settled_ahead.front_mut() {
             first.start = first.start.max(next);
         }
-        is_news
+        is_new
     }
 
     pub(crate) fn settle(&mut self, offset: i64) {
@@ -94,7 +95,8 @@ impl Progress {
         // reached yet are written again, so they survive a second failover.
         let ends = self.open.iter().skip(1).copied().chain([next]);
         let between = self.open.iter().zip(ends).map(|(open, end)| open + 1..end);
-        let (mut text, mut end) = (format!("{PREFIX}{lowest}"), lowest);
+        let mut text = format!("{PREFIX}{lowest}");
+        let mut end = lowest;
         for range in between.chain(self.settled_ahead.iter().cloned()).filter(|range| !range.is_empty()) {
             if text.len() > METADATA_BYTES_MAX {
                 break;

@@ -19,7 +19,7 @@ use basics::KIB;
 use link::Link;
 use publisher::Publisher;
 use queue_backend::{BackendError, BackendKind, Capability};
-use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, Outgoing, Queue, QueueCounts, Session};
+use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts, Session};
 use queue_engine::{NewMessage, QueueError, TopicPosition};
 
 /// The longest short string of AMQP.
@@ -156,7 +156,7 @@ impl Broker for RabbitMq {
         Ok(counts)
     }
 
-    async fn publish(&self, to: &Destination, messages: &[Outgoing<'_>]) -> Vec<Result<(), BackendError>> {
+    async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
         self.publish_routed(to, messages).await
     }
 

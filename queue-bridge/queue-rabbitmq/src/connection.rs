@@ -61,14 +61,16 @@ impl Endpoints {
         }
         // A lone slash means the virtual host with an empty name, which hardly any broker has.
         let path = path.strip_prefix('/').filter(|rest| rest.is_empty() || rest.starts_with('?')).unwrap_or(path);
-        let node = |host: &str| {
-            // The parser's errors quote the URL or pieces of it.
-            let parsed = format!("{scheme}://{user}{host}{path}").parse();
-            let mut node: AMQPUri = parsed.map_err(|_| UrlError::Malformed)?;
-            node.query.heartbeat.get_or_insert(HEARTBEAT_SECONDS);
-            if host.is_empty() { Err(UrlError::NoHost) } else { Ok(node) }
-        };
-        let nodes = hosts.split(',').map(node).collect::<Result<Vec<_>, UrlError>>()?;
+        let nodes = hosts
+            .split(',')
+            .map(|host| {
+                // The parser's errors quote the URL or pieces of it.
+                let parsed = format!("{scheme}://{user}{host}{path}").parse();
+                let mut node: AMQPUri = parsed.map_err(|_| UrlError::Malformed)?;
+                node.query.heartbeat.get_or_insert(HEARTBEAT_SECONDS);
+                if host.is_empty() { Err(UrlError::NoHost) } else { Ok(node) }
+            })
+            .collect::<Result<Vec<_>, UrlError>>()?;
         let preferred = Arc::new(AtomicUsize::new(fastrand::usize(..nodes.len())));
         Ok(Endpoints { nodes, authorities, preferred })
     }
@@ -85,7 +87,8 @@ impl Endpoints {
 
     /// Opens a connection to the first node that accepts one. The caller closes it.
     pub(crate) async fn connect(&self, name: &str) -> Result<Connection, RabbitError> {
-        let (first, mut failure) = (self.preferred.load(Ordering::Relaxed), RabbitError::Lost);
+        let first = self.preferred.load(Ordering::Relaxed);
+        let mut failure = RabbitError::Lost;
         for index in (first..self.nodes.len()).chain(0..first) {
             let builder = DefaultConnectionBuilder::new()?
                 .with_uri(self.nodes[index].clone())
@@ -118,13 +121,16 @@ pub(crate) async fn queued<F: Future>(calls: impl Iterator<Item = F>) -> Vec<imp
     let mut calls: Vec<_> = calls.map(Box::pin).collect();
     let polled: Vec<_> =
         std::future::poll_fn(|cx| Poll::Ready(calls.iter_mut().map(|call| call.as_mut().poll(cx)).collect())).await;
-    let finish = |(call, polled)| async move {
-        match polled {
-            Poll::Ready(output) => output,
-            Poll::Pending => call.await,
-        }
-    };
-    calls.into_iter().zip(polled).map(finish).collect()
+    calls
+        .into_iter()
+        .zip(polled)
+        .map(|(call, polled)| async move {
+            match polled {
+                Poll::Ready(output) => output,
+                Poll::Pending => call.await,
+            }
+        })
+        .collect()
 }
 
 /// Waits for the broker, with a deadline.

@@ -46,13 +46,13 @@ pub(crate) const COPIES: [&str; 2] = ["CC", "BCC"];
 const EXPIRATION_MS_MAX: u128 = u32::MAX as u128;
 
 /// A message that came from the broker with this routing key. Its id is empty if it has none.
-pub(crate) fn message_of(properties: &BasicProperties, routing_key: &str, payload: Vec<u8>) -> NewMessage {
-    let mut headers = headers_of(properties, routing_key);
-    let own = properties.message_id().as_ref().map(ShortString::as_str).filter(|id| !id.is_empty());
+pub(crate) fn read_message(properties: &BasicProperties, routing_key: &str, payload: Vec<u8>) -> NewMessage {
+    let mut headers = read_headers(properties, routing_key);
+    let message_id = properties.message_id().as_ref().map(ShortString::as_str).filter(|id| !id.is_empty());
     // Clients that use CloudEvents but not message ids set only the event's id.
     let of_event = || headers.iter().find(|(name, _)| name == "ce-id")?.1.text();
     NewMessage {
-        id: own.or_else(of_event).filter(|id| id.len() <= FIELD_BYTES_MAX).unwrap_or_default().to_owned(),
+        id: message_id.or_else(of_event).filter(|id| id.len() <= FIELD_BYTES_MAX).unwrap_or_default().to_owned(),
         is_id_idempotent: false,
         ordering_key: take_ordering_key(&mut headers),
         content_type: properties.content_type().as_ref().map(|text| text.as_str().to_owned()).unwrap_or_default(),
@@ -64,7 +64,7 @@ pub(crate) fn message_of(properties: &BasicProperties, routing_key: &str, payloa
 }
 
 /// The headers of a message that came from the broker with this routing key.
-fn headers_of(properties: &BasicProperties, routing_key: &str) -> Vec<(String, HeaderValue)> {
+fn read_headers(properties: &BasicProperties, routing_key: &str) -> Vec<(String, HeaderValue)> {
     let texts = [
         (CORRELATION_ID, properties.correlation_id()),
         (REPLY_TO, properties.reply_to()),
@@ -82,9 +82,9 @@ fn headers_of(properties: &BasicProperties, routing_key: &str) -> Vec<(String, H
     let others = others.into_iter().filter_map(|(name, text)| Some((name, text?)));
     let mut headers: Vec<(String, HeaderValue)> =
         texts.chain(others).map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))).collect();
-    let own = headers.len();
+    let header_count = headers.len();
     for (name, value) in properties.headers().iter().flat_map(|table| table.inner()) {
-        let is_own = headers.iter().take(own).any(|(other, _)| other == name.as_str());
+        let is_own = headers.iter().take(header_count).any(|(other, _)| other == name.as_str());
         if let (false, Some(value)) = (is_own || name.as_str() == SEQUENCE_HEADER, stored(value)) {
             headers.push((event_name(name.as_str()), value));
         }
@@ -133,10 +133,10 @@ pub fn attribute_text(value: HeaderValue) -> Option<String> {
 
 /// A non-string value as JSON; `None` if JSON has no equivalent.
 pub fn value_json(value: HeaderValue) -> Option<Value> {
-    json_of(&restored(value)?, JSON_DEPTH_MAX)
+    to_json(&restored(value)?, JSON_DEPTH_MAX)
 }
 
-fn json_of(value: &AMQPValue, depth: usize) -> Option<Value> {
+fn to_json(value: &AMQPValue, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
     // Converted through text, so that the 32-bit float 1.1 stays 1.1 instead of its nearest 64-bit value.
     let number = |text: String| Number::from_f64(text.parse().ok()?).map(Value::Number);
@@ -154,9 +154,9 @@ fn json_of(value: &AMQPValue, depth: usize) -> Option<Value> {
         AMQPValue::DecimalValue(value) => number(format!("{}e-{}", value.value, value.scale)),
         AMQPValue::Timestamp(seconds) => Some((*seconds).into()),
         AMQPValue::LongString(text) => std::str::from_utf8(text.as_bytes()).ok().map(Value::from),
-        AMQPValue::FieldArray(values) => values.as_slice().iter().map(|value| json_of(value, depth)).collect(),
+        AMQPValue::FieldArray(values) => values.as_slice().iter().map(|value| to_json(value, depth)).collect(),
         AMQPValue::FieldTable(table) => {
-            let fields = table.inner().iter().map(|(name, value)| Some((name.to_string(), json_of(value, depth)?)));
+            let fields = table.inner().iter().map(|(name, value)| Some((name.to_string(), to_json(value, depth)?)));
             fields.collect::<Option<Map<String, Value>>>().map(Value::Object)
         }
         AMQPValue::Void => Some(Value::Null),
@@ -197,7 +197,7 @@ fn restored(value: HeaderValue) -> Option<AMQPValue> {
 }
 
 /// What the properties of a message are made from.
-pub(crate) struct Outgoing<'m> {
+pub(crate) struct PropertySource<'m> {
     pub(crate) id: &'m str,
     pub(crate) content_type: &'m str,
     pub(crate) headers: Vec<(String, HeaderValue)>,
@@ -209,7 +209,7 @@ pub(crate) struct Outgoing<'m> {
 }
 
 /// The properties of a message that goes to the broker.
-pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
+pub(crate) fn message_properties(message: PropertySource<'_>) -> BasicProperties {
     let short = |text: &str| ShortString::truncated(text);
     let mut properties = BasicProperties::default().with_delivery_mode(2).with_message_id(short(message.id));
     if !message.content_type.is_empty() {
@@ -242,7 +242,9 @@ pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
             (APP_ID, HeaderValue::Text(text)) => properties.with_app_id(short(text)),
             (CONTENT_ENCODING, HeaderValue::Text(text)) => properties.with_content_encoding(short(text)),
             (_, _) => {
-                if let (Ok(name), Some(value)) = (ShortString::try_new(name), restored(value)) {
+                if let Ok(name) = ShortString::try_new(name)
+                    && let Some(value) = restored(value)
+                {
                     table.insert(name, value);
                 }
                 properties
@@ -259,7 +261,7 @@ pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
 }
 
 /// The sequence of a returned message.
-pub(crate) fn sequence_of(properties: &BasicProperties) -> Option<u64> {
+pub(crate) fn read_sequence(properties: &BasicProperties) -> Option<u64> {
     match properties.headers().as_ref()?.inner().get(SEQUENCE_HEADER)? {
         AMQPValue::LongString(text) => std::str::from_utf8(text.as_bytes()).ok()?.parse().ok(),
         _ => None,

@@ -125,7 +125,8 @@ impl RawClient {
 
     /// Reads the content of the next frame.
     fn frame(&mut self) -> io::Result<Vec<u8>> {
-        let (mut head, mut content) = ([0; 7], Vec::new());
+        let mut head = [0; 7];
+        let mut content = Vec::new();
         self.0.read_exact(&mut head)?;
         (&mut self.0).take(u32::from_be_bytes(field(&head, 3)?).into()).read_to_end(&mut content)?;
         // The end mark, which is missing when the content was cut short.

@@ -45,7 +45,8 @@ impl Search {
     /// Fetches as a consumer. With the prefetch of the last consumer it takes all that that one returned, which keeps their
     /// order.
     pub(crate) async fn by_consumer(endpoints: &Endpoints, queue: &str, prefetch: u16) -> io::Result<Search> {
-        let (mut client, queue) = (connect(endpoints).await?, queue.to_owned());
+        let mut client = connect(endpoints).await?;
+        let queue = queue.to_owned();
         let client = blocking(move || client.consume(&queue, prefetch).map(|()| client)).await?;
         Ok(Search { client: Some(client), left: 10 * u32::from(prefetch), found: None })
     }
@@ -57,7 +58,9 @@ impl Search {
         let mut left = self.left;
         let before = self.found.take();
         let search = move || {
-            before.iter().try_for_each(|method| client.ack(method))?;
+            for method in before.iter() {
+                client.ack(method)?;
+            }
             while left > 0 {
                 left -= 1;
                 let Some(message) = client.delivery()? else { break };
@@ -68,7 +71,9 @@ impl Search {
             client.close().map(|()| None)
         };
         let Some((client, left, message, properties)) = blocking(search).await? else { return Ok(None) };
-        (self.client, self.left, self.found) = (Some(client), left, Some(message.method));
+        self.client = Some(client);
+        self.left = left;
+        self.found = Some(message.method);
         Ok(Some((properties, message.payload)))
     }
 }

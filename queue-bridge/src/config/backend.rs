@@ -96,8 +96,8 @@ impl BackendConfig {
             Some("kafka") => {
                 let mut settings = KafkaSettings::parse(url, self.ca_file.as_deref(), &self.kafka.properties)
                     .map_err(|error| error.to_string())?;
-                (settings.partitions, settings.replication_factor) =
-                    (self.kafka.partitions, self.kafka.replication_factor);
+                settings.partitions = self.kafka.partitions;
+                settings.replication_factor = self.kafka.replication_factor;
                 settings.check().map_err(|error| error.to_string())?;
                 Ok(Some(BrokerAddress::Kafka(settings)))
             }

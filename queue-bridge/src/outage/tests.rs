@@ -5,10 +5,13 @@ use std::ops::Range;
 
 /// Messages 0 to 199 fail, some succeed, and 100 to 199 fail again. Tells whether that is an outage.
 fn is_outage_after(successes: Range<u64>) -> bool {
-    let (mut detector, now) = (OutageDetector::default(), Instant::now());
+    let mut detector = OutageDetector::default();
+    let now = Instant::now();
     assert_eq!((0..200).filter(|sequence| detector.failed(*sequence, now)).count(), 1);
     assert!(detector.is_throttled());
-    successes.for_each(|sequence| detector.succeeded(sequence, now));
+    for sequence in successes {
+        detector.succeeded(sequence, now);
+    }
     assert!(!detector.is_throttled() && detector.delay(now, now).is_none());
     (100..200).any(|sequence| detector.failed(sequence, now))
 }
@@ -27,7 +30,8 @@ fn messages_that_fail_while_new_ones_succeed_are_no_outage() {
 
 #[test]
 fn a_failure_that_arrives_after_the_recovery_still_belongs_to_the_outage() {
-    let (mut detector, start) = (OutageDetector::default(), Instant::now());
+    let mut detector = OutageDetector::default();
+    let start = Instant::now();
     let at = |seconds| start + Duration::from_secs(seconds);
     assert!((0..20).any(|sequence| detector.failed(sequence, start)));
     detector.succeeded(0, at(2));

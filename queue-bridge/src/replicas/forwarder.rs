@@ -45,7 +45,7 @@ pub(crate) struct Forwarder {
 
 /// Where a request is handled.
 #[expect(clippy::large_enum_variant, reason = "it is only returned, and the large variant is the usual one")]
-pub(crate) enum Routed {
+pub(crate) enum RouteDecision {
     /// This replica is the owner.
     Here(Request<Body>),
     /// The owner's response.
@@ -68,19 +68,23 @@ impl Forwarder {
     }
 
     /// Forwards a request for a subscription, unless this replica is or becomes its owner.
-    pub(crate) async fn route(&self, of: SubscriptionRef<'_>, request: Request<Body>) -> Result<Routed, ApiError> {
+    pub(crate) async fn route(
+        &self,
+        of: SubscriptionRef<'_>,
+        request: Request<Body>,
+    ) -> Result<RouteDecision, ApiError> {
         self.backend.started().await?;
         if matches!(self.backend.owner(of), Owner::Here) {
-            return Ok(Routed::Here(request));
+            return Ok(RouteDecision::Here(request));
         }
         let (parts, incoming) = request.into_parts();
-        let whole = body::read_long(incoming, &self.shares.of(of.tenant).memory, SETTLE_BYTES_MAX).await?;
+        let whole = body::read_long(incoming, &self.shares.for_tenant(of.tenant).memory, SETTLE_BYTES_MAX).await?;
         let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
-        let consumer = parts.extensions.get::<Caller>().map(|caller| ConsumerId::of(caller, &parts.headers));
-        let consumer = consumer.and_then(|one| HeaderValue::from_bytes(&serde_json::to_vec(&one).ok()?).ok());
+        let consumer = parts.extensions.get::<Caller>().map(|caller| ConsumerId::new(caller, &parts.headers));
+        let consumer = consumer.and_then(|id| HeaderValue::from_bytes(&serde_json::to_vec(&id).ok()?).ok());
         let call = Call { of, method: parts.method.clone(), target, body: whole.bytes.clone(), consumer };
         let Some(response) = self.call_owner(&call).await? else {
-            return Ok(Routed::Here(Request::from_parts(parts, Body::new(Full::new(whole.bytes)))));
+            return Ok(RouteDecision::Here(Request::from_parts(parts, Body::new(Full::new(whole.bytes)))));
         };
         if call.is_pull() && !parts.extensions.get::<Caller>().is_some_and(|caller| caller.may_still(Scope::Queue)) {
             return Err(ApiError::new(
@@ -89,7 +93,7 @@ impl Forwarder {
                 "the token was revoked while this pull waited",
             ));
         }
-        Ok(Routed::Forwarded(response))
+        Ok(RouteDecision::Forwarded(response))
     }
 
     /// Asks the owners for the counts of the subscriptions that this replica does not own.
@@ -108,7 +112,9 @@ impl Forwarder {
                 let Some(SubscriptionBody { depth, in_flight, dead_letters, oldest_age_ms, .. }) = counts else {
                     continue;
                 };
-                (view.depth, view.in_flight, view.dead) = (depth, in_flight, dead_letters);
+                view.depth = depth;
+                view.in_flight = in_flight;
+                view.dead = dead_letters;
                 view.oldest_at = oldest_age_ms.map(|age| now.saturating_sub(Duration::from_millis(age)));
             }
         }
@@ -131,7 +137,8 @@ impl Forwarder {
         if response.status() == StatusCode::NOT_FOUND {
             return Ok(None);
         }
-        let read = body::read(axum::body::Body::new(response.into_body()), &self.shares.of(of.tenant).memory).await?;
+        let read =
+            body::read(axum::body::Body::new(response.into_body()), &self.shares.for_tenant(of.tenant).memory).await?;
         let counts = serde_json::from_slice(&read.bytes).ok();
         counts
             .map(Some)
@@ -161,7 +168,8 @@ impl Forwarder {
             }
             if failing_since.get_or_insert_with(Instant::now).elapsed() > FAILOVER_DEADLINE {
                 self.registry.counter(&Metric::ForwardedRequests.def(), &["failed"]).inc();
-                let (replica, error) = (owner.authority.as_str(), failure.as_str());
+                let replica = owner.authority.as_str();
+                let error = failure.as_str();
                 tracing::warn!(
                     replica,
                     error,

@@ -32,15 +32,16 @@ fn a_response_that_the_budget_has_no_room_for_is_refused_and_may_be_requested_ag
 fn unread_responses_of_one_tenant_leave_room_for_publishers_and_for_other_tenants() {
     let budget = MemoryBudget::new(1_000_000);
     let memory = crate::tenant_shares::TenantShares::new(&budget, 1);
-    let (greedy, modest) = ("greedy".parse().unwrap(), "modest".parse().unwrap());
+    let greedy = "greedy".parse().unwrap();
+    let modest = "modest".parse().unwrap();
     wait(async {
         let mut unread = Vec::new();
-        while let Ok(response) = json(&memory.of(&greedy).responses, 1, "x".repeat(50_000)).await {
+        while let Ok(response) = json(&memory.for_tenant(&greedy).responses, 1, "x".repeat(50_000)).await {
             unread.push(response);
         }
         assert!(unread.len() > 5, "{} responses", unread.len());
         assert!(budget.try_reserve(500_000).is_some(), "the rest of the process has the other half");
-        assert!(memory.of(&greedy).memory.try_reserve(40_000).is_some(), "its own publishes go on");
-        assert!(json(&memory.of(&modest).responses, 1, "x".repeat(20_000)).await.is_ok());
+        assert!(memory.for_tenant(&greedy).memory.try_reserve(40_000).is_some(), "its own publishes go on");
+        assert!(json(&memory.for_tenant(&modest).responses, 1, "x".repeat(20_000)).await.is_ok());
     });
 }

@@ -292,13 +292,13 @@ fn large_messages_and_pages_arrive_whole() {
 
 #[test]
 fn a_receipt_of_another_replica_is_refused_and_one_from_before_a_restart_is_not() {
-    let [one, other] = [Harness::new(), Harness::new()];
-    let [foreign, own] = [&one, &other].map(|bridge| {
+    let [first, other] = [Harness::new(), Harness::new()];
+    let [foreign, local] = [&first, &other].map(|bridge| {
         bridge.publish(&[], "order");
         bridge.pull(json!({})).remove(0)
     });
     let response = other.call("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
     let result = &response["results"][0];
     assert!(result["result"] == "foreign_receipt" && result["error"]["message"].is_string(), "{response}");
-    assert_eq!(other.restarted().settle(&own, "ack"), "done");
+    assert_eq!(other.restarted().settle(&local, "ack"), "done");
 }

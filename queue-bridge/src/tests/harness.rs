@@ -26,7 +26,8 @@ pub(super) struct Harness {
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
 fn context(dir: &Path, token_file: Option<&Path>) -> ProcessContext {
-    let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
+    let budget = MemoryBudget::new(GIB);
+    let registry = Registry::new();
     let tokens = token_file.map(|path| Arc::new(TokenFile::open(path).unwrap()));
     ProcessContext {
         disk: Arc::new(OsDisk),

@@ -38,23 +38,24 @@ const STEPS: &[(&str, &str, &str, u16)] = &[
 /// Calls an operation, with its example unless `body` is given, and checks request and response against the document.
 #[track_caller]
 fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body: Option<&Value>, status: u16) {
-    let (operation, place) = (&document["paths"][path][method], format!("{method} {path}"));
+    let operation = &document["paths"][path][method];
+    let location = format!("{method} {path}");
     let mut contents = operation["requestBody"]["content"].as_object().into_iter().flat_map(|content| content.values());
     let content = contents.find(|content| content.get("example").is_some());
     let text = content.map_or_else(String::new, |content| {
         let body = body.unwrap_or(&content["example"]);
-        assert_eq!(errors(document, &content["schema"], body, &place), [""; 0]);
+        assert_eq!(errors(document, &content["schema"], body, &location), [""; 0]);
         body.to_string()
     });
     let target = path.replace("{topic}", "orders").replace("{subscription}", "billing");
     let headers = [("content-type", "application/json"), ("idempotency-key", "order-1017")];
     let received = bridge.request(&method.to_uppercase(), &target, &headers, text.as_bytes());
-    assert_eq!(received.status, status, "{place}: {}", received.text());
+    assert_eq!(received.status, status, "{location}: {}", received.text());
     let response = resolved(document, &operation["responses"][status.to_string()]);
-    assert!(response.is_object(), "{place} does not declare {status}");
+    assert!(response.is_object(), "{location} does not declare {status}");
     match &response["content"]["application/json"]["schema"] {
-        Value::Null => assert_eq!(received.text(), "", "{place}"),
-        schema => assert_eq!(errors(document, schema, &received.json().unwrap(), &place), [""; 0]),
+        Value::Null => assert_eq!(received.text(), "", "{location}"),
+        schema => assert_eq!(errors(document, schema, &received.json().unwrap(), &location), [""; 0]),
     }
 }
 
@@ -85,7 +86,8 @@ fn every_operation_responds_as_documented() {
 
 #[test]
 fn the_optional_parts_of_messages_and_subscriptions_are_described() {
-    let (bridge, document) = (Harness::new(), crate::openapi_document());
+    let bridge = Harness::new();
+    let document = crate::openapi_document();
     let call = |method, base: &str, rest: &str, body: Value| {
         check(&bridge, &document, (method, &format!("{base}{rest}")), Some(&body), 200);
     };

@@ -13,27 +13,27 @@ use testkit::{DEADLINE, eventually, reserve_address};
 
 /// A request as a webhook gets it: its header lines, lower case before the colon, and its body.
 #[derive(Debug)]
-struct Received {
+struct ReceivedRequest {
     head: Vec<String>,
     body: Vec<u8>,
 }
 
-impl Received {
+impl ReceivedRequest {
     fn header(&self, name: &str) -> Option<&str> {
         self.head.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
     }
 }
 
 /// A service that serves the next of these responses to each request, and the last of them from then on.
-fn service(responses: &'static [&'static str]) -> (SocketAddr, Receiver<Received>) {
+fn service(responses: &'static [&'static str]) -> (SocketAddr, Receiver<ReceivedRequest>) {
     let mut rest = responses.iter();
     service_with(move |_| rest.next().or(responses.last()).unwrap())
 }
 
 /// A service that responds to each request as `response` says.
 fn service_with(
-    mut response: impl FnMut(&Received) -> &'static str + Send + 'static,
-) -> (SocketAddr, Receiver<Received>) {
+    mut response: impl FnMut(&ReceivedRequest) -> &'static str + Send + 'static,
+) -> (SocketAddr, Receiver<ReceivedRequest>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (sender, receiver) = sync_channel(10_000);
@@ -49,8 +49,8 @@ fn service_with(
 
 fn respond_once(
     stream: TcpStream,
-    response: &mut dyn FnMut(&Received) -> &'static str,
-    sender: &SyncSender<Received>,
+    response: &mut dyn FnMut(&ReceivedRequest) -> &'static str,
+    sender: &SyncSender<ReceivedRequest>,
 ) -> Option<()> {
     let mut reader = BufReader::new(stream);
     let mut head = Vec::new();
@@ -63,7 +63,7 @@ fn respond_once(
         let (name, rest) = line.trim_end().split_once(':').unwrap_or((line.trim_end(), ""));
         head.push(format!("{}:{rest}", name.to_ascii_lowercase()));
     }
-    let mut received = Received { head, body: Vec::new() };
+    let mut received = ReceivedRequest { head, body: Vec::new() };
     let length = received.header("content-length").and_then(|text| text.parse().ok()).unwrap_or(0);
     received.body = vec![0; length];
     reader.read_exact(&mut received.body).ok()?;
@@ -187,7 +187,7 @@ fn a_service_that_refuses_every_message_makes_no_dead_letters() {
 #[test]
 fn many_bad_messages_in_a_row_hold_up_no_others_and_become_dead_letters() {
     let bridge = bridge(true);
-    let is_bad = |request: &Received| serde_json::from_slice::<u32>(&request.body).unwrap() < 20;
+    let is_bad = |request: &ReceivedRequest| serde_json::from_slice::<u32>(&request.body).unwrap() < 20;
     let (address, _received) = service_with(move |request| if is_bad(request) { "500 Bad" } else { "200 OK" });
     publish_numbers(&bridge, 40);
     let push = json!({ "url": format!("http://{address}") });

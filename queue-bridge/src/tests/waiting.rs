@@ -25,7 +25,8 @@ fn a_pull_that_waits_gets_a_message_as_soon_as_it_is_published() {
     let bridge = Harness::new();
     bridge.publish(&[], "first");
     bridge.pull(json!({}));
-    let (address, begun) = (bridge.address, Instant::now());
+    let address = bridge.address;
+    let begun = Instant::now();
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
     until_pulls_wait(&bridge, 1);
     bridge.publish(&[], "second");
@@ -38,7 +39,8 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
     let bridge = Harness::new();
     bridge.publish(&[], "first");
     bridge.pull(json!({}));
-    let (address, begun) = (bridge.address, Instant::now());
+    let address = bridge.address;
+    let begun = Instant::now();
     let pull_body = json!({ "wait_ms": 30_000, "max_messages": 1 });
     let waiting: Vec<_> = (0..40)
         .map(|_| {
@@ -71,7 +73,8 @@ fn a_stop_completes_waiting_pulls() {
     let mut bridge = Harness::new();
     bridge.publish(&[], "a");
     bridge.pull(json!({}));
-    let (address, begun) = (bridge.address, Instant::now());
+    let address = bridge.address;
+    let begun = Instant::now();
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
     until_pulls_wait(&bridge, 1);
     bridge.stop();

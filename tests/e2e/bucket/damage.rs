@@ -35,7 +35,8 @@ mod suite_bucket {
     fn a_rotten_bit_in_a_part_or_a_log_object_is_named_and_costs_only_their_records() {
         let fleet = Fleet::new();
         let plan = sealing_plan(&fleet, "a", "local_size: 1B");
-        let (a, b) = (start(&plan), fleet.start("b", "wait: true"));
+        let a = start(&plan);
+        let b = fleet.start("b", "wait: true");
         send_logs(&a, &["sealed and rotten"]);
         eventually(&a, "uploaded a part", || has_uploaded_logs(&fleet, "a"));
         let part = log_parts(&fleet, "a").remove(0);
@@ -59,7 +60,9 @@ mod suite_bucket {
         let rotten: Vec<String> = log_objects().into_iter().filter(|key| !sound.contains(key)).collect();
         send_logs(&b, &["later"]);
         stopped_cleanly(b);
-        rotten.iter().for_each(|key| rot(&fleet, key, 20));
+        for key in rotten.iter() {
+            rot(&fleet, key, 20);
+        }
         let refused = fleet.run(&["data", "adopt", "b", "--bucket", &fleet.url(), "--data-dir", &dir(&fleet, "new")]);
         assert!(
             !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--force"),

@@ -21,7 +21,8 @@ mod suite_bucket {
         let fleet = Fleet::new();
         let plan = |name| sealing_plan(&fleet, name, "local_size: 1B, delete_after: 1s");
         let [a, b] = ["a", "b"].map(|name| {
-            let (process, old) = (start(&plan(name)), format!("old of {name}"));
+            let process = start(&plan(name));
+            let old = format!("old of {name}");
             send_json(&process, "/v1/logs", &logs_at([(now_ns() - 5 * DAY_NS, &*old), (now_ns(), "new")]));
             eventually(&process, "evicted both parts", || {
                 log_parts(&fleet, name).len() == 2 && local_parts(&fleet, name) == 0
@@ -44,7 +45,7 @@ mod suite_bucket {
         assert_eq!(count(&b, "old"), 0);
         assert_eq!([&a, &b].map(|process| count(process, "new")), [1, 1]);
         assert_eq!([&a, &b].map(|process| process.printed().matches("parts expired").count()), [1, 1]);
-        assert_eq!(fleet.bucket.seen(&Requests::of("a").about("collectors/b/")), []);
+        assert_eq!(fleet.bucket.seen(&Requests::from_client("a").about("collectors/b/")), []);
     }
 
     #[test]
@@ -54,7 +55,8 @@ mod suite_bucket {
         plan.collector_yaml.push_str("  traces: { head_age: 1s }\n");
         let mut a = start(&plan);
         for name in ["gone-a", "gone-b", "kept-a", "kept-b"] {
-            let (name, pause) = (name.to_owned(), Duration::ZERO);
+            let name = name.to_owned();
+            let pause = Duration::ZERO;
             let plan = LoadPlan { name, senders: 1, records_per_request: 3, requests_max: 1, pause };
             Senders::start_spans(a.otlp_http, &plan, &History::default()).join();
         }

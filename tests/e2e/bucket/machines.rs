@@ -105,7 +105,8 @@ impl Machine {
 
     /// Causes a fault, and repairs it when exporters of every signal have met it, but no sooner than after `lasts`.
     fn suffer(&mut self, fault: Fault, lasts: Duration, load: &Load) {
-        let (network, repeats) = (self.network.clone(), load.repeats());
+        let network = self.network.clone();
+        let repeats = load.repeats();
         let endure = |this: &Machine| {
             this.wait_for("requests to be repeated", || has_grown(repeats, load.repeats(), 1));
             thread::sleep(lasts);
@@ -114,7 +115,7 @@ impl Machine {
             Fault::Link(cut) => {
                 network.cut(0, cut);
                 endure(self);
-                network.mend(0);
+                network.repair(0);
             }
             Fault::Kill => {
                 self.kill();
@@ -131,7 +132,7 @@ impl Machine {
                 endure(self);
                 self.kill();
                 self.fleet.lose_disk(NAME);
-                network.mend(0);
+                network.repair(0);
                 // Without the command, the start first watches its predecessor for a quarter of a minute.
                 if lasts < LONG_FAULT {
                     network.on(0, || adopt_into(&self.fleet, NAME, NAME));
@@ -146,7 +147,7 @@ impl Machine {
         let ObjectStore::Lying(bucket) = &self.fleet.bucket else { return };
         bucket.apply_late();
         for method in ["PUT", "GET"] {
-            bucket.lie_to(Requests::of(NAME).method(method).next(2), LIES[chance.index(LIES.len())]);
+            bucket.lie_to(Requests::from_client(NAME).method(method).next(2), LIES[chance.index(LIES.len())]);
         }
     }
 
@@ -164,13 +165,16 @@ impl Machine {
 
     /// A failure shows the last objection, and what the collector printed besides its seals.
     #[track_caller]
-    fn wait_for<E: std::fmt::Display>(&self, awaited: &str, mut look: impl FnMut() -> Result<(), E>) {
-        let (begun, mut is_last) = (Instant::now(), false);
-        while let Err(objection) = look() {
+    fn wait_for<E: std::fmt::Display>(&self, awaited: &str, mut check: impl FnMut() -> Result<(), E>) {
+        let begun = Instant::now();
+        let mut is_last = false;
+        while let Err(objection) = check() {
             // Unlike in `eventually`, the last look begins after the deadline: in a soak, one look can outlast it.
             if std::mem::replace(&mut is_last, begun.elapsed() > DEADLINE) {
                 let printed = self.collector.as_ref().map(OutriggerProcess::printed).unwrap_or_default();
-                printed.lines().filter(|line| !line.contains("written to parts")).for_each(|line| println!("{line}"));
+                for line in printed.lines().filter(|line| !line.contains("written to parts")) {
+                    println!("{line}");
+                }
                 panic!("waited in vain for {awaited}: {objection}");
             }
             thread::sleep(POLL_INTERVAL);
@@ -194,19 +198,24 @@ fn schedule(chance: &mut Chance) -> Vec<(Fault, Duration)> {
     }
     // All kinds occur before any is repeated.
     let mut kinds = Vec::new();
-    let draw = |_| {
-        if kinds.is_empty() {
-            kinds = Fault::ALL.to_vec();
-        }
-        let lasts = if chance.once_in(4) { LONG_FAULT } else { Duration::from_millis(chance.number() % 3_000) };
-        (kinds.swap_remove(chance.index(kinds.len())), lasts)
-    };
-    (0..number_in("OUTRIGGER_SOAK_FAULTS").unwrap_or(SOAK_FAULTS)).map(draw).collect()
+    (0..number_in("OUTRIGGER_SOAK_FAULTS").unwrap_or(SOAK_FAULTS))
+        .map(|_| {
+            if kinds.is_empty() {
+                kinds = Fault::ALL.to_vec();
+            }
+            let lasts = if chance.once_in(4) { LONG_FAULT } else { Duration::from_millis(chance.number() % 3_000) };
+            (kinds.swap_remove(chance.index(kinds.len())), lasts)
+        })
+        .collect()
 }
 
 fn prove(kind: StoreKind, seed: u64) {
-    let (begun, mut chance, mut machine) = (Instant::now(), Chance::new(seed), Machine::start(kind));
-    let (faults, balancer, mut all) = (schedule(&mut chance), machine.balancer(), Witness::default());
+    let begun = Instant::now();
+    let mut chance = Chance::new(seed);
+    let mut machine = Machine::start(kind);
+    let faults = schedule(&mut chance);
+    let balancer = machine.balancer();
+    let mut all = Witness::default();
     let mut load = Load::start(0, &balancer);
     for (round, (fault, lasts)) in (1..).zip(faults) {
         println!("{kind:?}, {:.0?}: {fault:?} for at least {lasts:?}", begun.elapsed());
@@ -222,7 +231,9 @@ fn prove(kind: StoreKind, seed: u64) {
     }
     all.add(load.stop());
     machine.show(&all);
-    let ([logs, spans, samples], repeats, took) = (all.record_counts(), all.repeat_count, begun.elapsed());
+    let [logs, spans, samples] = all.record_counts();
+    let repeats = all.repeat_count;
+    let took = begun.elapsed();
     println!(
         "{kind:?}, {took:.0?}: {logs} log records, {spans} spans and {samples} samples found once; {repeats} retries"
     );
@@ -236,6 +247,8 @@ mod suite_network {
         let drawn = if is_soak() { start_time().0.unsigned_abs() } else { 1 };
         let seed = number_in("OUTRIGGER_SOAK_SEED").unwrap_or(drawn);
         println!("OUTRIGGER_SOAK_SEED={seed}");
-        StoreKind::wanted().into_iter().for_each(|kind| prove(kind, seed));
+        for kind in StoreKind::wanted() {
+            prove(kind, seed);
+        }
     }
 }

@@ -18,7 +18,9 @@ mod suite_bucket {
         let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
         panels.retain(|query| query.row == BUCKET_ROW);
         assert!(panels.len() >= 4);
-        panels.iter().for_each(|query| drop(evaluate(&Prometheus::at(process.web, Some("_self")), query)));
+        for query in panels.iter() {
+            drop(evaluate(&Prometheus::at(process.web, Some("_self")), query));
+        }
     }
 
     #[test]

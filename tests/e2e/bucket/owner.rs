@@ -59,7 +59,8 @@ fn send_unpublished(fleet: &Fleet, process: &OutriggerProcess) -> Senders {
 /// Restores a collector into the empty data directory of a machine, without waiting to see whether it runs.
 #[track_caller]
 pub(super) fn adopt_into(fleet: &Fleet<impl Store>, name: &str, machine: &str) {
-    let (url, into) = (fleet.url(), dir(fleet, machine));
+    let url = fleet.url();
+    let into = dir(fleet, machine);
     let adopted = fleet.run(&["data", "adopt", name, "--force", "--bucket", &url, "--data-dir", &into]);
     printed(&adopted);
     assert!(!String::from_utf8_lossy(&adopted.stderr).contains("could not be read"), "{adopted:?}");
@@ -80,7 +81,7 @@ fn published_and_restored(fleet: &Fleet, owner: OutriggerProcess) -> OutriggerPr
     eventually(&owner, "published all", || {
         let metrics = testkit::http_client::get(owner.web, "/metrics", DEADLINE).unwrap().text();
         let backlog = metrics.lines().filter(|line| line.starts_with("outrigger_unpublished_bytes"));
-        backlog.map(|line| line.ends_with(" 0")).reduce(|all, one| all && one).unwrap()
+        backlog.map(|line| line.ends_with(" 0")).reduce(|all, is_zero| all && is_zero).unwrap()
     });
     stopped_cleanly(owner);
     printed(&fleet.run(&["data", "adopt", "a", "--bucket", &fleet.url(), "--data-dir", &dir(fleet, "restored")]));
@@ -201,7 +202,12 @@ mod suite_bucket {
         let owner = fleet.start("a", WAIT);
         fleet.send(&owner, 1);
         let seen = |methods: &[&str]| {
-            fleet.bucket.seen(&Requests::of("a")).iter().filter(|seen| methods.contains(&&*seen.method)).count()
+            fleet
+                .bucket
+                .seen(&Requests::from_client("a"))
+                .iter()
+                .filter(|seen| methods.contains(&&*seen.method))
+                .count()
         };
         let wait_for_heartbeat = || {
             let before = seen(&["PUT"]);
@@ -211,7 +217,7 @@ mod suite_bucket {
         wait_for_heartbeat();
         let before = seen(&["GET", "LIST", "HEAD"]);
         wait_for_heartbeat();
-        assert_eq!(seen(&["GET", "LIST", "HEAD"]), before, "{:?}", fleet.bucket.seen(&Requests::of("a")));
+        assert_eq!(seen(&["GET", "LIST", "HEAD"]), before, "{:?}", fleet.bucket.seen(&Requests::from_client("a")));
     }
 
     #[test]
@@ -226,7 +232,7 @@ mod suite_bucket {
         for lie in
             [Lie::LoseReply, Lie::Twice, Lie::Late, Lie::Refuse(503, "SlowDown"), Lie::Refuse(409, "OperationAborted")]
         {
-            fleet.bucket.lie_to(Requests::of("a").method("PUT").about("collectors/").next(2), lie);
+            fleet.bucket.lie_to(Requests::from_client("a").method("PUT").about("collectors/").next(2), lie);
             wait_for_yeses(&fleet, &owner);
             fleet.bucket.apply_late();
         }
@@ -260,7 +266,7 @@ mod suite_bucket {
         };
         fleet.cut("a");
         assert_eq!([send(), send()], [503, 503]);
-        fleet.mend("a");
+        fleet.repair("a");
         eventually(&owner, "said yes", || send() == 200);
         owner.kill().unwrap();
         let owner = restored(&fleet);
@@ -302,7 +308,7 @@ mod suite_bucket {
         let owner = start(&plan);
         fleet.send(&owner, 2);
         fleet.shows_all(&owner);
-        fleet.mend("a");
+        fleet.repair("a");
         fleet.shows_all(&published_and_restored(&fleet, owner));
     }
 
@@ -326,16 +332,16 @@ mod suite_bucket {
                 .unwrap()
                 .status
         };
-        fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+        fleet.bucket.lie_to(Requests::from_client("a"), Lie::Silent);
         let taken = (0..100).take_while(|_| send() == 200).count();
         assert!((10..40).contains(&taken), "{taken}\n{}", owner.printed());
         eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
         assert_eq!(send(), 503, "a seal does not free what is unpublished");
-        fleet.mend("a");
+        fleet.repair("a");
         eventually(&owner, "taken a request again", || send() == 200);
         let owner = published_and_restored(&fleet, owner);
         eventually(&owner, "shown every record once", || count(&owner, "large") == taken + 1);
-        fleet.bucket.lie_to(Requests::of("restored"), Lie::Silent);
+        fleet.bucket.lie_to(Requests::from_client("restored"), Lie::Silent);
         stopped_cleanly(owner);
     }
 
@@ -356,7 +362,7 @@ mod suite_bucket {
         adopt_into(&fleet, "a", "second");
         let mut second = restart_and_clean_up(&fleet, start(&second), &second, &old);
         let late = send_unpublished(&fleet, &first);
-        fleet.mend("a");
+        fleet.repair("a");
         late.join();
         assert_ne!(fleet.history.so_far().last().unwrap().outcome, Outcome::Acknowledged);
         let said = ends_with_error(first);
@@ -392,7 +398,8 @@ mod suite_bucket {
         fleet.send(&owner, 5);
         eventually(&owner, "evicted a part", || has_uploaded_logs(&fleet, "a") && local_parts(&fleet, "a") == 0);
         fleet.shows_all(&owner);
-        let (backup, url) = (dir(&fleet, "backup"), format!("http://{}", owner.web));
+        let backup = dir(&fleet, "backup");
+        let url = format!("http://{}", owner.web);
         let backed_up = fleet.run(&["data", "backup", &backup, "--data-dir", &dir(&fleet, "a"), "--url", &url]);
         assert!(String::from_utf8_lossy(&backed_up.stderr).contains("only in the bucket"), "{backed_up:?}");
         printed(&fleet.run(&["data", "fetch", &backup, "--bucket", &fleet.url()]));

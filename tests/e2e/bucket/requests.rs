@@ -1,7 +1,7 @@
 //! Every request of the bucket's client gets the same response from the lying bucket and, in a soak, from real stores.
 
 use basics::{Disk, ErrorClass, MIB};
-use bucket::{Bucket, BucketError, BucketSettings, Created, Key};
+use bucket::{Bucket, BucketError, BucketSettings, CreateOutcome, Key};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
@@ -14,10 +14,13 @@ use tests::object_store::{ObjectStore, PREFIX, READER, Store, StoreKind};
 const LISTED_KEYS: usize = 1_050;
 
 fn client(store: &ObjectStore, name: &str, prefix: &str) -> Bucket {
-    let (url, ca_file) = (format!("s3://{BUCKET}/{prefix}").parse().unwrap(), store.ca_file().map(PathBuf::from));
+    let url = format!("s3://{BUCKET}/{prefix}").parse().unwrap();
+    let ca_file = store.ca_file().map(PathBuf::from);
     let variables = store.environment(name);
-    let variable = |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value.clone());
-    Bucket::open(&BucketSettings { url, endpoint: None, region: None, ca_file }, &variable).unwrap()
+    Bucket::open(&BucketSettings { url, endpoint: None, region: None, ca_file }, &|name: &str| {
+        variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value.clone())
+    })
+    .unwrap()
 }
 
 fn key(path: &str) -> Key {
@@ -31,15 +34,18 @@ fn check_creates(bucket: &Bucket) {
         [1, 2, 3].map(|writer| threads.spawn(move || create(writer))).map(|writer| writer.join().unwrap())
     });
     let kept = bucket.wait(bucket.get(&key("contest/1"), 1)).unwrap().unwrap();
-    let expected = [1, 2, 3].map(|writer| if *kept == [writer] { Created::Yes } else { Created::Taken(kept.clone()) });
+    let expected =
+        [1, 2, 3].map(|writer| if *kept == [writer] { CreateOutcome::Yes } else { CreateOutcome::Taken(kept.clone()) });
     assert_eq!(outcomes, expected);
-    assert_eq!(create(kept[0]), Created::Yes, "a writer recognises its own object");
+    assert_eq!(create(kept[0]), CreateOutcome::Yes, "a writer recognises its own object");
     assert_eq!(bucket.wait(bucket.get(&key("contest/2"), 1)).unwrap(), None);
 }
 
 fn check_large_file(bucket: &Bucket, store: &ObjectStore) {
     let content = (0..=250).collect::<Vec<u8>>().repeat(70_000);
-    let (faulty, path, length) = (FaultyDisk::new(1), Path::new("/large"), content.len() as u64);
+    let faulty = FaultyDisk::new(1);
+    let path = Path::new("/large");
+    let length = content.len() as u64;
     faulty.put(path, &content);
     let disk: Arc<dyn Disk> = Arc::new(faulty.clone());
     bucket.wait(bucket.put_file(&key("large"), &disk, path)).unwrap();
@@ -69,7 +75,9 @@ fn check_lists_and_deletes(bucket: &Bucket) {
         (0..LISTED_KEYS).map(|number| format!("a{}{number}", ["/", "-"][number % 2])).collect();
     names.sort();
     let mut keys: Vec<Key> = names.iter().map(|name| key(&format!("many/{name}"))).collect();
-    keys.iter().for_each(|key| bucket.wait(bucket.put(key, "four".into())).unwrap());
+    for key in keys.iter() {
+        bucket.wait(bucket.put(key, "four".into())).unwrap();
+    }
     let listed = bucket.wait(bucket.list(&key("many"))).unwrap();
     assert!(listed.iter().all(|object| object.bytes == 4));
     assert_eq!(listed.into_iter().map(|object| object.name).collect::<Vec<_>>(), names);
@@ -81,7 +89,8 @@ fn check_lists_and_deletes(bucket: &Bucket) {
 
 /// The keys of the other checks were really restricted.
 fn check_permissions(store: &ObjectStore) {
-    let (reader, stranger) = (client(store, READER, PREFIX), client(store, "a", "other"));
+    let reader = client(store, READER, PREFIX);
+    let stranger = client(store, "a", "other");
     reader.wait(reader.folders(&key("contest"))).unwrap();
     assert!(reader.wait(reader.get(&key("contest/1"), 1)).unwrap().is_some());
     assert_eq!(reader.wait(reader.get(&key("contest/2"), 1)).unwrap(), None);

@@ -49,14 +49,14 @@ mod suite_limits {
     #[test]
     fn keys_and_unread_replies_of_one_tenant_leave_memory_for_others() {
         let dir = tempfile::tempdir().unwrap();
-        let [(own, own_entry), (other, entry)] = [token("own"), token("other")];
+        let [(tenant_token, own_entry), (other, entry)] = [token("own"), token("other")];
         let security = security(dir.path(), &[&own_entry, &entry.replace("\"default\"", "\"other\"")]);
         let cache = CacheProcess::start_in(dir.path(), "memory: 1GiB", &format!("{security}{BUDGET}"));
-        let [own, other] = [own, other].map(|token| format!("auth {token}"));
+        let [tenant_token, other] = [tenant_token, other].map(|token| format!("auth {token}"));
         assert_eq!(cache.talk(&[&other, "setrange page 2999999 x"])[1], "3000000");
-        assert_eq!(cache.talk(&[&own, "setrange big 8999999 x"])[1], "9000000");
-        let unread: Vec<_> = (0..30).map(|_| leave_unread(&cache, &format!("{own}\r\nget big\r\n"))).collect();
-        let told = cache.talk(&[&own, "get big", "info memory"]);
+        assert_eq!(cache.talk(&[&tenant_token, "setrange big 8999999 x"])[1], "9000000");
+        let unread: Vec<_> = (0..30).map(|_| leave_unread(&cache, &format!("{tenant_token}\r\nget big\r\n"))).collect();
+        let told = cache.talk(&[&tenant_token, "get big", "info memory"]);
         assert!(told[1].starts_with("OOM") && told[2].contains("maxmemory:134217728"), "{:.80} {}", told[1], told[2]);
         assert_eq!(cache.talk(&[&other, "get page"])[1].len(), 3_000_000);
         assert!(cache.peak_kib() < 200 * 1024, "{} KiB", cache.peak_kib());
@@ -66,12 +66,15 @@ mod suite_limits {
 
     #[test]
     fn near_values_are_copied_no_faster_than_their_client_reads() {
-        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let address = reserve_address().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let _server = RedisServer::with(address, &[]);
         let yaml = format!("backend: {{ url: \"redis://{address}\" }}\n  namespaces: [{{ name: a, near: true }}]");
         let cache = CacheProcess::start_in(dir.path(), &yaml, BUDGET);
         assert_eq!(cache.say("setrange a:1 59999 x"), "60000");
-        (0..8).for_each(|_| assert_eq!(cache.say("get a:1").len(), 60_000));
+        for _ in 0..8 {
+            assert_eq!(cache.say("get a:1").len(), 60_000);
+        }
         let unread: Vec<_> = (0..6).map(|_| leave_unread(&cache, &"get a:1\r\n".repeat(1_000))).collect();
         assert!(cache.peak_kib() < 150 * 1024, "{} KiB", cache.peak_kib());
         let mut reader = cache.open();

@@ -123,7 +123,9 @@ pub(super) fn check_script_leads_nowhere(cache: &CacheProcess) {
 /// Makes a key and a certificate.
 pub(super) fn certify(dir: &Path, name: &str, more: &[&str]) {
     let path = |end: &str| dir.join(format!("{name}.{end}")).display().to_string();
-    let (key, certificate, subject) = (path("key"), path("pem"), format!("/CN={name}"));
+    let key = path("key");
+    let certificate = path("pem");
+    let subject = format!("/CN={name}");
     let config = dir.join("openssl.cnf").display().to_string();
     std::fs::write(&config, "[req]\ndistinguished_name = name\n[name]\n").unwrap();
     let mut words = vec!["req", "-x509", "-config", &config, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"];
@@ -181,10 +183,13 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let _server = RedisServer::start(address);
         let (_dir, cache) = before(address);
-        let (mut client, mut other) = (cache.open(), cache.open());
+        let mut client = cache.open();
+        let mut other = cache.open();
         other.say("set a 1");
         assert!(client.say("hello 3").parse::<u8>().is_ok(), "a map of so many entries");
-        (0..14).for_each(|_| drop(client.hear()));
+        for _ in 0..14 {
+            drop(client.hear());
+        }
         // As valkey-go reads through its cache.
         let lines = ["client tracking on optin", "client caching yes", "multi", "pttl a", "get a"];
         assert_eq!(lines.map(|line| client.say(line)), ["OK", "OK", "OK", "QUEUED", "QUEUED"]);
@@ -209,7 +214,8 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &["--requirepass", "behind", "--enable-debug-command", "yes"]);
         let (_dir, cache) = before(address);
-        let (mut client, mut control) = (cache.open(), RespClient::to(address));
+        let mut client = cache.open();
+        let mut control = RespClient::to(address);
         assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
         // The first read of a client uses another connection than its later ones.
         assert_eq!(client.say("get a"), "1");
@@ -235,10 +241,13 @@ mod suite_redis {
         let dir = tempfile::tempdir().unwrap();
         let path = |file: &str| dir.path().join(file).display().to_string();
         certify(dir.path(), "ca", &["-addext", "basicConstraints=critical,CA:TRUE"]);
-        let (ca, ca_key) = (path("ca.pem"), path("ca.key"));
+        let ca = path("ca.pem");
+        let ca_key = path("ca.key");
         certify(dir.path(), "server", &["-CA", &ca, "-CAkey", &ca_key, "-addext", "subjectAltName=IP:127.0.0.1"]);
         let [clear, encrypted] = [reserve_address().unwrap(), reserve_address().unwrap()];
-        let (port, certificate, key) = (encrypted.port().to_string(), path("server.pem"), path("server.key"));
+        let port = encrypted.port().to_string();
+        let certificate = path("server.pem");
+        let key = path("server.key");
         let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &ca];
         let settings = ["--tls-port", &port, "--tls-auth-clients", "no"];
         let _server = RedisServer::with(clear, &[settings.as_slice(), &files].concat());

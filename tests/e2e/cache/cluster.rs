@@ -37,19 +37,20 @@ impl Cluster {
             .collect();
         let cluster = Cluster { servers, _dir: dir };
         let [first, first_bus] = addresses[0];
-        for place in 0..count {
-            let mut server = cluster.server(place);
-            if place < PRIMARIES {
-                let (begin, end) = (place * SLOTS / PRIMARIES, (place + 1) * SLOTS / PRIMARIES - 1);
+        for location in 0..count {
+            let mut server = cluster.server(location);
+            if location < PRIMARIES {
+                let begin = location * SLOTS / PRIMARIES;
+                let end = (location + 1) * SLOTS / PRIMARIES - 1;
                 assert_eq!(server.say(&format!("cluster addslotsrange {begin} {end}")), "OK");
             }
             let met = server.say(&format!("cluster meet 127.0.0.1 {} {}", first.port(), first_bus.port()));
             assert_eq!(met, "OK");
         }
         cluster.wait(|server| server.say("cluster info").contains(&format!("cluster_known_nodes:{count}\r")));
-        for place in PRIMARIES..count {
-            let primary = cluster.server(place % PRIMARIES).say("cluster myid");
-            assert_eq!(cluster.server(place).say(&format!("cluster replicate {primary}")), "OK");
+        for location in PRIMARIES..count {
+            let primary = cluster.server(location % PRIMARIES).say("cluster myid");
+            assert_eq!(cluster.server(location).say(&format!("cluster replicate {primary}")), "OK");
         }
         cluster.wait(|server| server.say("cluster info").contains("cluster_state:ok"));
         if replicas > 0 {
@@ -61,14 +62,14 @@ impl Cluster {
         cluster
     }
 
-    fn server(&self, place: usize) -> RespClient {
-        RespClient::to(self.servers[place].0)
+    fn server(&self, index: usize) -> RespClient {
+        RespClient::to(self.servers[index].0)
     }
 
     #[track_caller]
     fn wait(&self, is_so: impl Fn(&mut RespClient) -> bool) {
         eventually("all servers of the cluster agree", || {
-            (0..self.servers.len()).all(|place| is_so(&mut self.server(place)))
+            (0..self.servers.len()).all(|location| is_so(&mut self.server(location)))
         });
     }
 
@@ -137,9 +138,11 @@ mod suite_redis {
         assert_eq!(client.say_words("mset", keys().flat_map(|key| [key.clone(), key])), "OK");
         assert_eq!(client.say("get k:7"), "k:7", "the near value is dropped");
         assert_eq!(client.say_words("mget", keys()), "3000");
-        keys().for_each(|key| assert_eq!(client.hear(), key));
+        for key in keys() {
+            assert_eq!(client.hear(), key);
+        }
         // A pipeline keeps its order, and a key that is repeated counts as on one server.
-        [
+        for line in [
             "set k:1 new",
             "mget k:1 none k:2",
             "exists k:1 k:2 k:1",
@@ -149,7 +152,9 @@ mod suite_redis {
             "unlink k:3 k:4",
         ]
         .iter()
-        .for_each(|line| client.send(line));
+        {
+            client.send(line);
+        }
         let replies: Vec<String> = (0..10).map(|_| client.hear()).collect();
         assert_eq!(replies, ["OK", "3", "new", "", "k:2", "3", "1", "2", "", "2"]);
         // Frameworks store many values with expiry times by a transaction. Within one slot it stays a transaction.
@@ -161,7 +166,7 @@ mod suite_redis {
             assert!(client.say(&format!("ttl {second}")).parse::<i32>().unwrap() > 0);
         }
         let transactions =
-            (0..PRIMARIES).filter(|place| cluster.server(*place).say("info commandstats").contains("_exec:"));
+            (0..PRIMARIES).filter(|location| cluster.server(*location).say("info commandstats").contains("_exec:"));
         assert_eq!(transactions.count(), 1);
         for lines in [["set k:7 x", "set k:8 x nx", "exec"], ["set k:7 x", "set k:8 x", "discard"]] {
             cache.talk(&[&["multi"], &lines[..]].concat());
@@ -222,13 +227,13 @@ mod suite_redis {
         assert_eq!(lines_before(&mut refused, "c"), ">2 $10 invalidate *1 $1");
 
         // The new server of a slot does not know what was read from the old one.
-        let [source, target] = [2, 0].map(|place| cluster.server(place).say("cluster myid"));
+        let [source, target] = [2, 0].map(|location| cluster.server(location).say("cluster myid"));
         assert_eq!(cache.say("del foo"), "1");
         assert_eq!(cluster.server(0).say(&format!("cluster setslot 12182 importing {source}")), "OK");
         // In a new cluster, gossip that is still under way can give the slot back to its old server.
         eventually("the new server keeps the slot", || {
-            for place in [0, 2, 1] {
-                assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
+            for location in [0, 2, 1] {
+                assert_eq!(cluster.server(location).say(&format!("cluster setslot 12182 node {target}")), "OK");
             }
             cluster.server(0).say("exists foo") == "0"
         });
@@ -272,7 +277,7 @@ mod suite_redis {
         let (_dir, cache) = cluster.before("");
         let mut client = cache.open();
         // The slot of `foo` is 12182, which the third has.
-        let [source, target] = [2, 0].map(|place| cluster.server(place).say("cluster myid"));
+        let [source, target] = [2, 0].map(|location| cluster.server(location).say("cluster myid"));
         let port = cluster.servers[0].0.port();
         let mut count = 0;
         let mut incremented = |times: usize| {
@@ -293,8 +298,8 @@ mod suite_redis {
         assert_eq!(cluster.server(2).say(&format!("migrate 127.0.0.1 {port} {{foo}}:http 0 60000")), "OK");
         incremented(10);
         assert_eq!(cluster.server(2).say(&format!("migrate 127.0.0.1 {port} {{foo}}new 0 60000")), "OK");
-        for place in [0, 2, 1] {
-            assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
+        for location in [0, 2, 1] {
+            assert_eq!(cluster.server(location).say(&format!("cluster setslot 12182 node {target}")), "OK");
         }
         incremented(10);
         cache.stop();
@@ -306,11 +311,13 @@ mod suite_redis {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("namespaces: [{ name: page, near: true }]");
         let mut client = cache.open();
-        (0..3).for_each(|_| assert_eq!(client.say("get page:{foo}"), ""));
-        let [source, target] = [2, 0].map(|place| cluster.server(place).say("cluster myid"));
+        for _ in 0..3 {
+            assert_eq!(client.say("get page:{foo}"), "");
+        }
+        let [source, target] = [2, 0].map(|location| cluster.server(location).say("cluster myid"));
         assert_eq!(cluster.server(0).say(&format!("cluster setslot 12182 importing {source}")), "OK");
-        for place in [0, 2, 1] {
-            assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
+        for location in [0, 2, 1] {
+            assert_eq!(cluster.server(location).say(&format!("cluster setslot 12182 node {target}")), "OK");
         }
         assert_eq!(cluster.server(0).say("set page:{foo} new"), "OK");
         eventually("the old value is dropped", || client.say("get page:{foo}") == "new");
@@ -324,7 +331,7 @@ mod suite_redis {
         let mut client = cache.open();
         let keys: Vec<String> = (0..30).map(|number| format!("key:{number}")).collect();
         assert!(keys.iter().all(|key| client.say(&format!("set {key} 1")) == "OK"));
-        let key_count = |place| cluster.server(place).say("dbsize").parse::<usize>().unwrap();
+        let key_count = |index| cluster.server(index).say("dbsize").parse::<usize>().unwrap();
         eventually("the replicas have all keys", || {
             (PRIMARIES..2 * PRIMARIES).map(key_count).sum::<usize>() == keys.len()
         });

@@ -38,8 +38,9 @@ const SHOP: &str = "client_certificates: [{ subject: \"dns:shop.test\", scopes: 
 /// What `redis-cli` prints for one command, as the holder of a certificate.
 fn cli(cache: &CacheProcess, dir: &Path, name: &str, words: &[&str]) -> String {
     let path = |file: &str| dir.join(file).display().to_string();
-    let (port, certificate, key) =
-        (cache.resp.port().to_string(), path(&format!("{name}.pem")), path(&format!("{name}.key")));
+    let port = cache.resp.port().to_string();
+    let certificate = path(&format!("{name}.pem"));
+    let key = path(&format!("{name}.key"));
     let mut command = Command::new("redis-cli");
     command.args([
         "-p",

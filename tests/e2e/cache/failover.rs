@@ -25,8 +25,8 @@ struct Setup {
 
 impl Setup {
     fn start() -> Setup {
-        let ([first, second, sentinel], dir) =
-            ([(); 3].map(|()| reserve_address().unwrap()), tempfile::tempdir().unwrap());
+        let [first, second, sentinel] = [(); 3].map(|()| reserve_address().unwrap());
+        let dir = tempfile::tempdir().unwrap();
         let primary = RedisServer::with(first, &["--repl-diskless-sync-delay", "0"]);
         let replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
         // A Sentinel that starts after the replica learns of it at once.
@@ -76,12 +76,14 @@ fn movable_address(target: Arc<Mutex<SocketAddr>>) -> SocketAddr {
 
 /// Points the backend's address at a second server. `settings` are those of both servers, and `demotion` goes to the first.
 fn check_repointed(settings: &[&str], demotion: &str, check: impl FnOnce(&CacheProcess, RespClient)) {
-    let ([old, new], dir) = ([(); 2].map(|()| reserve_address().unwrap()), tempfile::tempdir().unwrap());
-    let (_servers, target) =
-        ([old, new].map(|address| RedisServer::with(address, settings)), Arc::new(Mutex::new(old)));
+    let [old, new] = [(); 2].map(|()| reserve_address().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let _servers = [old, new].map(|address| RedisServer::with(address, settings));
+    let target = Arc::new(Mutex::new(old));
     let config = format!("backend: {{ url: \"redis://{}\" }}", movable_address(Arc::clone(&target)));
     let cache = CacheProcess::start_in(dir.path(), &config, "");
-    let (mut dedicated, mut subscriber) = (cache.open(), cache.open());
+    let mut dedicated = cache.open();
+    let mut subscriber = cache.open();
     let mut write = |value: &str| {
         cache.say(&format!("set a:1 {value}"));
         dedicated.say(&format!("mset a:2 {value} long {}", "x".repeat(40_000)));
@@ -127,7 +129,8 @@ mod suite_limits {
     #[test]
     fn writes_follow_a_forced_failover_although_the_old_primary_still_accepts_them() {
         let mut setup = Setup::start();
-        let (mut multiplexed, mut dedicated) = (setup.cache.open(), setup.cache.open());
+        let mut multiplexed = setup.cache.open();
+        let mut dedicated = setup.cache.open();
         let mut write = |cache: &CacheProcess, value: &str| {
             multiplexed.say(&format!("set a:1 {value}"));
             // A long request uses the dedicated connection.

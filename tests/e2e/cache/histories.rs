@@ -15,14 +15,14 @@ use tests::environment::rounds;
 
 const KEYS: usize = 8;
 /// How late the news of a write may be that went past the cache-proxy.
-const NEWS_WITHIN: Duration = Duration::from_millis(500);
+const UPDATES_WITHIN: Duration = Duration::from_millis(500);
 
 /// What stands between the cache-proxy and its server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fault {
     None,
     /// The news of a change never comes, as if values were kept after it: by a fill that comes too late, or by `NOLOOP`.
-    NoNews,
+    NoUpdates,
     /// One reply is left out, so that the next ones come to the wrong requests.
     Shifted,
 }
@@ -35,21 +35,24 @@ fn stand_between(server: SocketAddr, fault: Fault) -> SocketAddr {
         for client in listener.incoming() {
             let Ok(client) = client else { return };
             let Ok(upstream) = TcpStream::connect(server) else { continue };
-            let (mut up, mut down) = (upstream.try_clone().unwrap(), client.try_clone().unwrap());
-            let (mut from, mut to) = (client, upstream);
+            let mut up = upstream.try_clone().unwrap();
+            let mut down = client.try_clone().unwrap();
+            let mut from = client;
+            let mut to = upstream;
             std::thread::spawn(move || std::io::copy(&mut from, &mut to));
             std::thread::spawn(move || {
-                let (mut buffer, mut seen) = ([0; 65536], 0);
+                let mut buffer = [0; 65536];
+                let mut seen = 0;
                 while let Ok(count @ 1..) = up.read(&mut buffer) {
                     let mut bytes = buffer[..count].to_vec();
                     seen += 1;
-                    while fault == Fault::NoNews
-                        && let Some(place) = bytes.windows(12).position(|part| part == b">2\r\n$10\r\ninv")
+                    while fault == Fault::NoUpdates
+                        && let Some(index) = bytes.windows(12).position(|part| part == b">2\r\n$10\r\ninv")
                     {
                         // Six lines: the message, its kind, and the key, each behind its length.
-                        let mut ends = bytes[place..].iter().enumerate().filter(|(_, byte)| **byte == b'\n');
-                        let end = ends.nth(5).map_or(bytes.len(), |(end, _)| place + end + 1);
-                        bytes.drain(place..end);
+                        let mut ends = bytes[index..].iter().enumerate().filter(|(_, byte)| **byte == b'\n');
+                        let end = ends.nth(5).map_or(bytes.len(), |(end, _)| index + end + 1);
+                        bytes.drain(index..end);
                     }
                     // The first replies belong to the login.
                     if fault == Fault::Shifted && seen == 200 {
@@ -86,28 +89,31 @@ fn write(group: &str, mut client: RespClient, known: &Versions, is_over: &Atomic
             }
         }
         if group == "foreign" {
-            std::thread::sleep(NEWS_WITHIN * 2);
+            std::thread::sleep(UPDATES_WITHIN * 2);
         }
     }
 }
 
 /// Lets clients read and write for a while; returns what they were told and must not have been.
 fn errors(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<String> {
-    let (own, foreign) = (Versions::default(), Versions::default());
-    let (is_over, reads) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let versions = Versions::default();
+    let foreign = Versions::default();
+    let is_over = AtomicBool::new(false);
+    let reads = AtomicUsize::new(0);
     let found: Vec<String> = std::thread::scope(|threads| {
-        threads.spawn(|| write("own", cache.open(), &own, &is_over));
+        threads.spawn(|| write("own", cache.open(), &versions, &is_over));
         threads.spawn(|| write("foreign", RespClient::to(server), &foreign, &is_over));
         let reader = || {
-            let (mut client, mut found) = (cache.open(), Vec::new());
+            let mut client = cache.open();
+            let mut found = Vec::new();
             while !is_over.load(Ordering::Relaxed) && found.len() < 10 {
                 for key in 0..KEYS {
-                    let known = own.acknowledged[key].load(Ordering::SeqCst);
+                    let known = versions.acknowledged[key].load(Ordering::SeqCst);
                     let told = client.say(&format!("get near:own:{key}"));
                     reads.fetch_add(1, Ordering::Relaxed);
                     let version = told.parse::<u64>().unwrap_or(0);
                     // An error is not a wrong reply.
-                    let is_wrong = version < known || version > own.begun[key].load(Ordering::SeqCst);
+                    let is_wrong = version < known || version > versions.begun[key].load(Ordering::SeqCst);
                     if is_wrong && !told.starts_with("UNAVAILABLE") {
                         found.push(format!("own {key}: {told:?} after {known}"));
                     }
@@ -118,7 +124,7 @@ fn errors(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Strin
                         // The news may be on its way, but not for long.
                         let started = Instant::now();
                         while client.say(&format!("get near:foreign:{key}")).parse::<u64>().unwrap_or(0) < known {
-                            if started.elapsed() > NEWS_WITHIN {
+                            if started.elapsed() > UPDATES_WITHIN {
                                 found.push(format!("foreign {key}: {told:?} long after {known}"));
                                 break;
                             }
@@ -163,7 +169,8 @@ mod suite_limits {
     #[test]
     fn the_checker_of_histories_finds_the_faults_that_are_planted() {
         // Reads and writes share a connection where nothing is kept near, so one gets the reply of the other.
-        for (fault, namespace) in [(Fault::NoNews, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")] {
+        for (fault, namespace) in [(Fault::NoUpdates, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")]
+        {
             let found = errors_with(fault, namespace, Duration::from_secs(4));
             assert!(!found.is_empty(), "{fault:?} was not found");
         }

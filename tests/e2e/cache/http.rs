@@ -103,7 +103,8 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
 /// Runs the table against a cache without keys.
 pub(super) fn check_cases(cache: &CacheProcess) {
     let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
-    let (mut etag, mut lease) = (String::new(), String::new());
+    let mut etag = String::new();
+    let mut lease = String::new();
     for (request, headers, body, status, wanted) in CASES {
         let Some((method, path)) = request.split_once(' ') else {
             assert_eq!(cache.say(body), *wanted, "{body}");
@@ -112,7 +113,8 @@ pub(super) fn check_cases(cache: &CacheProcess) {
         let headers = headers.replace("$etag", &etag).replace("$lease", &lease);
         let headers: Vec<(&str, &str)> = headers.lines().filter_map(|line| line.split_once(": ")).collect();
         let response = connection.request(method, path, &headers, body.as_bytes()).unwrap();
-        let (got, text) = (response.status, response.text());
+        let got = response.status;
+        let text = response.text();
         assert!(got == *status && text.contains(wanted), "{request} {headers:?} {body}: {got} {text}");
         etag = response.header("etag").map_or(etag, str::to_owned);
         lease = response.header("cache-lease").map_or(lease, str::to_owned);
@@ -129,7 +131,8 @@ fn check_other_database(cache: &CacheProcess, mut direct: RespClient) {
         assert_eq!(direct.say(&format!("mset{pairs}")), "OK");
     }
     assert!(get("/v1/databases").to_string().contains("12001"));
-    let (mut cursor, mut counts) = (Some("0-0".to_owned()), Vec::new());
+    let mut cursor = Some("0-0".to_owned());
+    let mut counts = Vec::new();
     while let Some(from) = cursor {
         let page = get(&format!("/v1/keys?database=1&cursor={from}"));
         counts.push(page["prefixes"]["user:"].as_u64().unwrap_or(0));
@@ -169,7 +172,8 @@ mod suite_redis {
 
     #[test]
     fn the_http_api_answers_its_table_on_a_server_with_a_user_and_a_database() {
-        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let address = reserve_address().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let _server =
             RedisServer::with(address, &["--requirepass", "other", "--user", "kim", "on", ">secret", "~*", "+@all"]);
         let cache =

@@ -97,7 +97,8 @@ mod suite_redis {
 
     #[test]
     fn commands_are_described_as_redis_describes_them() {
-        let (cache, address) = (CacheProcess::start(""), reserve_address().unwrap());
+        let cache = CacheProcess::start("");
+        let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
         let requests = "set a 1,set a 1 get,mset a 1 b 2,del a,strlen a,get a,lmove a b left left,rename a b,sort a store b,blpop a b 0,\
                         zunionstore a 2 b c,restore a 0 x,expire a 1,expiretime a,incr a,sadd a b,zrem a b,eval x 1 a,eval x 0,echo a";

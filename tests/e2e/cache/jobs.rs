@@ -58,13 +58,17 @@ impl Library {
         drop(server);
         drop(roles);
 
-        let (before, acknowledged) = (numbers(dir, "done"), numbers(dir, "acknowledged"));
+        let before = numbers(dir, "done");
+        let acknowledged = numbers(dir, "acknowledged");
         let (_server, address) = start(dir);
         let _worker = self.start("work", address, dir);
         wait_until(dir, || {
             let done = numbers(dir, "done");
-            let is_due = |number: &&usize| !done.contains(number) && (self.redelivers || **number != HANGING);
-            acknowledged.iter().filter(is_due).copied().collect()
+            acknowledged
+                .iter()
+                .filter(|number| !done.contains(number) && (self.redelivers || **number != HANGING))
+                .copied()
+                .collect()
         });
         let mut after = numbers(dir, "done").split_off(before.len());
         after.retain(|number| number % 10 != 9 && *number > HANGING);
@@ -77,7 +81,8 @@ impl Library {
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 self.check(|dir| {
-                    let (address, dir) = (reserve_address().unwrap(), dir.to_str().unwrap());
+                    let address = reserve_address().unwrap();
+                    let dir = dir.to_str().unwrap();
                     (
                         RedisServer::with(address, &["--dir", dir, "--appendonly", "yes", "--appendfsync", "always"]),
                         address,
@@ -120,8 +125,8 @@ fn damage_in_the_middle_of_the_log_is_named_with_its_queue_and_costs_no_other_jo
     cache.stop();
     for file in fs::read_dir(dir.path().join("data/cache/wal")).unwrap().map(|file| file.unwrap().path()) {
         let mut bytes = fs::read(&file).unwrap_or_default();
-        if let Some(place) = bytes.windows(7).take(100_000).position(|window| window == b"damaged") {
-            bytes[place] ^= 1;
+        if let Some(index) = bytes.windows(7).take(100_000).position(|window| window == b"damaged") {
+            bytes[index] ^= 1;
             fs::write(file, bytes).unwrap();
         }
     }
@@ -163,7 +168,8 @@ mod suite_faults {
         failing.args(["-D", "-f", "-o", "trace", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=20+"]);
         failing.arg(testkit::outrigger_process::binary_path());
         let cache = CacheProcess::start_by(failing, dir.path(), "durable_databases: [0]", "");
-        let (mut worker, mut producer) = (cache.open(), cache.open());
+        let mut worker = cache.open();
+        let mut producer = cache.open();
         let mut replies = (0..100).map(|_| {
             worker.send("brpoplpush jobs active 0");
             eventually("the worker is blocked", || producer.say("info clients").contains("blocked_clients:1"));
@@ -173,7 +179,8 @@ mod suite_faults {
         assert!(pushed.starts_with("MISCONF") && heard.starts_with("MISCONF"), "{pushed}, {heard}");
 
         // A queue that is not durable needs no disk.
-        let (mut worker, mut producer) = (cache.open(), cache.open());
+        let mut worker = cache.open();
+        let mut producer = cache.open();
         assert_eq!([worker.say("select 1"), producer.say("select 1")], ["OK", "OK"]);
         worker.send("brpoplpush jobs active 0");
         eventually("the worker is blocked", || producer.say("info clients").contains("blocked_clients:1"));

@@ -32,7 +32,8 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
         let (_dir, cache) = before(address);
-        let (mut client, mut server) = (cache.open(), RespClient::to(address));
+        let mut client = cache.open();
+        let mut server = RespClient::to(address);
         assert_eq!(client.say("set page:home one"), "OK");
         assert!((0..100).all(|_| client.say("get page:home") == "one"));
         // The first fetch may still be on its way when the second read comes.
@@ -102,7 +103,9 @@ mod suite_redis {
         assert_eq!(cache.say("get page:other"), "");
         let known = gets(&mut control);
         let mut clients: Vec<RespClient> = (0..30).map(|_| cache.open()).collect();
-        clients.iter_mut().for_each(|client| assert_eq!(client.say("ping"), "PONG"));
+        for client in clients.iter_mut() {
+            assert_eq!(client.say("ping"), "PONG");
+        }
         server.freeze();
         std::thread::scope(|threads| {
             let readers: Vec<_> =

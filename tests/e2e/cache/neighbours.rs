@@ -15,7 +15,7 @@ use testkit::{DEADLINE, eventually, reserve_address};
 #[test]
 fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_http() {
     let dir = tempfile::tempdir().unwrap();
-    let [(own, own_entry), (other, entry)] = [token("own"), token("other")];
+    let [(tenant_token, own_entry), (other, entry)] = [token("own"), token("other")];
     let security = security(dir.path(), &[&own_entry, &entry.replace("\"default\"", "\"other\"")]);
     let cache = CacheProcess::start_in(dir.path(), "memory: 512MiB", &security);
     let open = |token: &str| {
@@ -23,15 +23,17 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
         assert_eq!(client.say(&format!("auth {token}")), "OK");
         client
     };
-    let mut large = open(&own);
+    let mut large = open(&tenant_token);
     assert_eq!(large.say("select 1"), "OK");
     assert_eq!(large.say_words("sadd set", (0..200_000).map(|number| number.to_string())), "200000");
     assert_eq!([large.say("select 0"), large.say("multi"), large.say("select 1")], ["OK", "OK", "QUEUED"]);
     large.send(&["sintercard 4 set set set set"; 1_000].join("\r\n"));
     assert!((0..1_000).all(|_| large.hear() == "QUEUED"));
     large.send("exec");
-    let own_read = format!("GET /v1/cache/a/b HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {own}\r\n\r\n");
-    let (bearer, mut waiting) = (format!("Bearer {other}"), Vec::new());
+    let own_read =
+        format!("GET /v1/cache/a/b HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {tenant_token}\r\n\r\n");
+    let bearer = format!("Bearer {other}");
+    let mut waiting = Vec::new();
     // Each worker gets some of these connections.
     for _ in 0..32 {
         let mut stream = TcpStream::connect(cache.http).unwrap();
@@ -48,15 +50,15 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
 #[test]
 fn an_endless_script_of_one_tenant_holds_up_no_other_and_cannot_be_seen_or_killed_by_it() {
     let dir = tempfile::tempdir().unwrap();
-    let [(own, own_entry), (other, entry)] = [token("own"), token("other")];
+    let [(tenant_token, own_entry), (other, entry)] = [token("own"), token("other")];
     let security = security(dir.path(), &[&own_entry, &entry.replace("\"default\"", "\"other\"")]);
     let cache = CacheProcess::start_in(dir.path(), "scripts: { timeout: 1h, busy_after: 1ms }", &security);
     let say = |token: &str, line: &str| cache.talk(&[&format!("auth {token}"), line]).pop().unwrap();
-    let digest = say(&own, "script load \"string.find(('a'):rep(99), ('a*'):rep(50) .. 'b')\"");
+    let digest = say(&tenant_token, "script load \"string.find(('a'):rep(99), ('a*'):rep(50) .. 'b')\"");
     let mut endless = cache.open();
-    assert_eq!([endless.say(&format!("auth {own}")), endless.say("set a secret")], ["OK", "OK"]);
+    assert_eq!([endless.say(&format!("auth {tenant_token}")), endless.say("set a secret")], ["OK", "OK"]);
     endless.send(&format!("evalsha {digest} 0"));
-    super::scripts::wait_until_busy(|| say(&own, "ping"));
+    super::scripts::wait_until_busy(|| say(&tenant_token, "ping"));
     // Each worker gets some of these connections.
     for _ in 0..32 {
         assert_eq!(say(&other, "eval \"return redis.call('exists', 'a')\" 0"), "0");
@@ -109,7 +111,9 @@ fn a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
 
 fn check_long_batch(cache: CacheProcess) {
     let value = "x".repeat(6_000_000);
-    (0..3).for_each(|key| assert_eq!(ask(&cache, "PUT", &format!("/v1/cache/big/{key}"), &[], &value).0, 204));
+    for key in 0..3 {
+        assert_eq!(ask(&cache, "PUT", &format!("/v1/cache/big/{key}"), &[], &value).0, 204);
+    }
     let batch = r#"{"put": [{"key": "a", "value": "1"}], "get": ["big:0", "big:1", "big:2"]}"#;
     let (status, told) = ask(&cache, "POST", "/v1/batch", &[], batch);
     assert!(status == 413 && told.contains("request fewer"), "{status} {told}");
@@ -127,7 +131,8 @@ fn who_does_not_log_in_is_disconnected_and_who_guesses_waits() {
     let cache = CacheProcess::start_in(dir.path(), "", &security(dir.path(), &[&entry]));
     let mut member = cache.open();
     assert_eq!(member.say(&format!("auth {known}")), "OK");
-    let (begun, mut silent) = (Instant::now(), cache.open());
+    let begun = Instant::now();
+    let mut silent = cache.open();
     std::thread::scope(|threads| {
         threads.spawn(|| {
             let mut guesser = cache.open();
@@ -149,26 +154,30 @@ fn who_does_not_log_in_is_disconnected_and_who_guesses_waits() {
 #[test]
 fn a_tenant_sees_its_own_counts_and_an_administrator_those_of_all() {
     let dir = tempfile::tempdir().unwrap();
-    let [(own, own_entry), (other, entry), (admin, admin_entry)] = [token("own"), token("other"), token("admin")];
+    let [(tenant_token, own_entry), (other, entry), (admin, admin_entry)] =
+        [token("own"), token("other"), token("admin")];
     let entries =
         [own_entry, entry.replace("\"default\"", "\"other\""), admin_entry.replace("[cache]", "[cache, admin]")];
     let security = security(dir.path(), &entries.each_ref().map(String::as_str));
     let cache = CacheProcess::start_in(dir.path(), "namespaces: [{ name: secret }]", &security);
     let mut writer = cache.open();
     assert_eq!(writer.say(&format!("auth {other}")), "OK");
-    (0..500).for_each(|number| assert_eq!(writer.say(&format!("set secret:{number} x")), "OK"));
+    for number in 0..500 {
+        assert_eq!(writer.say(&format!("set secret:{number} x")), "OK");
+    }
     let told = |token: &str, path: &str| {
         let (status, told) = ask(&cache, "GET", path, &[("authorization", &format!("Bearer {token}"))], "");
         assert_eq!(status, 200, "{path}: {told}");
         told
     };
     for path in ["/v1/stats", "/v1/overview"] {
-        let (seen, all) = (told(&own, path), told(&admin, path));
+        let seen = told(&tenant_token, path);
+        let all = told(&admin, path);
         assert!(seen.contains("\"keys\":0") && !seen.contains("secret"), "{path}: {seen}");
         assert!(all.contains("\"keys\":500") && all.contains("secret"), "{path}: {all}");
     }
     let info = |token: &str| cache.talk(&[&format!("auth {token}"), "info"]).pop().unwrap();
-    let seen = info(&own);
+    let seen = info(&tenant_token);
     assert!(seen.contains("used_memory:0\r\n") && seen.contains("connected_clients:1\r\n"), "{seen}");
     assert!(!info(&admin).contains("used_memory:0\r\n"), "{}", info(&admin));
     cache.stop();
@@ -254,7 +263,8 @@ mod suite_redis {
 
     #[test]
     fn before_a_server_a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
-        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let address = reserve_address().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let _server = RedisServer::with(address, &[]);
         check_long_batch(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
     }

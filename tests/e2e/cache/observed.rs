@@ -74,12 +74,13 @@ fn search(process: &mut OutriggerProcess, query: &str) -> Vec<Value> {
     let address = process.web;
     let path = format!("/api/v1/spans/search?q={query}");
     let mut found = Vec::new();
-    let look = || {
-        let response = get(address, &path, DEADLINE)?.json()?;
-        found = response["records"].as_array().cloned().unwrap_or_default();
-        Ok(!found.is_empty())
-    };
-    process.wait_until("found spans of the cache", DEADLINE, look).unwrap_or_else(|error| panic!("{query}: {error}"));
+    process
+        .wait_until("found spans of the cache", DEADLINE, || {
+            let response = get(address, &path, DEADLINE)?.json()?;
+            found = response["records"].as_array().cloned().unwrap_or_default();
+            Ok(!found.is_empty())
+        })
+        .unwrap_or_else(|error| panic!("{query}: {error}"));
     found
 }
 
@@ -87,7 +88,8 @@ fn search(process: &mut OutriggerProcess, query: &str) -> Vec<Value> {
 fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() {
     let dir = tempfile::tempdir().unwrap();
     let mut process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
-    let (resp, http) = (process.cache_resp(), process.cache_http());
+    let resp = process.cache_resp();
+    let http = process.cache_http();
 
     // A command that fails always has a span, and one in many others.
     let mut client = RespClient::to(resp);
@@ -96,7 +98,9 @@ fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() 
     let failed = search(&mut process, "db.response.status_code:WRONGTYPE");
     let failed = failed[0].to_string();
     assert!(failed.contains("lpush") && failed.contains("\"shop\"") && !failed.contains("user:7"), "{failed}");
-    (0..4_000).for_each(|_| drop(client.say("get user:7")));
+    for _ in 0..4_000 {
+        drop(client.say("get user:7"));
+    }
     let sampled = search(&mut process, "name:get%20db.namespace:user").remove(0).to_string();
     assert!(sampled.contains("\"hit\""), "{sampled}");
 
@@ -128,10 +132,10 @@ mod suite_redis {
         check_tail(&cache);
         let mut client = cache.open();
         client.say("rpush hot:list a b c");
-        (0..2_000).for_each(|number| {
+        for number in 0..2_000 {
             client.say("lrange hot:list 0 1");
             client.say(&format!("get cold:{number}"));
-        });
+        }
         let (status, told) = ask(&cache, "GET", "/v1/hot?limit=1", &[], "");
         let told: Value = serde_json::from_str(&told).unwrap();
         let hot = &told["keys"][0];

@@ -28,7 +28,10 @@ fn check_prefixes(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
         assert_eq!(client.say(&format!("auth {token}")), "OK");
         client
     };
-    let (mut first, mut second, mut other, mut admin) = (log_in(shop), log_in(shop), log_in(cart), log_in(all));
+    let mut first = log_in(shop);
+    let mut second = log_in(shop);
+    let mut other = log_in(cart);
+    let mut admin = log_in(all);
     check(&mut first, "set a 1", &["OK"]);
     check(&mut other, "get a", &[""]);
     check(&mut other, "mset a 2 b shop:a", &["OK"]);
@@ -74,7 +77,9 @@ fn check_prefixes(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
 
     // So are the keys in news for clients that keep values.
     second.send("hello 3");
-    (0..15).for_each(|_| drop(second.hear()));
+    for _ in 0..15 {
+        drop(second.hear());
+    }
     check(&mut second, "client tracking on", &["OK"]);
     check(&mut second, "get a", &["3"]);
     check(&mut other, "set a 9", &["OK"]);

@@ -28,7 +28,8 @@ impl Setup {
     }
 
     fn start_with(link: fn(SocketAddr) -> SocketAddr, more_yaml: &str) -> Setup {
-        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let address = reserve_address().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let server = RedisServer::with(address, &["--busy-reply-threshold", "100", "--requirepass", "behind"]);
         let cache = CacheProcess::start_in(
             dir.path(),
@@ -62,7 +63,8 @@ fn slow_link(server: SocketAddr) -> SocketAddr {
     std::thread::spawn(move || {
         for mut proxy in listener.incoming().flatten() {
             let Ok(mut server) = TcpStream::connect(server) else { return };
-            let (mut from_proxy, mut to_server) = (proxy.try_clone().unwrap(), server.try_clone().unwrap());
+            let mut from_proxy = proxy.try_clone().unwrap();
+            let mut to_server = server.try_clone().unwrap();
             std::thread::spawn(move || io::copy(&mut from_proxy, &mut to_server));
             std::thread::spawn(move || {
                 let mut buffer = vec![0; 64 * 1024];
@@ -103,7 +105,8 @@ mod suite_redis {
     #[test]
     fn a_transaction_and_its_watch_stay_on_one_connection() {
         let setup = Setup::start();
-        let (client, other) = (&mut setup.cache.open(), &mut setup.cache.open());
+        let client = &mut setup.cache.open();
+        let other = &mut setup.cache.open();
         check(client, "watch a|get a", "OK|");
         check(other, "set a 1", "OK");
         check(client, "multi|set a 2|exec|get a", "OK|QUEUED|-1|1");
@@ -118,7 +121,8 @@ mod suite_redis {
     #[test]
     fn a_blocked_client_waits_alone_and_takes_no_job_after_it_has_left() {
         let mut setup = Setup::start();
-        let (mut worker, mut leaver) = (setup.cache.open(), setup.cache.open());
+        let mut worker = setup.cache.open();
+        let mut leaver = setup.cache.open();
         leaver.send("blpop jobs 0\r\nsubscribe later");
         setup.wait_for("info clients", "blocked_clients:1");
         drop(leaver);
@@ -156,7 +160,8 @@ mod suite_redis {
     #[test]
     fn a_read_does_not_wait_behind_a_write_that_the_server_has_paused() {
         let mut setup = Setup::start();
-        let (bystander, mut writer) = (&mut setup.cache.open(), setup.cache.open());
+        let bystander = &mut setup.cache.open();
+        let mut writer = setup.cache.open();
         check(bystander, "set a 1", "OK");
         assert_eq!(setup.direct.say("client pause 3600000 write"), "OK");
         writer.send("set b 2");
@@ -174,7 +179,8 @@ mod suite_redis {
     #[test]
     fn reads_and_writes_hear_busy_from_the_server_while_the_script_of_another_client_runs() {
         let mut setup = Setup::start();
-        let (mut bystander, mut runaway) = (setup.cache.open(), setup.cache.open());
+        let mut bystander = setup.cache.open();
+        let mut runaway = setup.cache.open();
         assert_eq!([bystander.say("set a 1"), bystander.say("get a")], ["OK", "1"]);
         runaway.send("eval \"while true do end\" 0");
         setup.wait_for("get a", "BUSY");
@@ -201,7 +207,8 @@ mod suite_redis {
         assert!(calls.parse::<u32>().unwrap() < 100, "{calls}");
         assert!((0..500).all(|_| deaf.hear().len() == 500_000));
         // Like redis-py, this client writes its whole pipeline first, which is more than the sockets hold.
-        let (mut late, value) = (setup.cache.open(), "v".repeat(50_000));
+        let mut late = setup.cache.open();
+        let value = "v".repeat(50_000);
         late.send(&vec![format!("set a {value}\r\nget a"); 600].join("\r\n"));
         assert!((0..600).all(|_| late.hear() == "OK" && late.hear() == value));
         setup.cache.stop();
@@ -212,7 +219,9 @@ mod suite_redis {
         let mut setup = Setup::start();
         let mut clients = [(); 3].map(|()| setup.cache.open());
         // The multiplexed connections are open, and stay usable.
-        clients.iter_mut().for_each(|client| check(client, "set a 1|get a", "OK|1"));
+        for client in clients.iter_mut() {
+            check(client, "set a 1|get a", "OK|1");
+        }
         assert_eq!(setup.direct.say("config set maxclients 1"), "OK");
         let reads = ["get a"; 28].join("\r\n");
         let parts = [
@@ -261,7 +270,8 @@ mod suite_redis {
     fn a_setting_that_the_server_refuses_fails_only_the_client_that_chose_it() {
         let mut setup = Setup::start();
         assert_eq!(setup.direct.say("acl setuser default -client|setname"), "OK");
-        let (named, other) = (&mut setup.cache.open(), &mut setup.cache.open());
+        let named = &mut setup.cache.open();
+        let other = &mut setup.cache.open();
         check(named, "client setname kim", "OK");
         let refusal = named.say("blpop jobs 1");
         check(other, "multi|exec", "OK|0");
@@ -292,7 +302,9 @@ mod suite_redis {
         ];
         for pipeline in &pipelines {
             assert_eq!(setup.direct.say("set n 0"), "OK");
-            (0..20).for_each(|_| setup.cache.open().send(pipeline));
+            for _ in 0..20 {
+                setup.cache.open().send(pipeline);
+            }
             setup.wait_for("get n", "20");
         }
         setup.wait_for("info clients", "blocked_clients:0");
@@ -328,7 +340,9 @@ mod suite_redis {
         for _ in 0..400 {
             setup.cache.connect().write_all("get big\r\n".repeat(3).as_bytes()).unwrap();
         }
-        (0..20).for_each(|_| check(bystander, "get a", ""));
+        for _ in 0..20 {
+            check(bystander, "get a", "");
+        }
         setup.cache.stop();
     }
 
@@ -363,10 +377,14 @@ mod suite_redis {
         let mut deaf_clients = Vec::new();
         for (depth, warm_up) in [(300, 20), (300, 20), (300, 20), (300, 0), (16, 0), (16, 0), (16, 0), (16, 0)] {
             let mut deaf = setup.cache.open();
-            (0..warm_up).for_each(|_| assert_eq!(deaf.say("strlen big"), "500000"));
+            for _ in 0..warm_up {
+                assert_eq!(deaf.say("strlen big"), "500000");
+            }
             deaf_clients.push((deaf, vec!["get big"; depth].join("\r\n")));
         }
-        deaf_clients.iter_mut().for_each(|(deaf, pipeline)| deaf.send(pipeline));
+        for (deaf, pipeline) in deaf_clients.iter_mut() {
+            deaf.send(pipeline);
+        }
         for _ in 0..20 {
             check(bystander, "get a", "");
             std::thread::sleep(Duration::from_millis(10));

@@ -28,7 +28,9 @@ fn a_script_that_is_stopped_at_a_limit_has_changed_nothing_also_after_a_restart(
     let settings =
         "memory: 8MiB\n  namespaces: [{ name: job, durable: true }]\n  scripts: { timeout: 2s, memory: 2MiB }";
     let cache = CacheProcess::start_in(dir.path(), settings, "");
-    let (mut client, mut watcher, mut listener) = (cache.open(), cache.open(), cache.open());
+    let mut client = cache.open();
+    let mut watcher = cache.open();
+    let mut listener = cache.open();
     assert_eq!([client.say("rpush job:queue a b"), client.say("set lock mine")], ["2", "OK"]);
     assert_eq!([watcher.say("watch lock"), watcher.say("multi"), watcher.say("ping")], ["OK", "OK", "QUEUED"]);
     assert_eq!([listener.say("subscribe news"), listener.hear(), listener.hear(), listener.hear()][3], "1");
@@ -64,7 +66,8 @@ fn a_script_that_is_stopped_at_a_limit_has_changed_nothing_also_after_a_restart(
 fn other_clients_hear_busy_and_can_kill_a_script_that_has_written() {
     let dir = tempfile::tempdir().unwrap();
     let cache = CacheProcess::start_in(dir.path(), "scripts: { timeout: 1h, busy_after: 20ms }", "");
-    let (mut endless, mut other) = (cache.open(), cache.open());
+    let mut endless = cache.open();
+    let mut other = cache.open();
     check(&mut other, "watch b", "OK");
     assert_eq!([endless.say("multi"), endless.say("set b 1")], ["OK", "QUEUED"]);
     check(
@@ -87,7 +90,8 @@ fn other_clients_hear_busy_and_can_kill_a_script_that_has_written() {
 #[test]
 fn a_script_that_moves_to_another_thread_writes_once_and_in_order() {
     let cache = CacheProcess::start("");
-    let (mut client, mut worker) = (cache.open(), cache.open());
+    let mut client = cache.open();
+    let mut worker = cache.open();
     worker.send("blpop jobs 0");
     let long = eval(
         "for i = 1, 20000 do redis.call('incr', 'n') end redis.call('rpush', 'jobs', 'j') return redis.call('get', 'n')",

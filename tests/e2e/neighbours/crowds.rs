@@ -1,6 +1,6 @@
 //! Callers that mean no harm and come all at once. None of them may be refused.
 
-use super::{Place, ask, ask_on};
+use super::{Endpoints, ask, ask_on};
 use crate::dashboards::panel_queries;
 use std::sync::Barrier;
 use std::thread;
@@ -19,49 +19,50 @@ const SENDERS: u64 = 4;
 const RECORDS_PER_REQUEST: u64 = 1_000;
 
 /// What a crowd saw.
-pub(super) struct Served {
+pub(super) struct CrowdReport {
     pub(super) requests: usize,
     pub(super) worst_wait: Duration,
     pub(super) refusals: Vec<String>,
 }
 
 /// Sends spans, of which the series are made that the dashboard shows.
-pub(super) fn send_spans(place: &Place) {
+pub(super) fn send_spans(endpoints: &Endpoints) {
     let mut load = SpanLoad::new("board", start_time());
     for _ in 0..20 {
-        let response = ask(place.otlp_http, &place.ingest, "POST", "/v1/traces", &load.request(100).body).unwrap();
+        let response =
+            ask(endpoints.otlp_http, &endpoints.ingest, "POST", "/v1/traces", &load.request(100).body).unwrap();
         assert_eq!(response.status, 200, "{}", response.text());
     }
 }
 
 /// Twenty people open the charts of the dashboard of services. Their time ranges differ, so they share no response.
-pub(super) fn open_dashboard(place: &Place) -> Served {
+pub(super) fn open_dashboard(endpoints: &Endpoints) -> CrowdReport {
     let mut queries = panel_queries(&repository().join("dashboards/services.json"));
     queries.retain(|query| !query.is_of_logs());
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
     let bodies = (0..PEOPLE * CONNECTIONS_PER_PERSON).map(|number| {
         let start = now - 3_600 - 15 * (number / CONNECTIONS_PER_PERSON) as u64;
-        let own = queries.iter().skip(number % CONNECTIONS_PER_PERSON).step_by(CONNECTIONS_PER_PERSON);
-        own.map(move |query| {
+        let share = queries.iter().skip(number % CONNECTIONS_PER_PERSON).step_by(CONNECTIONS_PER_PERSON);
+        share.map(move |query| {
             format!("query={}&start={start}&end={now}&step=15", percent_encoded(&query.expression)).into_bytes()
         })
     });
-    at_once(place.web, bodies.collect(), |connection, body| {
-        ask_on(connection, &place.query, "POST", "/api/v1/query_range", body)
+    at_once(endpoints.web, bodies.collect(), |connection, body| {
+        ask_on(connection, &endpoints.query, "POST", "/api/v1/query_range", body)
     })
 }
 
 /// Four connections send log records as fast as they are acknowledged. The requests are made beforehand.
-pub(super) fn send_records(place: &Place, record_count: u64) -> Served {
+pub(super) fn send_records(endpoints: &Endpoints, record_count: u64) -> CrowdReport {
     let bodies = (0..SENDERS).map(|number| {
         let mut load = LogLoad::new(&format!("rush-{number}"), number, start_time());
         (0..record_count / SENDERS / RECORDS_PER_REQUEST)
             .map(|_| load.request(RECORDS_PER_REQUEST).body)
             .collect::<Vec<_>>()
     });
-    let bearer = format!("Bearer {}", place.ingest);
+    let bearer = format!("Bearer {}", endpoints.ingest);
     let headers = [("content-type", "application/x-protobuf"), ("authorization", &bearer)];
-    at_once(place.otlp_http, bodies.collect(), |connection, body| {
+    at_once(endpoints.otlp_http, bodies.collect(), |connection, body| {
         connection.request("POST", "/v1/logs", &headers, body)
     })
 }
@@ -71,8 +72,8 @@ fn at_once(
     address: std::net::SocketAddr,
     lists: Vec<impl IntoIterator<Item = Vec<u8>> + Send>,
     send: impl Fn(&mut HttpConnection, &[u8]) -> std::io::Result<HttpResponse> + Sync,
-) -> Served {
-    let served = std::sync::Mutex::new(Served { requests: 0, worst_wait: Duration::ZERO, refusals: Vec::new() });
+) -> CrowdReport {
+    let served = std::sync::Mutex::new(CrowdReport { requests: 0, worst_wait: Duration::ZERO, refusals: Vec::new() });
     let start = Barrier::new(lists.len());
     thread::scope(|scope| {
         for bodies in lists {

@@ -102,7 +102,8 @@ const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 pub(super) fn otlp_request() -> (&'static str, String) {
     static ROUND: AtomicU64 = AtomicU64::new(0);
     let chance = &mut next_chance(&ROUND);
-    let (salt, now) = (chance.index(1 << 30), std::time::UNIX_EPOCH.elapsed().unwrap().as_nanos());
+    let salt = chance.index(1 << 30);
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_nanos();
     let text = format!(r#"{{"stringValue":"{salt} ¤ {}"}}"#, "word ".repeat(pick(chance, &[0, 20, 2_000])));
     let wraps = ["§", r#"{"arrayValue":{"values":[§,§]}}"#, r#"{"kvlistValue":{"values":[{"key":"k","value":§}]}}"#];
     let value = nested(chance, &text, &wraps, 20_000);
@@ -158,7 +159,8 @@ pub(super) fn cache_commands() -> Vec<String> {
     let chance = &mut next_chance(&ROUND);
     let mut lines = Vec::new();
     for _ in 0..8 {
-        let ((start, arguments), size) = (pick(chance, COMMANDS), pick(chance, &[10, 1_000, 30_000]));
+        let (start, arguments) = pick(chance, COMMANDS);
+        let size = pick(chance, &[10, 1_000, 30_000]);
         let line = format!("{} {}", start.replace('§', &size.to_string()), repeated(arguments, size, " "));
         lines.extend(vec![line; pick(chance, &[1, 5])]);
     }
@@ -177,8 +179,9 @@ pub(super) fn queue_requests() -> Vec<(&'static str, String, Value)> {
     let headers: Value =
         (0..pick(chance, &[1, 20])).map(|number| (format!("h{number}"), json!("x".repeat(100)))).collect();
     let salt = chance.index(1 << 30);
-    let message = |number| json!({ "id": format!("{salt}-{number}"), "data": number, "headers": headers });
-    let messages: Vec<Value> = (0..pick(chance, &[1, 1_000])).map(message).collect();
+    let messages: Vec<Value> = (0..pick(chance, &[1, 1_000]))
+        .map(|number| json!({ "id": format!("{salt}-{number}"), "data": number, "headers": headers }))
+        .collect();
     let mut requests = vec![("POST", format!("{topic}/messages/batch"), json!({ "messages": messages }))];
     for number in 0..pick(chance, &[1, 50]) {
         requests.push(("POST", format!("{topic}/subscriptions/s{number}/pull"), json!({ "max_messages": 1_000 })));

@@ -3,7 +3,7 @@
 //! Always true: what they refuse for good is told by the content, so a message that is sent again is refused again.
 
 use super::witnesses::{PUBLISHED, SENT, UNACKNOWLEDGED};
-use super::{Place, ask};
+use super::{Endpoints, ask};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::fs;
@@ -23,13 +23,13 @@ const LATER_EVERY: usize = 50;
 /// Longest wait until all that was accepted has come somewhere. After it the losses are counted.
 const SETTLED: Duration = Duration::from_secs(90);
 
-type Taken = Arc<Mutex<BTreeSet<usize>>>;
+type TakenNumbers = Arc<Mutex<BTreeSet<usize>>>;
 
 pub(super) struct Refusers {
     pub(super) destination: SocketAddr,
     webhook: SocketAddr,
-    forwarded: Taken,
-    pushed: Taken,
+    forwarded: TakenNumbers,
+    pushed: TakenNumbers,
 }
 
 /// Its messages go to the webhook.
@@ -42,7 +42,8 @@ pub(super) fn message(number: usize) -> String {
 
 impl Refusers {
     pub(super) fn start() -> Refusers {
-        let (forwarded, pushed) = (Taken::default(), Taken::default());
+        let forwarded = TakenNumbers::default();
+        let pushed = TakenNumbers::default();
         Refusers {
             // Records say "witness N", messages {"n": N}.
             destination: serve("witness ", "400 Bad Request", &forwarded),
@@ -53,33 +54,33 @@ impl Refusers {
     }
 
     /// Has messages pushed to the webhook.
-    pub(super) fn subscribe(&self, place: &Place) {
+    pub(super) fn subscribe(&self, endpoints: &Endpoints) {
         let push = json!({ "push": { "url": format!("http://{}/", self.webhook), "timeout_ms": 2_000 }, "backoff_max_ms": 1_000 });
         let calls = [
             ("PUT", TOPIC.to_owned(), "{}".to_owned()),
             ("PUT", format!("{TOPIC}/subscriptions/hook"), push.to_string()),
         ];
         for (method, path, body) in calls {
-            let response = ask(place.queue, &place.witness, method, &path, body.as_bytes()).unwrap();
+            let response = ask(endpoints.queue, &endpoints.witness, method, &path, body.as_bytes()).unwrap();
             assert!(response.status < 300, "{path}: {}", response.text());
         }
     }
 
     /// What was accepted and is neither there nor kept with a reason.
-    pub(super) fn lost(&self, place: &Place, dir: &Path) -> Vec<String> {
+    pub(super) fn lost(&self, endpoints: &Endpoints, dir: &Path) -> Vec<String> {
         let begun = Instant::now();
         eventually("the deliveries have settled", || {
-            let lost = self.missing(place, dir);
+            let lost = self.missing(endpoints, dir);
             (lost.is_empty() || begun.elapsed() > SETTLED).then_some(lost)
         })
     }
 
-    fn missing(&self, place: &Place, dir: &Path) -> Vec<String> {
+    fn missing(&self, endpoints: &Endpoints, dir: &Path) -> Vec<String> {
         let mut lost = Vec::new();
-        let get = |at, path: &str| ask(at, &place.witness, "GET", path, b"").unwrap();
+        let get = |at, path: &str| ask(at, &endpoints.witness, "GET", path, b"").unwrap();
         // Each record that was acknowledged is found, once.
         let all = SENT.load(Ordering::Relaxed);
-        let found = get(place.web, "/api/v1/logs/export?q=witness&since=1d").text();
+        let found = get(endpoints.web, "/api/v1/logs/export?q=witness&since=1d").text();
         let found: BTreeSet<usize> =
             found.lines().filter_map(|line| number_behind("witness ", line.as_bytes())).collect();
         let unacknowledged = UNACKNOWLEDGED.lock().unwrap().clone();
@@ -95,7 +96,7 @@ impl Refusers {
         lost.extend(missing.map(|number| format!("record {number} was not forwarded and is not kept")));
         // Each message arrived at the webhook, or is a dead letter.
         let pushed = self.pushed.lock().unwrap().clone();
-        let dead = dead_letters(place);
+        let dead = dead_letters(endpoints);
         let published = PUBLISHED.load(Ordering::Relaxed);
         assert!(dead.len() <= published / REFUSED_EVERY, "the subscription gave up {dead:?}");
         let missing = (0..published).filter(|number| !pushed.contains(number) && !dead.contains(number));
@@ -105,11 +106,13 @@ impl Refusers {
 }
 
 /// The numbers of the webhook's dead letters.
-fn dead_letters(place: &Place) -> BTreeSet<usize> {
+fn dead_letters(endpoints: &Endpoints) -> BTreeSet<usize> {
     let path = format!("{TOPIC}/subscriptions/hook/dead-letters");
-    let (mut numbers, mut from) = (BTreeSet::new(), Some(0));
+    let mut numbers = BTreeSet::new();
+    let mut from = Some(0);
     while let Some(first) = from {
-        let page = ask(place.queue, &place.witness, "GET", &format!("{path}?limit=1000&from={first}"), b"").unwrap();
+        let page =
+            ask(endpoints.queue, &endpoints.witness, "GET", &format!("{path}?limit=1000&from={first}"), b"").unwrap();
         let page = page.json().unwrap();
         let messages = page["dead_letters"].as_array().unwrap_or_else(|| panic!("{path}: {page}"));
         numbers.extend(messages.iter().filter_map(|message| usize::try_from(message["data"]["n"].as_u64()?).ok()));
@@ -131,17 +134,19 @@ fn number_behind(mark: &str, bytes: &[u8]) -> Option<usize> {
 }
 
 /// Answers POSTs until the test program ends.
-fn serve(mark: &'static str, refusal: &'static str, taken: &Taken) -> SocketAddr {
+fn serve(mark: &'static str, refusal: &'static str, taken: &TakenNumbers) -> SocketAddr {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = socket.local_addr().unwrap();
-    let (taken, count) = (taken.clone(), Arc::new(AtomicUsize::new(0)));
+    let taken = taken.clone();
+    let count = Arc::new(AtomicUsize::new(0));
     thread::spawn(move || {
         for stream in socket.incoming() {
-            let (taken, count) = (taken.clone(), count.clone());
+            let taken = taken.clone();
+            let count = count.clone();
             thread::spawn(move || {
                 let stream = stream.unwrap();
                 let mut reader = BufReader::new(&stream);
-                while answer(&mut reader, mark, refusal, &taken, &count).is_some() {}
+                while respond(&mut reader, mark, refusal, &taken, &count).is_some() {}
             });
         }
     });
@@ -149,11 +154,11 @@ fn serve(mark: &'static str, refusal: &'static str, taken: &Taken) -> SocketAddr
 }
 
 /// Answers one request; `None` when the other side has gone.
-fn answer(
+fn respond(
     reader: &mut BufReader<&TcpStream>,
     mark: &str,
     refusal: &str,
-    taken: &Taken,
+    taken: &TakenNumbers,
     count: &AtomicUsize,
 ) -> Option<()> {
     let mut length = 0;

@@ -1,7 +1,7 @@
 //! Callers that do nothing unusual, ten times a second, and note how long they wait.
 
 use super::refusers::{TOPIC, message};
-use super::{Place, ask_on};
+use super::{Endpoints, ask_on};
 use serde_json::json;
 use std::fmt;
 use std::io::{self, Read, Write};
@@ -25,7 +25,7 @@ struct Waits {
 }
 
 /// What all of them saw in some time.
-pub(super) struct Seen([Waits; NAMES.len()]);
+pub(super) struct Observations([Waits; NAMES.len()]);
 
 pub(super) struct Witnesses {
     waits: Arc<[Mutex<Waits>; NAMES.len()]>,
@@ -43,15 +43,17 @@ pub(super) static UNACKNOWLEDGED: Mutex<Vec<usize>> = Mutex::new(Vec::new());
 pub(super) static PUBLISHED: AtomicUsize = AtomicUsize::new(0);
 
 impl Witnesses {
-    pub(super) fn begin(place: &Place) -> Witnesses {
+    pub(super) fn begin(endpoints: &Endpoints) -> Witnesses {
         let waits: Arc<[Mutex<Waits>; NAMES.len()]> = Arc::default();
         let is_over = Arc::new(AtomicBool::new(false));
         let threads = (0..NAMES.len()).map(|number| {
-            let (place, waits, is_over) = (place.clone(), waits.clone(), is_over.clone());
+            let endpoints = endpoints.clone();
+            let waits = waits.clone();
+            let is_over = is_over.clone();
             thread::spawn(move || {
                 while !is_over.load(Ordering::Acquire) {
                     let begun = Instant::now();
-                    let outcome = call(number, &place);
+                    let outcome = call(number, &endpoints);
                     let took = begun.elapsed();
                     let mut waits = waits[number].lock().unwrap();
                     waits.worst = waits.worst.max(took);
@@ -68,19 +70,21 @@ impl Witnesses {
     }
 
     /// What was seen since the last call. Who waits at this moment is noted when it has its response.
-    pub(super) fn take(&self) -> Seen {
-        Seen(std::array::from_fn(|number| std::mem::take(&mut *self.waits[number].lock().unwrap())))
+    pub(super) fn take(&self) -> Observations {
+        Observations(std::array::from_fn(|number| std::mem::take(&mut *self.waits[number].lock().unwrap())))
     }
 
     /// Waits for the calls that are under way, and returns what they saw.
-    pub(super) fn end(mut self) -> Seen {
+    pub(super) fn end(mut self) -> Observations {
         self.is_over.store(true, Ordering::Release);
-        self.threads.drain(..).for_each(|thread| thread.join().unwrap());
+        for thread in self.threads.drain(..) {
+            thread.join().unwrap();
+        }
         self.take()
     }
 }
 
-impl Seen {
+impl Observations {
     pub(super) fn worst_ms(&self) -> u128 {
         self.0.iter().map(|waits| waits.worst.as_millis()).max().unwrap_or_default()
     }
@@ -90,7 +94,7 @@ impl Seen {
     }
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Observations {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (name, waits) in NAMES.iter().zip(&self.0) {
             write!(out, "{name} {:>5} ms", waits.worst.as_millis())?;
@@ -104,10 +108,10 @@ impl fmt::Display for Seen {
 }
 
 /// One call on a connection of its own, as a new client makes it.
-fn call(number: usize, place: &Place) -> io::Result<()> {
+fn call(number: usize, endpoints: &Endpoints) -> io::Result<()> {
     let http = |at, method, path: &str, body: &str| {
         let response = reconnecting(|| {
-            ask_on(&mut HttpConnection::connect(at, WAIT_MAX)?, &place.witness, method, path, body.as_bytes())
+            ask_on(&mut HttpConnection::connect(at, WAIT_MAX)?, &endpoints.witness, method, path, body.as_bytes())
         })?;
         match response.status {
             200..=299 => Ok(()),
@@ -119,15 +123,18 @@ fn call(number: usize, place: &Place) -> io::Result<()> {
             let sent = SENT.fetch_add(1, Ordering::Relaxed);
             let record = json!({ "body": { "stringValue": format!("witness {sent}") } });
             let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] });
-            http(place.otlp_http, "POST", "/v1/logs", &body.to_string())
+            http(endpoints.otlp_http, "POST", "/v1/logs", &body.to_string())
                 .inspect_err(|_| UNACKNOWLEDGED.lock().unwrap().push(sent))
         }
-        1 => http(place.web, "GET", "/healthz", ""),
-        2 => http(place.web, "GET", "/api/v1/logs/search?q=witness&limit=5", ""),
-        3 => reconnecting(|| cache(place)),
-        _ => {
-            http(place.queue, "POST", &format!("{TOPIC}/messages"), &message(PUBLISHED.fetch_add(1, Ordering::Relaxed)))
-        }
+        1 => http(endpoints.web, "GET", "/healthz", ""),
+        2 => http(endpoints.web, "GET", "/api/v1/logs/search?q=witness&limit=5", ""),
+        3 => reconnecting(|| cache(endpoints)),
+        _ => http(
+            endpoints.queue,
+            "POST",
+            &format!("{TOPIC}/messages"),
+            &message(PUBLISHED.fetch_add(1, Ordering::Relaxed)),
+        ),
     }
 }
 
@@ -144,10 +151,10 @@ fn reconnecting<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
     call()
 }
 
-fn cache(place: &Place) -> io::Result<()> {
-    let mut stream = TcpStream::connect_timeout(&place.cache, WAIT_MAX)?;
+fn cache(endpoints: &Endpoints) -> io::Result<()> {
+    let mut stream = TcpStream::connect_timeout(&endpoints.cache, WAIT_MAX)?;
     stream.set_read_timeout(Some(WAIT_MAX))?;
-    let token = &place.witness;
+    let token = &endpoints.witness;
     write!(stream, "*2\r\n$4\r\nAUTH\r\n${}\r\n{token}\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", token.len())?;
     let mut response = Vec::new();
     let want = b"+OK\r\n$-1\r\n";

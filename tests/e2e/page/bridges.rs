@@ -1,6 +1,6 @@
 //! The pages Caches and Queues: what the collector passes on, to whom, and for whom.
 
-use super::look;
+use super::run_browser;
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
 use serde_json::Value;
@@ -57,9 +57,12 @@ fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_reported() {
     let (status, overview) = ask("/api/v1/caches/shop/overview");
     assert!(status == 200 && overview["limit_bytes"].is_u64(), "{status} {overview}");
     assert_eq!(ask("/api/v1/queues/shop/topics"), (200, serde_json::json!({ "topics": [] })));
-    let (status, away) = ask("/api/v1/caches/away/overview");
-    let message = away["error"]["message"].as_str().unwrap();
-    assert!(status == 503 && message.starts_with("the cache-proxy `away` is not responding: "), "{status} {away}");
+    let (status, unreachable) = ask("/api/v1/caches/away/overview");
+    let message = unreachable["error"]["message"].as_str().unwrap();
+    assert!(
+        status == 503 && message.starts_with("the cache-proxy `away` is not responding: "),
+        "{status} {unreachable}"
+    );
     // The one in this process has given way to those that are named, and no other path of a bridge is reached.
     for path in ["/api/v1/caches/local/overview", "/api/v1/caches/shop/stats", "/api/v1/queues/shop/metrics"] {
         assert_eq!(ask(path).0, 404, "{path}");
@@ -163,7 +166,7 @@ mod suite_browser {
         let dir = tempfile::tempdir().unwrap();
         let Whole { process, cache, queue } = whole(dir.path(), "");
         let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
-        look(&process, "bridges", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
+        run_browser(&process, "bridges", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
         stopped_cleanly(process);
     }
 
@@ -172,7 +175,7 @@ mod suite_browser {
         let dir = tempfile::tempdir().unwrap();
         let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: wishlist }", "");
         let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
-        look(&process, "finder", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
+        run_browser(&process, "finder", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
         stopped_cleanly(process);
     }
 
@@ -185,14 +188,15 @@ mod suite_browser {
         write_tokens(&file, &[&collector]);
         let tokens = format!("security: {{ token_file: \"{}\" }}\n", file.display());
         let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: secret-of-bank }", &tokens);
-        let ([cache, queue], binary) = ([cache, queue].map(|address| format!("http://{address}")), binary_path());
+        let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
+        let binary = binary_path();
         let variables = [
             ("OUTRIGGER_BIN", binary.to_str().unwrap()),
             ("OUTRIGGER_CACHE", &cache),
             ("OUTRIGGER_QUEUE", &queue),
             ("OUTRIGGER_TOKEN", &collector.secret),
         ];
-        look(&process, "oidc", &variables);
+        run_browser(&process, "oidc", &variables);
         assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
     }
 }

@@ -1,6 +1,6 @@
 //! The pictures of the README, taken of the demo with a fixed seed. `cargo xtask pictures` keeps them; else they are only made.
 
-use super::{KEPT_PICTURES, demo, look};
+use super::{KEPT_PICTURES, run_browser, demo};
 use crate::endings::stopped_cleanly;
 use std::fs;
 use std::path::PathBuf;
@@ -17,9 +17,11 @@ mod suite_browser {
         fs::create_dir_all(&folder).unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
         demo(&process, &[]);
-        look(&process, "pictures", &[("PICTURES", &folder.display().to_string())]);
-        let read = |page| fs::read_to_string(tests::environment::repository().join(page)).unwrap();
-        let pages: String = crate::readme::documentation().into_iter().map(read).collect();
+        run_browser(&process, "pictures", &[("PICTURES", &folder.display().to_string())]);
+        let pages: String = crate::readme::documentation()
+            .into_iter()
+            .map(|page| fs::read_to_string(tests::environment::repository().join(page)).unwrap())
+            .collect();
         for file in fs::read_dir(&folder).unwrap() {
             let link = format!("pictures/{})", file.unwrap().file_name().into_string().unwrap());
             assert!(pages.contains(&link), "no page shows {link}");

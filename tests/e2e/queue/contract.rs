@@ -202,7 +202,8 @@ fn dead_letters_are_paged_selected_and_deleted(client: &Client) {
     let messages = client.take(30);
     client.try_settle(&messages[..20], &json!({ "action": "reject" }));
     client.try_settle(&messages[20..], &json!({ "action": "nack" }));
-    let (mut listed, mut from) = (Vec::new(), json!(0));
+    let mut listed = Vec::new();
+    let mut from = json!(0);
     while !from.is_null() {
         let page =
             client.call("GET", &format!("/subscriptions/billing/dead-letters?limit=7&from={from}"), &Value::Null);
@@ -261,10 +262,9 @@ fn many_consumers_process_each_message_once(client: &Client) {
             scope.spawn(|| {
                 eventually("all are processed", || {
                     let messages = client.pull_with("billing", &json!({ "max_messages": 25, "wait_ms": 200 }));
-                    let fails = |message: &Value| {
+                    let (failed, processed): (Vec<Value>, Vec<Value>) = messages.into_iter().partition(|message| {
                         message["data"].as_u64().unwrap().is_multiple_of(10) && message["attempt"] == 1
-                    };
-                    let (failed, processed): (Vec<Value>, Vec<Value>) = messages.into_iter().partition(fails);
+                    });
                     assert!(
                         client.try_settle(&failed, &json!({ "action": "nack" })).iter().all(|result| result == "done")
                     );
@@ -323,7 +323,9 @@ fn a_webhook_gets_each_message_once_and_its_failures_are_retried(client: &Client
         }
     });
     client.subscribe(&json!({ "push": { "url": url }, "backoff_min_ms": 50 }));
-    ["a", "flaky", "b"].into_iter().for_each(|body| drop(client.publish(&[], body)));
+    for body in ["a", "flaky", "b"] {
+        drop(client.publish(&[], body));
+    }
     let mut calls = Vec::from_iter((0..4).map(|_| received.recv_timeout(DEADLINE).unwrap()));
     calls.sort();
     assert_eq!(calls, ["a 1", "b 1", "flaky 1", "flaky 2"]);
@@ -337,7 +339,8 @@ fn a_backlog_is_shown_with_its_consumer_and_purged(client: &Client) {
     for payload in ["a", "b", "c"] {
         client.publish(&[], payload);
     }
-    let (agent, body) = ([("user-agent", "mailer/1.0")], json!({ "max_messages": 1, "wait_ms": 30_000 }).to_string());
+    let agent = [("user-agent", "mailer/1.0")];
+    let body = json!({ "max_messages": 1, "wait_ms": 30_000 }).to_string();
     assert_eq!(client.request("POST", "/subscriptions/billing/pull", &agent, body.as_bytes()).status, 200);
     let peeked =
         || client.call("GET", "/subscriptions/billing/messages", &Value::Null)["messages"].as_array().unwrap().clone();

@@ -129,8 +129,9 @@ pub(crate) fn start_replicas(backend: &Value, count: usize) -> Vec<Replica> {
     let replicas: Vec<Replica> = (0..count).map(|_| Replica::start(backend)).collect();
     for replica in &replicas {
         replica.wait_until_ready();
-        let knows_all = || replica.metric("outrigger_queue_replicas").is_none_or(|known| known >= count as f64);
-        eventually("the replicas know each other", knows_all);
+        eventually("the replicas know each other", || {
+            replica.metric("outrigger_queue_replicas").is_none_or(|known| known >= count as f64)
+        });
     }
     replicas
 }
@@ -147,8 +148,10 @@ pub(crate) use cases;
 /// Runs cases side by side, each on a topic that has its name, and fails with the names of those that failed.
 pub(crate) fn run_cases(cases: &[Case], cluster: &Cluster, replicas: &[Replica]) {
     const AT_ONCE: usize = 8;
-    let (next, addresses) = (AtomicUsize::new(0), Vec::from_iter(replicas.iter().map(Replica::address)));
-    let (backend, servers) = (cluster.backend, cluster.servers());
+    let next = AtomicUsize::new(0);
+    let addresses = Vec::from_iter(replicas.iter().map(Replica::address));
+    let backend = cluster.backend;
+    let servers = cluster.servers();
     let work = || {
         let mut failed = Vec::new();
         while let Some((name, case)) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
@@ -165,7 +168,7 @@ pub(crate) fn run_cases(cases: &[Case], cluster: &Cluster, replicas: &[Replica])
     let failed: Vec<&str> = thread::scope(|scope| {
         Vec::from_iter((0..AT_ONCE).map(|_| scope.spawn(work)))
             .into_iter()
-            .flat_map(|one| one.join().unwrap())
+            .flat_map(|worker| worker.join().unwrap())
             .collect()
     });
     assert!(failed.is_empty(), "on {backend:?}: {failed:#?}");
@@ -184,7 +187,8 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn new(addresses: &[SocketAddr], topic: &str) -> Client {
-        let (addresses, topic) = (addresses.to_vec(), topic.to_owned());
+        let addresses = addresses.to_vec();
+        let topic = topic.to_owned();
         Client {
             backend: Backend::Embedded,
             servers: String::new(),
@@ -322,8 +326,10 @@ impl Client {
 
 /// The payloads of messages, sorted: only those of one key have an order.
 pub(crate) fn payloads(messages: &[Value]) -> Vec<String> {
-    let text = |message: &Value| message["data"].as_str().map_or_else(|| message["data"].to_string(), str::to_owned);
-    let mut all: Vec<String> = messages.iter().map(text).collect();
+    let mut all: Vec<String> = messages
+        .iter()
+        .map(|message| message["data"].as_str().map_or_else(|| message["data"].to_string(), str::to_owned))
+        .collect();
     all.sort();
     all
 }

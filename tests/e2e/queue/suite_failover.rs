@@ -80,18 +80,25 @@ fn check(cluster: Cluster) {
     let seed = series_seed("FAILOVER_SEED", 1);
     let slots = Vec::from_iter((0..SLOT_COUNT).map(|_| (reserve_address().unwrap(), None)));
     let mut fleet = Fleet { cluster, slots, random: fastrand::Rng::with_seed(seed) };
-    (0..3).for_each(|slot| fleet.start(slot));
+    for slot in 0..3 {
+        fleet.start(slot);
+    }
     let dir = tempfile::tempdir().unwrap();
     let balancer = start_balancer(dir.path(), &fleet.slots);
-    let (client, load) = (Client::new(&[balancer.address], "orders"), Load::default());
+    let client = Client::new(&[balancer.address], "orders");
+    let load = Load::default();
     let settings = json!({ "max_attempts": 6, "lease_ms": 3_000, "backoff_min_ms": 50, "backoff_max_ms": 500 });
     eventually("the subscription is created", || try_call(&client, "PUT", "/subscriptions/billing", &settings));
 
     thread::scope(|scope| {
-        let (client, load, _end) = (&client, &load, EndOfLoad(&load));
+        let client = &client;
+        let _end = EndOfLoad(&load);
+        let load = &load;
         let publishers =
             Vec::from_iter((0..PUBLISHER_COUNT).map(|index| scope.spawn(move || publish(client, load, index))));
-        (0..CONSUMER_COUNT).for_each(|_| drop(scope.spawn(move || consume(client, load))));
+        for _ in 0..CONSUMER_COUNT {
+            drop(scope.spawn(move || consume(client, load)));
+        }
         let begun = Instant::now();
         let plan = fleet.plan();
         for &fault in &plan {
@@ -108,7 +115,9 @@ fn check(cluster: Cluster) {
         eventually("the consumers have died", || load.deaths.load(Ordering::Relaxed) == 0);
         eventually("enough messages are confirmed", || load.confirmed.lock().len() > MESSAGES_PER_FAULT * plan.len());
         load.is_publishing_over.store(true, Ordering::Relaxed);
-        publishers.into_iter().for_each(|publisher| publisher.join().unwrap());
+        for publisher in publishers {
+            publisher.join().unwrap();
+        }
         let dead = eventually("every confirmed message is processed or dead", || account(client, load));
         eventually("the subscription is empty", || {
             let view = try_call(client, "GET", "/subscriptions/billing", &Value::Null).unwrap_or_default();
@@ -141,8 +150,9 @@ impl Fleet {
     fn victim(&mut self) -> usize {
         let series = r#"outrigger_queue_depth_messages{tenant="default",topic="orders",subscription="billing"}"#;
         let running = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_some()));
-        let owner =
-            running.iter().find(|slot| self.slots[**slot].1.as_ref().is_some_and(|one| one.metric(series).is_some()));
+        let owner = running
+            .iter()
+            .find(|slot| self.slots[**slot].1.as_ref().is_some_and(|replica| replica.metric(series).is_some()));
         let any = running[self.random.usize(..running.len())];
         if is_soak() && self.random.u8(..4) == 0 {
             return any;
@@ -151,7 +161,8 @@ impl Fleet {
     }
 
     fn inject(&mut self, fault: Fault, load: &Load) {
-        let (victim, node) = (self.victim(), self.random.usize(..3));
+        let victim = self.victim();
+        let node = self.random.usize(..3);
         let free = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_none()));
         match fault {
             Fault::ScaleUp if !free.is_empty() => self.start(free[0]),
@@ -178,7 +189,11 @@ impl Fleet {
                 thread::sleep(Duration::from_millis(self.random.u64(0..6_000)));
                 self.cluster.run(node);
             }
-            Fault::CutConnections => self.cluster.wires.iter().for_each(testkit::wire::Wire::cut),
+            Fault::CutConnections => {
+                for wire in self.cluster.wires.iter() {
+                    wire.cut();
+                }
+            }
         }
     }
 }
@@ -270,16 +285,18 @@ fn consume(client: &Client, load: &Load) {
         if messages.is_empty() || load.deaths.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok() {
             continue;
         }
-        let settlement = |message: &Value| {
-            let name = message["data"].as_str().unwrap();
-            let lot = name.bytes().fold(7_u32, |lot, byte| lot.wrapping_mul(31).wrapping_add(byte.into()));
-            let fails = lot % 101 == 0 || (lot % 10 == 0 && message["attempt"] == 1);
-            if !fails {
-                load.processed.lock().push(name.to_owned());
-            }
-            json!({ "receipt": message["receipt"], "action": if fails { "nack" } else { "ack" } })
-        };
-        let settlements: Value = messages.iter().map(settlement).collect();
+        let settlements: Value = messages
+            .iter()
+            .map(|message| {
+                let name = message["data"].as_str().unwrap();
+                let lot = name.bytes().fold(7_u32, |lot, byte| lot.wrapping_mul(31).wrapping_add(byte.into()));
+                let fails = lot % 101 == 0 || (lot % 10 == 0 && message["attempt"] == 1);
+                if !fails {
+                    load.processed.lock().push(name.to_owned());
+                }
+                json!({ "receipt": message["receipt"], "action": if fails { "nack" } else { "ack" } })
+            })
+            .collect();
         thread::sleep(Duration::from_millis(20));
         try_call(client, "POST", "/subscriptions/billing/settle", &settlements);
     }
@@ -287,7 +304,8 @@ fn consume(client: &Client, load: &Load) {
 
 /// Returns the dead letters, or else some confirmed messages that are neither processed nor dead.
 fn account(client: &Client, load: &Load) -> Result<BTreeSet<String>, (usize, Vec<String>)> {
-    let (mut dead, mut from) = (BTreeSet::new(), json!(0));
+    let mut dead = BTreeSet::new();
+    let mut from = json!(0);
     while !from.is_null() {
         let path = format!("/subscriptions/billing/dead-letters?limit=1000&from={from}");
         let page = try_call(client, "GET", &path, &Value::Null).ok_or((0, Vec::new()))?;
@@ -306,7 +324,8 @@ fn account(client: &Client, load: &Load) -> Result<BTreeSet<String>, (usize, Vec
 fn check_order(processed: &[String], dead: &BTreeSet<String>) {
     let mut next: BTreeMap<&str, usize> = BTreeMap::new();
     for (key, number) in processed.iter().filter_map(|name| name.split_once('/')) {
-        let (number, next) = (number.parse::<usize>().unwrap(), next.entry(key).or_default());
+        let number = number.parse::<usize>().unwrap();
+        let next = next.entry(key).or_default();
         let overtaken = (*next..number).find(|earlier| !dead.contains(&format!("{key}/{earlier}")));
         assert_eq!(overtaken, None, "{key}/{number} overtook an earlier message");
         *next = (*next).max(number + 1);

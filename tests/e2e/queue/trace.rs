@@ -35,11 +35,12 @@ fn start(dir: &Path) -> OutriggerProcess {
 
 /// Waits until the trace has `spans` spans, and returns it.
 #[track_caller]
-fn trace_of(process: &mut OutriggerProcess, spans: usize) -> Value {
+fn fetch_trace(process: &mut OutriggerProcess, spans: usize) -> Value {
     let web = process.web;
     let trace = || get(web, &format!("/api/v1/traces/{TRACE}"), DEADLINE)?.json();
-    let is_whole = || Ok(trace()?["spans"].as_array().is_some_and(|found| found.len() == spans));
-    let waited = process.wait_until("shown the whole trace", DEADLINE, is_whole);
+    let waited = process.wait_until("shown the whole trace", DEADLINE, || {
+        Ok(trace()?["spans"].as_array().is_some_and(|found| found.len() == spans))
+    });
     waited.unwrap_or_else(|error| panic!("{error}\n{:#}", trace().unwrap()));
     trace().unwrap()
 }
@@ -73,7 +74,7 @@ fn a_webhook_goes_on_with_the_trace_below_the_span_of_its_push() {
     let head = webhook.join().unwrap();
     let header = |name: &str| head.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap();
 
-    let trace = trace_of(&mut process, 4);
+    let trace = fetch_trace(&mut process, 4);
     let pushed = find(&trace, "push orders");
     assert_eq!(header("traceparent"), format!("00-{TRACE}-{}-01", pushed["span_id"].as_str().unwrap()));
     assert_eq!(header("ce-traceparent"), publisher, "the event says where it was made");
@@ -98,10 +99,12 @@ fn the_trace_of_a_publisher_shows_how_long_its_message_waited_and_what_the_consu
     let consumer = "00-3af7651916cd43dd8448eb211c80319c-d7ad6b7169203331-01";
     post(queue, "subscriptions/billing/settle", consumer, &messages.as_array().unwrap().iter().map(settle).collect());
 
-    let trace = trace_of(&mut process, 4);
+    let trace = fetch_trace(&mut process, 4);
     let find = |name: &str| find(&trace, name);
     let request = find("POST /api/v1/queue/topics/orders/messages");
-    let (sent, waited, processed) = (find("send orders"), find("wait in orders"), find("process orders"));
+    let sent = find("send orders");
+    let waited = find("wait in orders");
+    let processed = find("process orders");
     let of = |span: &Value| (span["kind"].clone(), span["parent_span_id"].clone());
     assert_eq!(of(request), (json!("server"), json!(PUBLISHER)));
     assert_eq!(of(sent), (json!("producer"), request["span_id"].clone()));
@@ -126,7 +129,7 @@ fn the_trace_of_a_publisher_shows_how_long_its_message_waited_and_what_the_consu
     // What carries spans makes none: nothing more comes by itself.
     let stored = || {
         let accounts = testkit::api_client::ledger(web, None).unwrap();
-        accounts.iter().filter(|own| own.signal == "spans").map(|own| own.received).sum::<u64>()
+        accounts.iter().filter(|account| account.signal == "spans").map(|account| account.received).sum::<u64>()
     };
     let before = stored();
     std::thread::sleep(3 * WAIT + Duration::from_millis(500));

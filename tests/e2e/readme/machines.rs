@@ -10,7 +10,7 @@ use std::{env, fs};
 use tempfile::{NamedTempFile, TempDir};
 use testkit::eventually;
 use testkit::outrigger_process::binary_path;
-use tests::network::{HUB, Network, address_of};
+use tests::network::{HUB, Network, machine_address};
 
 pub(super) const A: usize = 0;
 pub(super) const B: usize = 1;
@@ -24,7 +24,7 @@ pub(super) struct Machines {
 }
 
 /// A command. Dropping it sends SIGKILL.
-pub(super) struct Running {
+pub(super) struct RunningCommand {
     child: Child,
     line: String,
     output: NamedTempFile,
@@ -35,7 +35,7 @@ impl Machines {
         let machines = Machines { network: Network::enter(2), dir: tempfile::tempdir().unwrap(), exports: Vec::new() };
         let mut hosts = format!("127.0.0.1 localhost\n{HUB} minio\n");
         for (machine, names) in HOST_NAMES.iter().enumerate() {
-            hosts += &format!("{} {names}\n", address_of(machine));
+            hosts += &format!("{} {names}\n", machine_address(machine));
             fs::create_dir(machines.home(machine)).unwrap();
         }
         fs::write(machines.dir.path().join("hosts"), hosts).unwrap();
@@ -78,13 +78,13 @@ impl Machines {
 
     /// Starts a command that goes on running, and waits until it prints `wanted`.
     #[track_caller]
-    pub(super) fn start(&self, machine: usize, line: &str, wanted: &str) -> Running {
+    pub(super) fn start(&self, machine: usize, line: &str, wanted: &str) -> RunningCommand {
         self.start_while(machine, line, wanted, || ())
     }
 
     /// The same, while `cause` is called again and again.
     #[track_caller]
-    pub(super) fn start_while(&self, machine: usize, line: &str, wanted: &str, cause: impl Fn()) -> Running {
+    pub(super) fn start_while(&self, machine: usize, line: &str, wanted: &str, cause: impl Fn()) -> RunningCommand {
         // A test that was started in the background would pass on that SIGINT is ignored.
         let mut running = self.spawn(machine, &format!("exec env --default-signal=INT {}", line.trim_end_matches('&')));
         eventually(&format!("a command prints {wanted:?}"), || {
@@ -99,7 +99,7 @@ impl Machines {
         running
     }
 
-    fn spawn(&self, machine: usize, line: &str) -> Running {
+    fn spawn(&self, machine: usize, line: &str) -> RunningCommand {
         let output = NamedTempFile::new_in(self.dir.path()).unwrap();
         let script = format!("mount --bind ../hosts /etc/hosts\numask 077\n{}\n{line}", self.exports.join("\n"));
         let path = format!("{}:{}", binary_path().parent().unwrap().display(), env::var("PATH").unwrap());
@@ -109,11 +109,11 @@ impl Machines {
         // Unpacked programs, such as redis-cli, need their libraries.
         command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|folders| ("LD_LIBRARY_PATH", folders)));
         command.stdout(output.as_file().try_clone().unwrap()).stderr(output.as_file().try_clone().unwrap());
-        Running { child: self.network.on(machine, || command.spawn().unwrap()), line: line.to_owned(), output }
+        RunningCommand { child: self.network.on(machine, || command.spawn().unwrap()), line: line.to_owned(), output }
     }
 }
 
-impl Running {
+impl RunningCommand {
     /// Presses Ctrl-C.
     #[track_caller]
     pub(super) fn interrupt(self) {
@@ -143,13 +143,13 @@ impl Running {
     }
 }
 
-impl std::fmt::Display for Running {
+impl std::fmt::Display for RunningCommand {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{}\nprinted:\n{}", self.line, self.printed())
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningCommand {
     fn drop(&mut self) {
         basics::ignore_error(self.child.kill(), "the command has ended already");
         basics::ignore_error(self.child.wait(), "the command has been waited for already");

@@ -3,7 +3,7 @@
 //! A test names every line of its page, so a new line fails it, and the compiler reports a line that is not run.
 
 use super::documentation;
-use super::machines::{A, B, Machines, Running};
+use super::machines::{A, B, Machines, RunningCommand};
 use rustix::process::Signal;
 use std::fs;
 use testkit::s3::LyingBucket;
@@ -37,7 +37,7 @@ fn yaml(page: &str, part: &str) -> String {
 
 /// Starts a server without TLS, and waits until it is ready.
 #[track_caller]
-fn serve(machines: &Machines, machine: usize, line: &str) -> Running {
+fn serve(machines: &Machines, machine: usize, line: &str) -> RunningCommand {
     let server = machines.start(machine, line, RUNNING);
     machines.repeat(machine, "curl -sS --fail http://127.0.0.1:7070/readyz", "ready");
     server
@@ -139,7 +139,9 @@ mod suite_network {
         alone.interrupt();
         machines.exports.push(keys);
         let configuration = yaml("docs/operations/high-availability.md", "name: a");
-        [A, B].into_iter().for_each(|machine| machines.write(machine, "outrigger.yaml", &configuration));
+        for machine in [A, B] {
+            machines.write(machine, "outrigger.yaml", &configuration);
+        }
         let first = machines.start(A, &start, PUBLISHING);
         machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from later"), "");
         let finds = |machine, text: &str| machines.repeat(machine, "outrigger logs hello", text);
@@ -147,21 +149,26 @@ mod suite_network {
 
         machines.run(B, &restore, "");
         let second = machines.start(B, &restart, PUBLISHING);
-        ["before", "later"].into_iter().for_each(|text| finds(B, text));
+        for text in ["before", "later"] {
+            finds(B, text);
+        }
         second.stop(Signal::TERM);
         machines.run(B, &fetch, "");
         let forwarding = yaml("docs/operations/forwarding.md", "forward:").replace("/run/secrets/central.", "");
         machines.write(B, "outrigger.yaml", &forwarding);
         machines.write(B, "token", "unused");
         let _alone = serve(&machines, B, "outrigger collector");
-        ["before", "later"].into_iter().for_each(|text| finds(B, text));
+        for text in ["before", "later"] {
+            finds(B, text);
+        }
         machines.run(B, &format!("{resend} --fail-with-body"), "");
     }
 
     #[test]
     fn the_demo_goes_on_until_it_is_stopped() {
         let machines = Machines::new();
-        let ([demo], [leak]) = (lines("docs/sending-data.md"), lines("docs/findings.md"));
+        let [demo] = lines("docs/sending-data.md");
+        let [leak] = lines("docs/findings.md");
         for (machine, line) in [(A, demo), (B, leak)] {
             let _server = serve(&machines, machine, "outrigger");
             machines.start(machine, &line, "sending live traffic").interrupt();
@@ -197,15 +204,19 @@ mod suite_network {
     #[test]
     fn tails_show_what_arrives_and_a_backup_starts() {
         let machines = Machines::new();
-        let ([queue], repair) = (lines("docs/queue.md"), lines("docs/operations/troubleshooting.md"));
+        let [queue] = lines("docs/queue.md");
+        let repair = lines("docs/operations/troubleshooting.md");
         let [backup, restore, restart, snapshot, verify, copy, start_copy] = lines("docs/operations/backup.md");
         let server = serve(&machines, A, "outrigger");
         machines.repeat(A, "outrigger queue publish orders first-order", "");
         machines.start(A, &queue, "first-order").interrupt();
         let tails: [String; 2] = lines("docs/searching.md");
         for line in tails {
-            let send = || machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "");
-            machines.start_while(A, &line, "disk is slow", send).interrupt();
+            machines
+                .start_while(A, &line, "disk is slow", || {
+                    machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "")
+                })
+                .interrupt();
         }
         machines.run(A, &backup, "");
         machines.run(A, &snapshot, "");
@@ -241,8 +252,11 @@ mod suite_network {
         let machines = Machines::new();
         let [new_token, with_token, with_certificate, tail] = lines("docs/cache.md");
         let server = serve(&machines, A, "outrigger");
-        let get = || machines.repeat(A, "printf 'client setname shop\\nget user:7\\n' | redis-cli -p 6380", "OK");
-        machines.start_while(A, &tail, "user:7", get).interrupt();
+        machines
+            .start_while(A, &tail, "user:7", || {
+                machines.repeat(A, "printf 'client setname shop\\nget user:7\\n' | redis-cli -p 6380", "OK")
+            })
+            .interrupt();
         drop(server);
 
         machines.run(A, &new_token, "");

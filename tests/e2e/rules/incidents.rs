@@ -28,8 +28,8 @@ fn open_incidents(process: &OutriggerProcess) -> Vec<Value> {
         .as_array()
         .unwrap()
         .iter()
-        .filter(|one| one["is_open"] == true)
-        .map(|one| one["id"].clone())
+        .filter(|incident| incident["is_open"] == true)
+        .map(|incident| incident["id"].clone())
         .collect()
 }
 
@@ -48,7 +48,8 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
 
     let message = received.recv_timeout(DEADLINE).unwrap();
     let [alert] = &message["alerts"].as_array().unwrap()[..] else { panic!("{message:#}") };
-    let (labels, link) = (&alert["labels"], alert["generatorURL"].as_str().unwrap());
+    let labels = &alert["labels"];
+    let link = alert["generatorURL"].as_str().unwrap();
     assert_eq!(json!([alert["status"], labels["service"], labels["severity"]]), json!(["firing", "pay", "critical"]));
     assert_eq!(alert["annotations"]["summary"], "pay: 100% errors in POST /");
     assert!(link.starts_with(&format!("http://{}/ui/incident/pay?", process.web)), "{link}");
@@ -62,7 +63,7 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     // The kill may have come before the first message was noted as sent.
     let resolved = std::iter::repeat_with(|| received.recv_timeout(DEADLINE).unwrap())
         .take(2)
-        .find(|one| one["status"] == "resolved");
+        .find(|alert| alert["status"] == "resolved");
     let resolved = &resolved.unwrap()["alerts"][0];
     assert_eq!(resolved["labels"], *labels);
     assert_eq!(resolved["annotations"]["summary"], "pay: 100% errors in POST / (closed without a recovery)");

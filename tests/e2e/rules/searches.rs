@@ -15,13 +15,12 @@ fn start(dir: &Path, rules: &str) -> OutriggerProcess {
 
 /// Sends lines of a service, each with its age in seconds and the value of its attribute `code`.
 fn send(process: &OutriggerProcess, service: &str, lines: &[(&str, u64, Value)]) {
-    let record = |(line, age, code): &(&str, u64, Value)| {
+    let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": service } }] });
+    let records: Value = lines.iter().map(|(line, age, code)| {
         let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap() - Duration::from_secs(*age);
         let code = if code.is_string() { json!({ "stringValue": code }) } else { json!({ "intValue": code }) };
         json!({ "timeUnixNano": time.as_nanos().to_string(), "body": { "stringValue": line }, "attributes": [{ "key": "code", "value": code }] })
-    };
-    let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": service } }] });
-    let records: Value = lines.iter().map(record).collect();
+    }).collect();
     let body =
         json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "logRecords": records }] }] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();

@@ -127,7 +127,8 @@ mod suite_prometheus {
     #[test]
     fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {
         let dir = tempfile::tempdir().unwrap();
-        let ((_process, manager), (hook, received)) = (alertmanager(dir.path()), webhook(0));
+        let (_process, manager) = alertmanager(dir.path());
+        let (hook, received) = webhook(0);
         let rules = dir.path().join("rules.yml");
         fs::write(&rules, RULES).unwrap();
         let receivers = [manager, hook].map(|address| [format!("http://{address}")]);
@@ -165,7 +166,8 @@ mod suite_prometheus {
 
         // One that is made in the Alertmanager is listed, and holds for the webhook too.
         let matchers = json!([{ "name": "order_type", "value": "rush", "isRegex": false }]);
-        let (starts, ends) = ("2020-01-01T00:00:00Z", "9999-01-01T00:00:00Z");
+        let starts = "2020-01-01T00:00:00Z";
+        let ends = "9999-01-01T00:00:00Z";
         let theirs = json!({ "matchers": matchers, "startsAt": starts, "endsAt": ends, "createdBy": "jun", "comment": "theirs" });
         assert_eq!(call(manager, None, "/api/v2/silences", &theirs).0, 200);
         command(&process, &["silence", "end", &id]);
@@ -194,10 +196,10 @@ mod suite_prometheus {
         for _ in 0..2 {
             // Each round has new folders, so the Alertmanagers begin without silences.
             let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-            let _processes = [0, 1].map(|place| {
+            let _processes = [0, 1].map(|index| {
                 let cluster =
-                    [format!("--cluster.listen-address={}", peers[place]), format!("--cluster.peer={}", peers[0])];
-                alertmanager_at(folders[place].path(), managers[place], &cluster)
+                    [format!("--cluster.listen-address={}", peers[index]), format!("--cluster.peer={}", peers[0])];
+                alertmanager_at(folders[index].path(), managers[index], &cluster)
             });
             wait_for(&json!([1, 1, []]), || json!([active(managers[0]), active(managers[1]), missing()]));
             // A second copy, such as a split cluster would leave.
@@ -247,7 +249,8 @@ mod suite_prometheus {
         let (_process, manager) = alertmanager(dir.path());
         let [home, shop, bank] =
             ["default", "shop", "bank"].map(|name| new_token(name, "ingest,query,alerts", &[name]));
-        let (reader, file) = (new_token("reader", "query", &["shop"]), dir.path().join("tokens.yaml"));
+        let reader = new_token("reader", "query", &["shop"]);
+        let file = dir.path().join("tokens.yaml");
         write_tokens(&file, &[&home, &shop, &bank, &reader]);
         let mut plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
         plan.more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));

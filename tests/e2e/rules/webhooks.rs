@@ -15,8 +15,12 @@ groups:
 
 /// The group and status of a message, and the status of each of its alerts.
 fn summary(message: &Value) -> String {
-    let shown = |alert: &Value| format!("{} {}", alert["labels"]["over"], alert["status"]);
-    let mut alerts: Vec<String> = message["alerts"].as_array().unwrap().iter().map(shown).collect();
+    let mut alerts: Vec<String> = message["alerts"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|alert| format!("{} {}", alert["labels"]["over"], alert["status"]))
+        .collect();
     alerts.sort();
     format!("{} {}: {}", message["groupLabels"]["alertname"], message["status"], alerts.join(", ")).replace('"', "")
 }
@@ -30,7 +34,8 @@ fn plan(dir: &Path, rule_file: &str, mut rules: Value) -> ProcessPlan {
 #[test]
 fn a_restart_repeats_neither_a_firing_alert_nor_its_end() {
     let dir = tempfile::tempdir().unwrap();
-    let ((hook, received), (chat, chatted)) = (webhook(0), webhook(0));
+    let (hook, received) = webhook(0);
+    let (chat, chatted) = webhook(0);
     let chats = json!([{ "format": "discord", "url": format!("http://{chat}") }]);
     let plan =
         plan(dir.path(), RULES, json!({ "webhooks": [format!("http://{hook}")], "chats": chats })).with_fast_timers();
@@ -74,7 +79,7 @@ mod suite_prometheus {
     impl SideBySide {
         fn start(dir: &Path, rule_file: &str, mut route: Value, repeat_seconds: u32) -> SideBySide {
             route["repeat_interval"] = format!("{repeat_seconds}s").into();
-            let (own, ours) = webhook(0);
+            let (hook, ours) = webhook(0);
             let (other, theirs) = webhook(0);
             let receivers = json!([{ "name": "hook", "webhook_configs": [{ "url": format!("http://{other}") }] }]);
             let mut config = json!({ "route": route, "receivers": receivers });
@@ -83,7 +88,7 @@ mod suite_prometheus {
             let (running, address) = alertmanager(dir);
             route["repeat_interval"] = format!("{}s", repeat_seconds * SPEEDUP).into();
             let rules = json!({
-                "webhooks": [format!("http://{own}")],
+                "webhooks": [format!("http://{hook}")],
                 "webhook_route": route,
                 "alertmanagers": [format!("http://{address}")],
             });

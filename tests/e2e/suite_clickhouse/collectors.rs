@@ -1,6 +1,6 @@
 //! Each collector answers for all: searches, tails, traces, PromQL and deletes.
 
-use super::{Fleet, name_of, plan_of};
+use super::{Fleet, build_plan, process_name};
 use crate::calls::*;
 use crate::endings::{all_spans, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
@@ -22,7 +22,7 @@ const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
 #[test]
 fn pages_tails_and_traces_cover_both_collectors() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let both = [fleet.start("a"), fleet.start("b")];
     let mut tail = TcpStream::connect(both[0].web).unwrap();
     tail.set_read_timeout(Some(DEADLINE)).unwrap();
@@ -31,14 +31,19 @@ fn pages_tails_and_traces_cover_both_collectors() {
     assert!(events.any(|line| line == "event: begin"));
 
     // Both have records of the same times, so the cursor must also tell the collectors apart.
-    let (time, mut sent) = (now_ns(), Vec::new());
+    let time = now_ns();
+    let mut sent = Vec::new();
     for (process, name) in both.iter().zip(["a", "b"]) {
         let bodies: Vec<String> = (0..10).map(|number| format!("{name}{number}")).collect();
-        send_json(process, "/v1/logs", &logs_at((0..).zip(&bodies).map(|(place, body)| (time + place / 4, &**body))));
+        send_json(process, "/v1/logs", &logs_at((0..).zip(&bodies).map(|(index, body)| (time + index / 4, &**body))));
         sent.extend(bodies);
     }
-    both.iter().for_each(|process| finds(process, "service=shop", 20));
-    let (search, mut paged, mut cursor) = ("/api/v1/logs/search?q=service%3Dshop", Vec::new(), String::new());
+    for process in both.iter() {
+        finds(process, "service=shop", 20);
+    }
+    let search = "/api/v1/logs/search?q=service%3Dshop";
+    let mut paged = Vec::new();
+    let mut cursor = String::new();
     for process in both.iter().cycle().take(20) {
         let page = ask(process, &format!("{search}&limit=3{cursor}"));
         paged.extend(bodies(&page));
@@ -52,13 +57,15 @@ fn pages_tails_and_traces_cover_both_collectors() {
     let begun = Instant::now();
     let data = events.take_while(|_| begun.elapsed() < DEADLINE);
     let data = data.filter_map(|line| serde_json::from_str::<Value>(line.strip_prefix("data: ")?).ok());
-    let mut tailed: Vec<String> = data.filter_map(|one| Some(one["body"].as_str()?.to_owned())).take(20).collect();
+    let mut tailed: Vec<String> =
+        data.filter_map(|record| Some(record["body"].as_str()?.to_owned())).take(20).collect();
     tailed.sort();
     assert_eq!(tailed, sent);
 
     for (process, (id, parent)) in both.iter().zip([("00000000000000a1", ""), ("00000000000000b1", "00000000000000a1")])
     {
-        let (begin, end) = (now_ns().to_string(), (now_ns() + 1000).to_string());
+        let begin = now_ns().to_string();
+        let end = (now_ns() + 1000).to_string();
         let span = json!({ "traceId": TRACE, "spanId": id, "parentSpanId": parent, "name": "pay", "kind": 2,
             "startTimeUnixNano": begin, "endTimeUnixNano": end });
         let spans = json!([{ "resource": resource("till"), "scopeSpans": [{ "spans": [span] }] }]);
@@ -78,15 +85,16 @@ fn pages_tails_and_traces_cover_both_collectors() {
 
 #[test]
 fn promql_covers_both_collectors_and_keeps_tenants_apart() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let [shop, bank] = ["shop", "bank"].map(|name| new_token(name, "ingest,query", &[name]));
     let file = fleet.dir.path().join("tokens.yaml");
     write_tokens(&file, &[&shop, &bank]);
     let [a, b] = ["a", "b"].map(|name| {
         let more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));
         let process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..fleet.plan(name) }).unwrap();
-        let is_ready = || get(process.web, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
-        eventually(&process, "become ready", is_ready);
+        eventually(&process, "become ready", || {
+            get(process.web, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200)
+        });
         process
     });
     let send = |process: &OutriggerProcess, token, service, length: u32| {
@@ -108,9 +116,10 @@ fn promql_covers_both_collectors_and_keeps_tenants_apart() {
 
 #[test]
 fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
-    let fleet = Fleet::of_three_shards();
+    let fleet = Fleet::for_three_shards();
     let wire = Wire::to(fleet.clickhouse.nodes[1].http).unwrap();
-    let (a, b) = (fleet.start("a"), start_ready(&plan_of(fleet.dir.path(), "b", wire.address)));
+    let a = fleet.start("a");
+    let b = start_ready(&build_plan(fleet.dir.path(), "b", wire.address));
     let [seen, unseen] = ["seen", "hidden"].map(|body| logs_at([(now_ns(), body)]));
     send_json(&a, "/v1/logs", &seen);
     finds(&b, "seen", 1);
@@ -121,7 +130,9 @@ fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
     send_json(&a, "/v1/logs", &unseen);
     eventually(&a, "stored its copy", || count(&a, "hidden") == 1);
     wire.restore();
-    [&a, &b].into_iter().for_each(|process| send_logs(process, &["last"]));
+    for process in [&a, &b] {
+        send_logs(process, &["last"]);
+    }
     for process in [&a, &b] {
         finds(process, "last", 2);
         assert_eq!([count(process, "seen"), count(process, "hidden")], [1, 1]);
@@ -130,13 +141,15 @@ fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
 
 #[test]
 fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
-    let fleet = Fleet::of_three_shards();
-    let client = super::contract::client_of(&fleet.clickhouse);
-    let (tenant, rules) = ("default".parse().unwrap(), RetentionRules::uniform(super::contract::KEEP));
+    let fleet = Fleet::for_three_shards();
+    let client = super::contract::cluster_client(&fleet.clickhouse);
+    let tenant = "default".parse().unwrap();
+    let rules = RetentionRules::uniform(super::contract::KEEP);
     let write = async |collector: u32, position: u64, delay: Duration| {
-        let (mut insert, run) = (Insert::new(Signal::Logs, CollectorId(collector)), Run::random());
+        let mut insert = Insert::new(Signal::Logs, CollectorId(collector));
+        let run = Run::random();
         let (resolved, _) = new_logs(position, &[record("paid")], None).resolve(Signal::Logs);
-        insert.add(&tenant, resolved, &rules.of_name(None), &mut KnownStreams::default());
+        insert.add(&tenant, resolved, &rules.for_name(None), &mut KnownStreams::default());
         insert.identify_request(&tenant, position.into(), crate::ways_in::now());
         tokio::time::sleep(delay).await;
         let dropped = insert.drop_retries(&client, run, Duration::from_secs(600)).await.unwrap();
@@ -162,14 +175,14 @@ fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
 
 #[test]
 fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let [a, killed, stopped] = ["a", "killed", "stopped"].map(|name| fleet.start(name));
     send_logs(&killed, &["kept"]);
     finds(&a, "kept", 1);
     send_logs(&stopped, &["kept"]);
     stopped_cleanly(stopped);
     finds(&a, "kept", 2);
-    let name = name_of(&killed);
+    let name = process_name(&killed);
     killed.kill().unwrap();
     sees(&a, &name, "behind");
     eventually(&a, "named only the killed collector", || missing(&a) == json!([name]));
@@ -198,7 +211,8 @@ fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
         upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n";
     socket.write_all(request.as_bytes()).unwrap();
     let bytes = std::io::Read::bytes(BufReader::new(socket)).map(Result::unwrap);
-    let (mut bytes, mut heard) = (bytes.take_while(|_| begun.elapsed() < DEADLINE), Vec::new());
+    let mut bytes = bytes.take_while(|_| begun.elapsed() < DEADLINE);
+    let mut heard = Vec::new();
     while !heard.ends_with(format!(r#"{{"streams":[],"warnings":["data from collector {name}"#).as_bytes()) {
         heard.push(bytes.next().expect("Loki's tail names the collector"));
     }
@@ -209,13 +223,15 @@ fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
 
 #[test]
 fn deletes_hold_on_all_collectors_and_leave_the_shards() {
-    let mut fleet = Fleet::of_three_shards();
-    let (mut a, b) = (fleet.start("a"), fleet.start("b"));
+    let mut fleet = Fleet::for_three_shards();
+    let mut a = fleet.start("a");
+    let b = fleet.start("b");
     for (process, service, length) in [(&a, "one", 1), (&b, "two", 2)] {
         send_logs(process, &["gone", "kept"]);
         for name in ["gone", "kept"] {
             send_json(process, "/v1/metrics", &gauge(name, service, length));
-            let (name, pause) = (format!("{name}-{service}"), Duration::ZERO);
+            let name = format!("{name}-{service}");
+            let pause = Duration::ZERO;
             let plan = LoadPlan { name, senders: 1, records_per_request: 3, requests_max: 1, pause };
             Senders::start_spans(process.otlp_http, &plan, &History::default()).join();
         }
@@ -252,7 +268,7 @@ fn deletes_hold_on_all_collectors_and_leave_the_shards() {
 
 #[test]
 fn totals_that_another_collector_has_deleted_are_not_written_again() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let [a, running, stopped] = ["a", "running", "stopped"].map(|name| fleet.start(name));
     let total = |service: &str| value(&a, None, &format!("sum(log_records_total{{service=\"{service}\"}})"));
     let send = |process: &OutriggerProcess, service: &str| {
@@ -261,20 +277,24 @@ fn totals_that_another_collector_has_deleted_are_not_written_again() {
         send_json(process, "/v1/logs", &request);
     };
     for process in [&running, &stopped] {
-        ["gone", "kept"].into_iter().for_each(|service| send(process, service));
+        for service in ["gone", "kept"] {
+            send(process, service);
+        }
     }
     stopped_cleanly(stopped);
     eventually(&a, "counted the records", || total("gone") == "2");
     send(&running, "gone");
     assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "{service=\"gone\"}" }))["deleted"], 2);
     let restarted = fleet.start("stopped");
-    [&running, &restarted].into_iter().for_each(|process| send(process, "kept"));
+    for process in [&running, &restarted] {
+        send(process, "kept");
+    }
     eventually(&a, "later totals, without the deleted ones", || total("kept") == "4" && total("gone").is_empty());
 }
 
 #[test]
 fn on_one_server_deleted_rows_are_removed() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let a = fleet.start("a");
     send_logs(&a, &["secret", "kept"]);
     send_json(&a, "/v1/metrics", &gauge("secret", "shop", 1));
@@ -295,11 +315,14 @@ fn on_one_server_deleted_rows_are_removed() {
 
 #[test]
 fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
-    let fleet = Fleet::of_one_server();
-    let (mut a, b, mut sent) = (fleet.start("a"), fleet.start("b"), 0);
+    let fleet = Fleet::for_one_server();
+    let mut a = fleet.start("a");
+    let b = fleet.start("b");
+    let mut sent = 0;
     let mut send = |process: &OutriggerProcess| {
         sent += 1;
-        let (start, end) = ((now_ns() - 1_000_000).to_string(), now_ns().to_string());
+        let start = (now_ns() - 1_000_000).to_string();
+        let end = now_ns().to_string();
         let point = json!({ "asInt": "1", "startTimeUnixNano": start, "timeUnixNano": end });
         let sum = json!({ "aggregationTemporality": 1, "isMonotonic": true, "dataPoints": [point] });
         let scopes = json!([{ "metrics": [{ "name": "orders", "sum": sum }] }]);
@@ -340,16 +363,18 @@ fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
 fn calls_count_once_when_their_spans_go_to_different_collectors() {
     // The first collector waits for more spans than one parameter holds.
     const TRACES: u128 = 1_500;
-    let fleet = Fleet::of_three_shards();
-    let (a, b, start) = (fleet.start("a"), fleet.start("b"), now_ns());
+    let fleet = Fleet::for_three_shards();
+    let a = fleet.start("a");
+    let b = fleet.start("b");
+    let start = now_ns();
     let send = |process: &OutriggerProcess, service: &str, kind: SpanKind, [id, parent, link]: [u8; 3]| {
         let span = |trace: u128| {
             let (key, text) =
                 if kind.number() > 3 { ("messaging.system", "kafka") } else { ("server.address", "10.0.0.7") };
             // A consumer with a link has a trace of its own, mostly on another shard.
-            let [own, linked] = [trace + u128::from(link) * TRACES, trace].map(|trace| format!("{trace:032x}"));
+            let [this_trace, linked] = [trace + u128::from(link) * TRACES, trace].map(|trace| format!("{trace:032x}"));
             json!({
-                "traceId": own, "spanId": format!("{id:016x}"), "parentSpanId": format!("{parent:016x}"), "name": "work",
+                "traceId": this_trace, "spanId": format!("{id:016x}"), "parentSpanId": format!("{parent:016x}"), "name": "work",
                 "kind": kind.number(), "startTimeUnixNano": start.to_string(),
                 "endTimeUnixNano": (start + 125_000_000 * u128::from(id)).to_string(),
                 "attributes": [{ "key": key, "value": { "stringValue": text } }],
@@ -380,8 +405,9 @@ fn calls_count_once_when_their_spans_go_to_different_collectors() {
             edges.map(|(client, server, count)| json!([client, server, (count * TRACES).to_string()]).to_string());
         testkit::eventually("each call is counted once", || {
             let result = ask(&b, &format!("/api/v1/query?query={query}"))["data"]["result"].take();
-            let edge =
-                |one: &Value| json!([one["metric"]["client"], one["metric"]["server"], one["value"][1]]).to_string();
+            let edge = |value: &Value| {
+                json!([value["metric"]["client"], value["metric"]["server"], value["value"][1]]).to_string()
+            };
             let mut got = Vec::from_iter(result.as_array().unwrap().iter().map(edge));
             got.sort();
             if got == want { Ok(()) } else { Err(got.join(" ")) }

@@ -9,7 +9,7 @@ use model::{CollectorId, Filter, Record, RecordPosition, Signal, TimeRange, Time
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-use query_testkit::{NOW, Standing, TENANT, exact, new_logs, record, record_with, unlimited_guard};
+use query_testkit::{NOW, StoppedClock, TENANT, exact, new_logs, record, record_with, unlimited_guard};
 use record_store::{RecordStore, RetentionRule, RetentionRules, Snapshot};
 use service::SystemClock;
 use std::cmp::Reverse;
@@ -24,15 +24,17 @@ use tokio::runtime::Runtime;
 /// The generated records are of 1970.
 pub(super) const KEEP: Duration = Duration::from_secs(130 * 365 * 86_400);
 
-pub(super) fn client_of(cluster: &ClickHouse) -> Client {
-    let (url, database, user) = (cluster.nodes[0].url(), "outrigger".to_owned(), "default".to_owned());
+pub(super) fn cluster_client(cluster: &ClickHouse) -> Client {
+    let url = cluster.nodes[0].url();
+    let database = "outrigger".to_owned();
+    let user = "default".to_owned();
     Client::new(ClientSettings { url, database, user, password_file: None, ca_file: None, query_memory_bytes: 1 << 30 })
         .unwrap()
 }
 
 /// A store whose clock stands still. Otherwise a slow refresh would mark the next results as incomplete. Needs a runtime.
-pub(super) fn store_of(client: &Client) -> ClickHouseStore {
-    ClickHouseStore::new(client.clone(), Arc::new(Standing))
+pub(super) fn open_store(client: &Client) -> ClickHouseStore {
+    ClickHouseStore::new(client.clone(), Arc::new(StoppedClock))
 }
 
 /// Three shards with a writer and a reader.
@@ -50,7 +52,8 @@ impl Shards {
     fn start() -> Shards {
         let dir = tempfile::tempdir().unwrap();
         let cluster = three_shards(dir.path());
-        let (runtime, client) = (Runtime::new().unwrap(), client_of(&cluster));
+        let runtime = Runtime::new().unwrap();
+        let client = cluster_client(&cluster);
         Shards { cluster, runtime, client, records: Vec::new(), position: 0, _dir: dir }
     }
 
@@ -64,9 +67,12 @@ impl Shards {
                 RecordPosition { time, sequence: self.position << 20 | ordinal, collector: CollectorId(collector) };
             record.observed = time;
         }
-        let (mut insert, rules) = (Insert::new(Signal::Logs, CollectorId(collector)), RetentionRules::uniform(KEEP));
+        let mut insert = Insert::new(Signal::Logs, CollectorId(collector));
+        let rules = RetentionRules::uniform(KEEP);
         let (resolved, _) = new_logs(self.position, &records, None).resolve(Signal::Logs);
-        let (name, retention, known) = (tenant.parse().unwrap(), rules.of_name(None), &mut KnownStreams::default());
+        let name = tenant.parse().unwrap();
+        let retention = rules.for_name(None);
+        let known = &mut KnownStreams::default();
         // The records of every other request take the way of a move.
         match self.position % 2 {
             0 => insert.add_stored(&name, &records, &retention, known),
@@ -85,7 +91,7 @@ impl Shards {
     fn snapshot(&self) -> Snapshot {
         let id_of = |name: &TenantName| Some(if name.as_str() == "shop" { TENANT } else { TenantId(99) });
         let external = self.runtime.block_on(async {
-            let store = store_of(&self.client);
+            let store = open_store(&self.client);
             store.refresh(&id_of).await.map(|()| store)
         });
         let store = RecordStore::new(Signal::Logs);
@@ -96,7 +102,7 @@ impl Shards {
     /// Returns how many records match, and how many were fetched.
     #[track_caller]
     fn check(&self, snapshot: &Snapshot, filter: &Filter) -> (usize, u64) {
-        let result = search(snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
+        let result = search(snapshot, &search_request(filter.clone()), &unlimited_guard()).unwrap();
         let want = Vec::from_iter(self.records.iter().filter(|record| naive::matches(filter, record)));
         assert_eq!(result.cut_short, None, "{filter:?}");
         let lacking = want.iter().find(|record| result.records.iter().all(|found| found.position != record.position));
@@ -108,7 +114,8 @@ impl Shards {
     /// Compares the counts by time and level, and returns how many rows were fetched for them.
     #[track_caller]
     fn check_counts(&self, snapshot: &Snapshot, filter: &Filter) -> u64 {
-        let (first, last) = (self.records.last().unwrap().position.time, self.records[0].position.time);
+        let first = self.records.last().unwrap().position.time;
+        let last = self.records[0].position.time;
         let bucket = TimeStep::utc(Duration::from_secs((last.0 - first.0).unsigned_abs() / 7_000_000_000 + 1));
         let range = TimeRange { start: first, end: Timestamp(last.0.saturating_add(1)) };
         let guard = unlimited_guard();
@@ -117,22 +124,25 @@ impl Shards {
         for record in
             self.records.iter().filter(|record| record.position.time < range.end && naive::matches(filter, record))
         {
-            *want.entry((bucket.start_of(record.position.time), record.severity.level())).or_default() += 1;
+            *want.entry((bucket.start(record.position.time), record.severity.level())).or_default() += 1;
         }
-        let counts =
-            result.buckets.iter().flat_map(|one| one.levels().map(|(level, count)| ((one.start, level), count)));
+        let counts = result
+            .buckets
+            .iter()
+            .flat_map(|bucket| bucket.levels().map(|(level, count)| ((bucket.start, level), count)));
         assert_eq!((result.cut_short, counts.filter(|(_, count)| *count > 0).collect()), (None, want), "{filter:?}");
         guard.fetches().rows
     }
 }
 
-fn request_of(filter: Filter) -> SearchRequest {
+fn search_request(filter: Filter) -> SearchRequest {
     SearchRequest { filter, range: TimeRange::ALL, limit: 10_000, before: None, after_sequence: None }
 }
 
 #[test]
 fn every_example_of_the_search_reference_holds() {
-    let (mut shards, examples) = (Shards::start(), search_examples());
+    let mut shards = Shards::start();
+    let examples = search_examples();
     shards.store(
         "shop",
         1,
@@ -147,9 +157,12 @@ fn every_example_of_the_search_reference_holds() {
 
 #[test]
 fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
-    let (mut shards, map) = (Shards::start(), ("code", Value::Map(vec![("x".into(), Value::Int(1))])));
+    let mut shards = Shards::start();
+    let map = ("code", Value::Map(vec![("x".into(), Value::Int(1))]));
     let mut records = [record_with(&[("code", Value::Int(5)), map.clone()]), record_with(&[map])];
-    records.iter_mut().for_each(|record| record.position.time = NOW);
+    for record in records.iter_mut() {
+        record.position.time = NOW;
+    }
     shards.store("shop", 1, records.into());
     shards.check_counts(&shards.snapshot(), &search_lang::parse("code.x>0", NOW).unwrap());
 }
@@ -168,7 +181,11 @@ fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
     let mut shards = Shards::start();
     shards.store("shop", 1, vec![record("paid")]);
     let delete = || shards.snapshot().delete_external(&[(CollectorId(9), vec![1])].into(), TimeRange::ALL);
-    let on_all = |sql: &str| shards.cluster.nodes.iter().for_each(|node| drop(node.sql(sql).unwrap()));
+    let on_all = |sql: &str| {
+        for node in shards.cluster.nodes.iter() {
+            node.sql(sql).unwrap();
+        }
+    };
     delete().unwrap();
     // With these, the list is as long as a query memory of 1 GiB allows.
     on_all(
@@ -182,18 +199,26 @@ fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
 
 #[test]
 fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
-    let (shards, tenant) = (Shards::start(), "shop".parse().unwrap());
+    let shards = Shards::start();
+    let tenant = "shop".parse().unwrap();
     let of_errors = RetentionRule { levels: vec![Some(model::Level::Error)], keep: KEEP, ..RetentionRule::default() };
     let rules = RetentionRules { rules: [of_errors].into(), ..RetentionRules::uniform(Duration::from_secs(1)) };
-    let (mut insert, mut span) = (Insert::new(Signal::Spans, CollectorId(1)), record("GET /"));
+    let mut insert = Insert::new(Signal::Spans, CollectorId(1));
+    let mut span = record("GET /");
     insert.outlasted = crate::ways_in::now();
     span.position.time = insert.outlasted.saturating_sub(Duration::from_secs(60));
-    let (kind, status) = (model::SpanKind::Server, model::SpanStatus::Ok);
+    let kind = model::SpanKind::Server;
+    let status = model::SpanStatus::Ok;
     span.span = Some(model::Span { duration_nanos: 1, parent_span_id: None, kind, status, added: Default::default() });
     shards.runtime.block_on(async {
         for sequence in 0..2 {
             span.position.sequence = sequence;
-            insert.add_stored(&tenant, std::slice::from_ref(&span), &rules.of_name(None), &mut KnownStreams::default());
+            insert.add_stored(
+                &tenant,
+                std::slice::from_ref(&span),
+                &rules.for_name(None),
+                &mut KnownStreams::default(),
+            );
             insert.send(&shards.client, Run(1)).await.unwrap();
             insert.clear_rows();
         }
@@ -206,11 +231,14 @@ fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
 fn random_filters_find_what_the_reference_finds() {
     let mut shards = Shards::start();
     let config = random_cases::cases(u32::try_from(rounds(150, 1_000)).unwrap());
-    let (cases, mut runner) = (config.cases, TestRunner::new(config));
+    let cases = config.cases;
+    let mut runner = TestRunner::new(config);
     for (tenant, collector) in [("shop", 1), ("other", 1), ("shop", 2), ("shop", 3), ("shop", 1)] {
         shards.store(tenant, collector, vec(generate::log_record(), 75).new_tree(&mut runner).unwrap().current());
     }
-    let (snapshot, filters, mut narrowed) = (shards.snapshot(), generate::filter(), 0);
+    let snapshot = shards.snapshot();
+    let filters = generate::filter();
+    let mut narrowed = 0;
     for _ in 0..cases {
         let filter = filters.new_tree(&mut runner).unwrap().current();
         let (matched, fetched) = shards.check(&snapshot, &filter);
@@ -293,7 +321,8 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
             "{query} has {matched} matches, and fetched {fetched} records"
         );
     }
-    let (mut request, mut paged) = (SearchRequest { limit: 700, ..request_of(Filter::All) }, Vec::new());
+    let mut request = SearchRequest { limit: 700, ..search_request(Filter::All) };
+    let mut paged = Vec::new();
     // So little memory that pages end early and are fetched again.
     let small =
         || QueryGuard::new(Arc::new(SystemClock::new()), Duration::MAX, Arc::default(), MemoryBudget::new(3 << 20));
@@ -310,7 +339,7 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     let lost: BTreeSet<u64> = lost.lines().map(|line| line.parse().unwrap()).collect();
     assert!((1_500..2_500).contains(&lost.len()), "the shard has {} of 6,000 records", lost.len());
     shards.cluster.nodes[2].kill();
-    let partial = search(&shards.snapshot(), &request_of(Filter::All), &unlimited_guard()).unwrap();
+    let partial = search(&shards.snapshot(), &search_request(Filter::All), &unlimited_guard()).unwrap();
     assert_eq!(partial.cut_short, Some(CutShort::Unreachable));
     paged.retain(|position| !lost.contains(&position.sequence));
     assert_eq!(partial.records.len(), paged.len());

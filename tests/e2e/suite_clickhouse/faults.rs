@@ -1,12 +1,12 @@
 //! Collectors and shards are killed and cut off under load.
 
-use super::{Fleet, name_of, plan_of, start_servers, three_shards};
+use super::{Fleet, build_plan, process_name, start_servers, three_shards};
 use crate::calls::missing;
 use crate::endings::{start_ready, stopped_cleanly};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
-use testkit::api_client::{Found, search_all};
+use testkit::api_client::{SearchHits, search_all};
 use testkit::clickhouse::ClickHouse;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
@@ -82,7 +82,7 @@ impl Deployment {
     }
 
     /// Searches at a collector. No record may be doubled or altered, and a result that lacks one that is due must say so.
-    fn search(&mut self, collector: usize) -> Found {
+    fn search(&mut self, collector: usize) -> SearchHits {
         self.earlier.push_back((Instant::now(), self.history.so_far()));
         while self.earlier.get(1).is_some_and(|(time, _)| time.elapsed() > OVERDUE) {
             self.earlier.pop_front();
@@ -132,7 +132,7 @@ fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
     let wires = [0, 1].map(|node| Wire::to(cluster.nodes[node].http).unwrap());
     let plans = [0, 1].map(|number| ProcessPlan {
         otlp_http: Some(reserve_address().unwrap()),
-        ..plan_of(dir.path(), &format!("collector-{number}"), wires[number].address)
+        ..build_plan(dir.path(), &format!("collector-{number}"), wires[number].address)
     });
     let collectors = Vec::from_iter(plans.iter().map(start_ready));
     let history = History::default();
@@ -182,11 +182,14 @@ fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
 fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let mut clickhouse = start_servers(dir.path(), 1);
-    let mut plan = plan_of(dir.path(), "collector", clickhouse.nodes[0].http);
+    let mut plan = build_plan(dir.path(), "collector", clickhouse.nodes[0].http);
     plan.collector_yaml += "  wal: { segment_size: 1MiB, budget: 6MiB }\n";
-    let (first, mut load, mut history) = (start_ready(&plan), LogLoad::new("load", 1, start_time()), Vec::new());
+    let first = start_ready(&plan);
+    let mut load = LogLoad::new("load", 1, start_time());
+    let mut history = Vec::new();
     let mut send = |otlp: SocketAddr| {
-        let (request, headers) = (load.request(200), [("content-type", "application/x-protobuf")]);
+        let request = load.request(200);
+        let headers = [("content-type", "application/x-protobuf")];
         let response = HttpConnection::connect(otlp, DEADLINE)
             .unwrap()
             .request("POST", "/v1/logs", &headers, &request.body)
@@ -203,7 +206,7 @@ fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
     clickhouse.nodes[0].kill();
 
     let (accepted, refusal) =
-        (0..).map(|number| (number, send(first.otlp_http))).find(|(_, one)| one.status != 200).unwrap();
+        (0..).map(|number| (number, send(first.otlp_http))).find(|(_, response)| response.status != 200).unwrap();
     assert!(
         accepted > 30 && refusal.status == 503 && refusal.header("retry-after").is_some(),
         "after {accepted}: {refusal:?}"
@@ -221,20 +224,24 @@ fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
 
     clickhouse.nodes[0].run().unwrap();
     // More than the log holds, so it must be trimmed.
-    (0..2 * accepted).for_each(|_| eventually("a request is accepted", || send(second.otlp_http).status == 200));
+    for _ in 0..2 * accepted {
+        eventually("a request is accepted", || send(second.otlp_http).status == 200);
+    }
     all_kept(second.web, &history);
     stopped_cleanly(second);
 }
 
 #[test]
 fn a_collector_whose_disk_is_lost_can_be_removed_from_the_list() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let [reader, stopped, killed] = ["reader", "stopped", "killed"].map(|name| fleet.start(name));
-    let (history, name, pause) = (History::default(), "last".to_owned(), Duration::ZERO);
+    let history = History::default();
+    let name = "last".to_owned();
+    let pause = Duration::ZERO;
     let plan = LoadPlan { name, senders: 1, records_per_request: 5, requests_max: 3, pause };
     Senders::start(stopped.otlp_http, &plan, &history).join();
     stopped_cleanly(stopped);
-    let name = name_of(&killed);
+    let name = process_name(&killed);
     killed.kill().unwrap();
 
     eventually("the collector is missing", || missing(&reader) == serde_json::json!([name]));

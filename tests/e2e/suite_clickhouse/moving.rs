@@ -1,6 +1,6 @@
 //! `outrigger data move-to-clickhouse` takes the parts of a data directory there, also when it is interrupted.
 
-use super::{Fleet, plan_of};
+use super::{Fleet, build_plan};
 use crate::calls::{ask, count, eventually, gauge, post, send_json, send_logs, value};
 use crate::endings::{all_spans, start_ready, stopped_cleanly};
 use serde_json::json;
@@ -12,14 +12,16 @@ use tests::senders::{History, LoadPlan, Senders};
 
 #[test]
 fn an_interrupted_move_is_continued_and_another_collector_finds_all_once() {
-    let fleet = Fleet::of_one_server();
-    let (node, plan) = (&fleet.clickhouse.nodes[0], fleet.plan("a"));
+    let fleet = Fleet::for_one_server();
+    let node = &fleet.clickhouse.nodes[0];
+    let plan = fleet.plan("a");
     let collector_yaml = "  traces: { head_age: 1s }\n".to_owned();
     let embedded = ProcessPlan { collector_yaml, ..plan.clone() }.with_small_heads();
     let process = start_ready(&embedded);
     send_logs(&process, &["order sealed", "order deleted"]);
     send_json(&process, "/v1/metrics", &gauge("visitors", "shop", 42));
-    let (name, pause) = ("sealed".to_owned(), Duration::ZERO);
+    let name = "sealed".to_owned();
+    let pause = Duration::ZERO;
     let load = LoadPlan { name, senders: 1, records_per_request: 5, requests_max: 1, pause };
     Senders::start_spans(process.otlp_http, &load, &History::default()).join();
     let has_parts = |signal: &str| plan.data_dir.join(signal).join("parts").read_dir().is_ok_and(|all| all.count() > 0);
@@ -38,7 +40,7 @@ fn an_interrupted_move_is_continued_and_another_collector_finds_all_once() {
     assert_eq!(post(&process, "/api/v1/logs/delete", &json!({ "q": "order deleted" }))["deleted"], 1);
     process.kill().unwrap();
 
-    let mut other = start_ready(&plan_of(fleet.dir.path(), "other", node.http));
+    let mut other = start_ready(&build_plan(fleet.dir.path(), "other", node.http));
     let config = fleet.dir.path().join("move.yaml");
     std::fs::write(&config, format!("collector:\n{}", plan.collector_yaml)).unwrap();
     let run = || {

@@ -1,6 +1,6 @@
 //! What an operator meets: errors at the start, a change of store, the live tail, and queries that are given up.
 
-use super::{Fleet, create_tables, json, plan_of, start_servers};
+use super::{Fleet, build_plan, create_tables, json, start_servers};
 use crate::calls::{ask, gauge, post, send_json, value};
 use crate::dashboards::{CLICKHOUSE_ROW, evaluate, panel_queries};
 use crate::demo::run;
@@ -40,10 +40,10 @@ fn a_wrong_setting_is_explained_at_the_start() {
     let dir = tempfile::tempdir().unwrap();
     let cluster = start_servers(dir.path(), 2);
     let node = &cluster.nodes[0];
-    check_refused(&plan_of(dir.path(), "a", reserve_address().unwrap()), "check collector.clickhouse.url");
-    check_refused(&plan_of(dir.path(), "a", node.native), "is not the HTTP interface of ClickHouse");
-    check_refused(&plan_of(dir.path(), "a", node.http), "clickhouse-schema --cluster shards");
-    let with = |more: &str| with_keys(plan_of(dir.path(), "a", node.http), more);
+    check_refused(&build_plan(dir.path(), "a", reserve_address().unwrap()), "check collector.clickhouse.url");
+    check_refused(&build_plan(dir.path(), "a", node.native), "is not the HTTP interface of ClickHouse");
+    check_refused(&build_plan(dir.path(), "a", node.http), "clickhouse-schema --cluster shards");
+    let with = |more: &str| with_keys(build_plan(dir.path(), "a", node.http), more);
     check_refused(&with("user: nobody"), "has refused the user \"nobody\"");
     check_refused(&with("password_file: /no/such/file"), "cannot read collector.clickhouse.password_file");
     node.sql("CREATE DATABASE later")
@@ -58,7 +58,7 @@ fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
     let table = guide.split_once("| Grant | For |").unwrap().1.split_once("\n\n").unwrap().0;
     let grants: String =
         table.split('`').skip(1).step_by(2).map(|grant| format!("<query>GRANT {grant}</query>")).collect();
-    for start in [Fleet::of_one_server, Fleet::of_three_shards] {
+    for start in [Fleet::for_one_server, Fleet::for_three_shards] {
         let mut fleet = start();
         let user = |name: &str, grants: &str| {
             format!("<{name}><password>s3:cret</password><grants>{grants}</grants></{name}>")
@@ -76,7 +76,8 @@ fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
         let process = start_ready(&plan("granted", "s3:cret"));
         send(&process, "order placed");
         send_json(&process, "/v1/metrics", &gauge("visitors", "shop", 42));
-        let (name, pause) = ("calls".to_owned(), std::time::Duration::ZERO);
+        let name = "calls".to_owned();
+        let pause = std::time::Duration::ZERO;
         let load = LoadPlan { name, senders: 1, records_per_request: 5, requests_max: 1, pause };
         Senders::start_spans(process.otlp_http, &load, &History::default()).join();
         post(&process, "/api/v1/views", &serde_json::json!({ "name": "orders", "path": "/ui/logs" }));
@@ -90,11 +91,11 @@ fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
 
 #[test]
 fn replicas_that_would_double_or_miss_records_are_refused() {
-    let mut fleet = Fleet::of_one_server();
-    let [own, other] = [fleet.clickhouse.nodes[0].native, reserve_address().unwrap()].map(replica);
-    let pair = format!("<shard><internal_replication>true</internal_replication>{own}{other}</shard>");
+    let mut fleet = Fleet::for_one_server();
+    let [reachable, other] = [fleet.clickhouse.nodes[0].native, reserve_address().unwrap()].map(replica);
+    let pair = format!("<shard><internal_replication>true</internal_replication>{reachable}{other}</shard>");
     let cases = [
-        ("twice", format!("<shard>{own}{other}</shard>"), "set internal_replication to true"),
+        ("twice", format!("<shard>{reachable}{other}</shard>"), "set internal_replication to true"),
         ("uneven", format!("{pair}<shard>{other}</shard>"), "the same number of replicas"),
         ("plain", pair, "clickhouse-schema --replicated"),
     ];
@@ -109,7 +110,7 @@ fn replicas_that_would_double_or_miss_records_are_refused() {
 
 #[test]
 fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
-    let [mut front, mut shard] = [Fleet::of_one_server(), Fleet::of_one_server()];
+    let [mut front, mut shard] = [Fleet::for_one_server(), Fleet::for_one_server()];
     let cluster = format!(
         "<remote_servers><far><shard>{}</shard></far></remote_servers>",
         replica(shard.clickhouse.nodes[0].native)
@@ -133,7 +134,7 @@ fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
 fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     let dir = tempfile::tempdir().unwrap();
     let clickhouse = start_servers(dir.path(), 1);
-    let [plan, other] = ["first", "other"].map(|name| plan_of(dir.path(), name, clickhouse.nodes[0].http));
+    let [plan, other] = ["first", "other"].map(|name| build_plan(dir.path(), name, clickhouse.nodes[0].http));
     let embedded = ProcessPlan { collector_yaml: String::new(), ..plan.clone() };
     let process = start_ready(&embedded.clone().with_small_heads());
     send(&process, "order sealed");
@@ -163,7 +164,9 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
     panels.retain(|query| query.row == CLICKHOUSE_ROW);
     assert_eq!(panels.len(), 4);
-    panels.iter().for_each(|query| drop(evaluate(&Prometheus::at(first.web, Some("_self")), query)));
+    for query in panels.iter() {
+        drop(evaluate(&Prometheus::at(first.web, Some("_self")), query));
+    }
     [first, other].into_iter().for_each(stopped_cleanly);
     check_refused(&embedded, "set collector.clickhouse.url");
 }
@@ -172,7 +175,8 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
 fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
     let dir = tempfile::tempdir().unwrap();
     let clickhouse = start_servers(dir.path(), 1);
-    let (node, mut plan) = (&clickhouse.nodes[0], plan_of(dir.path(), "collector", clickhouse.nodes[0].http));
+    let node = &clickhouse.nodes[0];
+    let mut plan = build_plan(dir.path(), "collector", clickhouse.nodes[0].http);
     plan.collector_yaml += "  query: { timeout: 5m }\n";
     let process = start_ready(&plan);
     send(&process, "order placed");
@@ -191,11 +195,15 @@ fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
 
 #[test]
 fn the_tables_and_the_position_file_of_version_1_are_read() {
-    let (dir, sample) = (tempfile::tempdir().unwrap(), repository().join("tests/formats/clickhouse-1"));
+    let dir = tempfile::tempdir().unwrap();
+    let sample = repository().join("tests/formats/clickhouse-1");
     let clickhouse = start_servers(dir.path(), 1);
-    let (node, tables) = (&clickhouse.nodes[0], fs::read_to_string(sample.join("tables.sql")).unwrap());
-    tables.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
-    let process = start_ready(&plan_of(dir.path(), "reader", node.http));
+    let node = &clickhouse.nodes[0];
+    let tables = fs::read_to_string(sample.join("tables.sql")).unwrap();
+    for sql in tables.split_terminator(";\n") {
+        node.sql(sql).unwrap();
+    }
+    let process = start_ready(&build_plan(dir.path(), "reader", node.http));
     for (signal, query, body) in [("logs", "결제 code=402", "결제 declined"), ("spans", "duration>200ms", "POST /pay")]
     {
         let query = percent_encoded(&format!("{query} service=shop trace_id=0af7651916cd43dd8448eb211c80319c"));
@@ -214,7 +222,7 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
     stopped_cleanly(process);
 
     // The position is beyond the end of an empty log.
-    let plan = plan_of(dir.path(), "restored", node.http);
+    let plan = build_plan(dir.path(), "restored", node.http);
     fs::create_dir_all(plan.data_dir.join("clickhouse")).unwrap();
     fs::copy(sample.join("position"), plan.data_dir.join("clickhouse/logs")).unwrap();
     check_refused(&plan, "has this collector's records up to position 3,");
@@ -222,8 +230,9 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
 
 #[test]
 fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector() {
-    let fleet = Fleet::of_one_server();
-    let (plan, backup) = (fleet.plan("a"), fleet.dir.path().join("backup"));
+    let fleet = Fleet::for_one_server();
+    let plan = fleet.plan("a");
+    let backup = fleet.dir.path().join("backup");
     let store = |line: &str| {
         let process = start_ready(&plan);
         send(&process, line);

@@ -4,7 +4,7 @@
 //! All series are stored. A soak runs all evaluations, and the short form every eighth.
 
 use super::Fleet;
-use super::contract::{KEEP, client_of, store_of};
+use super::contract::{KEEP, cluster_client, open_store};
 use basics::{GIB, MemoryBudget, OsDisk, TenantId, TenantName, Timestamp};
 use clickhouse_store::{KnownSeries, Run, SampleInsert};
 use metric_store::{MetricStore, StoredSamples};
@@ -40,8 +40,9 @@ fn milliseconds(text: &str) -> i64 {
     text.strip_prefix('-').map_or_else(|| positive(text), |text| -positive(text))
 }
 
-fn cases_of(script: &str) -> Vec<Case> {
-    let (mut all, mut interval) = (vec![Case::default()], None);
+fn parse_cases(script: &str) -> Vec<Case> {
+    let mut all = vec![Case::default()];
+    let mut interval = None;
     for line in script.lines().map(str::trim) {
         let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
         if word == "clear" {
@@ -53,7 +54,9 @@ fn cases_of(script: &str) -> Vec<Case> {
             all.last_mut().unwrap().evaluations.push(rest.to_owned());
         } else if line.is_empty() || line.starts_with('#') {
             interval = None;
-        } else if let Some(interval) = interval.filter(|_| !line.contains("@st ")) {
+        } else if let Some(interval) = interval
+            && !line.contains("@st ")
+        {
             let (labels, items) = notation::labels(line).unwrap();
             all.last_mut().unwrap().series.push((labels, interval, notation::items(items).unwrap()));
         }
@@ -97,21 +100,25 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     let mut paths = Vec::from_iter(Path::new(&folder).read_dir().unwrap().map(|entry| entry.unwrap().path()));
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
     paths.sort();
-    let cases = Vec::from_iter(paths.iter().flat_map(|path| cases_of(&std::fs::read_to_string(path).unwrap())));
-    let (fleet, runtime) = (Fleet::of_three_shards(), tokio::runtime::Runtime::new().unwrap());
+    let cases = Vec::from_iter(paths.iter().flat_map(|path| parse_cases(&std::fs::read_to_string(path).unwrap())));
+    let fleet = Fleet::for_three_shards();
+    let runtime = tokio::runtime::Runtime::new().unwrap();
     let [embedded, writer, reader] = ["embedded", "writer", "reader"].map(|name| {
         MetricStore::open(Arc::new(OsDisk), &fleet.dir.path().join(name), Default::default(), &MemoryBudget::new(GIB))
             .unwrap()
     });
-    let client = client_of(&fleet.clickhouse);
-    let shards = runtime.block_on(async { store_of(&client) });
+    let client = cluster_client(&fleet.clickhouse);
+    let shards = runtime.block_on(async { open_store(&client) });
     writer.continue_in(Arc::new(shards.clone()), CollectorId(1), StoredSamples::default());
     reader.continue_in(Arc::new(shards.clone()), CollectorId(2), StoredSamples::default());
     for (number, case) in (0..).zip(&cases) {
-        [&embedded, &writer].into_iter().for_each(|store| write(store, TenantId(number), case));
+        for store in [&embedded, &writer] {
+            write(store, TenantId(number), case);
+        }
     }
     let batch = writer.take_batch(Timestamp(0)).unwrap();
-    let (mut insert, mut known) = (SampleInsert::new(CollectorId(1), batch.sequence), KnownSeries::default());
+    let mut insert = SampleInsert::new(CollectorId(1), batch.sequence);
+    let mut known = KnownSeries::default();
     batch.read(0, &mut |tenant, labels, samples| {
         insert.add((&format!("t{}", tenant.0).parse().unwrap(), KEEP), labels, samples, &mut known);
         true
@@ -121,18 +128,19 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
         insert.commit(Run(1)).publish(&client).await.unwrap();
     });
 
-    let (mut differences, mut with_series) = (Vec::new(), 0);
+    let mut differences = Vec::new();
+    let mut with_series = 0;
     let stride = rounds(8, 1);
     let mut evaluation_count = 0;
     runtime.block_on(shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId))).unwrap();
     for (tenant, case) in (0..).map(TenantId).zip(&cases) {
-        let [own, other] = [&embedded, &reader].map(|store| store.snapshot(tenant));
+        let [expected, other] = [&embedded, &reader].map(|store| store.snapshot(tenant));
         for line in &case.evaluations {
             evaluation_count += 1;
             if evaluation_count % stride != 0 {
                 continue;
             }
-            let [want, got] = [&own, &other].map(|snapshot| evaluate(snapshot, line));
+            let [want, got] = [&expected, &other].map(|snapshot| evaluate(snapshot, line));
             with_series += usize::from(got.contains("labels"));
             differences.extend((want != got).then(|| format!("{line}: {got:.300} instead of {want:.300}")));
         }

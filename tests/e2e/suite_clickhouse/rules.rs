@@ -1,6 +1,6 @@
 //! One collector evaluates rules for all, and what is saved at one holds on all.
 
-use super::{Fleet, name_of};
+use super::{Fleet, process_name};
 use crate::calls::{ask, eventually, gauge, post, send_json};
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::rules::webhook;
@@ -22,7 +22,8 @@ fn firing(process: &OutriggerProcess) -> usize {
 fn start_with_webhook(fleet: &Fleet, name: &str) -> (OutriggerProcess, Receiver<Value>) {
     let rules = fleet.dir.path().join(format!("rules-of-{name}.yml"));
     fs::write(&rules, RULES).unwrap();
-    let ((hook, heard), mut plan) = (webhook(0), fleet.plan(name));
+    let (hook, heard) = webhook(0);
+    let mut plan = fleet.plan(name);
     let settings = json!({ "files": [rules], "webhooks": [format!("http://{hook}/")] });
     plan.collector_yaml.push_str(&format!("  rules: {settings}\n"));
     (start_ready(&plan), heard)
@@ -37,7 +38,7 @@ fn notified(webhook: &Receiver<Value>) -> Vec<String> {
 
 #[test]
 fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences() {
-    let fleet = Fleet::of_three_shards();
+    let fleet = Fleet::for_three_shards();
     let (a, from_a) = start_with_webhook(&fleet, "a");
     eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
     let [(b, from_b), (c, from_c)] = ["b", "c"].map(|name| start_with_webhook(&fleet, name));
@@ -46,7 +47,9 @@ fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silenc
     eventually(&a, "shown the silence", || ask(&a, "/api/v1/silences")["silences"][0]["reason"] == "known");
     let set_length = |service, length| send_json(&c, "/v1/metrics", &gauge("queue.length", service, length));
     // The silenced alert fires no later than the other.
-    ["silenced", "early"].into_iter().for_each(|service| set_length(service, 17));
+    for service in ["silenced", "early"] {
+        set_length(service, 17);
+    }
     let mut told = Vec::new();
     eventually(&a, "notified", || {
         told.extend(notified(&from_a));
@@ -63,7 +66,9 @@ fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silenc
     set_length("late", 17);
     let mut told = [Vec::new(), Vec::new()];
     let mut has_heard = |wanted: &str| {
-        told.iter_mut().zip([&from_b, &from_c]).for_each(|(told, webhook)| told.extend(notified(webhook)));
+        for (told, webhook) in told.iter_mut().zip([&from_b, &from_c]) {
+            told.extend(notified(webhook));
+        }
         told.concat().iter().any(|told| told == wanted)
     };
     eventually(&b, "notified of the new alert", || has_heard("firing late"));
@@ -73,13 +78,13 @@ fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silenc
     eventually(&b, "notified of its end", || has_heard("resolved late"));
     assert!(told.iter().any(Vec::is_empty), "both collectors have notified: {told:?}");
     // As after a restart, the alert that fired before may be sent again.
-    let news: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
-    assert_eq!(news, ["firing late", "resolved late"]);
+    let updates: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
+    assert_eq!(updates, ["firing late", "resolved late"]);
 }
 
 #[test]
 fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let (a, from_a) = start_with_webhook(&fleet, "a");
     eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
     let (b, from_b) = start_with_webhook(&fleet, "b");
@@ -103,8 +108,9 @@ fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
 
 #[test]
 fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
-    let fleet = Fleet::of_one_server();
-    let (a, b) = (fleet.start("a"), fleet.start("b"));
+    let fleet = Fleet::for_one_server();
+    let a = fleet.start("a");
+    let b = fleet.start("b");
     post(&a, "/api/v1/views", &json!({ "name": "first", "path": "/ui/logs?q=first" }));
     post(&b, "/api/v1/views", &json!({ "name": "second", "path": "/ui/logs?q=second" }));
     let matchers = json!([{ "name": "alertname", "value": "Fails" }]);
@@ -122,7 +128,7 @@ fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
 
 #[test]
 fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ() {
-    let fleet = Fleet::of_one_server();
+    let fleet = Fleet::for_one_server();
     let always = "groups: [{ name: shop, interval: 1s, rules: [{ alert: Always, expr: 'vector(1)' }] }]";
     let start_with = |name: &str, rules: &str| {
         let mut plan = fleet.plan(name);
@@ -137,7 +143,7 @@ fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ() {
     let a = start_with("a", always);
     eventually(&a, "shown its deliveries", || opened_alert(&a)["deliveries"] == json!([]));
     let b = start_with("b", &always.replace("Always", "Never"));
-    eventually(&b, "named the sender", || opened_alert(&b)["sent_by"] == name_of(&a));
+    eventually(&b, "named the sender", || opened_alert(&b)["sent_by"] == process_name(&a));
     assert!(opened_alert(&b)["deliveries"].is_null() && opened_alert(&a)["sent_by"].is_null());
     let problems = |process| ask(process, "/api/v1/alerting")["problems"].to_string();
     eventually(&b, "warned", || {

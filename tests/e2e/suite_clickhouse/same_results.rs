@@ -1,6 +1,6 @@
 //! The demo's telemetry gives the same responses from three shards as from the embedded store.
 
-use super::{json, plan_of, three_shards};
+use super::{build_plan, json, three_shards};
 use crate::calls::{gauge, now_ns, resource, send_json, value};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
@@ -70,31 +70,39 @@ fn comparable(mut value: Value) -> Value {
         Value::Object(fields) => {
             fields.retain(|key, _| !OF_THE_STORE.contains(&key.as_str()));
             // The example of a statement is one of its slowest calls, and which one depends on the order of reading.
-            if let (true, Some(id)) = (fields.contains_key("is_n_plus_one"), fields.get_mut("trace_id")) {
+            if fields.contains_key("is_n_plus_one")
+                && let Some(id) = fields.get_mut("trace_id")
+            {
                 *id = id.is_string().into();
                 fields.remove("trace_time");
             }
-            fields.values_mut().for_each(|field| *field = comparable(field.take()));
+            for field in fields.values_mut() {
+                *field = comparable(field.take());
+            }
         }
-        Value::Array(items) => items.iter_mut().for_each(|item| *item = comparable(item.take())),
+        Value::Array(items) => {
+            for item in items.iter_mut() {
+                *item = comparable(item.take());
+            }
+        }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
     value
 }
 
 /// The first place where two responses differ.
-fn difference(one: &Value, other: &Value, path: &str) -> Option<String> {
-    let within = match (one, other) {
-        (Value::Object(one), Value::Object(_)) => {
-            one.iter().find_map(|(key, own)| difference(own, &other[key], &format!("{path}.{key}")))
+fn difference(value: &Value, other: &Value, path: &str) -> Option<String> {
+    let within = match (value, other) {
+        (Value::Object(object), Value::Object(_)) => {
+            object.iter().find_map(|(key, own_value)| difference(own_value, &other[key], &format!("{path}.{key}")))
         }
-        (Value::Array(one), Value::Array(_)) => {
-            (0..).zip(one).find_map(|(at, own)| difference(own, &other[at], &format!("{path}[{at}]")))
+        (Value::Array(array), Value::Array(_)) => {
+            (0..).zip(array).find_map(|(at, own_value)| difference(own_value, &other[at], &format!("{path}[{at}]")))
         }
         _ => None,
     };
     within.or_else(|| {
-        (one != other).then(|| format!("{path}: {:.300} against {:.300}", one.to_string(), other.to_string()))
+        (value != other).then(|| format!("{path}: {:.300} against {:.300}", value.to_string(), other.to_string()))
     })
 }
 
@@ -104,7 +112,7 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     let cluster = three_shards(dir.path());
     let slow = "  query: { timeout: 5m }\n";
     let [writer, reader] = [("writer", 0), ("reader", 1)].map(|(name, node)| {
-        let mut plan = plan_of(dir.path(), name, cluster.nodes[node].http);
+        let mut plan = build_plan(dir.path(), name, cluster.nodes[node].http);
         plan.collector_yaml += slow;
         start_ready(&plan)
     });
@@ -121,14 +129,19 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
                 .take()
         };
         eventually(&format!("the other collector has all {signal}"), || {
-            let (own, other) = (count(embedded.web), count(reader.web));
-            if own == other && own.is_array() { Ok(()) } else { Err(format!("{other} of {own}")) }
+            let expected = count(embedded.web);
+            let other = count(reader.web);
+            if expected == other && expected.is_array() { Ok(()) } else { Err(format!("{other} of {expected}")) }
         });
     }
     let stored_samples = |web| {
         let accounts = json(web, "/api/v1/ingest")["accounts"].take();
-        let is_wanted = |account: &&Value| account["tenant"] == "default" && account["signal"] == "metrics";
-        accounts.as_array().unwrap().iter().find(is_wanted).map(|account| account["stored"].clone())
+        accounts
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|account| account["tenant"] == "default" && account["signal"] == "metrics")
+            .map(|account| account["stored"].clone())
     };
     eventually("the writer has all metrics", || stored_samples(embedded.web) == stored_samples(writer.web));
     // Samples are committed in order, so the reader has them all once it shows a later one. That one adds no value of `job`.
@@ -138,9 +151,9 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
 
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
         let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
-        let [own, other] = [&embedded, &reader].map(|process| comparable(json(process.web, &target)));
-        assert!(own.to_string().len() > 60, "{path}{query} finds too little: {own}");
-        difference(&own, &other, &format!("{path}{query}"))
+        let [expected, other] = [&embedded, &reader].map(|process| comparable(json(process.web, &target)));
+        assert!(expected.to_string().len() > 60, "{path}{query} finds too little: {expected}");
+        difference(&expected, &other, &format!("{path}{query}"))
     });
     assert_eq!(differences.collect::<Vec<_>>().join("\n"), "");
     for path in ["spans/histogram", "logs/patterns"] {
@@ -196,7 +209,7 @@ fn claims(incident: &Value) -> Vec<Value> {
 // docs/known-issues.md. The embedded store's own figures change at a seal, so the difference cannot be asserted.
 #[test]
 fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
-    let fleet = super::Fleet::of_three_shards();
+    let fleet = super::Fleet::for_three_shards();
     let start = (now().0 / 1_000_000_000 - 200).to_string();
     let embedded = replay(ProcessPlan::in_dir(fleet.dir.path()), &start);
     let shards = replay(fleet.plan("a"), &start);
@@ -222,7 +235,7 @@ fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
 #[test]
 fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
     const MINUTE: u128 = 60_000_000_000;
-    let fleet = super::Fleet::of_one_server();
+    let fleet = super::Fleet::for_one_server();
     let mut plan = fleet.plan("a");
     plan.collector_yaml += "  query: { timeout: 5m, memory: 16MiB }\n";
     let [small, embedded] = [start_ready(&plan), start(fleet.dir.path(), "")];
@@ -230,7 +243,8 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
     // 800 operations, each with three spans in each of 25 minutes.
     for service in 0..20_u128 {
         let span = |number: u128| {
-            let (id, time) = (1 + service * 3_000 + number, first + number / 120 * MINUTE + number);
+            let id = 1 + service * 3_000 + number;
+            let time = first + number / 120 * MINUTE + number;
             json!({
                 "traceId": format!("{id:032x}"), "spanId": format!("{id:016x}"), "name": format!("GET /{}", number % 40), "kind": 2,
                 "startTimeUnixNano": time.to_string(), "endTimeUnixNano": (time + (1_000_000 << (number / 40 % 3))).to_string(),
@@ -240,7 +254,9 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
         let scopes = json!([{ "spans": Vec::from_iter((0..3_000).map(span)) }]);
         let request =
             json!({ "resourceSpans": [{ "resource": resource(&format!("s{service}")), "scopeSpans": scopes }] });
-        [&small, &embedded].into_iter().for_each(|process| send_json(process, "/v1/traces", &request));
+        for process in [&small, &embedded] {
+            send_json(process, "/v1/traces", &request);
+        }
     }
     let query = |text: &str| format!("/api/v1/spans/query?q={}", percent_encoded(text));
     for process in [&small, &embedded] {
@@ -252,17 +268,17 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
     let of_customers = query("* | stats count() as spans by customer | stats count(), sum(spans), max(spans)");
     for (target, bytes_min) in [("/api/v1/services/series?interval=1m".to_owned(), 1_800_000), (of_customers, 600_000)]
     {
-        let [mut own, other] =
+        let [mut expected, other] =
             [&small, &embedded].map(|process| json(process.web, &format!("{target}{range}&explain=true")));
-        let fetched = own["explain"]["clickhouse"].take();
+        let fetched = expected["explain"]["clickhouse"].take();
         assert!(
             fetched["rows"].as_u64().unwrap() < 8_000 && fetched["bytes"].as_u64().unwrap() > bytes_min,
             "{fetched}"
         );
-        let [own, other] = [own, other].map(|mut response| {
+        let [expected, other] = [expected, other].map(|mut response| {
             response["explain"].take();
             comparable(response)
         });
-        assert_eq!(difference(&own, &other, &target), None);
+        assert_eq!(difference(&expected, &other, &target), None);
     }
 }

@@ -2,11 +2,11 @@
 #![no_main]
 
 use codecs::fuzz::DECODERS;
-use testkit::allocation::Counting;
+use testkit::allocation::CountingAllocator;
 use testkit::decoder_memory::{Decode, check_input};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let closures = DECODERS.map(|decoder| move |body: &[u8], reserve: &mut dyn FnMut(u64)| decoder.decode(body, reserve));

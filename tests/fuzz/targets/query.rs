@@ -3,7 +3,7 @@
 
 use std::cell::OnceCell;
 use std::sync::Arc;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::FaultyDisk;
 use testkit::naive;
 
@@ -13,7 +13,6 @@ thread_local! {
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     DATASET.with(|dataset| {
-        let make = || executor::fuzz::Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
-        dataset.get_or_init(make).ask(&naive::matches, input);
+        dataset.get_or_init(|| executor::fuzz::Dataset::new(Arc::new(FaultyDisk::new(0)), &to_log_batch)).ask(&naive::matches, input);
     });
 });

@@ -3,7 +3,7 @@
 use super::check_kept;
 use crate::senders::{Outcome, SentRequest};
 use serde_json::{Value, json};
-use testkit::log_load::check_of;
+use testkit::log_load::check_block;
 
 fn request(outcome: Outcome) -> SentRequest {
     SentRequest { source: "a".to_owned(), first_record: 0, record_count: 2, outcome }
@@ -11,7 +11,7 @@ fn request(outcome: Outcome) -> SentRequest {
 
 fn record(number: u64) -> Value {
     let id = format!("a-{number}");
-    json!({ "body": "x", "attributes": { "load.id": id, "load.check": check_of(&id, "x") } })
+    json!({ "body": "x", "attributes": { "load.id": id, "load.check": check_block(&id, "x") } })
 }
 
 #[track_caller]

@@ -28,7 +28,7 @@ pub type Balancer = Arc<dyn Fn(usize) -> io::Result<HttpConnection> + Send + Syn
 
 /// What exporters send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exported {
+pub enum ExportedData {
     /// Log records.
     Logs,
     /// Spans.
@@ -37,20 +37,20 @@ pub enum Exported {
     Samples,
 }
 
-impl Exported {
+impl ExportedData {
     /// All of them.
-    pub const ALL: [Exported; 3] = [Exported::Logs, Exported::Spans, Exported::Samples];
+    pub const ALL: [ExportedData; 3] = [ExportedData::Logs, ExportedData::Spans, ExportedData::Samples];
 }
 
 impl Senders {
     /// Starts exporters, each at another collector.
-    pub fn start_exporters(balancer: &Balancer, what: Exported, plan: &LoadPlan, history: &History) -> Senders {
+    pub fn start_exporters(balancer: &Balancer, what: ExportedData, plan: &LoadPlan, history: &History) -> Senders {
         let balancer = balancer.clone();
         Senders::spawn(plan, history, move |number, source, plan, history, stopping| {
             let load = match what {
-                Exported::Logs => Load::Logs(LogLoad::new(source, number as u64, start_time())),
-                Exported::Spans => Load::Spans(SpanLoad::new(source, start_time())),
-                Exported::Samples => Load::Samples(SampleLoad::new(source, start_time())),
+                ExportedData::Logs => Load::Logs(LogLoad::new(source, number as u64, start_time())),
+                ExportedData::Spans => Load::Spans(SpanLoad::new(source, start_time())),
+                ExportedData::Samples => Load::Samples(SampleLoad::new(source, start_time())),
             };
             export_all((&balancer, number), load, plan, history, stopping);
         })
@@ -58,7 +58,8 @@ impl Senders {
 }
 
 fn export_all(route: (&Balancer, usize), mut load: Load, plan: &LoadPlan, history: &History, stopping: &AtomicBool) {
-    let ((balancer, mut turn), mut connection) = (route, None);
+    let (balancer, mut turn) = route;
+    let mut connection = None;
     for number in (1..=plan.requests_max).take_while(|_| !stopping.load(Ordering::Relaxed)) {
         let (index, body) = load.begin(plan, history);
         let begun = Instant::now();

@@ -14,7 +14,10 @@ fn only_unmet_needs_are_missing_and_a_program_is_never_unobtainable() {
     let moon = Need::Machine("a second moon", "false");
     let editor = Need::Program("an editor", "false");
     assert_eq!(missing(&[shell, Need::System("sh", "true"), Need::Script("any.sh", "clients")]), None);
-    assert_eq!(missing(&[shell, editor]), Some(Missing { description: "an editor".into(), is_unobtainable: false }));
-    let both = Missing { description: "a second moon, and an editor".into(), is_unobtainable: true };
+    assert_eq!(
+        missing(&[shell, editor]),
+        Some(MissingNeeds { description: "an editor".into(), is_unobtainable: false })
+    );
+    let both = MissingNeeds { description: "a second moon, and an editor".into(), is_unobtainable: true };
     assert_eq!(missing(&[editor, moon]), Some(both));
 }

@@ -14,7 +14,8 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
     files::copy_folder(&program.documents, &folder)?;
     files::copy_folder(completions, &folder.join("completions"))?;
     notices::add_guides(release, &folder)?;
-    let (plain, file) = (parent.with_added_extension("tar"), release.out.join(format!("{name}.tar.xz")));
+    let plain = parent.with_added_extension("tar");
+    let file = release.out.join(format!("{name}.tar.xz"));
     files::pack(&parent, &release.checkout.time, &plain)?;
     // The output of several threads would differ from that of one.
     let mut xz = stage::program("xz", &["--threads=1", "--stdout"]);

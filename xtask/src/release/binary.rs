@@ -41,9 +41,12 @@ pub(super) fn cargo(release: &Release<'_>, architecture: &Architecture) -> Resul
 
 /// Builds with the profile `dist`, and returns the binary. The crates must have been fetched.
 pub(super) fn build(release: &Release<'_>, architecture: &Architecture) -> Result<PathBuf, Failure> {
-    let (checkout, target) = (release.checkout, architecture.rust_target());
-    let (toolchain, zig) = (release.tools.rust(architecture)?, release.tools.zig()?);
-    let (zig_cache, standard_library) = (checkout.build_folder.join("zig"), toolchain.join("lib/rustlib/src/rust"));
+    let checkout = release.checkout;
+    let target = architecture.rust_target();
+    let toolchain = release.tools.rust(architecture)?;
+    let zig = release.tools.zig()?;
+    let zig_cache = checkout.build_folder.join("zig");
+    let standard_library = toolchain.join("lib/rustlib/src/rust");
     // The last match wins, and the other folders may lie inside the checkout.
     let remapped = [
         (&checkout.folder, "/outrigger"),
@@ -111,7 +114,7 @@ pub(super) struct Needs {
 }
 
 impl Needs {
-    pub(super) fn of(binary: &Path) -> Result<Needs, Failure> {
+    pub(super) fn from_binary(binary: &Path) -> Result<Needs, Failure> {
         let mut readelf = stage::program("readelf", &["--wide", "--dynamic", "--version-info"]);
         Ok(Needs::parse(&files::output(readelf.arg(binary))?))
     }
@@ -147,11 +150,12 @@ pub(super) fn check(
     binary: &Path,
     newer_glibc: NewerGlibc,
 ) -> Result<(), Failure> {
-    let (bytes, file) = (files::bytes(binary)?, binary.display());
+    let bytes = files::bytes(binary)?;
+    let file = binary.display();
     if !bytes.starts_with(b"\x7fELF") || bytes.get(18..20) != Some(&architecture.elf_machine.to_le_bytes()) {
         return Err(Failure::Refused(format!("{file} is not a program for {}", architecture.name)));
     }
-    let needs = Needs::of(binary)?;
+    let needs = Needs::from_binary(binary)?;
     println!("{}: {} bytes, newest symbol GLIBC_{}", architecture.name, bytes.len(), needs.glibc_version());
     let lacking = needs.beyond_oldest();
     if !lacking.is_empty() {

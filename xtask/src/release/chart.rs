@@ -7,7 +7,8 @@ use crate::files;
 pub(super) const FOLDER: &str = "packaging/chart/";
 
 pub(super) fn package(release: &Release<'_>) -> Result<(), Failure> {
-    let (checkout, parent) = (release.checkout, release.work.join("chart"));
+    let checkout = release.checkout;
+    let parent = release.work.join("chart");
     let folder = parent.join("outrigger");
     checkout.export(FOLDER, &folder)?;
     files::copy(&checkout.folder.join("LICENSE"), &folder.join("LICENSE"))?;

@@ -61,12 +61,16 @@ impl Checkout {
     /// Copies the tracked files below `prefix`, which is empty or ends in a slash.
     pub(super) fn export(&self, prefix: &str, to: &Path) -> Result<(), Failure> {
         let mut names = self.tracked.iter().filter_map(|path| path.strip_prefix(prefix));
-        names.try_for_each(|name| files::copy(&self.folder.join(prefix).join(name), &to.join(name)))
+        for name in names {
+            files::copy(&self.folder.join(prefix).join(name), &to.join(name))?;
+        }
+        Ok(())
     }
 
     /// Returns the same source with other paths for itself, for the build and for cargo's home.
     pub(super) fn copy_to(&self, parent: &Path) -> Result<Checkout, Failure> {
-        let (folder, cargo_home) = (parent.join("checkout"), parent.join("cargo-home"));
+        let folder = parent.join("checkout");
+        let cargo_home = parent.join("cargo-home");
         self.export("", &folder)?;
         files::link(&self.cargo_home, &cargo_home)?;
         Ok(Checkout { folder, cargo_home, build_folder: parent.join("build"), ..self.clone() })

@@ -92,13 +92,15 @@ pub(super) fn c_libraries(crates: &[Crate]) -> Result<Vec<Package>, Failure> {
         let header = files::read(&holder.folder.join("src/zlib/zlib.h")).ok()?;
         Some(header.split_once("#define ZLIB_VERSION \"")?.1.split_once('"')?.0.to_string())
     };
-    let library = |&(holder, name, licence): &(&str, &str, &str)| {
-        let version = crates.iter().find(|one| one.package.name == holder).and_then(version_in);
-        let version =
-            version.ok_or_else(|| Failure::Refused(format!("cannot find the version of {name} in {holder}")))?;
-        Ok(Package { name: name.to_string(), version, licence: licence.to_string() })
-    };
-    C_LIBRARIES.iter().map(library).collect()
+    C_LIBRARIES
+        .iter()
+        .map(|&(holder, name, licence)| {
+            let version = crates.iter().find(|library| library.package.name == holder).and_then(version_in);
+            let version =
+                version.ok_or_else(|| Failure::Refused(format!("cannot find the version of {name} in {holder}")))?;
+            Ok(Package { name: name.to_string(), version, licence: licence.to_string() })
+        })
+        .collect()
 }
 
 /// Reads lines of `cargo tree --format '{p}|{l}'`, without repeats and without our own crates.
@@ -121,12 +123,13 @@ fn parse_crate(line: &str) -> Option<Package> {
 
 /// Reads the headings of the form `## NAME - VERSION (LICENCE)`.
 pub(super) fn parse_page(text: &str) -> Vec<Package> {
-    let heading = |line: &str| {
-        let (name, rest) = line.strip_prefix("## ")?.split_once(" - ")?;
-        let (version, licence) = rest.strip_suffix(')')?.split_once(" (")?;
-        Some(Package { name: name.to_string(), version: version.to_string(), licence: licence.to_string() })
-    };
-    text.lines().filter_map(heading).collect()
+    text.lines()
+        .filter_map(|line| {
+            let (name, rest) = line.strip_prefix("## ")?.split_once(" - ")?;
+            let (version, licence) = rest.strip_suffix(')')?.split_once(" (")?;
+            Some(Package { name: name.to_string(), version: version.to_string(), licence: licence.to_string() })
+        })
+        .collect()
 }
 
 pub(super) fn checksum(lock: &str, package: &Package) -> Option<String> {

@@ -16,8 +16,10 @@ const COMPLETION_PATHS: [&str; 3] = [
 ];
 
 pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path) -> Result<PathBuf, Failure> {
-    let (checkout, architecture) = (release.checkout, program.architecture.debian);
-    let (source, root) = (checkout.folder.join("packaging/deb"), release.work.join(format!("deb-{architecture}")));
+    let checkout = release.checkout;
+    let architecture = program.architecture.debian;
+    let source = checkout.folder.join("packaging/deb");
+    let root = release.work.join(format!("deb-{architecture}"));
     files::copy_executable(&program.binary, &root.join("usr/bin/outrigger"))?;
     files::copy(&source.join("outrigger.service"), &root.join("usr/lib/systemd/system/outrigger.service"))?;
     files::copy(&source.join("outrigger.yaml"), &root.join(CONFIGURATION))?;
@@ -38,7 +40,7 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
         .replace("@ARCHITECTURE@", architecture)
         .replace("@MAINTAINER@", &checkout.committer)
         .replace("@KIB@", &bytes.div_ceil(1024).to_string())
-        .replace("@GLIBC@", &Needs::of(&program.binary)?.glibc_version());
+        .replace("@GLIBC@", &Needs::from_binary(&program.binary)?.glibc_version());
     for (name, text) in [("control", control), ("md5sums", checksums), ("conffiles", format!("/{CONFIGURATION}\n"))] {
         files::write(&root.join("DEBIAN").join(name), &text)?;
     }

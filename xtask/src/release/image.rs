@@ -35,7 +35,8 @@ pub(super) fn fetch_packages(release: &Release<'_>, architecture: &Architecture)
 }
 
 pub(super) fn make(release: &Release<'_>, programs: &[Program]) -> Result<(), Failure> {
-    let (layout, version) = (release.work.join("image"), release.version);
+    let layout = release.work.join("image");
+    let version = release.version;
     let manifests = programs.iter().map(|program| manifest(release, program, &layout));
     let manifests = manifests.collect::<Result<Vec<_>, _>>()?.join(", ");
     let index =
@@ -49,13 +50,16 @@ pub(super) fn make(release: &Release<'_>, programs: &[Program]) -> Result<(), Fa
 
 /// Adds the image of one architecture, and returns its descriptor.
 fn manifest(release: &Release<'_>, program: &Program, layout: &Path) -> Result<String, Failure> {
-    let (plain, compressed) = (release.work.join("layer.tar"), release.work.join("layer.tar.gz"));
+    let plain = release.work.join("layer.tar");
+    let compressed = release.work.join("layer.tar.gz");
     write_layer(release, program, &plain)?;
     files::gzip(&plain, &compressed)?;
     let layer = add_blob(layout, "application/vnd.oci.image.layer.v1.tar+gzip", &compressed)?;
     let platform = format!(r#""architecture": "{}", "os": "linux""#, program.architecture.debian);
     let ports = PORTS.map(|port| format!(r#""{port}/tcp": {{}}"#)).join(", ");
-    let (version, date, commit) = (release.version, &release.checkout.date, &release.checkout.commit);
+    let version = release.version;
+    let date = &release.checkout.date;
+    let commit = &release.checkout.commit;
     let config = format!(
         r#"{{
   "created": "{date}", {platform},
@@ -80,7 +84,8 @@ fn manifest(release: &Release<'_>, program: &Program, layout: &Path) -> Result<S
 }
 
 fn write_layer(release: &Release<'_>, program: &Program, file: &Path) -> Result<(), Failure> {
-    let (root, time) = (root(release, program)?, &release.checkout.time);
+    let root = root(release, program)?;
+    let time = &release.checkout.time;
     files::pack(&root, time, file)?;
     // These two folders have an owner or a mode of their own.
     for (folder, owner, mode) in [(DATA_FOLDER.trim_start_matches('/'), USER_ID, "755"), ("tmp", "0", "1777")] {
@@ -104,10 +109,12 @@ pub(super) fn root(release: &Release<'_>, program: &Program) -> Result<PathBuf, 
     files::copy_executable(&libc.join("files").join(&loader), &root.join(&loader))?;
     let loader_folder = architecture.loader.split('/').next().unwrap_or_default();
     files::link(&Path::new("usr").join(loader_folder), &root.join(loader_folder))?;
-    for library in Needs::of(&program.binary)?.libraries {
+    for library in Needs::from_binary(&program.binary)?.libraries {
         take(&libc, &format!("usr/lib/{}-linux-gnu/{library}", architecture.name))?;
     }
-    BASE_FILES.iter().try_for_each(|path| take(&base, path))?;
+    for path in BASE_FILES.iter() {
+        take(&base, path)?;
+    }
     files::copy(&root.join("usr/lib/os-release"), &root.join("etc/os-release"))?;
     let certificates = authorities.join("files/usr/share/ca-certificates");
     let bundle = files::below(&certificates)?.into_iter().map(|name| files::read(&certificates.join(name)));

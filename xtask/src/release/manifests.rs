@@ -36,8 +36,10 @@ pub(super) fn generate(helm: &Path) -> Result<Vec<(String, String)>, Failure> {
         command.args(["template", "outrigger", chart::FOLDER, "--set", "image.repository=outrigger"]);
         files::output(command.args(values.iter().flat_map(|value| ["--set", value])))
     };
-    let (plain, broker) = (render(&[])?, render(&[BROKER])?);
-    let (bucket, clickhouse) = (render(&[BUCKET])?, render(&[CLICKHOUSE])?);
+    let plain = render(&[])?;
+    let broker = render(&[BROKER])?;
+    let bucket = render(&[BUCKET])?;
+    let clickhouse = render(&[CLICKHOUSE])?;
     let mut generated = Vec::new();
     let mut add =
         |name: &str, text: &str| generated.push((format!("kubernetes/{name}.yaml"), format!("{HEADER}{text}")));
@@ -73,11 +75,12 @@ fn documents(rendered: &str, template: &str) -> Vec<String> {
     let source = format!("# Source: outrigger/templates/{template}.yaml\n");
     let found = rendered.split("---\n").filter_map(|document| document.strip_prefix(&source));
     // kustomize restarts pods after a change of configuration in its own way, by the name of the ConfigMap.
-    let lines = |document: &str| {
-        let kept = document.lines().filter(|line| !line.trim().is_empty() && !line.contains("checksum/config"));
-        kept.map(|line| format!("{line}\n")).collect::<String>()
-    };
-    let mut documents: Vec<String> = found.map(lines).collect();
+    let mut documents: Vec<String> = found
+        .map(|document| {
+            let kept = document.lines().filter(|line| !line.trim().is_empty() && !line.contains("checksum/config"));
+            kept.map(|line| format!("{line}\n")).collect::<String>()
+        })
+        .collect();
     documents.sort_by_key(|document| !document.contains("\napiVersion: apps/"));
     documents
 }
@@ -92,7 +95,8 @@ fn block(document: &str, key_line: &str) -> String {
 ///
 /// A whole object as the patch would undo what a user has changed in the plain form, such as the size of the volume.
 pub(super) fn patch(before: &str, after: &str) -> String {
-    let (known, paths) = (line_paths(before), line_paths(after));
+    let known = line_paths(before);
+    let paths = line_paths(after);
     let names_object = |path: &[&str]| match path {
         [line] => line.starts_with("apiVersion: ") || line.starts_with("kind: "),
         ["metadata:", line] => line.starts_with("  name: "),
@@ -108,10 +112,12 @@ pub(super) fn patch(before: &str, after: &str) -> String {
 fn line_paths(document: &str) -> Vec<Vec<&str>> {
     let indentation = |line: &str| line.len() - line.trim_start().len();
     let mut path: Vec<&str> = Vec::new();
-    let with_parents = |line| {
-        path.retain(|parent| indentation(parent) < indentation(line));
-        path.push(line);
-        path.clone()
-    };
-    document.lines().map(with_parents).collect()
+    document
+        .lines()
+        .map(|line| {
+            path.retain(|parent| indentation(parent) < indentation(line));
+            path.push(line);
+            path.clone()
+        })
+        .collect()
 }

@@ -27,11 +27,13 @@ pub(super) fn documents(
     architecture: &Architecture,
     libraries: &Libraries,
 ) -> Result<PathBuf, Failure> {
-    let (source, folder) = (&release.checkout.folder, release.work.join(format!("documents-{}", architecture.name)));
+    let source = &release.checkout.folder;
+    let folder = release.work.join(format!("documents-{}", architecture.name));
     for name in OWN_DOCUMENTS {
         files::copy(&source.join(name), &folder.join(name))?;
     }
-    let (rust, zig) = (release.tools.rust(architecture)?.join("share/doc/rust"), release.tools.zig()?.join("ziglang"));
+    let rust = release.tools.rust(architecture)?.join("share/doc/rust");
+    let zig = release.tools.zig()?.join("ziglang");
     let notices = folder.join("third-party");
     let copied = [
         (source.join(PAGE_LICENCES), "page.md"),
@@ -41,7 +43,9 @@ pub(super) fn documents(
         (zig.join("LICENSE"), "zig-runtime.txt"),
         (zig.join("lib/libunwind/LICENSE.TXT"), "libunwind.txt"),
     ];
-    copied.iter().try_for_each(|(from, name)| files::copy(from, &notices.join(name)))?;
+    for (from, name) in copied.iter() {
+        files::copy(from, &notices.join(name))?;
+    }
     files::write(&notices.join("crates.txt"), &crate_notices(&libraries.crates)?)?;
     Ok(folder)
 }
@@ -49,8 +53,13 @@ pub(super) fn documents(
 /// Puts the guides and the files for deployments beside the README in `folder`.
 pub(super) fn add_guides(release: &Release<'_>, folder: &Path) -> Result<(), Failure> {
     let checkout = release.checkout;
-    GUIDE_FOLDERS.iter().try_for_each(|name| checkout.export(name, &folder.join(name)))?;
-    GUIDE_FILES.iter().try_for_each(|name| files::copy(&checkout.folder.join(name), &folder.join(name)))
+    for name in GUIDE_FOLDERS.iter() {
+        checkout.export(name, &folder.join(name))?;
+    }
+    for name in GUIDE_FILES.iter() {
+        files::copy(&checkout.folder.join(name), &folder.join(name))?;
+    }
+    Ok(())
 }
 
 /// Lists the crates, and then each distinct licence text once, with the crates that have it.

@@ -9,9 +9,9 @@ use super::tools::{self, Tools};
 use crate::failure::Failure;
 use crate::{files, stage};
 
-const OLDEST_GLIBC_PLACE: &str = "oldest-glibc";
+const OLDEST_GLIBC_LOCATION: &str = "oldest-glibc";
 
-pub(super) fn run(ProveRequest { from, next, arch, places }: &ProveRequest) -> Result<(), Failure> {
+pub(super) fn run(ProveRequest { from, next, arch, locations }: &ProveRequest) -> Result<(), Failure> {
     let from = from.clone().unwrap_or(super::default_out(&checkout::workspace_version(&crate::repository())?));
     let released = architectures_in(&from)?;
     let tools = Tools::new()?;
@@ -20,8 +20,8 @@ pub(super) fn run(ProveRequest { from, next, arch, places }: &ProveRequest) -> R
         python.arg("--release").arg(&from).arg("--next").arg(next.as_ref().unwrap_or(&from));
         python.arg("--work").arg(super::work_folder("prove"));
         python.args(tools::debian_mirrors().iter().flat_map(|mirror| ["--mirror", mirror]));
-        python.args(places.iter().flat_map(|place| ["--only", place]));
-        if places.is_empty() || places.iter().any(|place| place == OLDEST_GLIBC_PLACE) {
+        python.args(locations.iter().flat_map(|location| ["--only", location]));
+        if locations.is_empty() || locations.iter().any(|location| location == OLDEST_GLIBC_LOCATION) {
             python.arg("--oldest-glibc").arg(tools.oldest_glibc(architecture)?);
         }
         stage::run(&mut python)?;
@@ -31,8 +31,10 @@ pub(super) fn run(ProveRequest { from, next, arch, places }: &ProveRequest) -> R
 
 fn architectures_in(release: &Path) -> Result<Vec<&'static Architecture>, Failure> {
     let checksums = files::read(&release.join(super::CHECKSUMS)).unwrap_or_default();
-    let found: Vec<_> =
-        ARCHITECTURES.iter().filter(|one| checksums.contains(&format!("{}.tar.xz", one.name))).collect();
+    let found: Vec<_> = ARCHITECTURES
+        .iter()
+        .filter(|architecture| checksums.contains(&format!("{}.tar.xz", architecture.name)))
+        .collect();
     if found.is_empty() {
         let folder = release.display();
         return Err(Failure::Refused(format!("{folder} holds no release; run `cargo xtask release` or pass --from")));

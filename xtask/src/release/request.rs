@@ -66,12 +66,12 @@ pub(super) struct ProveRequest {
     pub(super) arch: Vec<&'static Architecture>,
     /// Test only on debian-11, debian-12, systemd, image or oldest-glibc
     #[arg(long = "only", value_name = "PLACE")]
-    pub(super) places: Vec<String>,
+    pub(super) locations: Vec<String>,
 }
 
 impl Request {
     pub(super) fn architectures(&self) -> impl Iterator<Item = &'static Architecture> {
-        ARCHITECTURES.iter().filter(|one| self.arch.is_empty() || self.arch.contains(one))
+        ARCHITECTURES.iter().filter(|architecture| self.arch.is_empty() || self.arch.contains(architecture))
     }
 
     pub(super) fn newer_glibc(&self) -> NewerGlibc {

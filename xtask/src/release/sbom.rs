@@ -8,7 +8,8 @@ use crate::failure::Failure;
 use crate::files;
 
 pub(super) fn write(release: &Release<'_>, program: &Program, libraries: &Libraries) -> Result<(), Failure> {
-    let (version, architecture) = (release.version, program.architecture.name);
+    let version = release.version;
+    let architecture = program.architecture.name;
     let package = |name: &str, version: &str, licence: &str| Package {
         name: name.to_string(),
         version: version.to_string(),
@@ -19,7 +20,7 @@ pub(super) fn write(release: &Release<'_>, program: &Program, libraries: &Librar
         package("rust-std", pins.get("rustup", "rust")?.value, "MIT OR Apache-2.0"),
         package("zig-runtime", pins.get("pypi", "ziglang")?.value, "MIT AND Apache-2.0 WITH LLVM-exception"),
     ];
-    let crates = libraries.crates.iter().map(|one| ("cargo", &one.package, Some(one.checksum.as_str())));
+    let crates = libraries.crates.iter().map(|library| ("cargo", &library.package, Some(library.checksum.as_str())));
     let page = libraries.page.iter().map(|package| ("npm", package, None));
     let others = libraries.c_libraries.iter().chain(&runtimes).map(|package| ("generic", package, None));
     let all: Vec<_> = crates.chain(page).chain(others).collect();
@@ -30,7 +31,9 @@ pub(super) fn write(release: &Release<'_>, program: &Program, libraries: &Librar
 
     let ours = package("outrigger", version, "Apache-2.0");
     let application = component("application", "generic", &ours, Some(&files::sha256(&program.binary)?));
-    let (date, commit, reference) = (&release.checkout.date, &release.checkout.commit, purl("generic", &ours));
+    let date = &release.checkout.date;
+    let commit = &release.checkout.commit;
+    let reference = purl("generic", &ours);
     let text = format!(
         r#"{{
   "bomFormat": "CycloneDX",

@@ -9,7 +9,9 @@ impl Scratch {
     fn with(name: &str, texts: &[(&str, &str)]) -> Scratch {
         let folder = std::env::temp_dir().join(format!("xtask-release-{name}-{}", std::process::id()));
         files::empty_folder(&folder).unwrap();
-        texts.iter().for_each(|(path, text)| files::write(&folder.join(path), text).unwrap());
+        for (path, text) in texts.iter() {
+            files::write(&folder.join(path), text).unwrap();
+        }
         Scratch(folder)
     }
 }
@@ -68,7 +70,7 @@ fn a_binary_that_needs_more_than_the_oldest_glibc_is_noticed() {
     };
     assert!(lacking("libc.so.6", "2.17").is_empty() && lacking("libm.so.6", "2.9").is_empty());
     assert_eq!(lacking("libgcc_s.so.1", "2.18"), ["glibc 2.18", "libgcc_s.so.1"]);
-    let ours = Needs::of(&std::env::current_exe().unwrap()).unwrap();
+    let ours = Needs::from_binary(&std::env::current_exe().unwrap()).unwrap();
     assert!(ours.glibc_version().starts_with("2.") && ours.libraries.contains(&"libc.so.6".to_string()), "{ours:?}");
 }
 
@@ -113,12 +115,12 @@ fn notices_have_each_licence_text_once_and_the_authors_of_a_crate_without_one() 
     ];
     let scratch = Scratch::with("notices", &texts);
     let with = |licence: &str| {
-        let one = |name| Crate {
+        let named = |name| Crate {
             package: package(name, "1", licence),
             checksum: String::new(),
             folder: scratch.0.join(name),
         };
-        notices::crate_notices(&["a", "b", "c"].map(one))
+        notices::crate_notices(&["a", "b", "c"].map(named))
     };
     let notices = with("MIT").unwrap();
     let counts = ["same words", "words of the C library", "not compiled", "Copyright Kim, Lee."];

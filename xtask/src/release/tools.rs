@@ -28,7 +28,8 @@ impl Tools {
 
     /// Returns the folder of the pinned toolchain, which can then build for the architecture.
     pub(super) fn rust(&self, architecture: &Architecture) -> Result<PathBuf, Failure> {
-        let (pin, target) = (self.pins.get("rustup", "rust")?, architecture.rust_target());
+        let pin = self.pins.get("rustup", "rust")?;
+        let target = architecture.rust_target();
         let rustup = |arguments: &[&str]| stage::program("rustup", arguments);
         let installed = files::output(&mut rustup(&["target", "list", "--installed", "--toolchain", pin.value]));
         if !installed.is_ok_and(|targets| targets.lines().any(|line| line == target)) {
@@ -123,11 +124,13 @@ pub(super) fn checkers_folder() -> PathBuf {
 
 /// The mirrors of Debian and of its security updates.
 pub(super) fn debian_mirrors() -> Vec<String> {
-    let of_apt = || {
-        let mut apt = stage::program("apt-get", &["indextargets", "--format", "$(REPO_URI)", "Origin: Debian"]);
-        files::output(&mut apt).ok().filter(|list| list.contains("http"))
-    };
-    let list = std::env::var(MIRRORS_VARIABLE).ok().or_else(of_apt).unwrap_or_else(|| PUBLIC_MIRRORS.to_string());
+    let list = std::env::var(MIRRORS_VARIABLE)
+        .ok()
+        .or_else(|| {
+            let mut apt = stage::program("apt-get", &["indextargets", "--format", "$(REPO_URI)", "Origin: Debian"]);
+            files::output(&mut apt).ok().filter(|list| list.contains("http"))
+        })
+        .unwrap_or_else(|| PUBLIC_MIRRORS.to_string());
     let mut mirrors: Vec<String> = list.split_whitespace().map(|url| url.trim_end_matches('/').to_string()).collect();
     mirrors.sort();
     mirrors.dedup();
@@ -154,7 +157,8 @@ fn install_once(
     pins: &[Pin<'_>],
     install: &dyn Fn() -> Result<(), Failure>,
 ) -> Result<PathBuf, Failure> {
-    let (mark, wanted) = (folder.join("prepared"), format!("{pins:?}\n"));
+    let mark = folder.join("prepared");
+    let wanted = format!("{pins:?}\n");
     if !files::read(&mark).is_ok_and(|text| text == wanted) {
         files::remove_folder(folder)?;
         install()?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::ready::Missing;
+use crate::ready::MissingNeeds;
 use crate::runner::Tally;
 use crate::suites::{Form, SUITES, Suite};
 
@@ -17,7 +17,7 @@ pub(super) enum Status {
     /// It passed in an earlier run, on the same files.
     PassedEarlier(Duration),
     Failed(Duration),
-    NotRun(Missing),
+    NotRun(MissingNeeds),
     /// The change affects it, but it was not chosen because its budget does not fit the time, or because it cannot run here.
     LeftForAll,
 }

@@ -119,7 +119,7 @@ pub(super) fn no_indexing(tree: &Tree) -> Vec<Finding> {
         let path = format!("{}/src/lib.rs", member.folder);
         let denies = |line: &str| line.trim_start().starts_with("#![") && line.contains("clippy::indexing_slicing");
         if !tree.text(&path).lines().any(denies) {
-            findings.push(Finding::of(path, "deny `clippy::indexing_slicing`: bad input never panics"));
+            findings.push(Finding::new(path, "deny `clippy::indexing_slicing`: bad input never panics"));
         }
     }
     findings

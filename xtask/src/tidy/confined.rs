@@ -3,7 +3,7 @@
 //! A library can then be replaced in one place. The rule applies to product code only.
 
 use super::Finding;
-use super::groups::{Group, folder_name, placement_of};
+use super::groups::{Group, find_placement, folder_name};
 use super::manifest::DependencyKind;
 use super::tree::Tree;
 
@@ -53,7 +53,7 @@ const CONFINED: &[(&str, AllowedIn)] = &[
 pub(super) fn in_their_places(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
-        let Some(placement) = placement_of(folder_name(&member.folder)) else { continue };
+        let Some(placement) = find_placement(folder_name(&member.folder)) else { continue };
         if placement.group == Group::Tooling {
             continue;
         }

@@ -28,7 +28,7 @@ pub(super) fn no_large_cycles(tree: &Tree) -> Vec<Finding> {
                 "the modules {} import each other; move what they share into a module that imports none of them",
                 cycle.join(", ")
             );
-            findings.push(Finding::of(member.manifest_path(), message));
+            findings.push(Finding::new(member.manifest_path(), message));
         }
     }
     findings

@@ -13,7 +13,7 @@ const LINES_MAX: usize = 600;
 /// `foo.rs` beside `foo/`.
 pub(super) fn no_mod_rs(tree: &Tree) -> Vec<Finding> {
     let paths = tree.files.keys().filter(|path| folder_name(path) == "mod.rs");
-    paths.map(|path| Finding::of(path, "name the file after its folder and put it beside the folder")).collect()
+    paths.map(|path| Finding::new(path, "name the file after its folder and put it beside the folder")).collect()
 }
 
 /// A file of the product or of the tools begins with what it is for. Files of tests speak through their names.
@@ -29,7 +29,7 @@ pub(super) fn names(tree: &Tree) -> Vec<Finding> {
     for path in tree.files.keys().filter(|path| path.ends_with(".rs")) {
         let mut names = path.split('/').map(|name| name.trim_end_matches(".rs"));
         if let Some(name) = names.find(|name| EMPTY_NAMES.contains(name)) {
-            findings.push(Finding::of(path, format!("`{name}` is too generic; name what the file does")));
+            findings.push(Finding::new(path, format!("`{name}` is too generic; name what the file does")));
         }
     }
     findings
@@ -60,7 +60,7 @@ pub(super) fn long(tree: &Tree) -> Vec<Finding> {
     for file in tree.rust_files() {
         let count = file.text.lines().count();
         if count > LINES_MAX {
-            findings.push(Finding::of(&file.path, format!("{count} lines; are there two ideas in it?")));
+            findings.push(Finding::new(&file.path, format!("{count} lines; are there two ideas in it?")));
         }
     }
     findings

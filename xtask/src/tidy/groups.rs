@@ -183,16 +183,16 @@ const ASYNCHRONOUS: &[&str] = &[
 ];
 
 /// Looks a crate of ours up.
-pub(super) fn placement_of(name: &str) -> Option<&'static Placement> {
+pub(super) fn find_placement(name: &str) -> Option<&'static Placement> {
     CRATES.iter().find(|placement| placement.name == name)
 }
 
 /// Tells whether a crate must stay free of sockets, threads and clocks.
 pub(super) fn is_synchronous(name: &str) -> bool {
-    placement_of(name).is_some_and(|placement| !placement.has_io)
+    find_placement(name).is_some_and(|placement| !placement.has_io)
 }
 
-fn rank_of(placement: &Placement) -> (Group, Option<usize>) {
+fn placement_rank(placement: &Placement) -> (Group, Option<usize>) {
     (placement.group, CRATES.iter().position(|other| other.name == placement.name))
 }
 
@@ -201,15 +201,15 @@ pub(super) fn order(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut previous = None;
     for Member { folder, .. } in tree.members() {
-        let mut refuse = |why: &str| findings.push(Finding::of("Cargo.toml", format!("`{folder}` {why}")));
-        let Some(placement) = placement_of(folder_name(&folder)) else {
+        let mut refuse = |why: &str| findings.push(Finding::new("Cargo.toml", format!("`{folder}` {why}")));
+        let Some(placement) = find_placement(folder_name(&folder)) else {
             refuse("has no group: give it a line in xtask/src/tidy/groups.rs");
             continue;
         };
         if !folder.starts_with(placement.group.folder()) {
             refuse(&format!("belongs in {}", placement.group.folder()));
         }
-        if previous.replace(rank_of(placement)) > Some(rank_of(placement)) {
+        if previous.replace(placement_rank(placement)) > Some(placement_rank(placement)) {
             refuse("is listed too late: follow the order of xtask/src/tidy/groups.rs");
         }
     }
@@ -221,12 +221,12 @@ pub(super) fn web_crates_are_small(tree: &Tree) -> Vec<Finding> {
     let files = tree.rust_files();
     let mut findings = Vec::new();
     for member in tree.members().iter().filter(|member| member.folder.starts_with(Web.folder())) {
-        let own = files.iter().filter(|file| file.crate_name == member.name() && !file.is_test);
-        let lines: usize = own.map(|file| file.text.lines().count()).sum();
+        let member_files = files.iter().filter(|file| file.crate_name == member.name() && !file.is_test);
+        let lines: usize = member_files.map(|file| file.text.lines().count()).sum();
         if lines > WEB_CRATE_LINES_MAX {
             let message =
                 format!("{lines} lines, of at most {WEB_CRATE_LINES_MAX}; move a feature into a crate of its own");
-            findings.push(Finding::of(member.manifest_path(), message));
+            findings.push(Finding::new(member.manifest_path(), message));
         }
     }
     findings
@@ -255,9 +255,9 @@ impl Edge<'_> {
 fn edges(members: &[Member]) -> Vec<Edge<'_>> {
     let mut edges = Vec::new();
     for member in members {
-        let Some(from) = placement_of(folder_name(&member.folder)) else { continue };
+        let Some(from) = find_placement(folder_name(&member.folder)) else { continue };
         for dependency in member.manifest.dependencies() {
-            if let Some(to) = placement_of(&dependency.name) {
+            if let Some(to) = find_placement(&dependency.name) {
                 edges.push(Edge { member, from, to, dependency });
             }
         }
@@ -274,7 +274,7 @@ fn refuse(tree: &Tree, verdict: impl Fn(&Edge<'_>) -> Option<String>) -> Vec<Fin
 pub(super) fn downward(tree: &Tree) -> Vec<Finding> {
     refuse(tree, |edge| {
         let is_allowed = match edge.dependency.kind {
-            DependencyKind::Product => rank_of(edge.to) < rank_of(edge.from),
+            DependencyKind::Product => placement_rank(edge.to) < placement_rank(edge.from),
             DependencyKind::Tests => edge.to.group <= edge.from.group || edge.to.name.ends_with("testkit"),
         };
         (!is_allowed).then(|| "it comes later in xtask/src/tidy/groups.rs".to_string())
@@ -312,7 +312,7 @@ pub(super) fn synchronous(tree: &Tree) -> Vec<Finding> {
             continue;
         }
         for dependency in member.manifest.dependencies() {
-            let has_io = placement_of(&dependency.name).is_some_and(|placement| placement.has_io)
+            let has_io = find_placement(&dependency.name).is_some_and(|placement| placement.has_io)
                 || ASYNCHRONOUS.contains(&dependency.name.as_str());
             if dependency.kind == DependencyKind::Product && has_io {
                 let message = format!(

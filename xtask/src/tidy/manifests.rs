@@ -16,7 +16,7 @@ pub(super) fn names(tree: &Tree) -> Vec<Finding> {
         let folder = folder_name(&member.folder);
         if member.name() != folder {
             let message = format!("the crate in `{folder}` is called `{}`", member.name());
-            findings.push(Finding::of(member.manifest_path(), message));
+            findings.push(Finding::new(member.manifest_path(), message));
         }
     }
     findings
@@ -50,15 +50,17 @@ pub(super) fn used(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
         // The crate `tests` has nothing but tests.
-        let own: Vec<_> = files.iter().filter(|file| file.crate_name == member.name()).collect();
-        let has_product = own.iter().any(|file| !file.is_test);
+        let member_files: Vec<_> = files.iter().filter(|file| file.crate_name == member.name()).collect();
+        let has_product = member_files.iter().any(|file| !file.is_test);
         for dependency in member.manifest.dependencies() {
             let library = if dependency.name == "md-5" { "md5" } else { &dependency.name };
             let path = format!("{}::", library.replace('-', "_"));
             // A crate that is named only for its features.
             let unnamed = format!("use {} as _;", path.trim_end_matches("::"));
-            let users: Vec<_> =
-                own.iter().filter(|file| has_path(&file.code, &path) || file.code.contains(&unnamed)).collect();
+            let users: Vec<_> = member_files
+                .iter()
+                .filter(|file| has_path(&file.code, &path) || file.code.contains(&unnamed))
+                .collect();
             let message = if users.is_empty() {
                 format!("no code uses `{}`; remove the line", dependency.name)
             } else if has_product && dependency.kind == DependencyKind::Product && users.iter().all(|file| file.is_test)
@@ -84,11 +86,11 @@ pub(super) fn inherited(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
         if !member.manifest.is_true("lints.workspace") {
-            findings.push(Finding::of(member.manifest_path(), "takes no lints: add `[lints] workspace = true`"));
+            findings.push(Finding::new(member.manifest_path(), "takes no lints: add `[lints] workspace = true`"));
         }
         for field in INHERITED {
             if !member.manifest.is_true(&format!("package.{field}")) {
-                findings.push(Finding::of(member.manifest_path(), format!("add `{field} = true` to `[package]`")));
+                findings.push(Finding::new(member.manifest_path(), format!("add `{field} = true` to `[package]`")));
             }
         }
     }
@@ -100,7 +102,7 @@ pub(super) fn no_build_flags(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for path in tree.files.keys() {
         if matches!(folder_name(path), "rust-toolchain" | "rust-toolchain.toml") {
-            findings.push(Finding::of(path, "no toolchain is pinned; `rust-version` names the oldest"));
+            findings.push(Finding::new(path, "no toolchain is pinned; `rust-version` names the oldest"));
         }
     }
     for (path, text) in tree.files.iter().filter(|(path, _)| path.contains(".cargo/config")) {

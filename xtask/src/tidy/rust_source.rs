@@ -25,7 +25,7 @@ impl RustFile {
         RustFile {
             path: path.to_string(),
             crate_name: crate_name.to_string(),
-            code: code_of(text),
+            code: blank_prose(text),
             text: text.to_string(),
             is_test: false,
         }
@@ -88,7 +88,7 @@ fn gated_modules(code: &str) -> Vec<&str> {
             continue;
         }
         let declared = item.trim_start_matches("pub(crate) ").trim_start_matches("pub ").strip_prefix("mod ");
-        if let (true, Some(name)) = (is_gated, declared.and_then(|rest| rest.strip_suffix(';'))) {
+        if is_gated && let Some(name) = declared.and_then(|rest| rest.strip_suffix(';')) {
             names.push(name.trim());
         }
         is_gated = false;
@@ -108,7 +108,7 @@ fn module_folder(path: &str) -> String {
 }
 
 /// Blanks comments and the insides of strings and characters.
-fn code_of(text: &str) -> String {
+fn blank_prose(text: &str) -> String {
     let characters: Vec<char> = text.chars().collect();
     let mut code = String::with_capacity(text.len());
     let mut at = 0;

@@ -112,7 +112,7 @@ impl Tree {
         let mut files: Vec<RustFile> = texts
             .into_iter()
             .filter_map(|(path, text)| {
-                let owner = owner_of(path, &members)?;
+                let owner = owning_member(path, &members)?;
                 Some(RustFile::new(path, text, owner.name()))
             })
             .collect();
@@ -125,7 +125,7 @@ impl Tree {
 }
 
 /// The crate a file belongs to: the member with the longest folder above it.
-pub(crate) fn owner_of<'a>(path: &str, members: &'a [Member]) -> Option<&'a Member> {
+pub(crate) fn owning_member<'a>(path: &str, members: &'a [Member]) -> Option<&'a Member> {
     members
         .iter()
         .filter(|member| path.strip_prefix(member.folder.as_str()).is_some_and(|rest| rest.starts_with('/')))

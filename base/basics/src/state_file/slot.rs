@@ -114,7 +114,7 @@ fn read_slot(
 ) -> Result<FoundSlot, StateError> {
     let offset = number * slot_bytes;
     let damaged = |reason: &str| StateError::damaged(path, format!("at byte {offset}, {reason}"));
-    let room = slot_bytes.checked_sub(HEADER_BYTES as u64).ok_or_else(|| damaged("the header is truncated"))?;
+    let available = slot_bytes.checked_sub(HEADER_BYTES as u64).ok_or_else(|| damaged("the header is truncated"))?;
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, offset).map_err(StateError::disk("read", path))?;
     let mut input = ByteReader(&header);
@@ -128,7 +128,7 @@ fn read_slot(
         true => damaged(reason),
         false => damaged("the header has an unknown format; a different version of this program may have written it"),
     };
-    let length = usize::try_from(length).ok().filter(|_| length <= room.min(format.bytes_max));
+    let length = usize::try_from(length).ok().filter(|_| length <= available.min(format.bytes_max));
     let mut state = vec![0; length.ok_or_else(|| misfit("the length in the header exceeds the size of the file"))?];
     file.read_exact_at(&mut state, offset + HEADER_BYTES as u64).map_err(StateError::disk("read", path))?;
     let found = crc32c_append(crc32c(&header[..CHECKSUM_AT]), &state);

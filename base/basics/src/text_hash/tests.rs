@@ -13,7 +13,7 @@ fn a_table_finds_what_was_put_into_it() {
 
 #[test]
 fn each_table_has_a_seed_of_its_own() {
-    assert_ne!(TextHash::default().of("text"), TextHash::default().of("text"));
+    assert_ne!(TextHash::default().hash("text"), TextHash::default().hash("text"));
 }
 
 #[test]

@@ -31,9 +31,9 @@ impl Failures {
         if !self.note(peer, Instant::now()) {
             return;
         }
-        let is_room = self.waiting.fetch_add(1, Ordering::Relaxed) < DELAYED_FAILURES_MAX;
+        let fits = self.waiting.fetch_add(1, Ordering::Relaxed) < DELAYED_FAILURES_MAX;
         let _waiting = WaitingGuard(&self.waiting);
-        if is_room {
+        if fits {
             tokio::time::sleep(FAILURE_DELAY).await;
         }
     }
@@ -42,7 +42,7 @@ impl Failures {
     fn note(&self, peer: IpAddr, now: Instant) -> bool {
         let mut by_peer = self.by_peer.lock();
         if by_peer.len() >= FAILING_PEERS_MAX && !by_peer.contains_key(&peer) {
-            make_room(&mut by_peer, now);
+            free_capacity(&mut by_peer, now);
         }
         let window = by_peer.entry(peer).or_insert(Window { started: now, failures: 0 });
         if now.duration_since(window.started) >= WINDOW {
@@ -54,7 +54,7 @@ impl Failures {
 }
 
 /// Removes expired windows, or the oldest one if none has expired.
-fn make_room(by_peer: &mut HashMap<IpAddr, Window>, now: Instant) {
+fn free_capacity(by_peer: &mut HashMap<IpAddr, Window>, now: Instant) {
     by_peer.retain(|_, window| now.duration_since(window.started) < WINDOW);
     if by_peer.len() < FAILING_PEERS_MAX {
         return;

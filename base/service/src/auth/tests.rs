@@ -188,11 +188,11 @@ fn nobody_but_the_process_itself_sends_as_self() {
     let folder = tempfile::tempdir().unwrap();
     let (file, tokens) = token_file(folder.path(), &[request("poser", &[Scope::Ingest, Scope::Query], &["_self"])]);
     for auth in [Auth::new(Some(file), Vec::new()), Auth::new(None, Vec::new())] {
-        let own = format!("Bearer {}", auth.own_token().expose());
-        let caller = auth.authenticate(&headers(&[("authorization", &own)]), &connection(None)).unwrap();
+        let self_bearer = format!("Bearer {}", auth.own_token().expose());
+        let caller = auth.authenticate(&headers(&[("authorization", &self_bearer)]), &connection(None)).unwrap();
         assert_eq!((caller.tenant.as_str(), caller.proof), ("_self", Proof::Own));
         assert!(caller.is_own());
-        let for_acme = headers(&[("authorization", &own), ("x-scope-orgid", "acme")]);
+        let for_acme = headers(&[("authorization", &self_bearer), ("x-scope-orgid", "acme")]);
         let caller_for_acme = auth.authenticate(&for_acme, &connection(None)).unwrap();
         assert_eq!((caller_for_acme.tenant.as_str(), caller_for_acme.proof), ("acme", Proof::Own));
         assert_eq!(caller.require(Scope::Ingest), Ok(()));
@@ -205,9 +205,10 @@ fn nobody_but_the_process_itself_sends_as_self() {
         assert_eq!(caller.require(Scope::Ingest), Err(Refusal::Scope(Scope::Ingest)));
         assert_eq!(caller.require(Scope::Query), Ok(()), "but whoever may can read");
     }
-    let (one, two) = (Auth::new(None, Vec::new()), Auth::new(None, Vec::new()));
-    assert_ne!(one.own_token().expose(), two.own_token().expose(), "each process has a token of its own");
-    assert!(!format!("{one:?}").contains(one.own_token().expose()));
+    let first = Auth::new(None, Vec::new());
+    let two = Auth::new(None, Vec::new());
+    assert_ne!(first.own_token().expose(), two.own_token().expose(), "each process has a token of its own");
+    assert!(!format!("{first:?}").contains(first.own_token().expose()));
 }
 
 fn rule(subject: &str, scopes: &[Scope], tenants: Tenants) -> CertificateRule {

@@ -165,7 +165,7 @@ impl TokenFile {
         &self,
         read: impl FnOnce(&Path) -> Result<Vec<Entry>, ValidationErrors>,
     ) -> Result<bool, ValidationErrors> {
-        let Some(entries) = self.reload.look(&[&self.path], || read(&self.path))? else { return Ok(false) };
+        let Some(entries) = self.reload.check(&[&self.path], || read(&self.path))? else { return Ok(false) };
         self.entries.store(Arc::new(entries));
         Ok(true)
     }
@@ -233,7 +233,7 @@ fn reword_for_tokens(error: &mut ValidationError) {
         "hashes" => HASHES_ALLOWED.clone_into(&mut error.allowed),
         last if last.starts_with("hashes[") => HASH_ALLOWED.clone_into(&mut error.allowed),
         // A file that cannot be read has no location.
-        "" if error.place.is_some() => FILE_ALLOWED.clone_into(&mut error.allowed),
+        "" if error.location.is_some() => FILE_ALLOWED.clone_into(&mut error.allowed),
         _ => {}
     }
 }
@@ -248,7 +248,7 @@ fn refuse_if_public(path: &Path) -> Result<(), ValidationErrors> {
         return Ok(());
     }
     let message = format!("the file is world-writable (mode {:03o})", mode & 0o777);
-    Err(ValidationErrors::of_file(
+    Err(ValidationErrors::from_file(
         &path.display().to_string(),
         message,
         "a file that only its owner may write: chmod go-w",

@@ -16,13 +16,13 @@ pub(crate) type Locations = BTreeMap<String, Location>;
 
 /// Collects errors that a schema cannot express; passed to [`Config::check`](super::Config::check).
 pub struct Check<'a> {
-    places: &'a Locations,
+    locations: &'a Locations,
     errors: &'a mut ValidationErrors,
 }
 
 impl<'a> Check<'a> {
-    pub(crate) fn new(places: &'a Locations, errors: &'a mut ValidationErrors) -> Check<'a> {
-        Check { places, errors }
+    pub(crate) fn new(locations: &'a Locations, errors: &'a mut ValidationErrors) -> Check<'a> {
+        Check { locations, errors }
     }
 
     /// Reports an error about `keys`, at the first of them that is in the file.
@@ -34,16 +34,16 @@ impl<'a> Check<'a> {
             return;
         }
         let written: Vec<(&str, Location)> =
-            keys.iter().filter_map(|key| self.places.get(*key).map(|place| (*key, *place))).collect();
-        let (key, place) = match written.last() {
-            Some((key, place)) => (*key, *place),
-            None => (keys.first().copied().unwrap_or_default(), self.nearest_place(keys)),
+            keys.iter().filter_map(|key| self.locations.get(*key).map(|location| (*key, *location))).collect();
+        let (key, location) = match written.last() {
+            Some((key, location)) => (*key, *location),
+            None => (keys.first().copied().unwrap_or_default(), self.nearest_position(keys)),
         };
         let mut message = message.into();
-        for (other, other_place) in written.iter().filter(|(other, _)| *other != key) {
-            message.push_str(&format!(" (with {other} on line {})", other_place.line));
+        for (other, other_position) in written.iter().filter(|(other, _)| *other != key) {
+            message.push_str(&format!(" (with {other} on line {})", other_position.line));
         }
-        self.errors.note(place, key, message, allowed);
+        self.errors.note(location, key, message, allowed);
     }
 
     /// Reports an error about `key` if this process cannot open the file.
@@ -61,15 +61,15 @@ impl<'a> Check<'a> {
 
     /// Tells whether a key is in the file.
     pub fn is_written(&self, key: &str) -> bool {
-        self.places.contains_key(key)
+        self.locations.contains_key(key)
     }
 
     /// The location of the closest parent that is in the file.
-    fn nearest_place(&self, keys: &[&str]) -> Location {
+    fn nearest_position(&self, keys: &[&str]) -> Location {
         let mut key = keys.first().copied().unwrap_or_default();
         while let Some((parent, _)) = key.rsplit_once('.') {
-            if let Some(place) = self.places.get(parent) {
-                return *place;
+            if let Some(location) = self.locations.get(parent) {
+                return *location;
             }
             key = parent;
         }
@@ -93,16 +93,16 @@ pub(super) fn explained(error: &io::Error) -> String {
 pub(crate) struct Walker<'a> {
     root: &'a Value,
     errors: &'a mut ValidationErrors,
-    places: Locations,
+    locations: Locations,
 }
 
 impl<'a> Walker<'a> {
     pub(crate) fn new(root: &'a Value, errors: &'a mut ValidationErrors) -> Walker<'a> {
-        Walker { root, errors, places: Locations::new() }
+        Walker { root, errors, locations: Locations::new() }
     }
 
     pub(crate) fn into_places(self) -> Locations {
-        self.places
+        self.locations
     }
 
     /// The tree as JSON, without invalid values.
@@ -170,7 +170,7 @@ impl<'a> Walker<'a> {
         let mut is_whole = true;
         for (index, node) in nodes.iter().enumerate() {
             let item_key = format!("{key}[{index}]");
-            self.places.insert(item_key.clone(), node.at);
+            self.locations.insert(item_key.clone(), node.at);
             match self.value(node, items, &item_key) {
                 Some(value) => values.push(value),
                 None => is_whole = false,
@@ -186,7 +186,7 @@ impl<'a> Walker<'a> {
         }
         let mut values = Map::new();
         for entry in entries {
-            self.places.insert(join(key, &entry.key), entry.key_at);
+            self.locations.insert(join(key, &entry.key), entry.key_at);
             let path = join(key, &shown_key(entry, schema));
             let Some(known) = self.entry_schema(entry, schema, &path) else { continue };
             if let Some(value) = self.value(&entry.value, known, &path) {

@@ -38,7 +38,9 @@ fn write_map(out: &mut String, root: &Value, schema: &Value, defaults: Option<&V
             Some(_) | None if has_keys => {
                 let mut keys = format!("{indent}{name}:\n");
                 write_map(&mut keys, root, resolved.schema, None, depth + 1);
-                keys.lines().for_each(|line| out.push_str(&commented_out(line)));
+                for line in keys.lines() {
+                    out.push_str(&commented_out(line));
+                }
             }
             Some(_) | None => out.push_str(&format!("{indent}# {name}: {}\n", describe(resolved.schema))),
         }

@@ -21,7 +21,7 @@ pub(crate) fn substitute(text: &str, env: Lookup<'_>) -> Result<String, Wrong> {
         let Some((inside, after)) = from_sign.get(2..).and_then(|from| from.split_once('}')) else {
             return Err(("`${` is not closed".to_owned(), ALLOWED.to_owned()));
         };
-        out.push_str(&value_of(inside, env)?);
+        out.push_str(&resolve_variable(inside, env)?);
         rest = after;
     }
     out.push_str(rest);
@@ -45,7 +45,7 @@ pub(crate) fn variables_in(text: &str) -> String {
 const ALLOWED: &str = "${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${";
 
 /// No error quotes `inside`: it may be a default, or a piece of a password that contains `${`.
-fn value_of(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
+fn resolve_variable(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     let Some(expression) = inside.strip_prefix("env:") else {
         return Err(("`${` must be followed by `env:`".to_owned(), ALLOWED.to_owned()));
     };

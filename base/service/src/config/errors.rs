@@ -23,7 +23,7 @@ pub struct Location {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ValidationError {
     /// Its location; `None` if it concerns the whole file.
-    pub place: Option<Location>,
+    pub location: Option<Location>,
     /// The path of the key, for example `collector.wal.budget`; empty for the file as a whole.
     pub key: String,
     /// What is wrong.
@@ -48,10 +48,10 @@ impl ValidationErrors {
         ValidationErrors { file: file.to_owned(), listed: Vec::new(), unlisted: 0, hidden: BTreeMap::new() }
     }
 
-    pub(crate) fn of_file(file: &str, message: impl Into<String>, allowed: impl Into<String>) -> ValidationErrors {
+    pub(crate) fn from_file(file: &str, message: impl Into<String>, allowed: impl Into<String>) -> ValidationErrors {
         let mut errors = ValidationErrors::new(file);
         errors.push(ValidationError {
-            place: None,
+            location: None,
             key: String::new(),
             message: message.into(),
             allowed: allowed.into(),
@@ -59,9 +59,15 @@ impl ValidationErrors {
         errors
     }
 
-    pub(crate) fn note(&mut self, place: Location, key: &str, message: impl Into<String>, allowed: impl Into<String>) {
+    pub(crate) fn note(
+        &mut self,
+        location: Location,
+        key: &str,
+        message: impl Into<String>,
+        allowed: impl Into<String>,
+    ) {
         self.push(ValidationError {
-            place: Some(place),
+            location: Some(location),
             key: key.to_owned(),
             message: message.into(),
             allowed: allowed.into(),
@@ -114,7 +120,7 @@ impl ValidationErrors {
     }
 
     pub(crate) fn in_order(mut self) -> ValidationErrors {
-        self.listed.sort_by_key(|error| error.place);
+        self.listed.sort_by_key(|error| error.location);
         self
     }
 
@@ -145,7 +151,7 @@ impl fmt::Display for ValidationErrors {
                 writeln!(out)?;
             }
             write!(out, "{}:", escaped(&self.file))?;
-            if let Some(Location { line, column }) = error.place {
+            if let Some(Location { line, column }) = error.location {
                 write!(out, "{line}:{column}:")?;
             }
             if !error.key.is_empty() {

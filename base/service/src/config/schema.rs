@@ -9,13 +9,13 @@ pub(crate) fn join(parent: &str, name: &str) -> String {
 
 /// A schema with its references followed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Resolved<'a> {
+pub(crate) struct ResolvedSchema<'a> {
     pub(crate) schema: &'a Value,
     pub(crate) is_nullable: bool,
 }
 
 /// Follows `$ref` and the `anyOf: [T, null]` of an optional field.
-pub(crate) fn resolve<'a>(root: &'a Value, schema: &'a Value) -> Resolved<'a> {
+pub(crate) fn resolve<'a>(root: &'a Value, schema: &'a Value) -> ResolvedSchema<'a> {
     let mut schema = schema;
     let mut is_nullable = has_type(schema, "null");
     // A reference to a reference is as deep as our types go; eight is plenty.
@@ -34,7 +34,7 @@ pub(crate) fn resolve<'a>(root: &'a Value, schema: &'a Value) -> Resolved<'a> {
         is_nullable = true;
         schema = real;
     }
-    Resolved { schema, is_nullable }
+    ResolvedSchema { schema, is_nullable }
 }
 
 /// Tells whether a schema permits values of the type.

@@ -64,11 +64,11 @@ pub(crate) fn read(text: &str, env: Lookup<'_>, errors: &mut ValidationErrors) -
     match yaml::documents(text, settings) {
         Ok(documents) => Some(TreeReader { env, errors }.root(&documents)),
         Err(YamlError::Syntax(error) | YamlError::Expansion(error)) => {
-            let place = Location { line: error.line, column: error.column };
-            let line = text.lines().nth(place.line.saturating_sub(1)).unwrap_or_default();
+            let location = Location { line: error.line, column: error.column };
+            let line = text.lines().nth(location.line.saturating_sub(1)).unwrap_or_default();
             let has_tab = line.trim_start_matches(' ').starts_with('\t');
             let allowed = if has_tab { "spaces for indentation, never tabs" } else { "valid YAML 1.2" };
-            errors.note(place, "", error.message, allowed);
+            errors.note(location, "", error.message, allowed);
             None
         }
         Err(YamlError::TooLarge(error)) => {
@@ -96,7 +96,7 @@ impl TreeReader<'_> {
 
     /// `key` is the path of the node.
     fn node(&mut self, node: &yaml::Node, key: &str) -> Node {
-        let at = place_of(node);
+        let at = node_location(node);
         if let Some(message) = unsupported(node) {
             self.errors.note(at, key, message, "scalars, lists and mappings");
         }
@@ -153,7 +153,7 @@ impl TreeReader<'_> {
     fn map(&mut self, pairs: &[(yaml::Node, yaml::Node)], key: &str) -> Content {
         let mut entries: Vec<Entry> = Vec::new();
         for (name, value) in pairs {
-            let key_at = place_of(name);
+            let key_at = node_location(name);
             let name = match name.content() {
                 yaml::Content::Scalar { text, .. } => text.clone(),
                 yaml::Content::List(_) | yaml::Content::Map(_) | yaml::Content::Alias => {
@@ -190,6 +190,6 @@ fn unsupported(node: &yaml::Node) -> Option<&'static str> {
     }
 }
 
-fn place_of(node: &yaml::Node) -> Location {
+fn node_location(node: &yaml::Node) -> Location {
     Location { line: node.line, column: node.column }
 }

@@ -15,8 +15,8 @@ fn the_documented_exit_codes_are_the_real_ones() {
 
 #[test]
 fn a_wrong_configuration_ends_with_78_and_a_taken_port_with_69() {
-    assert_eq!(ExitCode::of(ErrorClass::Invalid).number(), 78);
-    assert_eq!(ExitCode::of(ErrorClass::Unavailable).number(), 69);
-    assert_eq!(ExitCode::of(ErrorClass::Corrupt).number(), 65);
-    assert_eq!(ExitCode::of(ErrorClass::Internal).number(), 70);
+    assert_eq!(ExitCode::from_class(ErrorClass::Invalid).number(), 78);
+    assert_eq!(ExitCode::from_class(ErrorClass::Unavailable).number(), 69);
+    assert_eq!(ExitCode::from_class(ErrorClass::Corrupt).number(), 65);
+    assert_eq!(ExitCode::from_class(ErrorClass::Internal).number(), 70);
 }

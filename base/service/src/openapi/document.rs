@@ -90,7 +90,9 @@ impl Generators {
             out["requestBody"]["required"] = json!(operation.is_body_required);
             out["requestBody"]["content"][body.media_type] = media_type(body, &mut self.requests);
         }
-        if let (Some(example), Some(body)) = (operation.body_example, operation.bodies.first()) {
+        if let Some(example) = operation.body_example
+            && let Some(body) = operation.bodies.first()
+        {
             out["requestBody"]["content"][body.media_type]["example"] = parse_example(example);
         }
         out
@@ -99,7 +101,9 @@ impl Generators {
     fn parameters(&mut self, operation: &Operation) -> Vec<Value> {
         let text = |location: &str, name: &str| {
             let mut schema = json!({ "type": "string" });
-            if let Some(found) = operation.parameters.iter().find(|one| one.location == location && one.name == name) {
+            if let Some(found) =
+                operation.parameters.iter().find(|parameter| parameter.location == location && parameter.name == name)
+            {
                 schema["description"] = json!(found.description);
             }
             parameter(location, name, schema)
@@ -115,8 +119,8 @@ impl Generators {
                 out.push(described);
             }
         }
-        let others = operation.parameters.iter().filter(|one| one.location != "path");
-        out.extend(others.map(|one| text(one.location, one.name)));
+        let others = operation.parameters.iter().filter(|parameter| parameter.location != "path");
+        out.extend(others.map(|other| text(other.location, other.name)));
         out
     }
 
@@ -163,8 +167,8 @@ fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
     RecursiveTransform(properties_as_objects).transform(&mut schema);
     let mut out = json!({ "schema": schema });
     as_object(&mut out["schema"]);
-    for Example { name, target, body, answer } in &content.examples {
-        let value = if content.media_type == JSON { parse_example(answer) } else { json!(answer) };
+    for Example { name, target, body, respond } in &content.examples {
+        let value = if content.media_type == JSON { parse_example(respond) } else { json!(respond) };
         out["examples"][name] = json!({ "x-target": target, "value": value });
         if let Some(body) = body {
             out["examples"][name]["x-body"] = parse_example(body);
@@ -199,7 +203,10 @@ fn properties(schema: &Schema) -> impl Iterator<Item = (&String, &Value)> {
 }
 
 fn is_required(schema: &Schema, name: &str) -> bool {
-    schema.get("required").and_then(Value::as_array).is_some_and(|names| names.iter().any(|one| one == name))
+    schema
+        .get("required")
+        .and_then(Value::as_array)
+        .is_some_and(|names| names.iter().any(|candidate| candidate == name))
 }
 
 /// Removes `null` from optional properties. schemars allows it for every `Option`, even one that is omitted when `None`.

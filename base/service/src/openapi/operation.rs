@@ -40,13 +40,13 @@ pub struct Example {
     /// The request body, as JSON.
     pub body: Option<&'static str>,
     /// The response body.
-    pub answer: &'static str,
+    pub respond: &'static str,
 }
 
 impl Example {
     /// Creates an example whose request has no body.
-    pub const fn new(name: &'static str, target: &'static str, answer: &'static str) -> Example {
-        Example { name, target, body: None, answer }
+    pub const fn new(name: &'static str, target: &'static str, respond: &'static str) -> Example {
+        Example { name, target, body: None, respond }
     }
 }
 
@@ -72,7 +72,7 @@ pub(super) struct DeclaredResponse {
 }
 
 impl Content {
-    fn of<T: JsonSchema>(media_type: &'static str) -> Content {
+    fn from_media_type<T: JsonSchema>(media_type: &'static str) -> Content {
         Content { media_type, schema: SchemaGenerator::subschema_for::<T>, examples: Vec::new() }
     }
 }
@@ -167,7 +167,7 @@ impl Operation {
 
     /// Requires a request body, and adds a media type that it may have.
     pub fn body_as<T: JsonSchema>(mut self, media_type: &'static str) -> Operation {
-        self.bodies.push(Content::of::<T>(media_type));
+        self.bodies.push(Content::from_media_type::<T>(media_type));
         Operation { is_body_required: true, ..self }
     }
 
@@ -183,12 +183,16 @@ impl Operation {
 
     /// Adds a JSON response.
     pub fn json<T: JsonSchema>(self, status: u16, description: &'static str) -> Operation {
-        self.response(DeclaredResponse { status, description, content: Some(Content::of::<T>(JSON)) })
+        self.response(DeclaredResponse { status, description, content: Some(Content::from_media_type::<T>(JSON)) })
     }
 
     /// Adds a response of text or bytes. Responses with the same status are merged, and their descriptions joined.
     pub fn text(self, status: u16, media_type: &'static str, description: &'static str) -> Operation {
-        self.response(DeclaredResponse { status, description, content: Some(Content::of::<String>(media_type)) })
+        self.response(DeclaredResponse {
+            status,
+            description,
+            content: Some(Content::from_media_type::<String>(media_type)),
+        })
     }
 
     /// Adds a response without a body.

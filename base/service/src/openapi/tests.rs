@@ -25,7 +25,7 @@ struct Item {
 
 fn table() -> Routes<()> {
     let mut routes = Routes::new(Scope::Query);
-    let example = Example { name: "last", target: "/items/7", body: None, answer: r#"{"next":null}"# };
+    let example = Example { name: "last", target: "/items/7", body: None, respond: r#"{"next":null}"# };
     let get = Operation::get("/items/{id}", "One item").path_parameter("id", "Its number.").query::<Paging>();
     let get = get.json::<Item>(200, "The item.").examples(&[example]).text(200, "text/csv", "Or a line.");
     routes.add(get.errors(&[404]), async || "got");
@@ -102,7 +102,8 @@ fn a_response_field_is_either_nullable_or_optional_and_a_request_field_is_both()
 #[test]
 fn a_request_needs_the_access_of_its_operation_and_an_undeclared_path_has_none() {
     let operations = table().into_parts().1;
-    let check = |method: Method, path: &str, want| assert_eq!(access_of(&operations, &method, path), want, "{path}");
+    let check =
+        |method: Method, path: &str, want| assert_eq!(required_access(&operations, &method, path), want, "{path}");
     check(Method::GET, "/items/7", Some(Access::Needs(Scope::Query)));
     check(Method::PUT, "/items/7", Some(Access::Needs(Scope::Admin)));
     check(Method::POST, "/items/7", Some(Access::Needs(Scope::Query)));

@@ -16,13 +16,13 @@ fn says(response: Result<&'static str, &'static str>) -> impl FnOnce() -> Result
 fn a_file_that_could_not_be_read_for_a_moment_is_read_at_the_next_look() {
     let (_folder, path) = written("old");
     let (_, reload) = Reload::first(&[&path], says(Ok("old"))).unwrap();
-    assert_eq!(reload.look(&[&path], says(Ok("unasked"))), Ok(None));
+    assert_eq!(reload.check(&[&path], says(Ok("unasked"))), Ok(None));
     std::fs::write(&path, "newer").unwrap();
-    assert_eq!(reload.look(&[&path], says(Err("too many open files"))), Err("too many open files"));
-    assert_eq!(reload.look(&[&path], says(Err("too many open files"))), Ok(None), "told once");
-    assert_eq!(reload.look(&[&path], says(Err("input/output error"))), Err("input/output error"), "another error");
-    assert_eq!(reload.look(&[&path], says(Ok("newer"))), Ok(Some("newer")), "tried again though nothing changed");
-    assert_eq!(reload.look(&[&path], says(Ok("unasked"))), Ok(None));
+    assert_eq!(reload.check(&[&path], says(Err("too many open files"))), Err("too many open files"));
+    assert_eq!(reload.check(&[&path], says(Err("too many open files"))), Ok(None), "told once");
+    assert_eq!(reload.check(&[&path], says(Err("input/output error"))), Err("input/output error"), "another error");
+    assert_eq!(reload.check(&[&path], says(Ok("newer"))), Ok(Some("newer")), "tried again though nothing changed");
+    assert_eq!(reload.check(&[&path], says(Ok("unasked"))), Ok(None));
 }
 
 #[test]
@@ -34,5 +34,5 @@ fn a_version_of_the_same_time_and_length_is_noticed() {
     std::fs::write(&beside, "new").unwrap();
     std::fs::File::options().write(true).open(&beside).unwrap().set_modified(modified).unwrap();
     std::fs::rename(&beside, &path).unwrap();
-    assert_eq!(reload.look(&[&path], says(Ok("new"))), Ok(Some("new")));
+    assert_eq!(reload.check(&[&path], says(Ok("new"))), Ok(Some("new")));
 }

@@ -171,9 +171,10 @@ impl Pieces {
     /// Memory held after `more_bytes` are added. Spare capacity equals the bytes received, up to the expected length,
     /// so a sender that lies about the length still has to send the bytes.
     pub fn bytes_with(&self, more_bytes: u64) -> u64 {
-        let (total, room_bytes) = (self.len() + more_bytes, self.joined.capacity() as u64);
-        if self.is_empty() || total <= room_bytes {
-            return total.max(room_bytes);
+        let total = self.len() + more_bytes;
+        let available_bytes = self.joined.capacity() as u64;
+        if self.is_empty() || total <= available_bytes {
+            return total.max(available_bytes);
         }
         (2 * total).min(self.expected_bytes).max(total)
     }
@@ -184,8 +185,8 @@ impl Pieces {
             self.first = Some(data);
             return;
         }
-        let room_bytes = usize::try_from(self.bytes_with(data.len() as u64)).unwrap_or(usize::MAX);
-        self.joined.reserve_exact(room_bytes.saturating_sub(self.joined.len()));
+        let available_bytes = usize::try_from(self.bytes_with(data.len() as u64)).unwrap_or(usize::MAX);
+        self.joined.reserve_exact(available_bytes.saturating_sub(self.joined.len()));
         if let Some(first) = self.first.take() {
             self.joined.extend_from_slice(&first);
         }

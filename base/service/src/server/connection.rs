@@ -84,7 +84,7 @@ impl Connection {
             app: self.app,
             websocket: websocket.clone(),
         });
-        let service = hyper::service::service_fn(move |request| Arc::clone(&handler).answer(request));
+        let service = hyper::service::service_fn(move |request| Arc::clone(&handler).respond(request));
         let builder = http_builder(settings);
         let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
 

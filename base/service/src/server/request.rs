@@ -55,7 +55,7 @@ static SUMMARY_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AG
 
 impl RequestHandler {
     /// Answers one request. The response is in flight until the last byte of its body has been passed to the kernel.
-    pub(crate) fn answer(
+    pub(crate) fn respond(
         self: Arc<Self>,
         request: Request<Incoming>,
     ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<> {
@@ -76,7 +76,7 @@ impl RequestHandler {
             self.note_caller(&caller);
             let span = request_span::begin(&parts, &caller);
             let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
-            let summary = RequestSummary::of(&parts, caller.clone());
+            let summary = RequestSummary::new(&parts, caller.clone());
             parts.extensions.insert(caller);
             let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
             let is_own = summary.caller.is_own();
@@ -130,14 +130,15 @@ impl RequestHandler {
 }
 
 impl RequestSummary {
-    fn of(request: &Parts, caller: Caller) -> RequestSummary {
+    fn new(request: &Parts, caller: Caller) -> RequestSummary {
         let headers = SUMMARY_HEADERS.each_ref().map(|name| request.headers.get(name).cloned());
         RequestSummary { method: request.method.clone(), uri: request.uri.clone(), headers, caller }
     }
 
     fn to_parts(&self) -> Parts {
         let (mut parts, ()) = Request::new(()).into_parts();
-        (parts.method, parts.uri) = (self.method.clone(), self.uri.clone());
+        parts.method = self.method.clone();
+        parts.uri = self.uri.clone();
         let headers = SUMMARY_HEADERS.iter().zip(&self.headers);
         parts.headers.extend(headers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
         parts.extensions.insert(self.caller.clone());
@@ -154,7 +155,7 @@ fn say_refused(refusal: &Refusal, request: &Parts, peer: SocketAddr) {
         | Refusal::NoCredential
         | Refusal::UnknownCredential
         | Refusal::UnmappedCertificate
-        | Refusal::ProviderAway
+        | Refusal::ProviderUnreachable
         | Refusal::Scope(_)
         | Refusal::Tenant => {
             tracing::warn!(reason, peer = ?peer.ip(), path = request.uri.path(), "request refused");

@@ -30,7 +30,7 @@ impl WatchedStream {
         WatchedStream { inner, watch, preface_seen: Some(0) }
     }
 
-    fn look_at(&mut self, bytes: &[u8]) {
+    fn check_at(&mut self, bytes: &[u8]) {
         let Some(seen) = self.preface_seen else { return };
         let expected = PREFACE.get(seen..).unwrap_or_default();
         let length = expected.len().min(bytes.len());
@@ -60,7 +60,7 @@ impl AsyncRead for WatchedStream {
         let fresh = buf.filled().get(before..).unwrap_or_default();
         if !fresh.is_empty() {
             this.watch.note_read(fresh.len());
-            this.look_at(fresh);
+            this.check_at(fresh);
         }
         result
     }

@@ -41,11 +41,11 @@ impl Service<Request<Body>> for Echo {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        Box::pin(async move { Ok(answer(request).await) })
+        Box::pin(async move { Ok(respond(request).await) })
     }
 }
 
-async fn answer(request: Request<Body>) -> Response<ResponseBody> {
+async fn respond(request: Request<Body>) -> Response<ResponseBody> {
     let caller =
         request.extensions().get::<Caller>().cloned().expect("access control puts a caller into every request");
     let path = request.uri().path().to_owned();
@@ -78,7 +78,7 @@ async fn answer(request: Request<Body>) -> Response<ResponseBody> {
     }
 }
 
-struct Running {
+struct RunningServer {
     address: SocketAddr,
     server: Arc<Server>,
     shutdown: Shutdown,
@@ -103,11 +103,11 @@ fn patient() -> ServerSettings {
     }
 }
 
-async fn start(settings: ServerSettings) -> Running {
+async fn start(settings: ServerSettings) -> RunningServer {
     start_with(settings, None, Auth::new(None, Vec::new()))
 }
 
-fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> Running {
+fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> RunningServer {
     let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let listener = Listener::new(socket, tls).unwrap();
     let address = listener.address();
@@ -117,14 +117,14 @@ fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> Ru
     let shutdown = Shutdown::new();
     let tasks = Tasks::new();
     tasks.spawn("listener", serve(listener, Arc::clone(&server), access_control, Echo, shutdown.clone()));
-    Running { address, server, shutdown, tasks }
+    RunningServer { address, server, shutdown, tasks }
 }
 
 async fn reaches(counter: &AtomicU64, count: u64) {
     eventually_async(&format!("the counter reaches {count}"), async || counter.load(Ordering::Relaxed) >= count).await;
 }
 
-async fn all_are_closed(running: &Running) {
+async fn all_are_closed(running: &RunningServer) {
     eventually_async("all connections are closed", async || running.server.connections.count() == 0).await;
 }
 
@@ -485,7 +485,7 @@ async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_handler() {
 }
 
 /// A listener that asks for certificates of `fleet`, and knows one of them.
-fn start_with_mutual_tls(settings: ServerSettings, fleet: &Authority, folder: &std::path::Path) -> Running {
+fn start_with_mutual_tls(settings: ServerSettings, fleet: &Authority, folder: &std::path::Path) -> RunningServer {
     let leaf = fleet.issue("localhost");
     let path = |name: &str, text: &str| {
         let path = folder.join(name);

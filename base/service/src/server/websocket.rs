@@ -54,7 +54,10 @@ pub(crate) struct PendingUpgrade(Arc<Mutex<Option<(OnUpgrade, ResponseBody)>>>);
 pub fn accept_websocket(request: &HeaderMap, messages: ResponseBody) -> Option<Response<ResponseBody>> {
     let is_handshake = request.get(UPGRADE)?.as_bytes().eq_ignore_ascii_case(b"websocket")
         && request.get(SEC_WEBSOCKET_VERSION)? == "13";
-    let key = request.get(SEC_WEBSOCKET_KEY).filter(|_| is_handshake)?;
+    let key = request.get(SEC_WEBSOCKET_KEY)?;
+    if !is_handshake {
+        return None;
+    }
     let proof = STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, &[key.as_bytes(), KEY_SUFFIX].concat()));
     let mut response = Response::new(full(""));
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
@@ -92,7 +95,8 @@ async fn serve(
 ) -> io::Result<()> {
     let end = Instant::now() + settings.age_max + settings.retired;
     let mut next_ping = Instant::now() + settings.ping_interval;
-    let (mut received, mut piece) = (Vec::new(), [0; PAYLOAD_BYTES_MAX as usize]);
+    let mut received = Vec::new();
+    let mut piece = [0; PAYLOAD_BYTES_MAX as usize];
     let status = 'open: loop {
         tokio::select! {
             frame = messages.frame() => match frame.and_then(|frame| frame.ok()?.into_data().ok()) {

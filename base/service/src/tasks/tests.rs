@@ -12,20 +12,23 @@ const SHORT: Duration = Duration::from_millis(30);
 
 #[tokio::test]
 async fn what_was_started_is_joined() {
-    let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
+    let tasks = Tasks::new();
+    let shutdown = Shutdown::new();
     let done = Arc::new(AtomicU32::new(0));
-    let (in_task, in_thread) = (Arc::clone(&done), Arc::clone(&done));
+    let in_task = Arc::clone(&done);
+    let in_thread = Arc::clone(&done);
     let wish = shutdown.clone();
     tasks.spawn("listener", async move {
         wish.requested().await;
         in_task.fetch_add(1, Ordering::Relaxed);
     });
     let (go, is_gone) = std::sync::mpsc::sync_channel(1);
-    let work = move || {
-        is_gone.recv().unwrap();
-        in_thread.fetch_add(1, Ordering::Relaxed);
-    };
-    tasks.thread("log writer", ThreadKind::Writer, work).unwrap();
+    tasks
+        .thread("log writer", ThreadKind::Writer, move || {
+            is_gone.recv().unwrap();
+            in_thread.fetch_add(1, Ordering::Relaxed);
+        })
+        .unwrap();
     assert_eq!(tasks.running(), ["listener", "log writer"]);
     shutdown.request();
     go.send(()).unwrap();
@@ -36,15 +39,15 @@ async fn what_was_started_is_joined() {
 
 #[tokio::test]
 async fn what_is_late_is_named_a_task_is_cancelled_and_a_thread_stays() {
-    struct Cancelled(Arc<AtomicBool>);
-    impl Drop for Cancelled {
+    struct CancelFlag(Arc<AtomicBool>);
+    impl Drop for CancelFlag {
         fn drop(&mut self) {
             self.0.store(true, Ordering::Relaxed);
         }
     }
     let tasks = Tasks::new();
     let was_cancelled = Arc::new(AtomicBool::new(false));
-    let guard = Cancelled(Arc::clone(&was_cancelled));
+    let guard = CancelFlag(Arc::clone(&was_cancelled));
     tasks.spawn("stuck task", async move {
         let _guard = guard;
         std::future::pending::<()>().await;
@@ -116,8 +119,11 @@ fn act_as_child(role: &str) -> ! {
     match role {
         "writer" => tasks.thread("log writer", ThreadKind::Writer, || panic!("disk \u{1b}[2J gone")).unwrap(),
         "reader" => {
-            let read = || assert_eq!(basics::contain_panic(|| -> u8 { panic!("damaged page") }), None);
-            tasks.thread("log writer", ThreadKind::Writer, read).unwrap();
+            tasks
+                .thread("log writer", ThreadKind::Writer, || {
+                    assert_eq!(basics::contain_panic(|| -> u8 { panic!("damaged page") }), None)
+                })
+                .unwrap();
         }
         "worker" => tasks.thread("query", ThreadKind::Worker, || panic!("odd query")).unwrap(),
         "many" => {
@@ -167,7 +173,7 @@ fn a_panic_of_a_writer_ends_the_process_with_70_after_its_last_words() {
     assert_eq!(panics[0]["level"], "error");
     assert_eq!(panics[0]["fields"]["panic"], "disk \u{1b}[2J gone");
     assert_eq!(panics[0]["fields"]["thread"], "log writer");
-    assert!(panics[0]["fields"]["place"].as_str().unwrap().contains("tasks/tests.rs:"));
+    assert!(panics[0]["fields"]["location"].as_str().unwrap().contains("tasks/tests.rs:"));
     assert!(!text.contains('\u{1b}'), "no escape reaches the terminal");
     assert!(text.contains("last words"), "{text}");
     assert!(!text.contains("went on"), "{text}");

@@ -89,8 +89,9 @@ impl Endpoint {
 
     /// A collector on this machine that speaks without TLS. Must be called inside a runtime.
     pub(crate) fn local(address: &str, token: &Secret<String>) -> Result<Endpoint, TelemetryError> {
-        let unusable = || TelemetryError::Endpoint { endpoint: address.to_owned() };
-        let uri = parse_endpoint(address).filter(|uri| uri.scheme_str() == Some("http")).ok_or_else(unusable)?;
+        let uri = parse_endpoint(address)
+            .filter(|uri| uri.scheme_str() == Some("http"))
+            .ok_or_else(|| TelemetryError::Endpoint { endpoint: address.to_owned() })?;
         Endpoint::new(&uri, Some(token), None)
     }
 
@@ -115,7 +116,7 @@ impl Endpoint {
     }
 
     /// The same collector, for this tenant's telemetry.
-    pub(crate) fn of_tenant(&self, tenant: &str) -> Result<Endpoint, TelemetryError> {
+    pub(crate) fn for_tenant(&self, tenant: &str) -> Result<Endpoint, TelemetryError> {
         let mut endpoint = self.clone();
         endpoint.bearer.tenant = Some(tenant.parse().map_err(|_| self.unusable())?);
         Ok(endpoint)

@@ -26,7 +26,8 @@ impl SendHealth {
     /// Notes how the sending of `count` pieces went; a batch that failed is given up, after the exporter's retries.
     pub(crate) fn note(&self, outcome: Result<(), String>, count: usize) {
         let count = u64::try_from(count).unwrap_or(u64::MAX);
-        let (signal, endpoint) = (self.signal, self.address.as_str());
+        let signal = self.signal;
+        let endpoint = self.address.as_str();
         match outcome {
             Ok(()) => {
                 self.sent.add(count);

@@ -50,7 +50,8 @@ impl LogProcessor for LogOutlets {
 
 /// Sends the records of one destination until its outbox is gone.
 pub(crate) async fn send_logs(inbox: Inbox<LogReport>, exporter: LogExporter, health: SendHealth) {
-    let (exporter, health) = (&exporter, &health);
+    let exporter = &exporter;
+    let health = &health;
     inbox
         .drain(EXPORT_DELAY, |batch| async move {
             let borrowed: Vec<_> = batch.iter().map(|report| (&report.0, &report.1)).collect();

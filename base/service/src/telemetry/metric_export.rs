@@ -78,14 +78,17 @@ impl MetricSender {
 /// The values as OTLP metrics, counters and histograms cumulative since `started`.
 fn metrics(samples: &Samples, started: SystemTime, now: SystemTime) -> Vec<Metric> {
     let times = Times { started: nanos(started), now: nanos(now) };
-    let translate = |(def, series): &(MetricDef, _)| Metric {
-        name: def.name.to_owned(),
-        description: def.help.to_owned(),
-        unit: unit(def.name).to_owned(),
-        metadata: Vec::new(),
-        data: Some(data(def, series, times)),
-    };
-    samples.families.values().map(translate).collect()
+    samples
+        .families
+        .values()
+        .map(|(def, series)| Metric {
+            name: def.name.to_owned(),
+            description: def.help.to_owned(),
+            unit: unit(def.name).to_owned(),
+            metadata: Vec::new(),
+            data: Some(data(def, series, times)),
+        })
+        .collect()
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -75,7 +75,8 @@ impl Counts {
             ("spans", "endpoint", &self.spans),
             ("metrics", "endpoint", &self.metrics),
         ];
-        let (sent, dropped) = (Metric::TelemetrySent.def(), Metric::TelemetryDropped.def());
+        let sent = Metric::TelemetrySent.def();
+        let dropped = Metric::TelemetryDropped.def();
         for (signal, destination, counts) in all {
             samples.count(&sent, &[signal, destination], counts.sent.get());
             samples.count(&dropped, &[signal, destination, "queue_full"], counts.queue_full.get());

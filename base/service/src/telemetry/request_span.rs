@@ -35,7 +35,7 @@ pub(crate) fn begin(request: &Parts, caller: &Caller) -> Span {
     if caller.is_own() || is_quiet() {
         return Span::none();
     }
-    let parent = TraceContext::of_headers(&request.headers);
+    let parent = TraceContext::from_headers(&request.headers);
     let span = match parent.as_ref().is_some_and(TraceContext::is_sampled) {
         true => request_span!(module_path!(), request, caller),
         false => request_span!(UNTRACED_TARGET, request, caller),

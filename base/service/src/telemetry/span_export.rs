@@ -45,10 +45,10 @@ impl SpanOutlet {
     }
 
     pub(crate) fn put(&self, span: SpanData) {
-        let own = self.own.as_ref().filter(|_| tenant_of(&span).is_some());
-        match (own, &self.endpoint) {
-            (Some(own), Some(endpoint)) => {
-                own.put(span.clone());
+        let local = self.own.as_ref().filter(|_| span_tenant(&span).is_some());
+        match (local, &self.endpoint) {
+            (Some(local), Some(endpoint)) => {
+                local.put(span.clone());
                 endpoint.put(span);
             }
             (Some(only), None) | (None, Some(only)) => only.put(span),
@@ -61,7 +61,7 @@ impl SpanProcessor for SpanOutlet {
     /// Spans within a request belong to its caller's tenant.
     fn on_start(&self, span: &mut Span, context: &Context) {
         let is_below_ours = !context.span().span_context().is_remote();
-        if let (true, Some(CallersTenant(tenant))) = (is_below_ours, context.get()) {
+        if is_below_ours && let Some(CallersTenant(tenant)) = context.get() {
             span.set_attribute(KeyValue::new(TENANT, tenant.as_str().to_owned()));
         }
     }
@@ -81,7 +81,7 @@ impl SpanProcessor for SpanOutlet {
 }
 
 /// The tenant of a span; `None` for traces that go to the configured endpoint only.
-fn tenant_of(span: &SpanData) -> Option<String> {
+fn span_tenant(span: &SpanData) -> Option<String> {
     let text = |key: &str| span.attributes.iter().find(|pair| pair.key.as_str() == key).map(|pair| pair.value.as_str());
     match text("target") {
         Some(target) if target == UNTRACED_TARGET => None,
@@ -91,7 +91,8 @@ fn tenant_of(span: &SpanData) -> Option<String> {
 
 /// Sends spans to a configured endpoint until their outbox is gone.
 pub(crate) async fn send_spans(inbox: Inbox<SpanData>, exporter: SpanExporter, health: SendHealth) {
-    let (exporter, health) = (&exporter, &health);
+    let exporter = &exporter;
+    let health = &health;
     inbox
         .drain(EXPORT_DELAY, |batch| async move {
             let count = batch.len();
@@ -103,16 +104,18 @@ pub(crate) async fn send_spans(inbox: Inbox<SpanData>, exporter: SpanExporter, h
 
 /// Sends spans to our own collector, each to its tenant, until their outbox is gone.
 pub(crate) async fn send_spans_home(inbox: Inbox<SpanData>, home: Endpoint, resource: Resource, health: SendHealth) {
-    let (home, resource, health) = (&home, &resource, &health);
+    let home = &home;
+    let resource = &resource;
+    let health = &health;
     inbox
         .drain(EXPORT_DELAY, |batch| async move {
             let mut by_tenant: BTreeMap<String, Vec<SpanData>> = BTreeMap::new();
             for span in batch {
-                by_tenant.entry(tenant_of(&span).unwrap_or_default()).or_default().push(span);
+                by_tenant.entry(span_tenant(&span).unwrap_or_default()).or_default().push(span);
             }
             for (tenant, spans) in by_tenant {
                 let count = spans.len();
-                let outcome = match home.of_tenant(&tenant).and_then(|home| home.span_exporter(resource)) {
+                let outcome = match home.for_tenant(&tenant).and_then(|home| home.span_exporter(resource)) {
                     Ok(exporter) => exporter.export(spans).await.map_err(|error| error.to_string()),
                     Err(error) => Err(error.to_string()),
                 };

@@ -97,7 +97,8 @@ impl SpanReport {
     pub fn report(self, tenant: &TenantName, began: Timestamp, ended: Timestamp) {
         let mut span = self.span;
         span.attributes.push(KeyValue::new(TENANT, tenant.as_str().to_owned()));
-        (span.start_time, span.end_time) = (system_time(began), system_time(ended.max(began)));
+        span.start_time = system_time(began);
+        span.end_time = system_time(ended.max(began));
         if let Some(outlet) = outlet() {
             outlet.put(span);
         }

@@ -42,11 +42,11 @@ const METRICS: &str = "/opentelemetry.proto.collector.metrics.v1.MetricsService/
 /// A collector that takes everything, and speaks while it does.
 #[derive(Clone, Default)]
 struct Collector {
-    taken: Arc<Mutex<Vec<Taken>>>,
+    taken: Arc<Mutex<Vec<ReceivedExport>>>,
 }
 
 #[derive(Clone)]
-struct Taken {
+struct ReceivedExport {
     path: String,
     caller: Caller,
     message: Bytes,
@@ -68,7 +68,7 @@ impl Service<Request<Body>> for Collector {
             let caller = request.extensions().get::<Caller>().cloned().unwrap();
             tracing::info!(path = path.as_str(), "request taken");
             let frame = request.into_body().collect().await.unwrap().to_bytes();
-            taken.lock().push(Taken { path, caller, message: frame.slice(5..) });
+            taken.lock().push(ReceivedExport { path, caller, message: frame.slice(5..) });
             Ok(grpc_ok())
         })
     }
@@ -94,7 +94,7 @@ fn grpc_ok() -> Response<ResponseBody> {
     response
 }
 
-struct Running {
+struct RunningCollector {
     address: SocketAddr,
     collector: Collector,
     auth: Arc<Auth>,
@@ -103,25 +103,26 @@ struct Running {
     _tasks: Tasks,
 }
 
-impl Running {
+impl RunningCollector {
     fn messages<M: Message + Default>(&self, path: &str) -> Vec<M> {
         let taken = self.collector.taken.lock();
         taken.iter().filter(|taken| taken.path == path).map(|taken| M::decode(taken.message.clone()).unwrap()).collect()
     }
 
     fn records(&self) -> Vec<LogRecord> {
-        let resources = self.messages::<ExportLogsServiceRequest>(LOGS).into_iter().flat_map(|one| one.resource_logs);
-        resources.flat_map(|one| one.scope_logs).flat_map(|one| one.log_records).collect()
+        let resources =
+            self.messages::<ExportLogsServiceRequest>(LOGS).into_iter().flat_map(|message| message.resource_logs);
+        resources.flat_map(|resource| resource.scope_logs).flat_map(|scope| scope.log_records).collect()
     }
 
     fn spans(&self) -> Vec<OtlpSpan> {
         let resources =
-            self.messages::<ExportTraceServiceRequest>(SPANS).into_iter().flat_map(|one| one.resource_spans);
-        resources.flat_map(|one| one.scope_spans).flat_map(|one| one.spans).collect()
+            self.messages::<ExportTraceServiceRequest>(SPANS).into_iter().flat_map(|message| message.resource_spans);
+        resources.flat_map(|resource| resource.scope_spans).flat_map(|scope| scope.spans).collect()
     }
 }
 
-fn start(tls: Option<Arc<Tls>>) -> Running {
+fn start(tls: Option<Arc<Tls>>) -> RunningCollector {
     let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let listener = Listener::new(socket, tls).unwrap();
     let address = listener.address();
@@ -135,7 +136,7 @@ fn start(tls: Option<Arc<Tls>>) -> Running {
     let collector = Collector::default();
     let tasks = Tasks::new();
     tasks.spawn("collector", serve(listener, Arc::clone(&server), access_control, collector.clone(), Shutdown::new()));
-    Running { address, collector, auth, server, _tasks: tasks }
+    RunningCollector { address, collector, auth, server, _tasks: tasks }
 }
 
 fn config(endpoint: &str, self_logs: bool) -> TelemetryConfig {
@@ -252,7 +253,11 @@ async fn spans_in_traces_of_callers_come_home_each_to_its_tenant_and_others_are_
     for taken in running.collector.taken.lock().iter() {
         assert_eq!(taken.caller.proof, Proof::Own);
         let message = ExportTraceServiceRequest::decode(taken.message.clone()).unwrap();
-        let spans = message.resource_spans.into_iter().flat_map(|one| one.scope_spans).flat_map(|one| one.spans);
+        let spans = message
+            .resource_spans
+            .into_iter()
+            .flat_map(|resource_span| resource_span.scope_spans)
+            .flat_map(|scope| scope.spans);
         let names = spans.map(|span| span.name).collect();
         of_tenants.push((taken.caller.tenant.to_string(), names));
     }
@@ -320,8 +325,8 @@ async fn a_configured_endpoint_hears_logs_spans_and_metrics() {
         span.in_scope(|| tracing::warn!("said within a request"));
         request_span::end(&span, &parts.method, http::StatusCode::SERVICE_UNAVAILABLE);
         drop(span);
-        let own = Caller { proof: Proof::Own, ..caller };
-        assert!(request_span::begin(&parts, &own).is_none(), "no span for what carries our own telemetry");
+        let self_caller = Caller { proof: Proof::Own, ..caller };
+        assert!(request_span::begin(&parts, &self_caller).is_none(), "no span for what carries our own telemetry");
     });
     telemetry.shutdown(DEADLINE);
 
@@ -344,9 +349,9 @@ async fn a_configured_endpoint_hears_logs_spans_and_metrics() {
     let requests = running.messages::<ExportMetricsServiceRequest>(METRICS);
     let metrics: Vec<_> = requests
         .iter()
-        .flat_map(|one| &one.resource_metrics)
-        .flat_map(|one| &one.scope_metrics)
-        .flat_map(|one| &one.metrics)
+        .flat_map(|request| &request.resource_metrics)
+        .flat_map(|resource| &resource.scope_metrics)
+        .flat_map(|scope| &scope.metrics)
         .collect();
     let data = |name: &str| metrics.iter().find(|metric| metric.name == name).and_then(|metric| metric.data.clone());
     let Some(metric::Data::Sum(done)) = data("test_done_total") else { panic!("{metrics:?}") };
@@ -364,7 +369,10 @@ struct TraceHex<'a>(&'a [u8]);
 
 impl std::fmt::Display for TraceHex<'_> {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(out, "{byte:02x}"))
+        for byte in self.0.iter() {
+            write!(out, "{byte:02x}")?;
+        }
+        Ok(())
     }
 }
 
@@ -431,7 +439,9 @@ fn check_flood_is_dropped(endpoint: SocketAddr) {
     let said = 2 * EXPORT_QUEUE_RECORDS;
     tracing::dispatcher::with_default(&dispatch, || {
         // At debug, so that the limit for repeats does not spare the queue.
-        (0..said).for_each(|_| tracing::debug!(target: "flood", "one of many"));
+        for _ in 0..said {
+            tracing::debug!(target: "flood", "one of many");
+        }
     });
     let counter = "outrigger_telemetry_dropped_total{signal=\"logs\",destination=\"endpoint\",reason=\"queue_full\"} ";
     let page = registry.exposition();

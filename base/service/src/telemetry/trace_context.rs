@@ -42,7 +42,7 @@ impl TraceContext {
     }
 
     /// The caller's trace context, from the headers of its request.
-    pub(crate) fn of_headers(headers: &HeaderMap) -> Option<TraceContext> {
+    pub(crate) fn from_headers(headers: &HeaderMap) -> Option<TraceContext> {
         let mut found = headers.get_all("traceparent").iter();
         let parent = found.next()?.to_str().ok()?;
         if found.next().is_some() {

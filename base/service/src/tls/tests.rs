@@ -165,7 +165,8 @@ async fn a_server_shows_its_certificate_and_asks_for_none_unless_told_to() {
 
 #[tokio::test]
 async fn only_clients_of_the_authority_come_in() {
-    let (fleet, other) = (Authority::new("fleet"), Authority::new("other"));
+    let fleet = Authority::new("fleet");
+    let other = Authority::new("other");
     let files = Files::new(&fleet.issue("collector.test"), Some(&fleet));
     let tls = files.open();
     assert!(tls.asks_for_certificates());
@@ -193,7 +194,8 @@ async fn only_clients_of_the_authority_come_in() {
 #[tokio::test]
 async fn a_new_certificate_is_taken_without_a_restart_and_a_broken_one_is_not() {
     let fleet = Authority::new("fleet");
-    let (first, second) = (fleet.issue("collector.test"), fleet.issue("collector.test"));
+    let first = fleet.issue("collector.test");
+    let second = fleet.issue("collector.test");
     let files = Files::new(&first, None);
     let tls = files.open();
     assert!(!tls.reload_if_changed().unwrap(), "nothing has changed");
@@ -226,7 +228,8 @@ async fn a_new_certificate_is_taken_without_a_restart_and_a_broken_one_is_not() 
 #[tokio::test]
 async fn a_certificate_of_the_same_time_as_the_old_one_is_taken_too() {
     let fleet = Authority::new("fleet");
-    let (first, second) = (fleet.issue("collector.test"), fleet.issue("collector.test"));
+    let first = fleet.issue("collector.test");
+    let second = fleet.issue("collector.test");
     let files = Files::new(&first, None);
     let tls = files.open();
     // A tool that restores a backup also restores the time.

@@ -1,7 +1,7 @@
 use super::*;
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 #[test]
 fn the_peak_is_seen_although_it_is_given_back() {
@@ -10,7 +10,7 @@ fn the_peak_is_seen_although_it_is_given_back() {
         vec![passing[0]; 1_000]
     });
     assert_eq!(kept.len(), 1_000);
-    assert_eq!(taken, Taken { peak_bytes: 1_001_000, held_bytes: 1_000, calls: 2 });
+    assert_eq!(taken, AllocationStats { peak_bytes: 1_001_000, held_bytes: 1_000, calls: 2 });
 }
 
 #[test]

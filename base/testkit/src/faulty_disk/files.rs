@@ -1,6 +1,6 @@
 //! The bytes of one file: what a program sees, what is durable, and the writes between the two.
 
-use super::{Chance, EIO, Unsynced, os_error};
+use super::{Chance, EIO, UnsyncedFate, os_error};
 use std::io;
 use std::ops::Range;
 
@@ -39,7 +39,7 @@ impl FileState {
         let from = usize::try_from(offset).unwrap_or(usize::MAX).min(self.seen.len());
         let there = &self.seen[from..];
         let count = there.len().min(buffer.len());
-        if self.spoiled.iter().any(|place| place.start < from + count && from < place.end) {
+        if self.spoiled.iter().any(|index| index.start < from + count && from < index.end) {
             return Err(os_error(EIO));
         }
         buffer[..count].copy_from_slice(&there[..count]);
@@ -55,7 +55,7 @@ impl FileState {
         let at = usize::try_from(offset).expect("a file in memory is addressed by memory");
         put(&mut self.seen, at, &bytes);
         let end = at + bytes.len();
-        self.spoiled.retain(|place| end <= place.start || place.end <= at);
+        self.spoiled.retain(|index| end <= index.start || index.end <= at);
         self.unsynced.push(Change::Write { at, bytes });
     }
 
@@ -102,14 +102,14 @@ impl FileState {
         self.is_lying = true;
     }
 
-    pub(super) fn lose_power(&mut self, unsynced: Unsynced, chance: &mut Chance) {
+    pub(super) fn lose_power(&mut self, unsynced: UnsyncedFate, chance: &mut Chance) {
         let changes = std::mem::take(&mut self.unsynced);
         if !self.is_lying {
             for change in changes {
                 match unsynced {
-                    Unsynced::Lost => {}
-                    Unsynced::Kept => make_durable(&mut self.durable, change),
-                    Unsynced::ByLot => make_durable_by_lot(&mut self.durable, change, chance),
+                    UnsyncedFate::Lost => {}
+                    UnsyncedFate::Kept => make_durable(&mut self.durable, change),
+                    UnsyncedFate::ByLot => make_durable_by_lot(&mut self.durable, change, chance),
                 }
             }
         }
@@ -170,7 +170,8 @@ fn make_durable_by_lot(durable: &mut Vec<u8>, change: Change, chance: &mut Chanc
 /// Cuts a write where the disk's own pieces end.
 fn pieces(at: usize, bytes: &[u8], piece_bytes: usize) -> Vec<(usize, &[u8])> {
     let mut pieces = Vec::new();
-    let (mut at, mut rest) = (at, bytes);
+    let mut at = at;
+    let mut rest = bytes;
     while !rest.is_empty() {
         let (piece, behind) = rest.split_at(rest.len().min(piece_bytes - at % piece_bytes));
         pieces.push((at, piece));

@@ -1,6 +1,6 @@
 //! The names of a disk: directories as a program sees them, as they are durable, and the changes between.
 
-use super::{Chance, ENOENT, Unsynced, os_error};
+use super::{Chance, ENOENT, UnsyncedFate, os_error};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -43,7 +43,7 @@ impl Names {
 
     pub(super) fn find(&self, path: &Path) -> Option<Node> {
         let mut node = Node::Dir(ROOT);
-        for name in names_of(path) {
+        for name in path_components(path) {
             let Node::Dir(dir) = node else { return None };
             node = *self.dirs[dir].seen.get(&name)?;
         }
@@ -86,21 +86,21 @@ impl Names {
     }
 
     pub(super) fn link(&mut self, path: &Path, node: Node) -> io::Result<()> {
-        let (dir, name) = self.place_of(path)?;
+        let (dir, name) = self.location(path)?;
         self.change(vec![Effect { dir, name, node: Some(node) }]);
         Ok(())
     }
 
     pub(super) fn unlink(&mut self, path: &Path) -> io::Result<()> {
-        let (dir, name) = self.place_of(path)?;
+        let (dir, name) = self.location(path)?;
         self.change(vec![Effect { dir, name, node: None }]);
         Ok(())
     }
 
     pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let node = self.find(from).ok_or_else(|| os_error(ENOENT))?;
-        let (from_dir, from_name) = self.place_of(from)?;
-        let (to_dir, to_name) = self.place_of(to)?;
+        let (from_dir, from_name) = self.location(from)?;
+        let (to_dir, to_name) = self.location(to)?;
         self.change(vec![
             Effect { dir: from_dir, name: from_name, node: None },
             Effect { dir: to_dir, name: to_name, node: Some(node) },
@@ -110,7 +110,7 @@ impl Names {
 
     pub(super) fn make_dirs(&mut self, path: &Path) -> io::Result<()> {
         let mut at = PathBuf::new();
-        for name in names_of(path) {
+        for name in path_components(path) {
             at.push(name);
             match self.find(&at) {
                 Some(Node::Dir(_)) => {}
@@ -134,12 +134,12 @@ impl Names {
         }
     }
 
-    pub(super) fn lose_power(&mut self, unsynced: Unsynced, chance: &mut Chance) {
+    pub(super) fn lose_power(&mut self, unsynced: UnsyncedFate, chance: &mut Chance) {
         for change in std::mem::take(&mut self.unsynced) {
             let is_kept = match unsynced {
-                Unsynced::Lost => false,
-                Unsynced::Kept => true,
-                Unsynced::ByLot => chance.once_in(2),
+                UnsyncedFate::Lost => false,
+                UnsyncedFate::Kept => true,
+                UnsyncedFate::ByLot => chance.once_in(2),
             };
             // A name cannot move into a directory that is not there; no file system forgets the one and keeps the
             // other.
@@ -153,8 +153,7 @@ impl Names {
     }
 
     fn is_durable(&self, dir: usize) -> bool {
-        let is_held = |holder: &Dir| holder.durable.values().any(|node| *node == Node::Dir(dir));
-        dir == ROOT || self.dirs.iter().any(is_held)
+        dir == ROOT || self.dirs.iter().any(|holder| holder.durable.values().any(|node| *node == Node::Dir(dir)))
     }
 
     /// Puts a file in place, durably.
@@ -168,7 +167,7 @@ impl Names {
     }
 
     pub(super) fn take_away(&mut self, path: &Path) {
-        if let Ok((dir, name)) = self.place_of(path) {
+        if let Ok((dir, name)) = self.location(path) {
             self.dirs[dir].seen.remove(&name);
             self.dirs[dir].durable.remove(&name);
         }
@@ -188,8 +187,8 @@ impl Names {
     }
 
     /// The directory that holds a name, and the name.
-    fn place_of(&self, path: &Path) -> io::Result<(usize, String)> {
-        let mut names = names_of(path);
+    fn location(&self, path: &Path) -> io::Result<(usize, String)> {
+        let mut names = path_components(path);
         let name = names.pop().ok_or(io::ErrorKind::InvalidInput)?;
         match self.find(&names.iter().collect::<PathBuf>()) {
             Some(Node::Dir(dir)) => Ok((dir, name)),
@@ -206,7 +205,7 @@ fn set(names: &mut BTreeMap<String, Node>, name: String, node: Option<Node>) {
     };
 }
 
-fn names_of(path: &Path) -> Vec<String> {
+fn path_components(path: &Path) -> Vec<String> {
     let normal = path.components().filter_map(|component| match component {
         Component::Normal(name) => Some(name.to_string_lossy().into_owned()),
         Component::Prefix(_) | Component::RootDir | Component::CurDir | Component::ParentDir => None,

@@ -1,4 +1,4 @@
-use super::{Call, Fault, FaultyDisk, Unsynced};
+use super::{Call, Fault, FaultyDisk, UnsyncedFate};
 use basics::{Disk, DiskFile, OpenMode};
 use std::io::{ErrorKind, IoSlice};
 use std::path::Path;
@@ -21,7 +21,7 @@ fn write(file: &dyn DiskFile, bytes: &[u8], at: u64) -> std::io::Result<()> {
 }
 
 fn seen(disk: &FaultyDisk) -> Vec<u8> {
-    disk.bytes_of(Path::new(PATH))
+    disk.bytes(Path::new(PATH))
 }
 
 #[test]
@@ -33,14 +33,14 @@ fn bytes_are_durable_after_the_sync_of_the_file_and_names_after_that_of_the_dire
     disk.sync_dir(Path::new("dir")).unwrap();
     write(file.as_ref(), b"lost", 4).unwrap();
     assert_eq!(seen(&disk), b"keptlost");
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(seen(&disk), b"kept");
 
     let other = Path::new("dir/other");
     let file = disk.open(other, OpenMode::CreateNew).unwrap();
     write(file.as_ref(), b"synced under a name that is not", 0).unwrap();
     file.sync_data().unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(disk.paths(), [Path::new(PATH)]);
 }
 
@@ -48,7 +48,7 @@ fn bytes_are_durable_after_the_sync_of_the_file_and_names_after_that_of_the_dire
 fn a_file_that_was_open_before_a_power_cut_cannot_be_used() {
     let disk = disk_with_dir();
     let file = create(&disk);
-    disk.cut_power(Unsynced::Kept);
+    disk.cut_power(UnsyncedFate::Kept);
     assert!(write(file.as_ref(), b"x", 0).is_err());
     assert!(file.read_at(&mut [0; 1], 0).is_err());
 }
@@ -59,7 +59,7 @@ fn when_only_the_program_ends_what_it_wrote_is_seen_and_is_still_not_durable() {
     write(create(&disk).as_ref(), b"seen", 0).unwrap();
     disk.start_again();
     assert_eq!(seen(&disk), b"seen");
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(seen(&disk), b"");
 }
 
@@ -70,9 +70,9 @@ fn a_rename_moves_a_name_as_a_whole_or_not_at_all() {
         disk.put(Path::new("a"), b"old");
         disk.put(Path::new("b"), b"new");
         disk.rename(Path::new("b"), Path::new("a")).unwrap();
-        disk.cut_power(Unsynced::ByLot);
+        disk.cut_power(UnsyncedFate::ByLot);
         let names: Vec<_> = disk.paths();
-        let content = disk.bytes_of(Path::new("a"));
+        let content = disk.bytes(Path::new("a"));
         let is_moved = names == [Path::new("a")] && content == b"new";
         let is_unmoved = names == [Path::new("a"), Path::new("b")] && content == b"old";
         assert!(is_moved || is_unmoved, "{names:?} {content:?}");
@@ -83,13 +83,17 @@ fn a_rename_moves_a_name_as_a_whole_or_not_at_all() {
 /// and to have holes as small as a sector.
 #[test]
 fn an_unsynced_write_is_dropped_kept_torn_and_reordered_by_lot() {
-    let (mut gone, mut whole, mut beginning, mut end, mut holes) = (0, 0, 0, 0, 0);
+    let mut gone = 0;
+    let mut whole = 0;
+    let mut beginning = 0;
+    let mut end = 0;
+    let mut holes = 0;
     for seed in 0..200 {
         let disk = FaultyDisk::new(seed);
         disk.put(Path::new(PATH), &[0; 8192]);
         let file = disk.open(Path::new(PATH), OpenMode::ReadWrite).unwrap();
         write(file.as_ref(), &[1; 8192], 0).unwrap();
-        disk.cut_power(Unsynced::ByLot);
+        disk.cut_power(UnsyncedFate::ByLot);
         let sectors: Vec<u8> = seen(&disk).chunks(512).map(|sector| sector[0]).collect();
         assert!(seen(&disk).chunks(512).all(|sector| sector.iter().all(|byte| *byte == sector[0])));
         let turns = sectors.windows(2).filter(|pair| pair[0] != pair[1]).count();
@@ -116,7 +120,7 @@ fn the_same_seed_and_calls_give_the_same_bytes() {
         for at in 0..8u8 {
             write(file.as_ref(), &[at + 1; 700], u64::from(at) * 300).unwrap();
         }
-        disk.cut_power(Unsynced::ByLot);
+        disk.cut_power(UnsyncedFate::ByLot);
         seen(&disk)
     };
     assert_eq!(run(3), run(3));
@@ -135,7 +139,7 @@ fn after_a_lost_sync_the_next_one_succeeds_and_the_bytes_are_gone() {
     assert_eq!(seen(&disk), b"first", "the system's memory still has it");
     write(file.as_ref(), b"-second", 5).unwrap();
     file.sync_data().unwrap();
-    disk.cut_power(Unsynced::Kept);
+    disk.cut_power(UnsyncedFate::Kept);
     assert_eq!(seen(&disk), b"\0\0\0\0\0-second");
 }
 
@@ -148,12 +152,12 @@ fn a_file_whose_syncs_lie_keeps_nothing_until_the_power_was_cut() {
     assert!(file.sync_data().is_err());
     write(file.as_ref(), b"nothing", 0).unwrap();
     file.sync_data().unwrap();
-    disk.cut_power(Unsynced::Kept);
+    disk.cut_power(UnsyncedFate::Kept);
     assert_eq!(seen(&disk), b"");
     let file = disk.open(Path::new(PATH), OpenMode::ReadWrite).unwrap();
     write(file.as_ref(), b"something", 0).unwrap();
     file.sync_data().unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(seen(&disk), b"something");
 }
 
@@ -167,7 +171,7 @@ fn the_program_ends_before_a_call_or_after_it_and_then_every_call_fails() {
         assert!(file.write_at(&[IoSlice::new(b"x")], 0).is_err());
         assert!(disk.is_stopped());
         assert!(file.sync_data().is_err() && disk.list(Path::new("dir")).is_err());
-        disk.cut_power(Unsynced::Kept);
+        disk.cut_power(UnsyncedFate::Kept);
         assert_eq!(seen(&disk), want);
         assert_eq!(disk.faults().len(), 1);
     }
@@ -211,7 +215,7 @@ fn a_flipped_read_is_right_the_second_time_and_a_bit_that_is_flipped_at_rest_is_
     assert_eq!(read(), *b"abc");
     disk.flip(Path::new(PATH), 1, 0);
     assert_eq!(read(), *b"acc");
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(seen(&disk), b"acc");
 }
 

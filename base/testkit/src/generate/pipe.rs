@@ -16,7 +16,7 @@ fn pipe() -> impl Strategy<Value = Pipe> {
     let key = (field(), any::<bool>()).prop_map(|(field, is_descending)| SortKey { field, is_descending });
     let chosen = (field(), any::<bool>(), column_name()).prop_map(|(field, is_left_out, name)| ChosenField {
         field,
-        name: name.filter(|_| !is_left_out),
+        name: if !is_left_out { name } else { None },
         is_left_out,
     });
     let context = (0..50u32, 0..50u32).prop_map(|(before, after)| (before.max(u32::from(after == 0)), after));

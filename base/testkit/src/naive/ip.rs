@@ -4,11 +4,11 @@ use std::net::{IpAddr, Ipv4Addr};
 
 pub(super) fn addresses_in(text: &str) -> Vec<IpAddr> {
     let belongs = |character: char| super::is_word_character(&character) || matches!(character, '.' | ':');
-    text.split(|character| !belongs(character)).flat_map(addresses_of).collect()
+    text.split(|character| !belongs(character)).flat_map(find_addresses).collect()
 }
 
 /// The addresses of a longest run of word characters, dots and colons.
-fn addresses_of(run: &str) -> Vec<IpAddr> {
+fn find_addresses(run: &str) -> Vec<IpAddr> {
     let run = run.trim_matches('.');
     if let Ok(whole) = run.parse() {
         return vec![whole];

@@ -6,7 +6,9 @@ use unicode_normalization::char::canonical_combining_class;
 /// The text and its other readings: each is the one before with its escapes resolved, four at most.
 pub fn readings(text: &str) -> Vec<String> {
     let mut all = vec![text.to_owned()];
-    while let Some(last) = all.last().filter(|_| all.len() < 4) {
+    while let Some(last) = all.last()
+        && all.len() < 4
+    {
         let next = without_codes(&resolved(&last.chars().collect::<Vec<char>>()));
         if next == *last {
             break;
@@ -79,14 +81,17 @@ fn escape(behind: &[char]) -> Option<(char, usize)> {
 }
 
 fn number(digits: &[char]) -> Option<u32> {
-    let number = |sum: Option<u32>, digit: &char| Some(sum? * 16 + digit.to_digit(16)?);
-    digits.iter().fold(Some(0), number).filter(|_| !digits.is_empty())
+    digits
+        .iter()
+        .fold(Some(0), |sum: Option<u32>, digit: &char| Some(sum? * 16 + digit.to_digit(16)?))
+        .filter(|_| !digits.is_empty())
 }
 
 /// Takes out what colours a text. Between two word characters a space is left.
 fn without_codes(text: &[char]) -> String {
     let mut out: Vec<char> = Vec::new();
-    let (mut at, mut is_behind_code) = (0, false);
+    let mut at = 0;
+    let mut is_behind_code = false;
     while at < text.len() {
         if let Some(length) = code(&text[at..]).filter(|length| !is_marked(text, at + length)) {
             at += length;

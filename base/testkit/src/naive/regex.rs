@@ -180,7 +180,7 @@ fn holds(regex: &Regex, set: &Set, character: char) -> bool {
         folded.filter(|_| regex.is_case_blind).unwrap_or(character)
     };
     match set {
-        Set::Char(own) => folded(*own) == folded(character),
+        Set::Char(expected) => folded(*expected) == folded(character),
         Set::Dot => character != '\n',
         Set::Digit => get_general_category(character) == GeneralCategory::DecimalNumber,
         Set::White => character.is_whitespace(),

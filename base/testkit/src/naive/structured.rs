@@ -4,7 +4,7 @@ use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX, STRUCTURED_B
 use model::{Attributes, Literal, Value};
 
 /// The fields of a body as a map; `None` when it is not structured.
-pub(super) fn fields_of(body: &Value) -> Option<Value> {
+pub(super) fn body_fields(body: &Value) -> Option<Value> {
     let fields = match body {
         Value::Str(text) if text.len() > STRUCTURED_BODY_BYTES_MAX => None,
         Value::Str(text) if text.trim_matches(JSON_WHITE).starts_with('{') => json(text),
@@ -29,14 +29,14 @@ fn depth(value: &Value) -> usize {
 /// What a path names in a map or list.
 pub(super) fn at_path(fields: &Value, path: &str) -> Vec<Value> {
     match fields {
-        Value::Map(entries) if of_key(entries, path).is_empty() => inside(entries, path),
-        Value::Map(entries) => of_key(entries, path),
+        Value::Map(entries) if values_at_key(entries, path).is_empty() => inside(entries, path),
+        Value::Map(entries) => values_at_key(entries, path),
         Value::Array(values) => {
             let (first, behind) = path.split_once('.').unwrap_or((path, ""));
-            match first.parse::<usize>().ok().filter(|place| place.to_string() == first) {
+            match first.parse::<usize>().ok().filter(|index| index.to_string() == first) {
                 None => values.iter().flat_map(|value| at_path(value, path)).collect(),
-                Some(place) if first == path => values.get(place).cloned().into_iter().collect(),
-                Some(place) => values.get(place).map(|value| at_path(value, behind)).unwrap_or_default(),
+                Some(index) if first == path => values.get(index).cloned().into_iter().collect(),
+                Some(index) => values.get(index).map(|value| at_path(value, behind)).unwrap_or_default(),
             }
         }
         _ => vec![],
@@ -49,7 +49,7 @@ pub(super) fn inside(entries: &Attributes, path: &str) -> Vec<Value> {
         return vec![];
     }
     for (dot, _) in path.rmatch_indices('.') {
-        let outer = of_key(entries, &path[..dot]);
+        let outer = values_at_key(entries, &path[..dot]);
         let found: Vec<Value> = outer.iter().flat_map(|value| at_path(value, &path[dot + 1..])).collect();
         if !found.is_empty() {
             return found;
@@ -58,7 +58,7 @@ pub(super) fn inside(entries: &Attributes, path: &str) -> Vec<Value> {
     vec![]
 }
 
-fn of_key(entries: &Attributes, wanted: &str) -> Vec<Value> {
+fn values_at_key(entries: &Attributes, wanted: &str) -> Vec<Value> {
     entries.iter().filter(|(key, _)| **key == *wanted).map(|(_, value)| value.clone()).collect()
 }
 
@@ -68,9 +68,11 @@ pub(super) fn shown_at_path(fields: &Value, path: &str) -> Option<Value> {
         let mut values = at_path(fields, path);
         return if values.len() > 1 { Some(Value::Array(values)) } else { values.pop() };
     };
-    of_key(entries, path).into_iter().next().or_else(|| {
+    values_at_key(entries, path).into_iter().next().or_else(|| {
         let mut halves = model::path::halves(path);
-        halves.find_map(|(first, second)| of_key(entries, first).iter().find_map(|value| shown_at_path(value, second)))
+        halves.find_map(|(first, second)| {
+            values_at_key(entries, first).iter().find_map(|value| shown_at_path(value, second))
+        })
     })
 }
 
@@ -197,7 +199,8 @@ fn logfmt(text: &str) -> Option<Value> {
         return None;
     }
     let mut entries: Vec<(Box<str>, Value)> = vec![];
-    let (mut pairs, mut bare) = (0, 0);
+    let mut pairs = 0;
+    let mut bare = 0;
     let mut rest = line;
     while !rest.is_empty() {
         rest = without_colours(rest);

@@ -71,8 +71,8 @@ impl Store {
             None => Response::new(200, bytes.clone()),
             Some(range) if range.is_empty() => return Response::error(416, "InvalidRange"),
             Some(range) => {
-                let place = format!("bytes {}-{}/{}", range.start, range.end - 1, bytes.len());
-                Response::new(206, &bytes[range]).with("content-range", &place)
+                let location = format!("bytes {}-{}/{}", range.start, range.end - 1, bytes.len());
+                Response::new(206, &bytes[range]).with("content-range", &location)
             }
         };
         response.with("etag", &format!("\"{write}\""))
@@ -80,7 +80,9 @@ impl Store {
 
     fn list(&self, request: &Request, lies: &[(Lie, u64)]) -> Response {
         let prefix = request.query.get("prefix").map_or("", String::as_str);
-        let (mut page_names, mut writes_max, mut slash) = (PAGE_NAMES, u64::MAX, "/");
+        let mut page_names = PAGE_NAMES;
+        let mut writes_max = u64::MAX;
+        let mut slash = "/";
         for (lie, writes) in lies {
             match lie {
                 Lie::ShortPages(names) => page_names = *names,
@@ -99,7 +101,8 @@ impl Store {
         }
         let mut rest =
             entries.split_off(request.query.get("continuation-token").map_or("", String::as_str)).into_iter();
-        let (mut objects, mut folders) = (String::new(), String::new());
+        let mut objects = String::new();
+        let mut folders = String::new();
         for (_, (name, bytes)) in rest.by_ref().take(page_names) {
             let time = "<LastModified>2026-01-01T00:00:00.000Z</LastModified>";
             match bytes {

@@ -1,6 +1,6 @@
 //! HTTP/1.1, as far as a client of S3 needs it.
 
-use super::Seen;
+use super::SeenRequest;
 use std::collections::BTreeMap;
 use std::io::BufRead;
 
@@ -33,7 +33,8 @@ impl Request {
         }
         drop(lines);
         let mut words = first.split(' ');
-        let (method, target) = (words.next()?.to_owned(), words.next()?.strip_prefix('/')?);
+        let method = words.next()?.to_owned();
+        let target = words.next()?.strip_prefix('/')?;
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
         let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
@@ -43,12 +44,12 @@ impl Request {
         Some(Request { method, bucket: bucket.to_owned(), key: decode(key), query, headers, body })
     }
 
-    pub(super) fn seen(&self) -> Seen {
+    pub(super) fn seen(&self) -> SeenRequest {
         let credential = self.headers.get("authorization").and_then(|text| text.split_once("Credential="));
         let client = credential.and_then(|(_, rest)| rest.split('/').next()).unwrap_or_default().to_owned();
         match self.query.get("prefix") {
-            Some(prefix) => Seen { client, method: "LIST".to_owned(), key: prefix.clone() },
-            None => Seen { client, method: self.method.clone(), key: self.key.clone() },
+            Some(prefix) => SeenRequest { client, method: "LIST".to_owned(), key: prefix.clone() },
+            None => SeenRequest { client, method: self.method.clone(), key: self.key.clone() },
         }
     }
 }

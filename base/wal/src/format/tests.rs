@@ -42,8 +42,8 @@ fn a_batch_and_its_entries_are_laid_out_as_drawn() {
     want.extend(crc32c(&want).to_le_bytes());
     assert_eq!(header.encode().as_slice(), want);
 
-    let place = ChecksumContext { chain: header.chain_seed, salt: header.salt, sequence: header.first };
-    let (entry, crc) = entry_header(7, 2, crc32c(b"hi"), place);
+    let index = ChecksumContext { chain: header.chain_seed, salt: header.salt, sequence: header.first };
+    let (entry, crc) = entry_header(7, 2, crc32c(b"hi"), index);
     let mut want_entry = b"\x02\0\0\0\x07\0\0\0".to_vec();
     want_entry.extend(crc32c(b"hi").to_le_bytes());
     let bound = [header.salt.to_le_bytes().as_slice(), &header.first.to_le_bytes(), &want_entry].concat();
@@ -108,8 +108,8 @@ fn a_batch_whose_lengths_lie_is_refused_before_anything_is_allocated() {
 
 #[test]
 fn an_entry_does_not_reach_beyond_its_batch() {
-    let place = ChecksumContext { chain: 0, salt: 0, sequence: 1 };
-    let (head, _) = entry_header(1, 10, 0, place);
+    let index = ChecksumContext { chain: 0, salt: 0, sequence: 1 };
+    let (head, _) = entry_header(1, 10, 0, index);
     let batch = [head.as_slice(), &[0; 10]].concat();
     let entry = entry_at(&batch, 0).unwrap();
     assert_eq!((entry.kind, entry.body_at, entry.body_bytes), (1, ENTRY_HEADER_BYTES, 10));

@@ -1,20 +1,20 @@
-use super::{Attempts, PositionFile, Remembered, decode, encode};
+use super::{Attempts, PositionFile, RememberedPositions, decode, encode};
 use crate::limits::ATTEMPTS_KEPT_MAX;
 use basics::Disk;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const DIR: &str = "log";
 /// A slot is written, and its header and state are read back.
 const CALLS_BEFORE_SYNC: usize = 3;
 const FILE: &str = "log/position";
 
-fn kept_from(position: u64) -> Remembered {
-    Remembered { kept_from: position, ..Remembered::NOTHING }
+fn kept_from(position: u64) -> RememberedPositions {
+    RememberedPositions { kept_from: position, ..RememberedPositions::NOTHING }
 }
 
-fn open(disk: &FaultyDisk) -> (PositionFile, Option<Remembered>) {
+fn open(disk: &FaultyDisk) -> (PositionFile, Option<RememberedPositions>) {
     disk.create_dir_all(Path::new(DIR)).unwrap();
     disk.sync_dir(Path::new("")).unwrap();
     PositionFile::open(Arc::new(disk.clone()), Path::new(DIR)).unwrap()
@@ -67,8 +67,8 @@ fn the_file_is_created_once_and_overwritten_from_then_on() {
     for kept in 3..10 {
         position.write(kept_from(kept)).unwrap();
     }
-    assert_eq!(disk.bytes_of(Path::new(FILE)).len(), 8192);
-    disk.cut_power(Unsynced::Lost);
+    assert_eq!(disk.bytes(Path::new(FILE)).len(), 8192);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(open(&disk).1, Some(kept_from(9)));
 }
 
@@ -82,7 +82,7 @@ fn after_a_failed_sync_the_file_is_replaced() {
     assert!(position.write(kept_from(3)).is_err());
     assert_eq!(position.remembered(), kept_from(2));
     position.write(kept_from(4)).unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(open(&disk).1, Some(kept_from(4)));
 }
 
@@ -98,10 +98,10 @@ fn a_start_makes_what_it_found_durable_in_a_new_file() {
     let (mut position, found) = open(&disk);
     assert_eq!(found, Some(kept_from(3)), "the system's memory has it");
     let copy = disk.copy();
-    copy.cut_power(Unsynced::Lost);
+    copy.cut_power(UnsyncedFate::Lost);
     assert_eq!(open(&copy).1, Some(kept_from(3)));
     position.write(kept_from(4)).unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(open(&disk).1, Some(kept_from(4)));
 }
 
@@ -117,17 +117,17 @@ fn a_start_on_a_full_disk_makes_do_with_the_old_file() {
     let (mut position, found) = open(&disk);
     assert_eq!(found, Some(kept_from(3)));
     position.write(kept_from(4)).unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     assert_eq!(open(&disk).1, Some(kept_from(4)));
 }
 
-fn is_given_up(remembered: &Remembered, segment_id: u64) -> bool {
+fn is_given_up(remembered: &RememberedPositions, segment_id: u64) -> bool {
     remembered.attempts_at(segment_id).is_some_and(Attempts::is_given_up)
 }
 
 #[test]
 fn three_attempts_at_a_segment_are_made_and_then_it_is_passed_over_for_good() {
-    let mut remembered = Remembered::NOTHING.panicked_in(3);
+    let mut remembered = RememberedPositions::NOTHING.panicked_in(3);
     for _ in 0..3 {
         assert!(!is_given_up(&remembered, 2));
         remembered = remembered.panicked_in(2);
@@ -140,13 +140,14 @@ fn three_attempts_at_a_segment_are_made_and_then_it_is_passed_over_for_good() {
 
 #[test]
 fn a_replay_that_ended_leaves_no_trace() {
-    assert_eq!(Remembered::NOTHING.panicked_in(1).panicked_in(1).replay_ended(), Remembered::NOTHING);
+    assert_eq!(RememberedPositions::NOTHING.panicked_in(1).panicked_in(1).replay_ended(), RememberedPositions::NOTHING);
 }
 
 #[test]
 fn of_too_many_troubled_segments_the_oldest_is_tried_again() {
     let count = ATTEMPTS_KEPT_MAX as u64 + 1;
-    let remembered = (1..=count).flat_map(|id| [id; 3]).fold(Remembered::NOTHING, Remembered::panicked_in);
+    let remembered =
+        (1..=count).flat_map(|id| [id; 3]).fold(RememberedPositions::NOTHING, RememberedPositions::panicked_in);
     assert!(is_given_up(&remembered, count) && is_given_up(&remembered, 2));
     assert!(!is_given_up(&remembered, 1));
 }
@@ -159,5 +160,5 @@ fn the_position_of_another_version_stops_the_start_and_is_left_as_it_is() {
     disk.put(Path::new(FILE), &slot.repeat(2));
     let error = PositionFile::open(Arc::new(disk.clone()), Path::new(DIR)).err().unwrap();
     assert!(error.to_string().starts_with("log/position has format 1 but"), "{error}");
-    assert_eq!(disk.bytes_of(Path::new(FILE)), slot.repeat(2));
+    assert_eq!(disk.bytes(Path::new(FILE)), slot.repeat(2));
 }

@@ -52,7 +52,7 @@ fn segments(disk: &dyn Disk, dir: &Path, kept_from: u64) -> Result<Vec<(String, 
         if !entry.name.ends_with(".wal") {
             continue;
         }
-        match segment_files::kind_of(disk, &dir.join(&entry.name), entry.bytes, kept_from) {
+        match segment_files::classify_file(disk, &dir.join(&entry.name), entry.bytes, kept_from) {
             Ok(Kind::Segment(header) | Kind::Damaged(header)) => segments.push((entry.name, header)),
             Ok(Kind::Spare | Kind::Nothing | Kind::Unknown) => {}
             // An unneeded spare was removed.
@@ -66,7 +66,8 @@ fn segments(disk: &dyn Disk, dir: &Path, kept_from: u64) -> Result<Vec<(String, 
 
 /// Reads the last page first. A batch is begun only when the one before it is complete, so the copy has no hole before a batch.
 fn copy_backwards(disk: &dyn Disk, from: &Path, to: &Path) -> io::Result<()> {
-    let (source, target) = (disk.open(from, OpenMode::Read)?, disk.open(to, OpenMode::CreateNew)?);
+    let source = disk.open(from, OpenMode::Read)?;
+    let target = disk.open(to, OpenMode::CreateNew)?;
     let length = source.len()?;
     for begin in (0..length.div_ceil(CHUNK_BYTES)).rev().map(|chunk| chunk * CHUNK_BYTES) {
         let mut chunk = vec![0; usize::try_from((length - begin).min(CHUNK_BYTES)).unwrap_or(0)];

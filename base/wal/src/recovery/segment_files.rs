@@ -54,7 +54,7 @@ impl SegmentFiles {
             let Some(number) = number.and_then(|stem| u64::from_str_radix(stem, 16).ok()) else { continue };
             files.next_file = files.next_file.max(number.saturating_add(1));
             let path = dir.join(&entry.name);
-            let kind = kind_of(disk, &path, entry.bytes, kept_from)?;
+            let kind = classify_file(disk, &path, entry.bytes, kept_from)?;
             let file = |header, is_damaged| Candidate {
                 path: path.clone(),
                 bytes: entry.bytes,
@@ -144,7 +144,7 @@ impl SegmentFiles {
     }
 }
 
-pub(super) fn kind_of(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) -> Result<Kind, WalError> {
+pub(super) fn classify_file(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) -> Result<Kind, WalError> {
     let file = disk.open(path, OpenMode::Read).map_err(WalError::disk("open", path))?;
     let mut file = SalvageFile::new(file);
     let mut page = vec![0; usize::try_from(PAGE_BYTES.min(bytes)).unwrap_or(0)];
@@ -173,7 +173,8 @@ pub(super) fn kind_of(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) 
 fn taken_bytes(disk: &dyn Disk, candidate: &Candidate, end: u64) -> Option<u64> {
     let file = disk.open(&candidate.path, OpenMode::Read).ok()?;
     let header = &candidate.header;
-    let (mut at, mut due) = (PAGE_BYTES, header.first);
+    let mut at = PAGE_BYTES;
+    let mut due = header.first;
     let mut bytes = [0u8; BATCH_HEADER_BYTES];
     while due < end {
         file.read_exact_at(&mut bytes, at).ok()?;
@@ -182,7 +183,8 @@ fn taken_bytes(disk: &dyn Disk, candidate: &Candidate, end: u64) -> Option<u64> 
         if !is_next || batch.count == 0 {
             return None;
         }
-        (at, due) = (at + padded(u64::from(batch.length)), batch.end());
+        at = at + padded(u64::from(batch.length));
+        due = batch.end();
     }
     (at <= candidate.bytes).then_some(at)
 }
@@ -202,7 +204,8 @@ fn header_from_batches(
         let page = &mut page[..bytes];
         file.read(page, at)?;
         let mut step = PAGE_BYTES;
-        if let Some(header) = BatchHeader::decode(page).filter(|_| bytes >= BATCH_HEADER_BYTES)
+        if let Some(header) = BatchHeader::decode(page)
+            && bytes >= BATCH_HEADER_BYTES
             && u64::from(header.length) <= file_bytes - at
             && header.end() > kept_from
         {

@@ -74,7 +74,7 @@ fn an_entry_over_16_mib_gets_a_segment_of_its_own_length() {
     assert_eq!((log.add(1, 500), log.add(2, long), log.add(3, 500)), (1, 2, 3));
     let segments = log.segments();
     assert_eq!(segments.len(), 3);
-    let bytes = log.disk.bytes_of(&segments[1]).len() as u64;
+    let bytes = log.disk.bytes(&segments[1]).len() as u64;
     assert_eq!(bytes, 4096 + (48 + 16 + 17 * MIB).next_multiple_of(4096));
     let log = log.restarted();
     assert_eq!(log.read_all(), [(1, 1), (2, 2), (3, 3)]);
@@ -260,8 +260,9 @@ fn a_newer_format_is_refused_with_one_clear_line() {
     let mut log = PlainLog::new();
     log.add(1, 100);
     let name = "data/logs-wal/0000000000000001.wal";
-    let mut bytes = log.disk.bytes_of(Path::new(name));
-    (bytes[8], bytes[10]) = (3, 2);
+    let mut bytes = log.disk.bytes(Path::new(name));
+    bytes[8] = 3;
+    bytes[10] = 2;
     crate::format::SegmentHeader::make_checksum_fit(&mut bytes);
     log.disk.put(Path::new(name), &bytes);
     let error = crate::open(std::sync::Arc::new(log.disk.clone()), settings(), 1).err().unwrap();
@@ -396,7 +397,7 @@ fn an_abandoned_file_without_entries_is_removed_though_it_comes_back_once() {
     log.add(1, 100);
     fail_twice(&mut log, 2);
     let abandoned = log.segments()[1].clone();
-    let bytes = log.disk.bytes_of(&abandoned);
+    let bytes = log.disk.bytes(&abandoned);
     log.opened.writer.probe();
     assert!(!log.files().contains(&abandoned) && log.segments().len() == 2);
     log.add(3, 100);

@@ -17,7 +17,7 @@ pub(super) fn body(number: usize, length: usize) -> Bytes {
 }
 
 /// The number that a body claims to carry.
-pub(super) fn number_of(body: &[u8]) -> Option<usize> {
+pub(super) fn body_number(body: &[u8]) -> Option<usize> {
     let number = body.first_chunk::<BODY_BYTES_MIN>()?;
     usize::try_from(u64::from_le_bytes(*number)).ok()
 }

@@ -1,14 +1,14 @@
 //! Real threads: appenders, a reader, a trimmer, the writer and the preparer, with a close in the middle.
 
-use super::bodies::{body, kind, number_of};
+use super::bodies::{body, body_number, kind};
 use super::run::settings;
-use crate::{NewEntry, Opened, Position, Wal, WalError, WalSettings};
+use crate::{NewEntry, OpenedLog, Position, Wal, WalError, WalSettings};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
 use testkit::eventually;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 const APPENDERS: usize = 8;
 
@@ -19,12 +19,12 @@ fn settings_of_threads() -> WalSettings {
 
 /// Waits for the response to one entry.
 #[derive(Default)]
-struct Told {
+struct ResponseWaiter {
     completion: Mutex<Option<Result<Position, WalError>>>,
     bell: Condvar,
 }
 
-impl Told {
+impl ResponseWaiter {
     fn wait(&self) -> Result<Position, WalError> {
         let response = self.completion.lock().unwrap();
         self.bell.wait_while(response, |response| response.is_none()).unwrap().take().unwrap()
@@ -33,7 +33,7 @@ impl Told {
 
 /// Appends one entry and waits for its response. `answers` counts answers.
 fn append(wal: &Wal, number: usize, responses: &AtomicUsize) -> Result<Position, WalError> {
-    let told = Arc::new(Told::default());
+    let told = Arc::new(ResponseWaiter::default());
     let teller = told.clone();
     let entry = NewEntry { kind: kind(number), slices: vec![body(number, 20 + number * 37 % 3_000)] };
     wal.append(
@@ -50,7 +50,8 @@ fn append(wal: &Wal, number: usize, responses: &AtomicUsize) -> Result<Position,
 
 /// Runs the two threads of a log beside `work`, closes it, and sees both end.
 fn beside_the_threads(disk: &FaultyDisk, work: impl FnOnce(&Wal)) {
-    let Opened { wal, writer, preparer, .. } = crate::open(Arc::new(disk.clone()), settings_of_threads(), 3).unwrap();
+    let OpenedLog { wal, writer, preparer, .. } =
+        crate::open(Arc::new(disk.clone()), settings_of_threads(), 3).unwrap();
     thread::scope(|scope| {
         let writing = scope.spawn(move || writer.run());
         let preparing = scope.spawn(move || preparer.run());
@@ -62,12 +63,12 @@ fn beside_the_threads(disk: &FaultyDisk, work: impl FnOnce(&Wal)) {
 }
 
 fn read_all(disk: &FaultyDisk) -> BTreeMap<u64, usize> {
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     let opened = crate::open(Arc::new(disk.clone()), settings_of_threads(), 4).unwrap();
     let mut reader = opened.wal.reader(Position(0));
     let mut found = BTreeMap::new();
     while let Some(entry) = reader.next().unwrap() {
-        let number = number_of(&entry.body).unwrap();
+        let number = body_number(&entry.body).unwrap();
         assert_eq!(entry.body, body(number, entry.body.len()));
         found.insert(entry.position.0, number);
     }
@@ -78,12 +79,14 @@ fn read_all(disk: &FaultyDisk) -> BTreeMap<u64, usize> {
 fn many_appenders_a_reader_and_a_trimmer_get_along() {
     const EACH: usize = 400;
     let disk = FaultyDisk::new(0);
-    let (responses, forgotten) = (AtomicUsize::new(0), AtomicU64::new(1));
+    let responses = AtomicUsize::new(0);
+    let forgotten = AtomicU64::new(1);
     let acknowledged = Mutex::new(BTreeMap::new());
     beside_the_threads(&disk, |wal| {
         thread::scope(|scope| {
             for appender in 0..APPENDERS {
-                let (responses, acknowledged) = (&responses, &acknowledged);
+                let responses = &responses;
+                let acknowledged = &acknowledged;
                 scope.spawn(move || {
                     let mut last = Position(0);
                     for number in (0..EACH).map(|index| appender * EACH + index) {
@@ -94,7 +97,8 @@ fn many_appenders_a_reader_and_a_trimmer_get_along() {
                     }
                 });
             }
-            let (responses, forgotten) = (&responses, &forgotten);
+            let responses = &responses;
+            let forgotten = &forgotten;
             scope.spawn(move || {
                 while responses.load(Ordering::Acquire) < APPENDERS * EACH {
                     let from = Position(forgotten.load(Ordering::Acquire));
@@ -126,7 +130,7 @@ fn many_appenders_a_reader_and_a_trimmer_get_along() {
 fn entries_are_answered_when_the_senders_of_a_burst_do_not_return() {
     const BURST: usize = 4 * crate::limits::GATHER_SENDERS_MIN;
     let disk = FaultyDisk::new(0);
-    let Opened { wal, writer, .. } = crate::open(Arc::new(disk.clone()), settings_of_threads(), 3).unwrap();
+    let OpenedLog { wal, writer, .. } = crate::open(Arc::new(disk.clone()), settings_of_threads(), 3).unwrap();
     for number in 0..BURST {
         wal.append(NewEntry { kind: kind(number), slices: vec![body(number, 100)] }, Box::new(drop)).unwrap();
     }
@@ -143,12 +147,15 @@ fn entries_are_answered_when_the_senders_of_a_burst_do_not_return() {
 #[test]
 fn a_log_that_is_closed_half_way_answers_everybody() {
     let disk = FaultyDisk::new(0);
-    let (responses, closed) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let responses = AtomicUsize::new(0);
+    let closed = AtomicUsize::new(0);
     let acknowledged = Mutex::new(BTreeMap::new());
     beside_the_threads(&disk, |wal| {
         thread::scope(|scope| {
             for appender in 0..APPENDERS {
-                let (responses, closed, acknowledged) = (&responses, &closed, &acknowledged);
+                let responses = &responses;
+                let closed = &closed;
+                let acknowledged = &acknowledged;
                 scope.spawn(move || {
                     for number in (0..).map(|index| appender + index * APPENDERS) {
                         match append(wal, number, responses) {
@@ -190,7 +197,8 @@ fn a_copy_beside_appenders_has_all_that_was_acknowledged_before_it_and_no_gap() 
                 "{}",
                 opened.recovery
             );
-            let (mut reader, mut next) = (opened.wal.reader(Position(0)), before.saturating_sub(100).max(1));
+            let mut reader = opened.wal.reader(Position(0));
+            let mut next = before.saturating_sub(100).max(1);
             while let Some(entry) = reader.next().unwrap() {
                 assert_eq!(entry.position.0, next);
                 next += 1;

@@ -5,7 +5,7 @@ use super::oracle::{Excuse, Findings, Verdict, violation};
 use super::run::{End, Run, settings};
 use super::script::Op;
 use super::stops::during;
-use crate::batch::{BatchPlace, EncodedBatch, Queued};
+use crate::batch::{BatchPosition, EncodedBatch, QueuedEntry};
 use crate::format::{BatchHeader, verify_entries};
 use crate::{NewEntry, Position, WalSettings};
 use basics::ErrorClass;
@@ -25,7 +25,7 @@ fn small_log() -> Verdict<Run> {
     Ok(run)
 }
 
-fn segments_of(disk: &FaultyDisk) -> Vec<PathBuf> {
+fn list_segments(disk: &FaultyDisk) -> Vec<PathBuf> {
     disk.paths().into_iter().filter(|path| path.extension().is_some_and(|end| end == "wal")).collect()
 }
 
@@ -37,7 +37,7 @@ pub(super) fn flips() -> Verdict<usize> {
     for path in log.disk.paths() {
         // The position is there twice, so that nothing at all may follow from one flipped bit.
         log.oracle.excuse.damage = path.extension().is_some();
-        for at in 0..log.disk.bytes_of(&path).len() {
+        for at in 0..log.disk.bytes(&path).len() {
             flip(&log, &path, at)?;
             runs += 1;
         }
@@ -55,7 +55,8 @@ fn flip(log: &Run, path: &Path, at: usize) -> Verdict {
     };
     let findings = Findings::read(&mut opened.wal.reader(Position(0)))?;
     // Closed in an orderly way, the log has a mark behind its last entries: nothing may look torn.
-    let (next, want) = (opened.recovery.next, log.oracle.next());
+    let next = opened.recovery.next;
+    let want = log.oracle.next();
     if next < want {
         return violation(format!("{next} comes next and {want} should; {}", what()));
     }
@@ -69,11 +70,11 @@ pub(super) fn flips_in_a_batch() -> Verdict<usize> {
         let body_crc = crc32c::crc32c(&body);
         let body_bytes = u32::try_from(body.len()).unwrap_or(0);
         let entry = NewEntry { kind: 3, slices: vec![body] };
-        Queued { entry, body_bytes, body_crc, done: Box::new(|_| {}) }
+        QueuedEntry { entry, body_bytes, body_crc, done: Box::new(|_| {}) }
     };
     let mut encoded = EncodedBatch::default();
-    let place = BatchPlace { segment_id: 7, salt: 0x1234_5678_9abc_def0, first: 41, chain: 0xdead_beef };
-    encoded.encode(&[queued(1, 30), queued(2, 8), queued(3, 100)], place);
+    let index = BatchPosition { segment_id: 7, salt: 0x1234_5678_9abc_def0, first: 41, chain: 0xdead_beef };
+    encoded.encode(&[queued(1, 30), queued(2, 8), queued(3, 100)], index);
     let mut bytes: Vec<u8> = encoded.slices().iter().flat_map(|slice| slice.iter().copied()).collect();
     let length = BatchHeader::decode(&bytes).map_or(0, |header| header.length as usize);
     bytes.truncate(length);
@@ -103,7 +104,7 @@ fn no_flipped_bit_of_a_batch_goes_unnoticed() {
 #[test]
 fn damage_is_named_with_its_file_its_place_and_its_entries() {
     let log = small_log().unwrap();
-    let path = segments_of(&log.disk).pop().unwrap();
+    let path = list_segments(&log.disk).pop().unwrap();
     log.disk.flip(&path, 4096 + 100, 3);
     let opened = crate::open(Arc::new(log.disk.clone()), settings(), 99).unwrap();
     let lost = opened.recovery.lost.first().expect("the last segment is looked at when the log is opened");
@@ -123,7 +124,7 @@ fn damage_is_named_with_its_file_its_place_and_its_entries() {
     assert_eq!(reader.next().unwrap().map(|entry| entry.position), Some(Position(8)));
     let stats = opened.wal.stats();
     assert_eq!(stats.lost_entries, 3, "though the damage was come across twice");
-    assert_eq!(stats.quarantined_bytes, log.disk.bytes_of(&path).len() as u64);
+    assert_eq!(stats.quarantined_bytes, log.disk.bytes(&path).len() as u64);
 }
 
 /// One bad sector must not hide the entries before and after it.
@@ -131,8 +132,8 @@ fn damage_is_named_with_its_file_its_place_and_its_entries() {
 fn a_page_that_the_disk_cannot_read_is_damage_like_any_other() {
     let mut log = small_log().unwrap();
     log.oracle.excuse.damage = true;
-    for path in segments_of(&log.disk) {
-        for page_at in (0..log.disk.bytes_of(&path).len() as u64).step_by(4096) {
+    for path in list_segments(&log.disk) {
+        for page_at in (0..log.disk.bytes(&path).len() as u64).step_by(4096) {
             let disk = log.disk.copy();
             disk.spoil(&path, page_at + 700, 50);
             let opened = crate::open(Arc::new(disk), settings(), 99).unwrap();
@@ -148,8 +149,8 @@ fn a_page_that_the_disk_cannot_read_is_damage_like_any_other() {
 #[test]
 fn positions_that_an_unreadable_end_may_have_held_are_not_given_again() {
     let log = small_log().unwrap();
-    let path = segments_of(&log.disk).pop().unwrap();
-    let mut bytes = log.disk.bytes_of(&path);
+    let path = list_segments(&log.disk).pop().unwrap();
+    let mut bytes = log.disk.bytes(&path);
     bytes.truncate(3 * 4096);
     log.disk.put(&path, &bytes);
     log.disk.spoil(&path, 2 * 4096, 1);
@@ -171,7 +172,7 @@ fn positions_that_an_unreadable_end_may_have_held_are_not_given_again() {
 #[test]
 fn a_disk_that_cannot_be_read_at_all_is_an_error() {
     let log = small_log().unwrap();
-    for path in segments_of(&log.disk) {
+    for path in list_segments(&log.disk) {
         log.disk.spoil(&path, 0, 1 << 20);
     }
     let error = crate::open(Arc::new(log.disk.clone()), settings(), 99).err().unwrap();
@@ -193,7 +194,8 @@ fn a_disk_that_goes_away_within_a_segment_loses_nothing() {
     disk.start_again();
     let opened = crate::open(Arc::new(disk.clone()), settings, 2).unwrap();
     let mut reader = opened.wal.replay(Position(0));
-    let (mut read, mut outages) = (Vec::new(), 0);
+    let mut read = Vec::new();
+    let mut outages = 0;
     assert_eq!(reader.next().unwrap().map(|entry| entry.position), Some(Position(1)));
     for _ in 0..1_000 {
         disk.fail_from(disk.call_count(), Fault::Eio);

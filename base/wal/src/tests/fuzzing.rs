@@ -31,7 +31,7 @@ fn seed(choice: u8, lengths: &[&[usize]], pages: usize) -> Vec<u8> {
     while opened.writer.step() != Step::Closed {}
     let mut input = vec![choice];
     for path in disk.paths() {
-        let bytes = disk.bytes_of(&path);
+        let bytes = disk.bytes(&path);
         let is_position = path.extension().is_none();
         if is_position && choice & 4 != 0 {
             input.extend(&bytes);

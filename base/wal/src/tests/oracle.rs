@@ -1,6 +1,6 @@
 //! The oracle: records what was appended and what was answered, and compares it with what is found.
 
-use super::bodies::{body, kind, number_of};
+use super::bodies::{body, body_number, kind};
 use crate::{Position, ReadEntry, Recovery, WalError};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ pub(super) fn violation<T>(text: impl Into<String>) -> Verdict<T> {
 
 /// What a sender knows of its entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Told {
+enum SenderView {
     /// Nothing, or that the outcome is open: it may be found or not.
     Nothing,
     /// Yes, with this position. An entry that was found after a restart counts as answered too.
@@ -27,9 +27,9 @@ enum Told {
     No,
 }
 
-struct Sent {
+struct SentEntry {
     length: usize,
-    told: Told,
+    told: SenderView,
     /// Which commit answered it.
     commit: usize,
 }
@@ -46,7 +46,7 @@ pub(super) struct Excuse {
 
 #[derive(Default)]
 pub(super) struct Oracle {
-    sent: Vec<Sent>,
+    sent: Vec<SentEntry>,
     /// A trim up to here was answered with yes, or a start has said that the log begins here.
     forgotten: u64,
     /// A trim up to here was tried.
@@ -89,13 +89,13 @@ impl Findings {
 impl Oracle {
     /// Books an entry that is about to be appended; its number.
     pub(super) fn sends(&mut self, length: usize) -> usize {
-        self.sent.push(Sent { length, told: Told::Nothing, commit: 0 });
+        self.sent.push(SentEntry { length, told: SenderView::Nothing, commit: 0 });
         self.sent.len() - 1
     }
 
     /// Books that an append was refused at once, so that nothing of it was ever written.
     pub(super) fn is_refused(&mut self, number: usize) {
-        self.sent[number].told = Told::No;
+        self.sent[number].told = SenderView::No;
     }
 
     pub(super) fn begins_commit(&mut self) {
@@ -107,15 +107,15 @@ impl Oracle {
             return violation(format!("position {position} is given again; {} was given before", self.highest));
         }
         self.highest = position.0;
-        self.sent[number].told = Told::Yes(position.0);
+        self.sent[number].told = SenderView::Yes(position.0);
         self.sent[number].commit = self.commits;
         Ok(())
     }
 
     /// Books that the log takes entries again: what it refused before is gone for good.
     pub(super) fn hears_that_all_is_well(&mut self) {
-        for sent in self.sent.iter_mut().filter(|sent| sent.told == Told::Nothing) {
-            sent.told = Told::No;
+        for sent in self.sent.iter_mut().filter(|sent| sent.told == SenderView::Nothing) {
+            sent.told = SenderView::No;
         }
     }
 
@@ -167,7 +167,7 @@ impl Oracle {
         }
         self.forget_what_was_cut(next)?;
         for (number, position) in adopted {
-            self.sent[number].told = Told::Yes(position);
+            self.sent[number].told = SenderView::Yes(position);
             self.sent[number].commit = 0;
             self.highest = self.highest.max(position);
         }
@@ -195,7 +195,7 @@ impl Oracle {
             if position < kept_from && !self.excuse.damage {
                 return violation(format!("entry {position} comes back; {kept_from} and later are kept"));
             }
-            let number = number_of(&entry.body).filter(|number| *number < self.sent.len());
+            let number = body_number(&entry.body).filter(|number| *number < self.sent.len());
             let Some(number) = number else { return violation(format!("entry {position} was never sent")) };
             let sent = &self.sent[number];
             if entry.body != body(number, sent.length) || entry.kind != kind(number) {
@@ -205,10 +205,10 @@ impl Oracle {
                 return violation(format!("entry {position} stands at {other} too"));
             }
             match sent.told {
-                Told::Yes(promised) if promised == position => {}
-                Told::Yes(promised) => return violation(format!("entry {promised} stands at {position}")),
-                Told::No => return violation(format!("entry {position} was refused for good and is found")),
-                Told::Nothing => on_unanswered(number, position)?,
+                SenderView::Yes(promised) if promised == position => {}
+                SenderView::Yes(promised) => return violation(format!("entry {promised} stands at {position}")),
+                SenderView::No => return violation(format!("entry {position} was refused for good and is found")),
+                SenderView::Nothing => on_unanswered(number, position)?,
             }
         }
         let is_excused = |position| self.excuse.damage || (self.excuse.lost_sync && self.is_adopted(position));
@@ -221,7 +221,7 @@ impl Oracle {
 
     /// Tells whether an entry was never answered and counts as acknowledged because it was found.
     fn is_adopted(&self, position: u64) -> bool {
-        self.sent.iter().any(|sent| sent.told == Told::Yes(position) && sent.commit == 0)
+        self.sent.iter().any(|sent| sent.told == SenderView::Yes(position) && sent.commit == 0)
     }
 
     /// Every acknowledged entry of `from..to` is found, or called lost when that is excused. `next` is where the log
@@ -229,7 +229,7 @@ impl Oracle {
     fn compare_missing(&self, findings: &Findings, from: u64, to: u64, next: u64) -> Verdict {
         let found: BTreeSet<u64> = findings.entries.iter().map(|entry| entry.position.0).collect();
         for sent in &self.sent {
-            let Told::Yes(position) = sent.told else { continue };
+            let SenderView::Yes(position) = sent.told else { continue };
             let may_be_gone = self.excuse.damage || (self.excuse.lost_sync && sent.commit == 0);
             let is_excused = may_be_gone && (findings.is_lost(position) || position >= next);
             if (from..to).contains(&position) && !found.contains(&position) && !is_excused {
@@ -245,13 +245,13 @@ impl Oracle {
         if self.highest < next {
             return Ok(());
         }
-        let is_cut = |sent: &Sent| matches!(sent.told, Told::Yes(position) if position >= next);
+        let is_cut = |sent: &SentEntry| matches!(sent.told, SenderView::Yes(position) if position >= next);
         let last_commit = self.sent.iter().filter(|sent| is_cut(sent)).map(|sent| sent.commit).max();
         for sent in self.sent.iter_mut().filter(|sent| is_cut(sent)) {
             if Some(sent.commit) != last_commit {
                 return violation(format!("{next} comes next, which cuts more than the last commit"));
             }
-            sent.told = Told::No;
+            sent.told = SenderView::No;
         }
         if !self.excuse.damage && !self.excuse.lost_sync {
             return violation(format!("{next} comes next and {} was given before", self.highest));

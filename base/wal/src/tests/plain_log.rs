@@ -1,8 +1,8 @@
 //! A log on a disk that behaves, unless a test makes it misbehave, for tests that look at one thing.
 
-use super::bodies::{body, kind, number_of};
+use super::bodies::{body, body_number, kind};
 use super::run::settings;
-use crate::{NewEntry, Opened, Position, Step, WalError, WalSettings, WalStats};
+use crate::{NewEntry, OpenedLog, Position, Step, WalError, WalSettings, WalStats};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use testkit::faulty_disk::FaultyDisk;
@@ -13,7 +13,7 @@ type Completion = (usize, Result<Position, WalError>);
 pub(super) struct PlainLog {
     pub(super) disk: FaultyDisk,
     pub(super) settings: WalSettings,
-    pub(super) opened: Opened,
+    pub(super) opened: OpenedLog,
     completions: Arc<Mutex<Vec<Completion>>>,
 }
 
@@ -81,7 +81,7 @@ impl PlainLog {
         let mut reader = self.opened.wal.reader(Position(0));
         let mut found = Vec::new();
         while let Some(entry) = reader.next().unwrap() {
-            let number = number_of(&entry.body).unwrap();
+            let number = body_number(&entry.body).unwrap();
             assert_eq!(entry.body, body(number, entry.body.len()));
             assert_eq!(entry.kind, kind(number));
             found.push((entry.position.0, number));
@@ -104,6 +104,6 @@ impl PlainLog {
     }
 
     pub(super) fn bytes_of_files(&self) -> u64 {
-        self.files().iter().map(|path| self.disk.bytes_of(path).len() as u64).sum()
+        self.files().iter().map(|path| self.disk.bytes(path).len() as u64).sum()
     }
 }

@@ -1,13 +1,13 @@
 //! What is written is what is read, whatever it is.
 
 use super::run::settings;
-use crate::batch::{BatchPlace, EncodedBatch, Queued};
+use crate::batch::{BatchPosition, EncodedBatch, QueuedEntry};
 use crate::format::{BatchHeader, HeaderPage, SegmentHeader, entry_at, verify_entries};
 use crate::{NewEntry, Position};
 use bytes::Bytes;
 use proptest::prelude::*;
 use std::sync::Arc;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 /// A body in slices, some of them long enough not to be copied.
 fn slices() -> impl Strategy<Value = Vec<Bytes>> {
@@ -18,10 +18,11 @@ fn slices() -> impl Strategy<Value = Vec<Bytes>> {
     proptest::collection::vec(slice.prop_map(Bytes::from), 0..4)
 }
 
-fn queued(kind: u8, slices: Vec<Bytes>) -> Queued {
+fn queued(kind: u8, slices: Vec<Bytes>) -> QueuedEntry {
     let body = slices.concat();
-    let (body_bytes, body_crc) = (u32::try_from(body.len()).unwrap(), crc32c::crc32c(&body));
-    Queued { entry: NewEntry { kind, slices }, body_bytes, body_crc, done: Box::new(|_| {}) }
+    let body_bytes = u32::try_from(body.len()).unwrap();
+    let body_crc = crc32c::crc32c(&body);
+    QueuedEntry { entry: NewEntry { kind, slices }, body_bytes, body_crc, done: Box::new(|_| {}) }
 }
 
 proptest! {
@@ -35,9 +36,9 @@ proptest! {
         first in 1..1u64 << 40,
         chain in any::<u32>(),
     ) {
-        let batch: Vec<Queued> = entries.iter().map(|(kind, slices)| queued(*kind, slices.clone())).collect();
+        let batch: Vec<QueuedEntry> = entries.iter().map(|(kind, slices)| queued(*kind, slices.clone())).collect();
         let mut encoded = EncodedBatch::default();
-        encoded.encode(&batch, BatchPlace { segment_id, salt, first, chain });
+        encoded.encode(&batch, BatchPosition { segment_id, salt, first, chain });
         let bytes: Vec<u8> = encoded.slices().iter().flat_map(|slice| slice.iter().copied()).collect();
         prop_assert_eq!(bytes.len() as u64, encoded.padded_bytes());
         prop_assert!(bytes.len().is_multiple_of(4096));
@@ -50,10 +51,10 @@ proptest! {
         prop_assert_eq!(verify_entries(&bytes[..length], &header), Some(encoded.chain()));
         let mut at = 48;
         for (kind, slices) in &entries {
-            let place = entry_at(&bytes[..length], at).expect("it was just written");
-            prop_assert_eq!(place.kind, *kind);
-            at = place.body_at + place.body_bytes;
-            prop_assert_eq!(bytes[place.body_at..at].to_vec(), slices.concat());
+            let index = entry_at(&bytes[..length], at).expect("it was just written");
+            prop_assert_eq!(index.kind, *kind);
+            at = index.body_at + index.body_bytes;
+            prop_assert_eq!(bytes[index.body_at..at].to_vec(), slices.concat());
         }
         prop_assert_eq!(at, length);
     }
@@ -99,7 +100,7 @@ proptest! {
             let from_there: Vec<_> = want.iter().filter(|(position, ..)| *position >= from).cloned().collect();
             prop_assert_eq!(found, from_there);
             drop(reader);
-            disk.cut_power(Unsynced::Lost);
+            disk.cut_power(UnsyncedFate::Lost);
             opened = crate::open(Arc::new(disk.clone()), settings(), 2).unwrap();
         }
     }

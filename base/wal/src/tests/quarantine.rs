@@ -5,7 +5,7 @@ use super::plain_log::PlainLog;
 use super::run::{End, Run};
 use super::script::Op;
 use std::path::PathBuf;
-use testkit::faulty_disk::Unsynced;
+use testkit::faulty_disk::UnsyncedFate;
 
 /// Damages a segment, reads, trims it away, goes on until its file would have been used again, and cuts the power right
 /// after the trim.
@@ -19,7 +19,7 @@ pub(super) fn damaged_files_are_kept() -> Verdict {
         }
         let path: PathBuf = run.settings.dir.join("0000000000000001.wal");
         run.disk.flip(&path, 4096 + 77, 1);
-        let evidence = run.disk.bytes_of(&path);
+        let evidence = run.disk.bytes(&path);
         run.perform_all(&append, End::Kill)?;
         run.perform_all(&[Op::Read, Op::Trim { leave: 1 }], End::Kill)?;
         if goes_on {
@@ -27,10 +27,10 @@ pub(super) fn damaged_files_are_kept() -> Verdict {
                 run.perform_all(&append, End::Kill)?;
             }
         }
-        run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+        run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
         let paths = run.disk.paths();
         let is_kept = |path: &PathBuf| {
-            path.parent().is_some_and(|dir| dir.ends_with("quarantine")) && run.disk.bytes_of(path) == evidence
+            path.parent().is_some_and(|dir| dir.ends_with("quarantine")) && run.disk.bytes(path) == evidence
         };
         if !paths.iter().any(is_kept) {
             return violation(format!("the damaged file is not kept; there are {paths:?}"));

@@ -3,7 +3,7 @@
 use super::bodies::body;
 use super::oracle::{Verdict, violation};
 use super::run::settings;
-use crate::{NewEntry, Opened, Position, WalError};
+use crate::{NewEntry, OpenedLog, Position, WalError};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
@@ -20,14 +20,15 @@ fn disk() -> FaultyDisk {
     disk
 }
 
-fn open(disk: &FaultyDisk) -> Opened {
+fn open(disk: &FaultyDisk) -> OpenedLog {
     disk.start_again();
     crate::open(Arc::new(disk.clone()), settings(), 1).unwrap()
 }
 
 /// A start whose replay panics at an entry. Tells which entries it got through and which were called lost.
 fn start(disk: &FaultyDisk, poison: u64) -> (Vec<u64>, Vec<u64>, bool) {
-    let (mut applied, mut lost) = (Vec::new(), Vec::new());
+    let mut applied = Vec::new();
+    let mut lost = Vec::new();
     let replay = || {
         let opened = open(disk);
         let mut reader = opened.wal.replay(Position(0));

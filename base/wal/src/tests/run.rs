@@ -4,13 +4,13 @@ use super::bodies::{body, kind};
 use super::oracle::{Excuse, Findings, Oracle, Verdict, Violation, violation};
 use super::script::Op;
 use crate::limits::SEGMENT_BYTES_MIN;
-use crate::{NewEntry, Opened, Position, Step, WalError, WalReader, WalSettings, WalState};
+use crate::{NewEntry, OpenedLog, Position, Step, WalError, WalReader, WalSettings, WalState};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 /// How often something is tried again that a passing fault can make fail.
 const TRIES: usize = 4;
@@ -23,7 +23,7 @@ pub(super) enum End {
     /// It was killed: what it wrote is seen by the next one.
     Kill,
     /// The power was cut.
-    PowerCut(Unsynced),
+    PowerCut(UnsyncedFate),
 }
 
 /// What a run went through.
@@ -59,7 +59,7 @@ pub(super) struct Run {
     pub(super) settings: WalSettings,
     pub(super) oracle: Oracle,
     pub(super) coverage: Coverage,
-    pub(super) log: Option<Opened>,
+    pub(super) log: Option<OpenedLog>,
     held: Option<(WalReader, Range<u64>)>,
     /// Calls go on failing for the time being, so that not being able to read is no surprise.
     pub(super) is_in_outage: bool,
@@ -154,7 +154,7 @@ impl Run {
     /// Shows that the log takes entries, keeps them when the power is cut, and can be closed and opened.
     pub(super) fn finish(&mut self) -> Verdict {
         self.disk.fail_no_more();
-        for end in [Some(End::PowerCut(Unsynced::Lost)), None, Some(End::PowerCut(Unsynced::ByLot))] {
+        for end in [Some(End::PowerCut(UnsyncedFate::Lost)), None, Some(End::PowerCut(UnsyncedFate::ByLot))] {
             self.append_until_acknowledged()?;
             match end {
                 Some(end) => {

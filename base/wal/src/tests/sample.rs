@@ -60,7 +60,7 @@ fn store(disk: &FaultyDisk) {
     }
     fs::create_dir_all(folder()).unwrap();
     for path in disk.paths() {
-        fs::write(folder().join(path.file_name().unwrap()), disk.bytes_of(&path)).unwrap();
+        fs::write(folder().join(path.file_name().unwrap()), disk.bytes(&path)).unwrap();
     }
 }
 
@@ -88,7 +88,7 @@ fn the_sample_has_every_part_of_the_format() {
     let disk = load();
     let names: Vec<PathBuf> = disk.paths();
     assert!(names.contains(&settings().dir.join("position")), "{names:?}");
-    let bytes: usize = names.iter().map(|path| disk.bytes_of(path).len()).sum();
+    let bytes: usize = names.iter().map(|path| disk.bytes(path).len()).sum();
     assert!(bytes < 200 * 1024, "{bytes} bytes are more than a sample");
     let log = PlainLog::on(disk, settings());
     let state = log.opened.wal.shared.lock();
@@ -96,7 +96,7 @@ fn the_sample_has_every_part_of_the_format() {
     assert!(state.segments.iter().any(|segment| segment.is_suspect.load(std::sync::atomic::Ordering::Acquire)));
     assert!(state.segments.len() >= 3);
     let holds_an_earlier_use = |segment: &Segment| {
-        let bytes = log.disk.bytes_of(&segment.path);
+        let bytes = log.disk.bytes(&segment.path);
         let headers = bytes.chunks(4096).skip(1).filter_map(BatchHeader::decode);
         headers.into_iter().any(|header| header.segment_id < segment.id)
     };

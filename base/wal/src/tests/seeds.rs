@@ -4,7 +4,7 @@ use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::script_by_lot;
 use super::stops::during;
-use testkit::faulty_disk::{Chance, Fault, Unsynced};
+use testkit::faulty_disk::{Chance, Fault, UnsyncedFate};
 
 /// Seeds of the suite `proofs`. `OUTRIGGER_SOAK_SEEDS` says another number.
 const SEEDS: u32 = 3_000;
@@ -17,8 +17,7 @@ fn run_by_lot(seed: u64) -> Verdict {
     // A sync that loses its bytes excuses what was found after a restart and had never been answered.
     let mut run = Run::new(seed, Excuse { damage: false, lost_sync: true });
     go_through(&mut run, seed).map_err(|violation| {
-        let story = || format!("seed {seed}, faults {:?}:\n{}", run.disk.faults(), run.diary.join("\n"));
-        during(story)(violation)
+        during(|| format!("seed {seed}, faults {:?}:\n{}", run.disk.faults(), run.diary.join("\n")))(violation)
     })
 }
 
@@ -39,8 +38,8 @@ fn go_through(run: &mut Run, seed: u64) -> Verdict {
         run.disk.fail_at(run.disk.call_count() + chance.index(150), stop);
         let end = match chance.index(4) {
             0 => End::Kill,
-            1 => End::PowerCut(Unsynced::Lost),
-            _ => End::PowerCut(Unsynced::ByLot),
+            1 => End::PowerCut(UnsyncedFate::Lost),
+            _ => End::PowerCut(UnsyncedFate::ByLot),
         };
         let (now, later) = rest.split_at(chance.index(rest.len() + 1));
         rest = later;
@@ -48,7 +47,7 @@ fn go_through(run: &mut Run, seed: u64) -> Verdict {
         run.disk.fail_no_more();
     }
     run.perform_all(rest, End::Kill)?;
-    run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+    run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
     run.finish()
 }
 

@@ -13,7 +13,7 @@ use testkit::faulty_disk::FaultyDisk;
 const SEGMENT: &str = "data/logs-wal/0000000000000001.wal";
 
 /// A log whose entries are these, each in a batch of its own.
-fn log_of(numbers: &[usize]) -> FaultyDisk {
+fn build_log(numbers: &[usize]) -> FaultyDisk {
     log_with_seed(numbers, 5)
 }
 
@@ -28,21 +28,23 @@ fn log_with_seed(numbers: &[usize], salt_seed: u64) -> FaultyDisk {
     disk
 }
 
-fn salt_of(disk: &FaultyDisk) -> u64 {
-    BatchHeader::decode(&disk.bytes_of(Path::new(SEGMENT))[4096..]).unwrap().salt
+fn read_salt(disk: &FaultyDisk) -> u64 {
+    BatchHeader::decode(&disk.bytes(Path::new(SEGMENT))[4096..]).unwrap().salt
 }
 
 /// Puts the second batch of one copy into the place of the other's. What is read then must be one of the two histories,
 /// and what is missing of it must be called lost.
 pub(super) fn splice() -> Verdict {
-    let (one, other) = (log_of(&[1, 2, 3, 4]), log_of(&[11, 12, 13, 14]));
+    let first = build_log(&[1, 2, 3, 4]);
+    let other = build_log(&[11, 12, 13, 14]);
     let path = Path::new(SEGMENT);
-    let mut bytes = one.bytes_of(path);
-    bytes[2 * 4096..3 * 4096].copy_from_slice(&other.bytes_of(path)[2 * 4096..3 * 4096]);
-    one.put(path, &bytes);
-    let opened = crate::open(Arc::new(one), settings(), 6).expect("a disk without faults");
+    let mut bytes = first.bytes(path);
+    bytes[2 * 4096..3 * 4096].copy_from_slice(&other.bytes(path)[2 * 4096..3 * 4096]);
+    first.put(path, &bytes);
+    let opened = crate::open(Arc::new(first), settings(), 6).expect("a disk without faults");
     let mut reader = opened.wal.reader(Position(0));
-    let (mut found, mut lost): (Vec<ReadEntry>, Vec<Position>) = (Vec::new(), Vec::new());
+    let mut found: Vec<ReadEntry> = Vec::new();
+    let mut lost: Vec<Position> = Vec::new();
     loop {
         match reader.next() {
             Ok(Some(entry)) => found.push(entry),
@@ -68,22 +70,22 @@ fn a_batch_that_continues_another_history_is_damage() {
 /// The first batches of two logs agree in segment and position. The salt and the chain tell them apart.
 #[test]
 fn a_batch_that_another_log_has_left_on_the_disk_is_never_served() {
-    let own = log_with_seed(&[1], 5);
+    let original = log_with_seed(&[1], 5);
     let other = log_with_seed(&[11], 6);
     let path = Path::new(SEGMENT);
-    assert_ne!(salt_of(&own), salt_of(&other));
-    let mut bytes = own.bytes_of(path);
-    bytes[4096..2 * 4096].copy_from_slice(&other.bytes_of(path)[4096..2 * 4096]);
-    own.put(path, &bytes);
-    let opened = crate::open(Arc::new(own), settings(), 7).unwrap();
+    assert_ne!(read_salt(&original), read_salt(&other));
+    let mut bytes = original.bytes(path);
+    bytes[4096..2 * 4096].copy_from_slice(&other.bytes(path)[4096..2 * 4096]);
+    original.put(path, &bytes);
+    let opened = crate::open(Arc::new(original), settings(), 7).unwrap();
     assert!(opened.wal.reader(Position(0)).next().unwrap().is_none());
 }
 
 #[test]
 fn the_length_of_a_torn_batch_is_reported() {
-    let disk = log_of(&[1, 2]);
+    let disk = build_log(&[1, 2]);
     let path = Path::new(SEGMENT);
-    let mut bytes = disk.bytes_of(path);
+    let mut bytes = disk.bytes(path);
     bytes[2 * 4096 + 100] ^= 1;
     disk.put(path, &bytes);
     let opened = crate::open(Arc::new(disk), settings(), 6).unwrap();

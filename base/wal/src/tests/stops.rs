@@ -3,13 +3,13 @@
 use super::oracle::{Excuse, Verdict, Violation};
 use super::run::{End, Run};
 use super::script::{Op, script};
-use testkit::faulty_disk::{Call, Fault, Unsynced};
+use testkit::faulty_disk::{Call, Fault, UnsyncedFate};
 
 /// Seeds of the lot at each call.
 const LOTS: u64 = 4;
 
 /// The calls that a run without faults makes.
-pub(super) fn calls_of(script: &[Op]) -> Verdict<Vec<Call>> {
+pub(super) fn count_calls(script: &[Op]) -> Verdict<Vec<Call>> {
     let mut run = Run::new(0, Excuse::default());
     run.start()?;
     run.perform_all(script, End::Kill)?;
@@ -46,7 +46,7 @@ pub(super) fn power_cuts() -> Verdict<usize> {
 
 /// The calls of the workload that alter the disk, each with its number.
 fn altering_calls() -> Verdict<impl Iterator<Item = (usize, Call)>> {
-    Ok(calls_of(&script())?.into_iter().enumerate().filter(|(_, kind)| kind.alters()))
+    Ok(count_calls(&script())?.into_iter().enumerate().filter(|(_, kind)| kind.alters()))
 }
 
 fn power_cuts_at(calls: impl Iterator<Item = (usize, Call)>) -> Verdict<usize> {
@@ -56,9 +56,9 @@ fn power_cuts_at(calls: impl Iterator<Item = (usize, Call)>) -> Verdict<usize> {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for lot in 0..LOTS + 2 {
                 let unsynced = match lot {
-                    0 => Unsynced::Lost,
-                    1 => Unsynced::Kept,
-                    _ => Unsynced::ByLot,
+                    0 => UnsyncedFate::Lost,
+                    1 => UnsyncedFate::Kept,
+                    _ => UnsyncedFate::ByLot,
                 };
                 let end = End::PowerCut(unsynced);
                 let what = || format!("{fault:?} of call {call} ({kind:?}), unsynced {unsynced:?}, seed {lot}");
@@ -84,12 +84,11 @@ fn power_cuts_at(calls: impl Iterator<Item = (usize, Call)>) -> Verdict<usize> {
 pub(super) fn kills() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for number in 0..4 {
-                let what = || format!("killed by {fault:?} of call {call} ({kind:?}), way {number}");
                 let check = || {
-                    let cut = if number == 1 { Unsynced::ByLot } else { Unsynced::Lost };
+                    let cut = if number == 1 { UnsyncedFate::ByLot } else { UnsyncedFate::Lost };
                     // What a start makes durable it must make durable on a full disk too.
                     let capacity = (number == 3).then_some(0);
                     let (mut run, index) = run_to_the_end(call as u64, (call, fault), End::Kill, capacity)?;
@@ -104,7 +103,7 @@ pub(super) fn kills() -> Verdict<usize> {
                     }
                     run.finish()
                 };
-                check().map_err(during(what))?;
+                check().map_err(during(|| format!("killed by {fault:?} of call {call} ({kind:?}), way {number}")))?;
                 runs += 1;
             }
         }
@@ -122,7 +121,7 @@ fn the_workload_of_the_proofs_has_all_that_they_promise() {
     assert!(coverage.recycled() >= 2, "{coverage:?}");
     assert!(coverage.trims >= 3 && coverage.replays >= 2, "{coverage:?}");
     run.finish().unwrap();
-    println!("{coverage:?}, {} calls", calls_of(&script()).unwrap().len(), coverage = run.coverage);
+    println!("{coverage:?}, {} calls", count_calls(&script()).unwrap().len(), coverage = run.coverage);
 }
 
 #[test]

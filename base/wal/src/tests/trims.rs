@@ -4,7 +4,7 @@ use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::Op;
 use super::stops::during;
-use testkit::faulty_disk::{Fault, Unsynced};
+use testkit::faulty_disk::{Fault, UnsyncedFate};
 
 /// A log of several segments, one of them of its own length or none.
 fn log(seed: u64, has_long_entry: bool) -> Verdict<Run> {
@@ -45,7 +45,7 @@ fn hindered_trim(mut run: Run, call: usize, fault: Fault, lot: u64) -> Verdict {
     run.disk.fail_at(call, fault);
     run.perform(Op::Trim { leave: 2 })?;
     run.perform(Op::Trim { leave: 2 })?;
-    run.end_and_start(End::PowerCut(if lot == 0 { Unsynced::Lost } else { Unsynced::ByLot }))?;
+    run.end_and_start(End::PowerCut(if lot == 0 { UnsyncedFate::Lost } else { UnsyncedFate::ByLot }))?;
     run.finish()
 }
 

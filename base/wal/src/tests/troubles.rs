@@ -3,8 +3,8 @@
 use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::{Op, script};
-use super::stops::{calls_of, during};
-use testkit::faulty_disk::{Fault, Unsynced};
+use super::stops::{count_calls, during};
+use testkit::faulty_disk::{Fault, UnsyncedFate};
 
 /// How many more operations there are before an outage ends.
 const OUTAGE_OPS: usize = 5;
@@ -22,7 +22,7 @@ fn excuse(fault: Fault) -> Excuse {
 pub(super) fn troubles(faults: &[Fault]) -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate() {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate() {
         for fault in faults.iter().copied().filter(|fault| fault.befalls(kind)) {
             for then in 0..3 {
                 let what = || format!("{fault:?} at call {call} ({kind:?}), ending {then}");
@@ -48,13 +48,13 @@ fn trouble(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
         }
     }
     match then {
-        0 => drop(run.end_and_start(End::PowerCut(Unsynced::Lost))?),
+        0 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?),
         1 => drop(run.end_and_start(End::Kill)?),
         _ => {}
     }
     if then > 0 {
         run.perform_all(&rest.copied().collect::<Vec<_>>(), End::Kill)?;
-        run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+        run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
     }
     run.finish()
 }
@@ -64,13 +64,12 @@ fn trouble(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
 pub(super) fn outages() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
         for fault in [Fault::Eio, Fault::Enospc, Fault::LostSync, Fault::TornWrite]
             .into_iter()
             .filter(|fault| fault.befalls(kind))
         {
-            let what = || format!("{fault:?} from call {call} ({kind:?}) on");
-            outage(&script, call, fault).map_err(during(what))?;
+            outage(&script, call, fault).map_err(during(|| format!("{fault:?} from call {call} ({kind:?}) on")))?;
             runs += 1;
         }
     }
@@ -96,7 +95,7 @@ fn outage(script: &[Op], call: usize, fault: Fault) -> Verdict {
         run.perform(*op)?;
     }
     run.disk.fail_no_more();
-    run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+    run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
     run.finish()
 }
 

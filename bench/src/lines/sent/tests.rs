@@ -5,7 +5,7 @@ fn lines(counts: &[usize], records: u64) -> Lines {
     let text = |server: usize, count| (0..count).map(|line| format!("line {line} of {server}\n\n")).collect();
     let servers =
         counts.iter().enumerate().map(|(number, count)| Server::new(number.to_string(), text(number, *count)));
-    Lines::of(servers.collect(), records, Timestamp(1_700_000_000_000_000_000)).unwrap()
+    Lines::new(servers.collect(), records, Timestamp(1_700_000_000_000_000_000)).unwrap()
 }
 
 #[test]

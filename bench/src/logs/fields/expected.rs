@@ -42,14 +42,14 @@ impl Right {
     pub(super) fn check(&self, query: &str, page: &Value) -> io::Result<()> {
         match self {
             Right::Groups(known) => {
-                let rows = rows_of(page)?;
+                let rows = page_rows(page)?;
                 same(query, &rows.len(), &known.len())?;
                 same(query, &rows.into_iter().collect(), known)
             }
-            Right::Top { count, of } => check_top(query, &rows_of(page)?, *count, of),
+            Right::Top { count, of } => check_top(query, &page_rows(page)?, *count, of),
             Right::Matched(known) => same(query, &page["matched"].as_u64(), &Some(*known)),
             Right::Levels(known) => {
-                same(query, &levels_of(page), known)?;
+                same(query, &page_levels(page), known)?;
                 same(query, &page["matched"].as_u64(), &Some(self.records()))
             }
             Right::Newest(known) => {
@@ -62,7 +62,7 @@ impl Right {
 }
 
 /// The rows of a table: texts, and a count behind them.
-fn rows_of(page: &Value) -> io::Result<Vec<(Vec<String>, u64)>> {
+fn page_rows(page: &Value) -> io::Result<Vec<(Vec<String>, u64)>> {
     let rows = page["rows"].as_array().into_iter().flatten();
     let read = rows.map(|row| {
         let (count, texts) = row.as_array()?.split_last()?;
@@ -74,7 +74,7 @@ fn rows_of(page: &Value) -> io::Result<Vec<(Vec<String>, u64)>> {
 
 fn check_top(query: &str, rows: &[(Vec<String>, u64)], count: usize, of: &Groups) -> io::Result<()> {
     let mut highest: Vec<u64> = of.values().copied().collect();
-    highest.sort_unstable_by(|one, other| other.cmp(one));
+    highest.sort_unstable_by(|left, right| right.cmp(left));
     highest.truncate(count);
     same(query, &rows.iter().map(|(_, count)| *count).collect(), &highest)?;
     let mut seen = HashSet::new();
@@ -88,7 +88,7 @@ fn check_top(query: &str, rows: &[(Vec<String>, u64)], count: usize, of: &Groups
 }
 
 /// Counts of the levels over all buckets of a histogram.
-fn levels_of(page: &Value) -> Groups {
+fn page_levels(page: &Value) -> Groups {
     let mut levels = Groups::new();
     let buckets = page["buckets"].as_array().into_iter().flatten();
     for (level, count) in buckets.filter_map(|bucket| bucket["levels"].as_object()).flatten() {

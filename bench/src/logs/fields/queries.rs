@@ -95,10 +95,10 @@ fn services(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let names: Vec<String> = known.within(range).by(&[Field::Service]).into_keys().flatten().collect();
     in_turn(names.iter().cycle(), |number, name| {
         let query = format!("service:{name}");
-        let [one, other] = [0, 1].map(|nth| later(range, number, nth));
+        let [first, other] = [0, 1].map(|nth| later(range, number, nth));
         let count = |range| known.within(range).with(Field::Service, name);
         vec![
-            Request::table(&format!("{query} | stats count()"), one, Right::count(count(one))),
+            Request::table(&format!("{query} | stats count()"), first, Right::count(count(first))),
             Request::new("histogram", &query, other, "interval=15m", Right::Matched(count(other))),
         ]
     })
@@ -120,7 +120,7 @@ fn values(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
         let queries = users.iter().zip([":", "="]).enumerate().map(|(nth, (user, sign))| {
             let range = later(range, number, nth);
             let query = format!("user.id{sign}{} | stats count()", crate::fleet::user_name(*user));
-            Request::table(&query, range, Right::count(known.within(range).of_user(*user)))
+            Request::table(&query, range, Right::count(known.within(range).for_user(*user)))
         });
         queries.collect()
     })
@@ -154,32 +154,33 @@ fn pages_of_six_hours(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCas
 fn pages_of_an_hour(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let start = range.end.saturating_sub(2 * HOUR);
     // Ranges that begin later end later, so that each has the whole hour.
-    first_pages_of(known, "30s", |number| {
+    measure_first_pages(known, "30s", |number| {
         let start = later(TimeRange { start, ..range }, number, 0).start;
         TimeRange { start, end: start.saturating_add(HOUR) }
     })
 }
 
 fn first_pages(known: &KnownFields<'_>, range: TimeRange, interval: &str) -> Vec<QueryCase> {
-    first_pages_of(known, interval, |number| later(range, number, 0))
+    measure_first_pages(known, interval, |number| later(range, number, 0))
 }
 
 /// What the Logs page asks when it is opened without a query: records, the chart, and the values beside them.
-fn first_pages_of(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize) -> TimeRange) -> Vec<QueryCase> {
-    let page = |number| {
-        let range = range(number);
-        let within = known.within(range);
-        let newest = Right::Newest(within.newest(PAGE));
-        let levels = Right::Levels(within.by(&[Field::Level]));
-        let requests = vec![
-            Request::new("search", "", range, &format!("limit={PAGE}&why=true"), newest),
-            Request::new("histogram", "", range, &format!("interval={interval}"), levels),
-            facet(&within, range, Field::Level),
-            facet(&within, range, Field::Service),
-        ];
-        QueryCase { requests, manner: Manner::AtOnce }
-    };
-    (0..QUERIES).map(page).collect()
+fn measure_first_pages(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize) -> TimeRange) -> Vec<QueryCase> {
+    (0..QUERIES)
+        .map(|number| {
+            let range = range(number);
+            let within = known.within(range);
+            let newest = Right::Newest(within.newest(PAGE));
+            let levels = Right::Levels(within.by(&[Field::Level]));
+            let requests = vec![
+                Request::new("search", "", range, &format!("limit={PAGE}&why=true"), newest),
+                Request::new("histogram", "", range, &format!("interval={interval}"), levels),
+                facet(&within, range, Field::Level),
+                facet(&within, range, Field::Service),
+            ];
+            QueryCase { requests, manner: Manner::AtOnce }
+        })
+        .collect()
 }
 
 /// The values of a field with the levels in each.

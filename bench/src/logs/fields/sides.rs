@@ -7,8 +7,8 @@
 use super::queries::{Manner, QueryCase};
 use crate::day::{DayRun, QueryClient, TIMEOUT, wake_machine, yesterday};
 use crate::fleet::Fleet;
-use crate::logs::fleet_of;
-use crate::process::{cpu_of, syncs_of};
+use crate::logs::build_fleet;
+use crate::process::{process_cpu, sync_count};
 use basics::Timestamp;
 use model::Signal;
 use serde_json::Value;
@@ -52,7 +52,7 @@ impl Sides {
     /// Sends the same fleet to both, one after the other.
     pub(super) fn fill(&self, run: &mut DayRun<'_>, records: u64) -> io::Result<Fleet> {
         let start = yesterday();
-        let fleet = fleet_of(records, start);
+        let fleet = build_fleet(records, start);
         for (plan, name) in self.plans.iter().zip(NAMES) {
             if plan.data_dir.exists() {
                 let there = plan.data_dir.display();
@@ -75,7 +75,7 @@ impl Sides {
         let (records, start) = read_stored(&text).ok_or_else(|| {
             io::Error::other(format!("{} does not say which records are stored: {text:?}", self.stored_path.display()))
         })?;
-        Ok(fleet_of(records, start))
+        Ok(build_fleet(records, start))
     }
 
     /// Starts both and waits until they are at rest. Processors are awake afterwards.
@@ -126,24 +126,24 @@ impl Side {
     }
 
     fn ask_at_once(&self, query: &QueryCase) -> io::Result<Vec<(Duration, Value)>> {
-        let connect = |_| QueryClient::connect(self.process.web);
-        let mut connections = query.requests.iter().map(connect).collect::<io::Result<Vec<_>>>()?;
+        let mut connections =
+            query.requests.iter().map(|_| QueryClient::connect(self.process.web)).collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {
             let requests = connections.iter_mut().zip(&query.requests);
             let threads: Vec<_> =
-                requests.map(|(one, request)| scope.spawn(|| one.ask(&request.query, &request.target))).collect();
+                requests.map(|(side, request)| scope.spawn(|| side.ask(&request.query, &request.target))).collect();
             threads.into_iter().map(|thread| thread.join().expect("a query does not panic")).collect()
         })
     }
 
     /// Processor time that it has used so far.
     pub(super) fn cpu(&self) -> io::Result<Duration> {
-        cpu_of(self.process.id())
+        process_cpu(self.process.id())
     }
 
     /// Syncs of its write-ahead log.
     pub(super) fn syncs(&self) -> io::Result<u64> {
-        syncs_of(&self.process, Signal::Logs)
+        sync_count(&self.process, Signal::Logs)
     }
 
     /// Stops it.

@@ -3,7 +3,7 @@
 //! A record takes 16 bytes here: its time, its user, and the number of its cell. A cell is one combination of service,
 //! instance, route and level; there are few, so that counts of a range are made in one pass over plain numbers.
 //!
-//! Start at [`KnownFields::of`], then [`KnownFields::within`].
+//! Start at [`KnownFields::from_fleet`], then [`KnownFields::within`].
 
 use super::on_all_cores;
 use crate::fleet::{Fleet, FleetRecord, INSTANCES, ROUTES, SERVICES};
@@ -67,8 +67,9 @@ impl Field {
 
 impl<'f> KnownFields<'f> {
     /// Goes through the whole fleet, on all cores.
-    pub(in crate::logs) fn of(fleet: &'f Fleet) -> KnownFields<'f> {
-        let parts = on_all_cores(fleet, Vec::new, |rows, request| rows.extend(request.records.iter().map(Row::of)));
+    pub(in crate::logs) fn from_fleet(fleet: &'f Fleet) -> KnownFields<'f> {
+        let parts =
+            on_all_cores(fleet, Vec::new, |rows, request| rows.extend(request.records.iter().map(Row::from_record)));
         let mut rows = parts.concat();
         rows.sort_unstable();
         KnownFields { fleet, rows }
@@ -76,10 +77,12 @@ impl<'f> KnownFields<'f> {
 
     /// The records from the start of a range to before its end.
     pub(in crate::logs) fn within(&self, range: TimeRange) -> Within<'_> {
-        let place = |time: i64| self.rows.partition_point(|row| row.time < time);
-        let rows = &self.rows[place(range.start.0)..place(range.end.0)];
+        let index = |time: i64| self.rows.partition_point(|row| row.time < time);
+        let rows = &self.rows[index(range.start.0)..index(range.end.0)];
         let mut cells = vec![0; CELLS];
-        rows.iter().for_each(|row| cells[row.cell as usize] += 1);
+        for row in rows.iter() {
+            cells[row.cell as usize] += 1;
+        }
         Within { fleet: self.fleet, rows, cells }
     }
 
@@ -90,7 +93,7 @@ impl<'f> KnownFields<'f> {
 }
 
 impl Row {
-    fn of(record: &FleetRecord) -> Row {
+    fn from_record(record: &FleetRecord) -> Row {
         let level = usize::try_from(record.severity.saturating_sub(1) / 4).unwrap_or(LEVELS.len() - 1);
         let cell = Cell { service: record.service, instance: record.instance, route: record.route, level };
         let small = |number| u32::try_from(number).expect("there are few users and cells");
@@ -100,7 +103,7 @@ impl Row {
 
 impl Within<'_> {
     /// Records about a user.
-    pub(in crate::logs) fn of_user(&self, user: usize) -> u64 {
+    pub(in crate::logs) fn for_user(&self, user: usize) -> u64 {
         self.rows.iter().filter(|row| row.user as usize == user).count() as u64
     }
 
@@ -113,7 +116,7 @@ impl Within<'_> {
     pub(in crate::logs) fn by(&self, fields: &[Field]) -> Groups {
         let mut groups = Groups::new();
         for (number, count) in self.cells.iter().enumerate().filter(|(_, count)| **count > 0) {
-            let cell = Cell::of(number);
+            let cell = Cell::from_number(number);
             let values = fields.iter().map(|field| cell.value(*field, self.fleet)).collect();
             *groups.entry(values).or_default() += count;
         }
@@ -131,9 +134,11 @@ impl Cell {
         ((self.service * INSTANCES + self.instance) * ROUTES + self.route) * LEVELS.len() + self.level
     }
 
-    fn of(number: usize) -> Cell {
-        let (rest, level) = (number / LEVELS.len(), number % LEVELS.len());
-        let (rest, route) = (rest / ROUTES, rest % ROUTES);
+    fn from_number(number: usize) -> Cell {
+        let rest = number / LEVELS.len();
+        let level = number % LEVELS.len();
+        let route = rest % ROUTES;
+        let rest = rest / ROUTES;
         Cell { service: rest / INSTANCES, instance: rest % INSTANCES, route, level }
     }
 

@@ -17,7 +17,7 @@ fn fleet() -> Fleet {
 fn what_is_known_of_a_fleet_is_what_looking_at_each_record_finds() {
     let fleet = fleet();
     let queries = QueryCases::choose(5, 9);
-    let known = Known::of(&fleet, &queries, Vec::new());
+    let known = ExpectedResults::new(&fleet, &queries, Vec::new());
     let records: Vec<FleetRecord> = (0..fleet.requests()).flat_map(|number| fleet.request(number).records).collect();
     for (query, counted) in queries.substrings.iter().zip(&known.substrings) {
         let part = query.query.trim_matches('*');
@@ -29,7 +29,7 @@ fn what_is_known_of_a_fleet_is_what_looking_at_each_record_finds() {
             record.searched.to_lowercase().split(|c: char| !c.is_alphanumeric()).any(|word| word == query.query)
         });
         let mut times: Vec<i64> = with.map(|record| record.time.0).collect();
-        times.sort_unstable_by(|one, other| other.cmp(one));
+        times.sort_unstable_by(|left, right| right.cmp(left));
         assert_eq!(word.minutes.iter().sum::<u64>(), times.len() as u64, "{}", query.query);
         times.truncate(NEWEST);
         assert_eq!(word.newest(), times, "{}", query.query);
@@ -49,7 +49,7 @@ fn what_is_known_of_a_fleet_is_what_looking_at_each_record_finds() {
 #[test]
 fn most_queries_find_something_even_in_few_records() {
     let queries = QueryCases::choose(50, 9);
-    let known = Known::of(&fleet(), &queries, Vec::new());
+    let known = ExpectedResults::new(&fleet(), &queries, Vec::new());
     assert!(known.words.iter().all(|word| word.minutes.iter().sum::<u64>() > 0));
     for counts in [&known.substrings, &known.regexes] {
         let found = counts.iter().filter(|count| **count > 0).count();

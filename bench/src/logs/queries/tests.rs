@@ -7,7 +7,8 @@ fn finds(query: &QueryCase, text: &str) -> bool {
 
 #[test]
 fn fifty_queries_of_a_kind_are_fifty_and_always_the_same() {
-    let (queries, again) = (QueryCases::choose(50, 4), QueryCases::choose(50, 4));
+    let queries = QueryCases::choose(50, 4);
+    let again = QueryCases::choose(50, 4);
     for (kind, other) in
         [(&queries.words, &again.words), (&queries.substrings, &again.substrings), (&queries.regexes, &again.regexes)]
     {

@@ -1,7 +1,7 @@
 //! `INCREX`: adds to a counter within bounds and sets its expiry time, which is all that a rate limiter's script does.
 
-use super::counters::sum_of;
-use super::expiry::unit_of;
+use super::counters::add_decimals;
+use super::expiry::parse_unit;
 use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
@@ -25,14 +25,17 @@ type Sum = (String, String);
 
 impl<'r> Increment<'r> {
     fn parse(call: &Call<'_, 'r, '_>) -> Result<Increment<'r>, CommandError> {
-        let (mut found, mut place) = (Increment::default(), 2);
-        while let Some(word) = call.request.get(place) {
-            let (word, value) = (word.to_ascii_lowercase(), call.request.get(place + 1));
+        let mut found = Increment::default();
+        let mut index = 2;
+        while let Some(word) = call.request.get(index) {
+            let word = word.to_ascii_lowercase();
+            let value = call.request.get(index + 1);
             let is_flag = matches!(word.as_slice(), b"saturate" | b"persist" | b"enx");
             match word.as_slice() {
                 _ if !is_flag && value.is_none() => return Err(CommandError::Syntax),
                 b"byint" | b"byfloat" if found.step.is_none() => {
-                    (found.step, found.is_float) = (value, word == b"byfloat")
+                    found.step = value;
+                    found.is_float = word == b"byfloat";
                 }
                 b"lbound" if found.low.is_none() => found.low = value,
                 b"ubound" if found.high.is_none() => found.high = value,
@@ -42,11 +45,11 @@ impl<'r> Increment<'r> {
                     found.keeps_earlier_time = true
                 }
                 word => {
-                    let unit = unit_of(word).filter(|_| found.expires_at.is_none()).ok_or(CommandError::Syntax)?;
-                    found.expires_at = Some(call.time_of_value(place + 1, unit, "increx")?);
+                    let unit = parse_unit(word).filter(|_| found.expires_at.is_none()).ok_or(CommandError::Syntax)?;
+                    found.expires_at = Some(call.time_of_value(index + 1, unit, "increx")?);
                 }
             }
-            place += if is_flag { 1 } else { 2 };
+            index += if is_flag { 1 } else { 2 };
         }
         if found.keeps_earlier_time && found.expires_at.is_none() {
             return Err(CommandError::other("ERR ENX flag requires an expiration"));
@@ -65,7 +68,8 @@ impl<'r> Increment<'r> {
             text.map_or(Some(default), parse).ok_or_else(|| CommandError::other(format!("ERR {name} is not {wrong}")))
         };
         let step = number("Increment", self.step, defaults[0])?;
-        let (low, high) = (number("LBOUND", self.low, defaults[1])?, number("UBOUND", self.high, defaults[2])?);
+        let low = number("LBOUND", self.low, defaults[1])?;
+        let high = number("UBOUND", self.high, defaults[2])?;
         if low > high {
             Err(CommandError::other("ERR LBOUND can't be greater than UBOUND"))
         } else {
@@ -90,29 +94,30 @@ impl<'r> Increment<'r> {
         if step.is_infinite() {
             return Err(CommandError::other("ERR BYFLOAT increment cannot be Infinity"));
         }
-        let mut sum = sum_of(old, self.step.unwrap_or_default())?;
+        let mut sum = add_decimals(old, self.step.unwrap_or_default())?;
         let number = parse_float(sum.as_bytes()).unwrap_or_default();
         if let Some(bound) = self.low.filter(|_| number < low).or(self.high.filter(|_| number > high)) {
             if !self.saturates {
                 return Ok(None);
             }
-            sum = sum_of(bound, b"0")?;
+            sum = add_decimals(bound, b"0")?;
         }
-        let old = sum_of(old, b"0")?;
+        let old = add_decimals(old, b"0")?;
         let negated = old.strip_prefix('-').map_or_else(|| format!("-{old}"), str::to_owned);
-        let added = sum_of(sum.as_bytes(), negated.as_bytes())?;
+        let added = add_decimals(sum.as_bytes(), negated.as_bytes())?;
         Ok(Some((sum, added)))
     }
 }
 
 pub(super) fn increx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, increment) = (call.key(), Increment::parse(call)?);
+    let key = call.key();
+    let increment = Increment::parse(call)?;
     let old = call.db.read::<Vec<u8>>(call.ctx, key)?.map_or(b"0".as_slice(), Vec::as_slice);
     let sum = if increment.is_float { increment.add_float(old)? } else { increment.add_integer(old)? };
     let is_within_bounds = sum.is_some();
     let (value, added) = match sum {
         Some(sum) => sum,
-        None => (sum_of(old, b"0")?, "0".to_owned()),
+        None => (add_decimals(old, b"0")?, "0".to_owned()),
     };
     call.reply.array(2);
     for number in [value.as_bytes(), added.as_bytes()] {
@@ -126,7 +131,7 @@ pub(super) fn increx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Ok(());
     }
     let former = call.db.peek(call.ctx, key).map_or(NEVER, |entry| entry.expires_at);
-    let new_time = increment.expires_at.filter(|_| former == NEVER || !increment.keeps_earlier_time);
+    let new_time = if former == NEVER || !increment.keeps_earlier_time { increment.expires_at } else { None };
     if new_time.is_some_and(|time| time <= call.ctx.now_ms) {
         if call.db.remove(call.ctx, key) {
             call.changed(key, Class::Generic, "del");

@@ -23,10 +23,10 @@ struct ConditionKind {
 
 impl<'r> Condition<'r> {
     /// The condition that begins at an index.
-    pub(super) fn at(call: &Call<'_, 'r, '_>, place: usize) -> Option<Condition<'r>> {
+    pub(super) fn at(call: &Call<'_, 'r, '_>, index: usize) -> Option<Condition<'r>> {
         let kinds = [("ifeq", true, false), ("ifne", false, false), ("ifdeq", true, true), ("ifdne", false, true)];
-        let (_, wants_equal, is_digest) = kinds.into_iter().find(|(word, ..)| call.is_word(place, word))?;
-        Some(Condition { kind: ConditionKind { wants_equal, is_digest }, other: call.request.get(place + 1)? })
+        let (_, wants_equal, is_digest) = kinds.into_iter().find(|(word, ..)| call.is_word(index, word))?;
+        Some(Condition { kind: ConditionKind { wants_equal, is_digest }, other: call.request.get(index + 1)? })
     }
 
     pub(super) fn is_like(&self, other: &Condition<'_>) -> bool {
@@ -39,18 +39,18 @@ impl<'r> Condition<'r> {
             None => false,
             Some(text) if !self.kind.is_digest => text == self.other,
             Some(_) if self.other.len() != DIGEST_BYTES => return Err(CommandError::other(resp::BAD_DIGEST)),
-            Some(text) => digest_of(text).as_bytes().eq_ignore_ascii_case(self.other),
+            Some(text) => text_digest(text).as_bytes().eq_ignore_ascii_case(self.other),
         };
         Ok(is_equal == self.kind.wants_equal)
     }
 }
 
-fn digest_of(text: &[u8]) -> String {
+fn text_digest(text: &[u8]) -> String {
     format!("{:016x}", xxh3_64(text))
 }
 
 pub(super) fn digest(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let digest = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?.map(|text| digest_of(text));
+    let digest = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?.map(|text| text_digest(text));
     call.reply.bulk_or_null(digest.as_ref().map(String::as_bytes));
     Ok(())
 }

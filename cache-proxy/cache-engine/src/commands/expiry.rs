@@ -20,7 +20,7 @@ pub(super) const AT_SECONDS: Unit = Unit { millis: 1000, is_absolute: true };
 pub(super) const AT_MILLIS: Unit = Unit { millis: 1, is_absolute: true };
 
 /// The unit of a time by the option that names it, in lower case.
-pub(super) fn unit_of(word: &[u8]) -> Option<Unit> {
+pub(super) fn parse_unit(word: &[u8]) -> Option<Unit> {
     match word {
         b"ex" => Some(SECONDS),
         b"px" => Some(MILLIS),
@@ -32,19 +32,19 @@ pub(super) fn unit_of(word: &[u8]) -> Option<Unit> {
 
 impl Call<'_, '_, '_> {
     /// The time that the argument at an index means, in milliseconds since 1970. It may be in the past.
-    pub(super) fn moment(&self, place: usize, unit: Unit, command: &str) -> Result<i64, CommandError> {
-        let number = self.integer(place)?;
+    pub(super) fn moment(&self, index: usize, unit: Unit, command: &str) -> Result<i64, CommandError> {
+        let number = self.integer(index)?;
         let base = if unit.is_absolute { 0 } else { i64::try_from(self.ctx.now_ms).unwrap_or(i64::MAX) };
         let moment = number.checked_mul(unit.millis).and_then(|millis| millis.checked_add(base));
         moment.ok_or_else(|| invalid_time(command))
     }
 
     /// The expiry time that is set together with a value. It is refused unless it is positive.
-    pub(super) fn time_of_value(&self, place: usize, unit: Unit, command: &str) -> Result<u64, CommandError> {
-        if self.integer(place)? <= 0 {
+    pub(super) fn time_of_value(&self, index: usize, unit: Unit, command: &str) -> Result<u64, CommandError> {
+        if self.integer(index)? <= 0 {
             return Err(invalid_time(command));
         }
-        let moment = self.moment(place, unit, command)?;
+        let moment = self.moment(index, unit, command)?;
         u64::try_from(moment).map_err(|_| invalid_time(command))
     }
 }
@@ -105,11 +105,11 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
     let conditions = conditions(call)?;
     let moment = call.moment(2, unit, command)?;
     let key = call.key();
-    let Some(place) = call.db.live(call.ctx, key) else {
+    let Some(index) = call.db.live(call.ctx, key) else {
         call.reply.flag(false);
         return Ok(());
     };
-    let current = call.db.keys().at(place).map_or(NEVER, |(_, entry)| entry.expires_at);
+    let current = call.db.keys().at(index).map_or(NEVER, |(_, entry)| entry.expires_at);
     let wanted = u64::try_from(moment).unwrap_or(0);
     let is_refused = (conditions.without && current != NEVER)
         || (conditions.with && current == NEVER)
@@ -120,10 +120,10 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
         return Ok(());
     }
     if wanted <= call.ctx.now_ms {
-        call.db.remove_at(call.ctx, place);
+        call.db.remove_at(call.ctx, index);
         call.changed(key, Class::Generic, "del");
     } else {
-        call.db.set_time(call.ctx, place, wanted);
+        call.db.set_time(call.ctx, index, wanted);
         call.changed(key, Class::Generic, "expire");
     }
     call.reply.flag(true);
@@ -132,13 +132,13 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
 
 pub(super) fn persist(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let key = call.key();
-    let place = call.db.live(call.ctx, key);
-    let has_time = |place: &u32| call.db.keys().at(*place).is_some_and(|(_, entry)| entry.expires_at != NEVER);
-    let Some(place) = place.filter(has_time) else {
+    let index = call.db.live(call.ctx, key);
+    let has_time = |index: &u32| call.db.keys().at(*index).is_some_and(|(_, entry)| entry.expires_at != NEVER);
+    let Some(index) = index.filter(has_time) else {
         call.reply.flag(false);
         return Ok(());
     };
-    call.db.set_time(call.ctx, place, NEVER);
+    call.db.set_time(call.ctx, index, NEVER);
     call.changed(key, Class::Generic, "persist");
     call.reply.flag(true);
     Ok(())

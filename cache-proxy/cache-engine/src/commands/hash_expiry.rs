@@ -1,10 +1,10 @@
 //! Fields that expire (`HEXPIRE`, `HTTL` and their families), and `HGETEX`, `HSETEX` and `HGETDEL`, which get or set
 //! fields in the same step. All of them name their fields as `FIELDS count field ...`.
 
-use super::expiry::{AT_MILLIS, AT_SECONDS, MILLIS, SECONDS, Unit, invalid_time, unit_of};
+use super::expiry::{AT_MILLIS, AT_SECONDS, MILLIS, SECONDS, Unit, invalid_time, parse_unit};
 use crate::call::{Call, Stop, quoted};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::{FIELD_TIME_MS_MAX, NEVER};
 use crate::value::Hash;
@@ -38,7 +38,7 @@ impl Outcome {
             hash.pack();
             return DELETED;
         }
-        if time == NEVER && hash.time_of(field) == NEVER {
+        if time == NEVER && hash.time(field) == NEVER {
             return NO_TIME;
         }
         *(if time == NEVER { &mut self.has_persisted } else { &mut self.has_timed }) = true;
@@ -49,7 +49,9 @@ impl Outcome {
     fn report(self, call: &mut Call<'_, '_, '_>) {
         let events = [(self.has_timed, "hexpire"), (self.has_persisted, "hpersist"), (self.has_deleted, "hdel")];
         let key = call.key();
-        events.into_iter().filter(|(is_so, _)| *is_so).for_each(|(_, event)| call.changed(key, Class::Hash, event));
+        for (_, event) in events.into_iter().filter(|(is_so, _)| *is_so) {
+            call.changed(key, Class::Hash, event);
+        }
         if self.has_deleted {
             call.note_if_gone(key);
         }
@@ -58,11 +60,11 @@ impl Outcome {
 
 impl<'r> Call<'_, 'r, '_> {
     /// The expiry time of fields at an index.
-    fn time_of_fields(&self, place: usize, unit: Unit, command: &str) -> Result<u64, CommandError> {
-        if self.integer(place)? < 0 {
+    fn time_of_fields(&self, index: usize, unit: Unit, command: &str) -> Result<u64, CommandError> {
+        if self.integer(index)? < 0 {
             return Err(CommandError::other("ERR invalid expire time, must be >= 0"));
         }
-        let time = u64::try_from(self.moment(place, unit, command)?).ok();
+        let time = u64::try_from(self.moment(index, unit, command)?).ok();
         time.filter(|time| *time <= FIELD_TIME_MS_MAX).ok_or_else(|| invalid_time(command))
     }
 
@@ -89,22 +91,22 @@ impl<'r> Call<'_, 'r, '_> {
         }
     }
 
-    fn field_count(&self, place: usize) -> Option<usize> {
-        usize::try_from(parse_integer(self.arg(place))?).ok().filter(|count| *count > 0)
+    fn field_count(&self, index: usize) -> Option<usize> {
+        usize::try_from(parse_integer(self.arg(index))?).ok().filter(|count| *count > 0)
     }
 
     /// Finds the fields among options from an index on. Each field takes `width` arguments. `option` gets any other word
     /// in lower case and its index, and returns how many arguments it takes, or 0 if it does not know it.
     fn fields_among_options(
         &self,
-        mut place: usize,
+        mut index: usize,
         (width, bad_count): (usize, &'static str),
         mut option: impl FnMut(&[u8], usize) -> Result<usize, CommandError>,
     ) -> Result<Range<usize>, CommandError> {
         let mut fields = None;
-        while let Some(word) = self.request.get(place) {
-            if !self.is_word(place, "fields") {
-                place += match option(&word.to_ascii_lowercase(), place)? {
+        while let Some(word) = self.request.get(index) {
+            if !self.is_word(index, "fields") {
+                index += match option(&word.to_ascii_lowercase(), index)? {
                     0 => return Err(CommandError::other(format!("ERR unknown argument: {}", quoted(word)))),
                     taken => taken,
                 };
@@ -113,12 +115,13 @@ impl<'r> Call<'_, 'r, '_> {
             if fields.is_some() {
                 return Err(CommandError::other("ERR FIELDS keyword specified multiple times"));
             }
-            let count = self.field_count(place + 1).ok_or(CommandError::other(bad_count))?;
-            let end = count.saturating_mul(width).saturating_add(place + 2);
+            let count = self.field_count(index + 1).ok_or(CommandError::other(bad_count))?;
+            let end = count.saturating_mul(width).saturating_add(index + 2);
             if end > self.request.len() {
                 return Err(CommandError::other("ERR wrong number of arguments"));
             }
-            (fields, place) = (Some(place + 2..end), end);
+            fields = Some(index + 2..end);
+            index = end;
         }
         fields.ok_or(CommandError::other("ERR missing FIELDS argument"))
     }
@@ -130,13 +133,19 @@ impl<'r> Call<'_, 'r, '_> {
         absent: fn(&mut resp::Reply<'_>),
         mut change: impl FnMut(&mut Hash, &'r [u8], &mut Outcome, &mut resp::Reply<'_>),
     ) -> Result<(), Stop> {
-        let (request, reply, mut outcome) = (self.request, &mut *self.reply, Outcome::default());
+        let request = self.request;
+        let reply = &mut *self.reply;
+        let mut outcome = Outcome::default();
         reply.array(fields.len());
-        let edited = self.db.edit::<Hash, _>(self.ctx, request.arg(1), Missing::Leave, |hash, _| {
-            fields.clone().for_each(|place| change(hash, request.arg(place), &mut outcome, reply));
+        let edited = self.db.edit::<Hash, _>(self.ctx, request.arg(1), MissingKeyPolicy::Leave, |hash, _| {
+            for index in fields.clone() {
+                change(hash, request.arg(index), &mut outcome, reply);
+            }
         })?;
         if edited.is_none() {
-            fields.for_each(|_| absent(reply));
+            for _ in fields {
+                absent(reply);
+            }
         }
         outcome.report(self);
         Ok(())
@@ -144,9 +153,10 @@ impl<'r> Call<'_, 'r, '_> {
 
     /// Replies with the values of fields, and then sets their expiry time, if there is one.
     fn get_fields(&mut self, fields: Range<usize>, time: Option<u64>) -> Result<(), Stop> {
-        let (request, now) = (self.request, self.ctx.now_ms);
+        let request = self.request;
+        let now = self.ctx.now_ms;
         let hash = self.db.read::<Hash>(self.ctx, request.arg(1))?;
-        let values = fields.clone().filter_map(|place| hash?.get(request.arg(place)));
+        let values = fields.clone().filter_map(|index| hash?.get(request.arg(index)));
         self.ctx.borrow_memory(values.map(|value| value.len()).sum())?;
         self.change_fields(
             fields,
@@ -180,7 +190,8 @@ pub(super) fn hpexpireat(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 /// `key time [NX|XX|GT|LT] FIELDS count field ...`
 fn expire_fields(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<(), Stop> {
     call.check_hash()?;
-    let (time, now) = (call.time_of_fields(2, unit, command)?, call.ctx.now_ms);
+    let time = call.time_of_fields(2, unit, command)?;
+    let now = call.ctx.now_ms;
     let mut conditions: Vec<fn(u64, u64) -> bool> = Vec::new();
     let fields =
         call.fields_among_options(3, (1, "ERR Parameter `numFields` should be greater than 0"), |word, _| {
@@ -200,14 +211,15 @@ fn expire_fields(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Resu
         fields,
         |reply| reply.integer(NO_FIELD),
         |hash, field, outcome, reply| {
-            let is_unmet = hash.contains(field) && !conditions.iter().all(|holds| holds(time, hash.time_of(field)));
+            let is_unmet = hash.contains(field) && !conditions.iter().all(|holds| holds(time, hash.time(field)));
             reply.integer(if is_unmet { UNMET } else { outcome.set_time(hash, field, time, now) });
         },
     )
 }
 
 pub(super) fn hpersist(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (fields, now) = (call.only_fields()?, call.ctx.now_ms);
+    let fields = call.only_fields()?;
+    let now = call.ctx.now_ms;
     call.change_fields(
         fields,
         |reply| reply.integer(NO_FIELD),
@@ -233,11 +245,12 @@ pub(super) fn hpexpiretime(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 /// Seconds are rounded up, unlike those of `TTL`.
 fn write_times(call: &mut Call<'_, '_, '_>, unit: Unit) -> Result<(), Stop> {
-    let (fields, base) = (call.only_fields()?, if unit.is_absolute { 0 } else { call.ctx.now_ms });
+    let fields = call.only_fields()?;
+    let base = if unit.is_absolute { 0 } else { call.ctx.now_ms };
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(fields.len());
     for field in call.request.from(fields.start) {
-        call.reply.integer(match hash.filter(|hash| hash.contains(field)).map(|hash| hash.time_of(field)) {
+        call.reply.integer(match hash.filter(|hash| hash.contains(field)).map(|hash| hash.time(field)) {
             None => NO_FIELD,
             Some(NEVER) => NO_TIME,
             Some(time) => {
@@ -259,12 +272,12 @@ const BAD_COUNT: &str = "ERR invalid number of fields";
 /// arguments the option takes.
 fn time_option(
     call: &Call<'_, '_, '_>,
-    (word, place): (&[u8], usize),
+    (word, index): (&[u8], usize),
     (command, other): (&str, &str),
     time: &mut Option<u64>,
 ) -> Result<usize, CommandError> {
-    let unit = unit_of(word);
-    if unit.is_none() && !call.is_word(place, other) {
+    let unit = parse_unit(word);
+    if unit.is_none() && !call.is_word(index, other) {
         return Ok(0);
     }
     if time.is_some() {
@@ -272,10 +285,10 @@ fn time_option(
             "ERR Only one of EX, PX, EXAT, PXAT or {other} arguments can be specified"
         )));
     }
-    if unit.is_some() && place + 1 == call.request.len() {
+    if unit.is_some() && index + 1 == call.request.len() {
         return Err(CommandError::other("ERR missing expire time"));
     }
-    *time = Some(unit.map_or(Ok(NEVER), |unit| call.time_of_fields(place + 1, unit, command))?);
+    *time = Some(unit.map_or(Ok(NEVER), |unit| call.time_of_fields(index + 1, unit, command))?);
     Ok(1 + usize::from(unit.is_some()))
 }
 
@@ -283,25 +296,29 @@ fn time_option(
 pub(super) fn hgetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.check_hash()?;
     let mut time = None;
-    let fields = call.fields_among_options(2, (1, BAD_COUNT), |word, place| {
-        time_option(call, (word, place), ("hgetex", "PERSIST"), &mut time)
+    let fields = call.fields_among_options(2, (1, BAD_COUNT), |word, index| {
+        time_option(call, (word, index), ("hgetex", "PERSIST"), &mut time)
     })?;
     call.get_fields(fields, time)
 }
 
 /// `HSETEX key [NX|XX] [FNX|FXX] [EX|PX|EXAT|PXAT time|KEEPTTL] FIELDS count field value ...`. Only Valkey has `NX` and `XX`.
 pub(super) fn hsetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request, now) = (call.key(), call.request, call.ctx.now_ms);
-    let (mut time, mut key_must_exist, mut fields_must_exist) = (None, None, None);
-    let places = call.fields_among_options(2, (2, BAD_COUNT), |word, place| match word {
+    let key = call.key();
+    let request = call.request;
+    let now = call.ctx.now_ms;
+    let mut time = None;
+    let mut key_must_exist = None;
+    let mut fields_must_exist = None;
+    let positions = call.fields_among_options(2, (2, BAD_COUNT), |word, index| match word {
         b"nx" | b"xx" => key_must_exist.replace(word == b"xx").map_or(Ok(1), |_| Err(CommandError::Syntax)),
         b"fnx" | b"fxx" => {
             let twice = CommandError::other("ERR Only one of FXX or FNX arguments can be specified");
             fields_must_exist.replace(word == b"fxx").map_or(Ok(1), |_| Err(twice))
         }
-        _ => time_option(call, (word, place), ("hsetex", "KEEPTTL"), &mut time),
+        _ => time_option(call, (word, index), ("hsetex", "KEEPTTL"), &mut time),
     })?;
-    let pairs = places.step_by(2).map(|place| (request.arg(place), request.arg(place + 1)));
+    let pairs = positions.step_by(2).map(|index| (request.arg(index), request.arg(index + 1)));
     let hash = call.db.read::<Hash>(call.ctx, key)?;
     let exists = |field: &[u8]| hash.is_some_and(|hash| hash.contains(field));
     let is_met = key_must_exist.is_none_or(|must| must == hash.is_some())
@@ -311,7 +328,7 @@ pub(super) fn hsetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Ok(());
     }
     let mut outcome = Outcome::default();
-    call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| {
+    call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Create, |hash, _| {
         for (field, value) in pairs {
             match time {
                 None => drop(hash.insert(field, value.into())),

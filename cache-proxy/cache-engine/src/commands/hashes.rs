@@ -1,9 +1,9 @@
 //! Hashes: `HSET`, `HGET` and related commands.
 
-use super::counters::sum_of;
+use super::counters::add_decimals;
 use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::value::Hash;
@@ -25,20 +25,23 @@ fn set_fields(call: &mut Call<'_, '_, '_>, command: Command) -> Result<usize, St
     if !call.request.len().is_multiple_of(2) {
         return Err(call.arity_error(command));
     }
-    let (key, request) = (call.key(), call.request);
-    let added = call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| {
-        let places = (2..request.len()).step_by(2);
-        places.filter(|place| hash.insert(request.arg(*place), request.arg(place + 1).into()).is_none()).count()
+    let key = call.key();
+    let request = call.request;
+    let added = call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Create, |hash, _| {
+        let positions = (2..request.len()).step_by(2);
+        positions.filter(|index| hash.insert(request.arg(*index), request.arg(index + 1).into()).is_none()).count()
     })?;
     call.changed(key, Class::Hash, "hset");
     Ok(added.unwrap_or_default())
 }
 
 pub(super) fn hsetnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, field, value) = (call.arg(1), call.arg(2), call.arg(3));
+    let key = call.arg(1);
+    let field = call.arg(2);
+    let value = call.arg(3);
     let is_new = !call.db.read::<Hash>(call.ctx, key)?.is_some_and(|hash| hash.contains(field));
     if is_new {
-        call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| hash.insert(field, value.into()))?;
+        call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Create, |hash, _| hash.insert(field, value.into()))?;
         call.changed(key, Class::Hash, "hset");
     }
     call.reply.flag(is_new);
@@ -61,8 +64,9 @@ pub(super) fn hmget(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn hdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<Hash, _>(call.ctx, key, Missing::Leave, |hash, _| {
+    let key = call.key();
+    let request = call.request;
+    let removed = call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Leave, |hash, _| {
         let removed = request.from(2).filter(|field| hash.remove(field).is_some()).count();
         hash.pack();
         removed
@@ -107,19 +111,25 @@ pub(super) fn hgetall(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(super) fn hkeys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(hash.map_or(0, |hash| hash.len()));
-    hash.into_iter().flat_map(|hash| hash.keys()).for_each(|field| call.reply.bulk(field));
+    for field in hash.into_iter().flat_map(|hash| hash.keys()) {
+        call.reply.bulk(field);
+    }
     Ok(())
 }
 
 pub(super) fn hvals(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(hash.map_or(0, |hash| hash.len()));
-    hash.into_iter().flat_map(|hash| hash.iter()).for_each(|(_, value)| call.reply.bulk(value));
+    for (_, value) in hash.into_iter().flat_map(|hash| hash.iter()) {
+        call.reply.bulk(value);
+    }
     Ok(())
 }
 
 pub(super) fn hincrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, field, more) = (call.arg(1), call.arg(2), call.integer(3)?);
+    let key = call.arg(1);
+    let field = call.arg(2);
+    let more = call.integer(3)?;
     let old = match call.db.read::<Hash>(call.ctx, key)?.and_then(|hash| hash.get(field)) {
         Some(text) => parse_integer(text).ok_or(CommandError::other("ERR hash value is not an integer"))?,
         None => 0,
@@ -131,14 +141,16 @@ pub(super) fn hincrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn hincrbyfloat(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, field, more) = (call.arg(1), call.arg(2), call.float(3)?);
+    let key = call.arg(1);
+    let field = call.arg(2);
+    let more = call.float(3)?;
     if more.is_infinite() {
         return Err(CommandError::other("ERR value is NaN or Infinity").into());
     }
     let old = call.db.read::<Hash>(call.ctx, key)?.and_then(|hash| hash.get(field));
     let old: &[u8] = old.map_or(b"0", |text| text);
     parse_float(old).ok_or(CommandError::other("ERR hash value is not a float"))?;
-    let sum = sum_of(old, call.request.arg(3))?;
+    let sum = add_decimals(old, call.request.arg(3))?;
     set_field(call, key, field, sum.as_bytes(), "hincrbyfloat")?;
     call.reply.bulk(sum.as_bytes());
     Ok(())
@@ -151,7 +163,7 @@ fn set_field(
     value: &[u8],
     event: &'static str,
 ) -> Result<(), CommandError> {
-    call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| hash.update(field, value.into()))?;
+    call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Create, |hash, _| hash.update(field, value.into()))?;
     call.changed(key, Class::Hash, event);
     Ok(())
 }
@@ -168,8 +180,8 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     super::sets::borrow_for_picks(call, wanted, size_of::<u32>())?;
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = hash.and_then(|hash| hash.random(&mut call.ctx.rng));
-        let entry = place.and_then(|place| hash.and_then(|hash| hash.at(place)));
+        let index = hash.and_then(|hash| hash.random(&mut call.ctx.rng));
+        let entry = index.and_then(|index| hash.and_then(|hash| hash.at(index)));
         call.reply.bulk_or_null(entry.map(|(field, _)| field));
         return Ok(());
     };
@@ -177,10 +189,10 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(hash, wanted, &mut call.ctx.rng);
+    let positions = super::sets::some_positions(hash, wanted, &mut call.ctx.rng);
     let is_in_pairs = with_values && call.reply.protocol() == Protocol::Three;
-    call.reply.array(if with_values && !is_in_pairs { places.len() * 2 } else { places.len() });
-    for (field, value) in places.into_iter().filter_map(|place| hash.at(place)) {
+    call.reply.array(if with_values && !is_in_pairs { positions.len() * 2 } else { positions.len() });
+    for (field, value) in positions.into_iter().filter_map(|index| hash.at(index)) {
         if is_in_pairs {
             call.reply.array(2);
         }

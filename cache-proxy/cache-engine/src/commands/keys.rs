@@ -59,19 +59,22 @@ pub(super) fn dbsize(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn keys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (pattern, now) = (call.key(), call.ctx.now_ms);
+    let pattern = call.key();
+    let now = call.ctx.now_ms;
     glob::check_pattern(pattern)?;
     let live = call.db.keys().iter().filter(|(_, entry)| !entry.is_over(now));
     let found: Vec<&[u8]> = live.map(|(key, _)| key).filter(|key| glob::matches(pattern, key)).collect();
     call.reply.array(found.len());
-    found.into_iter().for_each(|key| call.reply.bulk(key));
+    for key in found {
+        call.reply.bulk(key);
+    }
     Ok(())
 }
 
 pub(super) fn randomkey(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     loop {
-        let place = call.db.keys().random(&mut call.ctx.rng);
-        let Some((key, _)) = place.and_then(|place| call.db.keys().at(place)) else {
+        let index = call.db.keys().random(&mut call.ctx.rng);
+        let Some((key, _)) = index.and_then(|index| call.db.keys().at(index)) else {
             call.reply.null();
             return Ok(());
         };
@@ -85,7 +88,8 @@ pub(super) fn randomkey(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn rename(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (from, to) = (call.arg(1), call.arg(2));
+    let from = call.arg(1);
+    let to = call.arg(2);
     if !call.db.contains(call.ctx, from) {
         return Err(CommandError::NoSuchKey.into());
     }
@@ -97,7 +101,8 @@ pub(super) fn rename(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn renamenx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (from, to) = (call.arg(1), call.arg(2));
+    let from = call.arg(1);
+    let to = call.arg(2);
     if !call.db.contains(call.ctx, from) {
         return Err(CommandError::NoSuchKey.into());
     }

@@ -3,7 +3,7 @@
 use super::set_algebra::counted_keys;
 use crate::call::{Call, Stop, wait_time};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::value::{End, List};
 
@@ -13,7 +13,8 @@ pub(super) fn rpoplpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn lmove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (from, to) = (end_at(call, 3)?, end_at(call, 4)?);
+    let from = end_at(call, 3)?;
+    let to = end_at(call, 4)?;
     let is_moved = shift(call, from, to)?;
     reply_nothing(call, is_moved)
 }
@@ -31,15 +32,16 @@ pub(super) fn brpoplpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn blmove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (from, to) = (end_at(call, 3)?, end_at(call, 4)?);
+    let from = end_at(call, 3)?;
+    let to = end_at(call, 4)?;
     let time = wait_time(call.arg(5))?;
     if shift(call, from, to)? { Ok(()) } else { Err(Stop::Wait(time)) }
 }
 
-fn end_at(call: &Call<'_, '_, '_>, place: usize) -> Result<End, CommandError> {
-    if call.is_word(place, "left") {
+fn end_at(call: &Call<'_, '_, '_>, index: usize) -> Result<End, CommandError> {
+    if call.is_word(index, "left") {
         Ok(End::Left)
-    } else if call.is_word(place, "right") {
+    } else if call.is_word(index, "right") {
         Ok(End::Right)
     } else {
         Err(CommandError::Syntax)
@@ -48,7 +50,8 @@ fn end_at(call: &Call<'_, '_, '_>, place: usize) -> Result<End, CommandError> {
 
 /// Takes an element from the list of the first key, pushes it to that of the second, and returns it.
 fn shift(call: &mut Call<'_, '_, '_>, from: End, to: End) -> Result<bool, CommandError> {
-    let (source, target) = (call.arg(1), call.arg(2));
+    let source = call.arg(1);
+    let target = call.arg(2);
     if call.db.read::<List>(call.ctx, source)?.is_none() {
         return Ok(false);
     }
@@ -56,7 +59,7 @@ fn shift(call: &mut Call<'_, '_, '_>, from: End, to: End) -> Result<bool, Comman
     let Some(element) = call.take_elements(source, from, 1)?.and_then(|mut popped| popped.pop()) else {
         return Ok(false);
     };
-    call.db.edit::<List, _>(call.ctx, target, Missing::Create, |list, _| list.push(to, &element))?;
+    call.db.edit::<List, _>(call.ctx, target, MissingKeyPolicy::Create, |list, _| list.push(to, &element))?;
     call.changed(target, Class::List, if to == End::Left { "lpush" } else { "rpush" });
     call.reply.bulk(&element);
     Ok(true)
@@ -97,8 +100,8 @@ pub(super) fn blmpop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 /// `numkeys key ... LEFT|RIGHT [COUNT n]` from a place on.
-fn pop_many(call: &mut Call<'_, '_, '_>, place: usize) -> Result<bool, CommandError> {
-    let (keys, rest) = counted_keys(call, place).map_err(|error| match error {
+fn pop_many(call: &mut Call<'_, '_, '_>, index: usize) -> Result<bool, CommandError> {
+    let (keys, rest) = counted_keys(call, index).map_err(|error| match error {
         CommandError::NoKeys => error,
         _ => CommandError::Syntax,
     })?;
@@ -110,18 +113,20 @@ fn pop_many(call: &mut Call<'_, '_, '_>, place: usize) -> Result<bool, CommandEr
         call.reply.array(2);
         call.reply.bulk(key);
         call.reply.array(popped.len());
-        popped.iter().for_each(|element| call.reply.bulk(element));
+        for element in popped.iter() {
+            call.reply.bulk(element);
+        }
         return Ok(true);
     }
     Ok(false)
 }
 
 /// `[COUNT n]` at the end of a request; 1 without it.
-pub(super) fn count_option(call: &Call<'_, '_, '_>, place: usize) -> Result<usize, CommandError> {
-    match call.request.len() - place.min(call.request.len()) {
+pub(super) fn count_option(call: &Call<'_, '_, '_>, index: usize) -> Result<usize, CommandError> {
+    match call.request.len() - index.min(call.request.len()) {
         0 => Ok(1),
-        2 if call.is_word(place, "count") => {
-            let count = resp::parse_integer(call.arg(place + 1)).and_then(|count| usize::try_from(count).ok());
+        2 if call.is_word(index, "count") => {
+            let count = resp::parse_integer(call.arg(index + 1)).and_then(|count| usize::try_from(count).ok());
             count.filter(|count| *count > 0).ok_or(CommandError::other("ERR count should be greater than 0"))
         }
         _ => Err(CommandError::Syntax),

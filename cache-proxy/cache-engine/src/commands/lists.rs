@@ -3,30 +3,33 @@
 use super::ranges;
 use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::value::{End, List};
 
 pub(super) fn lpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    push(call, End::Left, Missing::Create)
+    push(call, End::Left, MissingKeyPolicy::Create)
 }
 
 pub(super) fn rpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    push(call, End::Right, Missing::Create)
+    push(call, End::Right, MissingKeyPolicy::Create)
 }
 
 pub(super) fn lpushx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    push(call, End::Left, Missing::Leave)
+    push(call, End::Left, MissingKeyPolicy::Leave)
 }
 
 pub(super) fn rpushx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    push(call, End::Right, Missing::Leave)
+    push(call, End::Right, MissingKeyPolicy::Leave)
 }
 
-fn push(call: &mut Call<'_, '_, '_>, end: End, missing: Missing) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
+fn push(call: &mut Call<'_, '_, '_>, end: End, missing: MissingKeyPolicy) -> Result<(), Stop> {
+    let key = call.key();
+    let request = call.request;
     let length = call.db.edit::<List, _>(call.ctx, key, missing, |list, _| {
-        request.from(2).for_each(|element| list.push(end, element));
+        for element in request.from(2) {
+            list.push(end, element);
+        }
         list.len()
     })?;
     if length.is_some() {
@@ -59,11 +62,15 @@ fn pop(call: &mut Call<'_, '_, '_>, end: End) -> Result<(), Stop> {
     let key = call.key();
     let popped = call.take_elements(key, end, count.unwrap_or(1))?;
     match (count, popped) {
-        (None, popped) => call.reply.bulk_or_null(popped.as_ref().and_then(|popped| popped.first()).map(|one| &**one)),
+        (None, popped) => {
+            call.reply.bulk_or_null(popped.as_ref().and_then(|popped| popped.first()).map(|element| &**element))
+        }
         (Some(_), None) => call.reply.null_array(),
         (Some(_), Some(popped)) => {
             call.reply.array(popped.len());
-            popped.iter().for_each(|element| call.reply.bulk(element));
+            for element in popped.iter() {
+                call.reply.bulk(element);
+            }
         }
     }
     Ok(())
@@ -79,7 +86,7 @@ impl Call<'_, '_, '_> {
     ) -> Result<Option<Vec<Box<[u8]>>>, CommandError> {
         let popped = self
             .db
-            .edit::<List, _>(self.ctx, key, Missing::Leave, |list, ctx| {
+            .edit::<List, _>(self.ctx, key, MissingKeyPolicy::Leave, |list, ctx| {
                 let count = count.min(list.len());
                 let taken = if end == End::Left { 0..count } else { list.len() - count..list.len() };
                 // An element stays in its list when there is no memory to send it.
@@ -102,35 +109,39 @@ pub(super) fn llen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn lrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (first, last) = (call.integer(2)?, call.integer(3)?);
+    let first = call.integer(2)?;
+    let last = call.integer(3)?;
     let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
-    let (begin, end) = ranges::places(first, last, list.map_or(0, List::len));
+    let (begin, end) = ranges::positions(first, last, list.map_or(0, List::len));
     call.reply.array(end - begin);
     let elements = list.into_iter().flat_map(|list| list.elements().range(begin..end));
-    elements.for_each(|element| call.reply.bulk(element));
+    for element in elements {
+        call.reply.bulk(element);
+    }
     Ok(())
 }
 
 /// An index from the start or, if negative, from the end.
-fn place_in(list: &List, place: i64) -> Option<usize> {
+fn position_in(list: &List, index: i64) -> Option<usize> {
     let length = i64::try_from(list.len()).ok()?;
-    usize::try_from(if place < 0 { place.checked_add(length)? } else { place }).ok().filter(|place| *place < list.len())
+    usize::try_from(if index < 0 { index.checked_add(length)? } else { index }).ok().filter(|index| *index < list.len())
 }
 
 pub(super) fn lindex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let place = call.integer(2)?;
+    let index = call.integer(2)?;
     let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
-    let element = list.and_then(|list| list.elements().get(place_in(list, place)?));
+    let element = list.and_then(|list| list.elements().get(position_in(list, index)?));
     call.reply.bulk_or_null(element.map(|element| &**element));
     Ok(())
 }
 
 pub(super) fn lset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, element) = (call.arg(1), call.arg(3));
+    let key = call.arg(1);
+    let element = call.arg(3);
     let list = call.db.read::<List>(call.ctx, key)?.ok_or(CommandError::NoSuchKey)?;
-    let place = place_in(list, call.request.get(2).and_then(resp::parse_integer).ok_or(CommandError::NotInteger)?);
-    let place = place.ok_or(CommandError::OutOfRange)?;
-    call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| list.set(place, element))?;
+    let index = position_in(list, call.request.get(2).and_then(resp::parse_integer).ok_or(CommandError::NotInteger)?);
+    let index = index.ok_or(CommandError::OutOfRange)?;
+    call.db.edit::<List, _>(call.ctx, key, MissingKeyPolicy::Leave, |list, _| list.set(index, element))?;
     call.changed(key, Class::List, "lset");
     call.reply.ok();
     Ok(())
@@ -141,10 +152,12 @@ pub(super) fn linsert(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if !is_after && !call.is_word(2, "before") {
         return Err(CommandError::Syntax.into());
     }
-    let (key, pivot, element) = (call.arg(1), call.arg(3), call.arg(4));
-    let length = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| {
-        let place = list.elements().iter().position(|element| **element == *pivot)?;
-        list.insert(place + usize::from(is_after), element);
+    let key = call.arg(1);
+    let pivot = call.arg(3);
+    let element = call.arg(4);
+    let length = call.db.edit::<List, _>(call.ctx, key, MissingKeyPolicy::Leave, |list, _| {
+        let index = list.elements().iter().position(|element| **element == *pivot)?;
+        list.insert(index + usize::from(is_after), element);
         Some(list.len())
     })?;
     match length {
@@ -159,7 +172,9 @@ pub(super) fn linsert(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn lrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, wanted, count) = (call.arg(1), call.arg(3), call.integer(2)?);
+    let key = call.arg(1);
+    let wanted = call.arg(3);
+    let count = call.integer(2)?;
     let (from, most) = match count {
         0 => (End::Left, usize::MAX),
         count => {
@@ -167,7 +182,8 @@ pub(super) fn lrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             (if count < 0 { End::Right } else { End::Left }, most)
         }
     };
-    let removed = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| list.remove(wanted, from, most))?;
+    let removed =
+        call.db.edit::<List, _>(call.ctx, key, MissingKeyPolicy::Leave, |list, _| list.remove(wanted, from, most))?;
     let removed = removed.unwrap_or_default();
     if removed > 0 {
         call.changed(key, Class::List, "lrem");
@@ -178,9 +194,11 @@ pub(super) fn lrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn ltrim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, first, last) = (call.arg(1), call.integer(2)?, call.integer(3)?);
-    let trimmed = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| {
-        let (begin, end) = ranges::places(first, last, list.len());
+    let key = call.arg(1);
+    let first = call.integer(2)?;
+    let last = call.integer(3)?;
+    let trimmed = call.db.edit::<List, _>(call.ctx, key, MissingKeyPolicy::Leave, |list, _| {
+        let (begin, end) = ranges::positions(first, last, list.len());
         list.keep(begin, end);
     })?;
     if trimmed.is_some() {
@@ -192,17 +210,19 @@ pub(super) fn ltrim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (mut rank, mut count, mut longest) = (1i64, None, usize::MAX);
-    for place in (3..call.request.len()).step_by(2) {
-        if place + 1 >= call.request.len() {
+    let mut rank = 1i64;
+    let mut count = None;
+    let mut longest = usize::MAX;
+    for index in (3..call.request.len()).step_by(2) {
+        if index + 1 >= call.request.len() {
             return Err(CommandError::Syntax.into());
         }
-        let number = call.integer(place + 1)?;
-        if call.is_word(place, "rank") {
+        let number = call.integer(index + 1)?;
+        if call.is_word(index, "rank") {
             rank = number;
-        } else if call.is_word(place, "count") {
+        } else if call.is_word(index, "count") {
             count = Some(ranges::positive(number, "ERR COUNT can't be negative")?);
-        } else if call.is_word(place, "maxlen") {
+        } else if call.is_word(index, "maxlen") {
             let number = ranges::positive(number, "ERR MAXLEN can't be negative")?;
             longest = if number == 0 { usize::MAX } else { number };
         } else {
@@ -222,13 +242,15 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         Some(0) => usize::MAX,
         Some(count) => count,
     };
-    let found = list.map(|list| places_of(list, call.request.arg(2), rank, longest, most)).unwrap_or_default();
+    let found = list.map(|list| find_positions(list, call.request.arg(2), rank, longest, most)).unwrap_or_default();
     match (count, found.first()) {
-        (None, Some(place)) => call.reply.count(*place),
+        (None, Some(index)) => call.reply.count(*index),
         (None, None) => call.reply.null(),
         (Some(_), _) => {
             call.reply.array(found.len());
-            found.iter().for_each(|place| call.reply.count(*place));
+            for index in found.iter() {
+                call.reply.count(*index);
+            }
         }
     }
     Ok(())
@@ -236,13 +258,13 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 /// The indexes of an element, starting at the match with this rank; a negative rank searches from the end. At most
 /// `longest` elements are compared.
-fn places_of(list: &List, wanted: &[u8], rank: i64, longest: usize, most: usize) -> Vec<usize> {
+fn find_positions(list: &List, wanted: &[u8], rank: i64, longest: usize, most: usize) -> Vec<usize> {
     let passed = usize::try_from(rank.unsigned_abs() - 1).unwrap_or(usize::MAX);
     let is_it = |(_, element): &(usize, &[u8])| *element == wanted;
     let all = list.elements().iter().map(|element| &**element).enumerate();
     if rank > 0 {
-        all.take(longest).filter(is_it).skip(passed).take(most).map(|(place, _)| place).collect()
+        all.take(longest).filter(is_it).skip(passed).take(most).map(|(index, _)| index).collect()
     } else {
-        all.rev().take(longest).filter(is_it).skip(passed).take(most).map(|(place, _)| place).collect()
+        all.rev().take(longest).filter(is_it).skip(passed).take(most).map(|(index, _)| index).collect()
     }
 }

@@ -7,14 +7,16 @@ use crate::glob;
 use resp::limits::REPEATED_BYTES_MAX;
 
 pub(super) fn publish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (name, text) = (call.arg(1), call.arg(2));
+    let name = call.arg(1);
+    let text = call.arg(2);
     let sent = call.ctx.hub.publish(name, text, &mut call.ctx.outbox);
     call.reply.count(sent);
     Ok(())
 }
 
 pub(super) fn spublish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (name, text) = (call.arg(1), call.arg(2));
+    let name = call.arg(1);
+    let text = call.arg(2);
     let sent = call.ctx.hub.publish_shard(name, text, &mut call.ctx.outbox);
     call.reply.count(sent);
     Ok(())
@@ -102,7 +104,9 @@ fn active(call: &mut Call<'_, '_, '_>, channel: Channel) -> Result<(), CommandEr
     let names = call.ctx.hub.active(channel);
     let names: Vec<&[u8]> = names.filter(|name| pattern.is_none_or(|pattern| glob::matches(pattern, name))).collect();
     call.reply.array(names.len());
-    names.into_iter().for_each(|name| call.reply.bulk(name));
+    for name in names {
+        call.reply.bulk(name);
+    }
     Ok(())
 }
 

@@ -3,10 +3,11 @@
 use crate::error::CommandError;
 
 /// Converts them to a half-open range within `count` elements, which may be empty.
-pub(crate) fn places(first: i64, last: i64, count: usize) -> (usize, usize) {
+pub(crate) fn positions(first: i64, last: i64, count: usize) -> (usize, usize) {
     let count = i64::try_from(count).unwrap_or(i64::MAX);
-    let from_end = |place: i64| if place < 0 { place.saturating_add(count) } else { place };
-    let (first, last) = (from_end(first).max(0), from_end(last).min(count - 1));
+    let from_end = |index: i64| if index < 0 { index.saturating_add(count) } else { index };
+    let first = from_end(first).max(0);
+    let last = from_end(last).min(count - 1);
     if first > last {
         return (0, 0);
     }

@@ -26,13 +26,14 @@ struct ScanStep {
 }
 
 /// The options behind the cursor at an index. `only_names` is the command's word for leaving values out, if it has one.
-fn step(call: &Call<'_, '_, '_>, place: usize, only_names: Option<&str>) -> Result<ScanStep, CommandError> {
-    let cursor = parse_unsigned(call.arg(place)).ok_or(CommandError::other("ERR invalid cursor"))?;
+fn step(call: &Call<'_, '_, '_>, index: usize, only_names: Option<&str>) -> Result<ScanStep, CommandError> {
+    let cursor = parse_unsigned(call.arg(index)).ok_or(CommandError::other("ERR invalid cursor"))?;
     let mut step = ScanStep { cursor, pattern: None, count: 10, kind: None, wants_only_names: false };
-    let mut option = place + 1;
+    let mut option = index + 1;
     while option < call.request.len() {
         if only_names.is_some_and(|word| call.is_word(option, word)) {
-            (step.wants_only_names, option) = (true, option + 1);
+            step.wants_only_names = true;
+            option = option + 1;
             continue;
         } else if call.is_word(option, "novalues") {
             return Err(CommandError::other("ERR NOVALUES option can only be used in HSCAN"));
@@ -44,7 +45,7 @@ fn step(call: &Call<'_, '_, '_>, place: usize, only_names: Option<&str>) -> Resu
         } else if call.is_word(option, "count") {
             let count = call.integer(option + 1)?;
             step.count = usize::try_from(count).ok().filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
-        } else if call.is_word(option, "type") && place == 1 {
+        } else if call.is_word(option, "type") && index == 1 {
             step.kind = Some(value.to_ascii_lowercase());
         } else {
             return Err(CommandError::Syntax);
@@ -62,7 +63,9 @@ impl ScanStep {
 
 pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 1, None)?;
-    let (now, mut found, mut over) = (call.ctx.now_ms, Vec::new(), Vec::<Box<[u8]>>::new());
+    let now = call.ctx.now_ms;
+    let mut found = Vec::new();
+    let mut over = Vec::<Box<[u8]>>::new();
     let cursor = call.db.keys().scan(step.cursor, step.count, &mut |key, entry| {
         if entry.is_over(now) {
             over.push(key.into());
@@ -73,10 +76,12 @@ pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.reply.array(2);
     call.reply.bulk(cursor.to_string().as_bytes());
     call.reply.array(found.len());
-    found.iter().for_each(|key| call.reply.bulk(key));
-    over.iter().for_each(|key| {
+    for key in found.iter() {
+        call.reply.bulk(key);
+    }
+    for key in over.iter() {
         call.db.contains(call.ctx, key);
-    });
+    }
     Ok(())
 }
 

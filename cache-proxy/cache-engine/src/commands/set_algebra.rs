@@ -43,7 +43,9 @@ fn respond(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
     let keys: Vec<&[u8]> = call.request.from(1).collect();
     let set = together(call, &keys, way)?;
     call.reply.set(set.len());
-    set.keys().for_each(|member| call.reply.bulk(member));
+    for member in set.keys() {
+        call.reply.bulk(member);
+    }
     Ok(())
 }
 
@@ -73,22 +75,29 @@ fn together(call: &mut Call<'_, '_, '_>, keys: &[&[u8]], way: SetOperation) -> R
         let set = call.db.read::<Set>(call.ctx, key)?;
         match way {
             _ if index == 0 => {
-                set.into_iter().flat_map(Set::keys).for_each(|member| {
+                for member in set.into_iter().flat_map(Set::keys) {
                     result.insert(member, ());
-                });
+                }
             }
-            SetOperation::Union => set.into_iter().flat_map(Set::keys).for_each(|member| {
-                result.insert(member, ());
-            }),
-            SetOperation::Difference => set.into_iter().flat_map(Set::keys).for_each(|member| {
-                result.remove(member);
-            }),
-            SetOperation::Intersection => {
-                let is_missing = |member: &&[u8]| !set.is_some_and(|set| set.contains(member));
-                let missing: Vec<Box<[u8]>> = result.keys().filter(is_missing).map(Into::into).collect();
-                missing.iter().for_each(|member| {
+            SetOperation::Union => {
+                for member in set.into_iter().flat_map(Set::keys) {
+                    result.insert(member, ());
+                }
+            }
+            SetOperation::Difference => {
+                for member in set.into_iter().flat_map(Set::keys) {
                     result.remove(member);
-                });
+                }
+            }
+            SetOperation::Intersection => {
+                let missing: Vec<Box<[u8]>> = result
+                    .keys()
+                    .filter(|member| !set.is_some_and(|set| set.contains(member)))
+                    .map(Into::into)
+                    .collect();
+                for member in missing.iter() {
+                    result.remove(member);
+                }
             }
         }
     }
@@ -104,11 +113,11 @@ pub(super) fn sintercard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 /// The optional `LIMIT` at `place` of a command that counts an intersection. 0 means none.
-pub(super) fn count_limit(call: &Call<'_, '_, '_>, place: usize) -> Result<usize, CommandError> {
-    match call.request.len() - place {
+pub(super) fn count_limit(call: &Call<'_, '_, '_>, index: usize) -> Result<usize, CommandError> {
+    match call.request.len() - index {
         0 => Ok(usize::MAX),
-        2 if call.is_word(place, "limit") => {
-            let limit = ranges::positive(call.integer(place + 1).unwrap_or(-1), "ERR LIMIT can't be negative")?;
+        2 if call.is_word(index, "limit") => {
+            let limit = ranges::positive(call.integer(index + 1).unwrap_or(-1), "ERR LIMIT can't be negative")?;
             Ok(if limit == 0 { usize::MAX } else { limit })
         }
         _ => Err(CommandError::Syntax),
@@ -116,10 +125,10 @@ pub(super) fn count_limit(call: &Call<'_, '_, '_>, place: usize) -> Result<usize
 }
 
 /// The keys that follow their count at `place`, and the index after them.
-pub(super) fn counted_keys<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<(Vec<&'r [u8]>, usize), CommandError> {
-    let count = parse_integer(call.arg(place)).and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
+pub(super) fn counted_keys<'r>(call: &Call<'_, 'r, '_>, index: usize) -> Result<(Vec<&'r [u8]>, usize), CommandError> {
+    let count = parse_integer(call.arg(index)).and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
     let count = count.ok_or(CommandError::NoKeys)?;
-    let first = place + 1;
+    let first = index + 1;
     if count > call.request.len() - first {
         return Err(CommandError::other("ERR Number of keys can't be greater than number of args"));
     }

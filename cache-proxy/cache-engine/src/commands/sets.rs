@@ -3,7 +3,7 @@
 use super::ranges;
 use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::table::Table;
@@ -12,8 +12,9 @@ use crate::weight::Weigh;
 use fastrand::Rng;
 
 pub(super) fn sadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let added = call.db.edit::<Set, _>(call.ctx, key, Missing::Create, |set, _| {
+    let key = call.key();
+    let request = call.request;
+    let added = call.db.edit::<Set, _>(call.ctx, key, MissingKeyPolicy::Create, |set, _| {
         request.from(2).filter(|member| set.insert(member, ()).is_none()).count()
     })?;
     let added = added.unwrap_or_default();
@@ -25,8 +26,9 @@ pub(super) fn sadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn srem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<Set, _>(call.ctx, key, Missing::Leave, |set, _| {
+    let key = call.key();
+    let request = call.request;
+    let removed = call.db.edit::<Set, _>(call.ctx, key, MissingKeyPolicy::Leave, |set, _| {
         let removed = request.from(2).filter(|member| set.remove(member).is_some()).count();
         set.pack();
         removed
@@ -64,12 +66,16 @@ pub(super) fn smismember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(super) fn smembers(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     call.reply.set(set.map_or(0, Set::len));
-    set.into_iter().flat_map(Set::keys).for_each(|member| call.reply.bulk(member));
+    for member in set.into_iter().flat_map(Set::keys) {
+        call.reply.bulk(member);
+    }
     Ok(())
 }
 
 pub(super) fn smove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (from, to, member) = (call.arg(1), call.arg(2), call.arg(3));
+    let from = call.arg(1);
+    let to = call.arg(2);
+    let member = call.arg(3);
     let Some(set) = call.db.read::<Set>(call.ctx, from)? else {
         call.reply.flag(false);
         return Ok(());
@@ -77,12 +83,12 @@ pub(super) fn smove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let is_in = set.contains(member);
     let is_new = !call.db.read::<Set>(call.ctx, to)?.is_some_and(|set| set.contains(member));
     if is_in && from != to {
-        call.db.edit::<Set, _>(call.ctx, from, Missing::Leave, |set, _| set.remove(member))?;
+        call.db.edit::<Set, _>(call.ctx, from, MissingKeyPolicy::Leave, |set, _| set.remove(member))?;
         call.changed(from, Class::Set, "srem");
         call.note_if_gone(from);
     }
     if is_in && is_new {
-        call.db.edit::<Set, _>(call.ctx, to, Missing::Create, |set, _| set.insert(member, ()))?;
+        call.db.edit::<Set, _>(call.ctx, to, MissingKeyPolicy::Create, |set, _| set.insert(member, ()))?;
         call.changed(to, Class::Set, "sadd");
     }
     call.reply.flag(is_in);
@@ -99,10 +105,10 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         None
     };
     let key = call.key();
-    let popped = call.db.edit::<Set, _>(call.ctx, key, Missing::Leave, |set, ctx| {
+    let popped = call.db.edit::<Set, _>(call.ctx, key, MissingKeyPolicy::Leave, |set, ctx| {
         let mut popped = Vec::new();
         while popped.len() < count.unwrap_or(1) {
-            let Some((member, ())) = set.random(&mut ctx.rng).and_then(|place| set.remove_at(place)) else { break };
+            let Some((member, ())) = set.random(&mut ctx.rng).and_then(|index| set.remove_at(index)) else { break };
             popped.push(member);
             set.pack();
         }
@@ -120,7 +126,9 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         None => call.reply.bulk_or_null(popped.first().map(|member| &**member)),
         Some(_) => {
             call.reply.set(popped.len());
-            popped.iter().for_each(|member| call.reply.bulk(member));
+            for member in popped.iter() {
+                call.reply.bulk(member);
+            }
         }
     }
     if !popped.is_empty() {
@@ -141,15 +149,17 @@ pub(super) fn srandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     borrow_for_picks(call, wanted, size_of::<u32>())?;
     let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.ctx.rng));
-        let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
+        let index = set.and_then(|set| set.random(&mut call.ctx.rng));
+        let entry = index.and_then(|index| set.and_then(|set| set.at(index)));
         call.reply.bulk_or_null(entry.map(|(member, ())| member));
         return Ok(());
     };
-    let places = set.map(|set| some_places(set, wanted, &mut call.ctx.rng)).unwrap_or_default();
-    call.reply.array(places.len());
-    let members = places.into_iter().filter_map(|place| set.and_then(|set| set.at(place)));
-    members.for_each(|(member, ())| call.reply.bulk(member));
+    let positions = set.map(|set| some_positions(set, wanted, &mut call.ctx.rng)).unwrap_or_default();
+    call.reply.array(positions.len());
+    let members = positions.into_iter().filter_map(|index| set.and_then(|set| set.at(index)));
+    for (member, ()) in members {
+        call.reply.bulk(member);
+    }
     Ok(())
 }
 
@@ -165,20 +175,20 @@ pub(super) fn borrow_for_picks(
 }
 
 /// Slots of random entries: `wanted` distinct ones or, if it is negative, that many with repetitions.
-pub(super) fn some_places<V: Weigh>(table: &Table<V>, wanted: i64, rng: &mut Rng) -> Vec<u32> {
+pub(super) fn some_positions<V: Weigh>(table: &Table<V>, wanted: i64, rng: &mut Rng) -> Vec<u32> {
     let count = usize::try_from(wanted.unsigned_abs()).unwrap_or(usize::MAX);
     if wanted < 0 {
         return (0..count).map_while(|_| table.random(rng)).collect();
     }
-    let used = |place: &u32| table.at(*place).is_some();
-    let mut places: Vec<u32> = (0..u32::try_from(table.places()).unwrap_or(u32::MAX)).filter(used).collect();
-    if count < places.len() {
+    let mut positions: Vec<u32> =
+        (0..u32::try_from(table.positions()).unwrap_or(u32::MAX)).filter(|index| table.at(*index).is_some()).collect();
+    if count < positions.len() {
         // The first `count` of a shuffle.
-        for place in 0..count {
-            let other = rng.usize(place..places.len());
-            places.swap(place, other);
+        for index in 0..count {
+            let other = rng.usize(index..positions.len());
+            positions.swap(index, other);
         }
-        places.truncate(count);
+        positions.truncate(count);
     }
-    places
+    positions
 }

@@ -23,32 +23,32 @@ struct Query<'r> {
 fn query<'r>(call: &Call<'_, 'r, '_>) -> Result<Query<'r>, CommandError> {
     let mut query = Query::default();
     let is_read_only = Command::find(call.arg(0)) == Some(Command::SortRo);
-    let mut place = 2;
-    while place < call.request.len() {
-        let left = call.request.len() - place - 1;
-        match call.arg(place).to_ascii_lowercase().as_slice() {
+    let mut index = 2;
+    while index < call.request.len() {
+        let left = call.request.len() - index - 1;
+        match call.arg(index).to_ascii_lowercase().as_slice() {
             b"asc" => query.is_reversed = false,
             b"desc" => query.is_reversed = true,
             b"alpha" => query.is_alphabetic = true,
             b"limit" if left >= 2 => {
-                query.limit = Some(ranges::limit(call.integer(place + 1)?.max(0), call.integer(place + 2)?));
-                place += 2;
+                query.limit = Some(ranges::limit(call.integer(index + 1)?.max(0), call.integer(index + 2)?));
+                index += 2;
             }
             b"by" if left >= 1 => {
-                place += 1;
-                query.by = Some(call.arg(place));
+                index += 1;
+                query.by = Some(call.arg(index));
             }
             b"get" if left >= 1 => {
-                place += 1;
-                query.get.push(call.arg(place));
+                index += 1;
+                query.get.push(call.arg(index));
             }
             b"store" if left >= 1 && !is_read_only => {
-                place += 1;
-                query.store = Some(call.arg(place));
+                index += 1;
+                query.store = Some(call.arg(index));
             }
             _ => return Err(CommandError::Syntax),
         }
-        place += 1;
+        index += 1;
     }
     Ok(query)
 }
@@ -90,7 +90,9 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     match query.store {
         None => {
             call.reply.array(response.len());
-            response.iter().for_each(|value| call.reply.bulk_or_null(value.as_deref()));
+            for value in response.iter() {
+                call.reply.bulk_or_null(value.as_deref());
+            }
         }
         Some(target) => {
             let bytes = response.iter().map(|value| value.as_ref().map_or(0, Vec::len) + size_of::<Box<[u8]>>() * 2);
@@ -176,7 +178,8 @@ fn look_up(call: &mut Call<'_, '_, '_>, pattern: &[u8], element: &[u8]) -> Optio
         return Some(element.to_vec());
     }
     let star = pattern.iter().position(|byte| *byte == b'*')?;
-    let (before, after) = (pattern.get(..star)?, pattern.get(star + 1..)?);
+    let before = pattern.get(..star)?;
+    let after = pattern.get(star + 1..)?;
     let arrow = after.windows(2).position(|pair| pair == b"->").filter(|at| at + 2 < after.len());
     let (after, field) = match arrow {
         Some(at) => (after.get(..at)?, after.get(at + 2..)),
@@ -192,7 +195,9 @@ fn look_up(call: &mut Call<'_, '_, '_>, pattern: &[u8], element: &[u8]) -> Optio
 
 fn store(call: &mut Call<'_, '_, '_>, target: &[u8], values: &[Option<Vec<u8>>]) {
     let mut list = List::default();
-    values.iter().for_each(|value| list.push(End::Right, value.as_deref().unwrap_or_default()));
+    for value in values.iter() {
+        list.push(End::Right, value.as_deref().unwrap_or_default());
+    }
     if values.is_empty() {
         if call.db.remove(call.ctx, target) {
             call.changed(target, Class::Generic, "del");

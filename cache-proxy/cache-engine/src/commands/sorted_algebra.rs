@@ -30,7 +30,7 @@ enum Sum {
 }
 
 impl Sum {
-    fn of(self, left: f64, right: f64) -> f64 {
+    fn add(self, left: f64, right: f64) -> f64 {
         match self {
             // Infinite scores with opposite signs are zero together.
             Sum::Added | Sum::Counted => Some(left + right).filter(|sum| !sum.is_nan()).unwrap_or_default(),
@@ -49,9 +49,9 @@ struct Query<'r> {
 }
 
 /// Like [`counted_keys`], with the errors of sorted sets.
-fn input_keys<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<(Vec<&'r [u8]>, usize), CommandError> {
-    call.integer(place)?;
-    counted_keys(call, place).map_err(|error| match error {
+fn input_keys<'r>(call: &Call<'_, 'r, '_>, index: usize) -> Result<(Vec<&'r [u8]>, usize), CommandError> {
+    call.integer(index)?;
+    counted_keys(call, index).map_err(|error| match error {
         CommandError::NoKeys => {
             let name = String::from_utf8_lossy(call.arg(0)).to_lowercase();
             CommandError::other(format!("ERR at least 1 input key is needed for '{name}' command"))
@@ -60,10 +60,10 @@ fn input_keys<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<(Vec<&'r [u8]
     })
 }
 
-fn query<'r>(call: &Call<'_, 'r, '_>, place: usize, way: SetOperation) -> Result<Query<'r>, CommandError> {
-    let (keys, rest) = input_keys(call, place)?;
+fn query<'r>(call: &Call<'_, 'r, '_>, index: usize, way: SetOperation) -> Result<Query<'r>, CommandError> {
+    let (keys, rest) = input_keys(call, index)?;
     let mut query = Query { weights: vec![1.0; keys.len()], keys, sum: Sum::Added, with_scores: false };
-    let is_stored = place == 2;
+    let is_stored = index == 2;
     let mut at = rest;
     while at < call.request.len() {
         if way != SetOperation::Difference && call.is_word(at, "weights") && call.request.len() - at > query.keys.len()
@@ -111,20 +111,24 @@ fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: SetOperation) -
     for (key, weight) in query.keys.iter().zip(&query.weights) {
         let mut next = scores(call, key, *weight)?;
         if matches!(query.sum, Sum::Counted) {
-            next.values_mut().for_each(|score| *score = *weight);
+            for score in next.values_mut() {
+                *score = *weight;
+            }
         }
         let Some(result) = &mut result else {
             result = Some(next);
             continue;
         };
         match way {
-            SetOperation::Union => next.into_iter().for_each(|(member, score)| {
-                result.entry(member).and_modify(|old| *old = query.sum.of(*old, score)).or_insert(score);
-            }),
+            SetOperation::Union => {
+                for (member, score) in next {
+                    result.entry(member).and_modify(|old| *old = query.sum.add(*old, score)).or_insert(score);
+                }
+            }
             SetOperation::Intersection => result.retain(|member, old| match next.get(member) {
                 None => false,
                 Some(score) => {
-                    *old = query.sum.of(*old, *score);
+                    *old = query.sum.add(*old, *score);
                     true
                 }
             }),
@@ -132,9 +136,9 @@ fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: SetOperation) -
         }
     }
     let mut set = SortedSet::new(call.db.seed());
-    result.into_iter().flatten().for_each(|(member, score)| {
+    for (member, score) in result.into_iter().flatten() {
         set.insert(&member, score);
-    });
+    }
     Ok(set)
 }
 

@@ -5,7 +5,7 @@ use super::ranges;
 use super::set_algebra::counted_keys;
 use crate::call::{Call, Stop, wait_time};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::sorted_set::SortedSet;
 use resp::Protocol;
@@ -17,10 +17,10 @@ enum Side {
     Highest,
 }
 
-type Popped = Vec<(Box<[u8]>, f64)>;
+type PoppedMembers = Vec<(Box<[u8]>, f64)>;
 
-fn take(call: &mut Call<'_, '_, '_>, key: &[u8], side: Side, count: usize) -> Result<Popped, CommandError> {
-    let popped = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, ctx| {
+fn take(call: &mut Call<'_, '_, '_>, key: &[u8], side: Side, count: usize) -> Result<PoppedMembers, CommandError> {
+    let popped = call.db.edit::<SortedSet, _>(call.ctx, key, MissingKeyPolicy::Leave, |set, ctx| {
         let count = count.min(set.len());
         let begin = if side == Side::Lowest { 0 } else { set.len() - count };
         // Members stay in their set when there is no memory to send them.
@@ -101,8 +101,8 @@ pub(super) fn bzmpop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 /// `numkeys key ... MIN|MAX [COUNT n]` from a place on.
-fn pop_many(call: &mut Call<'_, '_, '_>, place: usize) -> Result<bool, CommandError> {
-    let (keys, rest) = counted_keys(call, place).map_err(|error| match error {
+fn pop_many(call: &mut Call<'_, '_, '_>, index: usize) -> Result<bool, CommandError> {
+    let (keys, rest) = counted_keys(call, index).map_err(|error| match error {
         CommandError::NoKeys => error,
         _ => CommandError::Syntax,
     })?;

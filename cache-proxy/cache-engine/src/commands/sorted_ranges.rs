@@ -4,7 +4,7 @@ use super::ranges;
 use super::sorted_sets::{score_bound, write_members};
 use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::NEVER;
 use crate::sorted_set::SortedSet;
@@ -39,7 +39,7 @@ struct Query<'a> {
 }
 
 impl<'a> Query<'a> {
-    fn of(span: Span<'a>) -> Query<'a> {
+    fn from_span(span: Span<'a>) -> Query<'a> {
         Query { span, is_reversed: false, limit: (0, usize::MAX), with_scores: false }
     }
 }
@@ -67,7 +67,7 @@ fn ranks(set: &SortedSet, span: &Span<'_>, is_reversed: bool) -> (usize, usize) 
     let count = set.len();
     match span {
         Span::Ranks(first, last) => {
-            let (begin, end) = ranges::places(*first, *last, count);
+            let (begin, end) = ranges::positions(*first, *last, count);
             if is_reversed { (count - end, count - begin) } else { (begin, end) }
         }
         Span::Scores((low, low_open), (high, high_open)) => {
@@ -119,18 +119,18 @@ fn members<'s>(set: &'s SortedSet, query: &Query<'_>) -> Vec<(&'s [u8], f64)> {
 }
 
 /// The options of a range from a place on.
-fn options(call: &Call<'_, '_, '_>, place: usize, query: &mut Query<'_>) -> Result<(), CommandError> {
-    let mut place = place;
-    while place < call.request.len() {
-        if call.is_word(place, "withscores") {
+fn options(call: &Call<'_, '_, '_>, index: usize, query: &mut Query<'_>) -> Result<(), CommandError> {
+    let mut index = index;
+    while index < call.request.len() {
+        if call.is_word(index, "withscores") {
             query.with_scores = true;
-        } else if call.is_word(place, "limit") && place + 2 < call.request.len() {
-            query.limit = ranges::limit(call.integer(place + 1)?, call.integer(place + 2)?);
-            place += 2;
+        } else if call.is_word(index, "limit") && index + 2 < call.request.len() {
+            query.limit = ranges::limit(call.integer(index + 1)?, call.integer(index + 2)?);
+            index += 2;
         } else {
             return Err(CommandError::Syntax);
         }
-        place += 1;
+        index += 1;
     }
     Ok(())
 }
@@ -143,10 +143,13 @@ fn respond(call: &mut Call<'_, '_, '_>, query: &Query<'_>) -> Result<(), Stop> {
 }
 
 /// `ZRANGE` and `ZRANGESTORE`, whose range begins at `place`.
-fn modern<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<Query<'r>, CommandError> {
-    let (mut by_score, mut by_name, mut is_reversed, mut with_scores) = (false, false, false, false);
+fn modern<'r>(call: &Call<'_, 'r, '_>, index: usize) -> Result<Query<'r>, CommandError> {
+    let mut by_score = false;
+    let mut by_name = false;
+    let mut is_reversed = false;
+    let mut with_scores = false;
     let mut limit = None;
-    let mut at = place + 2;
+    let mut at = index + 2;
     while at < call.request.len() {
         if call.is_word(at, "byscore") {
             by_score = true;
@@ -154,7 +157,7 @@ fn modern<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<Query<'r>, Comman
             by_name = true;
         } else if call.is_word(at, "rev") {
             is_reversed = true;
-        } else if call.is_word(at, "withscores") && place == 2 {
+        } else if call.is_word(at, "withscores") && index == 2 {
             with_scores = true;
         } else if call.is_word(at, "limit") && at + 2 < call.request.len() {
             limit = Some(ranges::limit(call.integer(at + 1)?, call.integer(at + 2)?));
@@ -174,12 +177,13 @@ fn modern<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<Query<'r>, Comman
     if by_score && by_name {
         return Err(CommandError::Syntax);
     }
-    let (first, last) = (call.arg(place), call.arg(place + 1));
+    let first = call.arg(index);
+    let last = call.arg(index + 1);
     let (low, high) = if is_reversed { (last, first) } else { (first, last) };
     let span = match (by_score, by_name) {
         (true, _) => scores(low, high)?,
         (_, true) => names(low, high)?,
-        _ => Span::Ranks(call.integer(place)?, call.integer(place + 1)?),
+        _ => Span::Ranks(call.integer(index)?, call.integer(index + 1)?),
     };
     Ok(Query { span, is_reversed, limit: limit.unwrap_or((0, usize::MAX)), with_scores })
 }
@@ -191,15 +195,16 @@ pub(super) fn zrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn zrangestore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let query = modern(call, 3)?;
-    let (target, source) = (call.arg(1), call.arg(2));
+    let target = call.arg(1);
+    let source = call.arg(2);
     let seed = call.db.seed();
     let bytes = call.db.peek(call.ctx, source).map_or(0, |entry| entry.value.weight());
     call.ctx.borrow_memory(bytes)?;
     let mut copy = SortedSet::new(seed);
     if let Some(set) = call.db.read::<SortedSet>(call.ctx, source)? {
-        members(set, &query).into_iter().for_each(|(member, score)| {
+        for (member, score) in members(set, &query) {
             copy.insert(member, score);
-        });
+        }
     }
     store(call, target, copy, "zrangestore");
     Ok(())
@@ -218,7 +223,7 @@ pub(super) fn store(call: &mut Call<'_, '_, '_>, target: &[u8], set: SortedSet, 
 }
 
 pub(super) fn zrevrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let mut query = Query::of(Span::Ranks(call.integer(2)?, call.integer(3)?));
+    let mut query = Query::from_span(Span::Ranks(call.integer(2)?, call.integer(3)?));
     query.is_reversed = true;
     match call.request.len() {
         4 => {}
@@ -229,13 +234,13 @@ pub(super) fn zrevrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn zrangebyscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let mut query = Query::of(scores(call.arg(2), call.arg(3))?);
+    let mut query = Query::from_span(scores(call.arg(2), call.arg(3))?);
     options(call, 4, &mut query)?;
     respond(call, &query)
 }
 
 pub(super) fn zrevrangebyscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let mut query = Query::of(scores(call.arg(3), call.arg(2))?);
+    let mut query = Query::from_span(scores(call.arg(3), call.arg(2))?);
     query.is_reversed = true;
     options(call, 4, &mut query)?;
     respond(call, &query)
@@ -251,7 +256,7 @@ pub(super) fn zrevrangebylex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn by_names(call: &mut Call<'_, '_, '_>, is_reversed: bool) -> Result<(), Stop> {
     let (low, high) = if is_reversed { (call.arg(3), call.arg(2)) } else { (call.arg(2), call.arg(3)) };
-    let mut query = Query::of(names(low, high)?);
+    let mut query = Query::from_span(names(low, high)?);
     query.is_reversed = is_reversed;
     options(call, 4, &mut query)?;
     if query.with_scores {
@@ -294,7 +299,7 @@ pub(super) fn zremrangebylex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn remove(call: &mut Call<'_, '_, '_>, span: &Span<'_>, event: &'static str) -> Result<(), Stop> {
     let key = call.key();
-    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, _| {
+    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, MissingKeyPolicy::Leave, |set, _| {
         let (begin, end) = ranks(set, span, false);
         set.remove_ranks(begin, end).len()
     })?;

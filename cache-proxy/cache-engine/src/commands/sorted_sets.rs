@@ -2,7 +2,7 @@
 
 use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::sorted_set::SortedSet;
@@ -50,8 +50,8 @@ impl AddOptions {
 
 pub(super) fn zadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut options = AddOptions::default();
-    let mut place = 2;
-    while let Some(word) = call.request.get(place) {
+    let mut index = 2;
+    while let Some(word) = call.request.get(index) {
         match word.to_ascii_lowercase().as_slice() {
             b"nx" => options.only_new = true,
             b"xx" => options.only_known = true,
@@ -61,18 +61,19 @@ pub(super) fn zadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             b"incr" => options.adds_up = true,
             _ => break,
         }
-        place += 1;
+        index += 1;
     }
-    let left = call.request.len() - place;
+    let left = call.request.len() - index;
     if left == 0 || !left.is_multiple_of(2) {
         return Err(CommandError::Syntax.into());
     }
     options.check(left / 2)?;
     let mut pairs = Vec::with_capacity(left / 2);
-    for place in (place..call.request.len()).step_by(2) {
-        pairs.push((call.float(place)?, call.arg(place + 1)));
+    for index in (index..call.request.len()).step_by(2) {
+        pairs.push((call.float(index)?, call.arg(index + 1)));
     }
-    let Added { added, changed, last } = add(call, options, &pairs, if options.adds_up { "zincr" } else { "zadd" })?;
+    let AddResult { added, changed, last } =
+        add(call, options, &pairs, if options.adds_up { "zincr" } else { "zadd" })?;
     match (options.adds_up, last) {
         (true, Some(score)) => call.reply.double(score),
         (true, None) => call.reply.null(),
@@ -83,7 +84,7 @@ pub(super) fn zadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 /// The result of adding members.
 #[derive(Debug, Clone, Copy, Default)]
-struct Added {
+struct AddResult {
     added: usize,
     changed: usize,
     /// The score of the last member that got one.
@@ -95,10 +96,10 @@ fn add(
     options: AddOptions,
     pairs: &[(f64, &[u8])],
     event: &'static str,
-) -> Result<Added, CommandError> {
+) -> Result<AddResult, CommandError> {
     let key = call.key();
-    let outcome = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Create, |set, _| {
-        let mut outcome = Added::default();
+    let outcome = call.db.edit::<SortedSet, _>(call.ctx, key, MissingKeyPolicy::Create, |set, _| {
+        let mut outcome = AddResult::default();
         for (given, member) in pairs {
             let Some(score) = options.score(set.score(member), *given)? else { continue };
             match set.insert(member, score) {
@@ -109,7 +110,7 @@ fn add(
         }
         Ok::<_, CommandError>(outcome)
     })?;
-    let outcome = outcome.unwrap_or(Ok(Added::default()))?;
+    let outcome = outcome.unwrap_or(Ok(AddResult::default()))?;
     if outcome.added + outcome.changed > 0 {
         call.changed(key, Class::Sorted, event);
     }
@@ -125,8 +126,9 @@ pub(super) fn zincrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn zrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, _| {
+    let key = call.key();
+    let request = call.request;
+    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, MissingKeyPolicy::Leave, |set, _| {
         request.from(2).filter(|member| set.remove(member).is_some()).count()
     })?;
     let removed = removed.unwrap_or_default();
@@ -206,8 +208,8 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     super::sets::borrow_for_picks(call, wanted, size_of::<(u32, &[u8], f64)>())?;
     let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?.map(SortedSet::members);
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.ctx.rng));
-        let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
+        let index = set.and_then(|set| set.random(&mut call.ctx.rng));
+        let entry = index.and_then(|index| set.and_then(|set| set.at(index)));
         call.reply.bulk_or_null(entry.map(|(member, _)| member));
         return Ok(());
     };
@@ -215,9 +217,9 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(set, wanted, &mut call.ctx.rng);
+    let positions = super::sets::some_positions(set, wanted, &mut call.ctx.rng);
     let members: Vec<(&[u8], f64)> =
-        places.into_iter().filter_map(|place| set.at(place)).map(|(member, score)| (member, *score)).collect();
+        positions.into_iter().filter_map(|index| set.at(index)).map(|(member, score)| (member, *score)).collect();
     write_members(call.reply, &members, with_scores);
     Ok(())
 }

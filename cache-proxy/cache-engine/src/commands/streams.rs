@@ -11,7 +11,7 @@ pub(crate) mod removal;
 
 use crate::call::{Call, Stop, quoted};
 use crate::context::{Class, EngineContext};
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::limits::STREAM_NAME_BYTES_MAX;
 use crate::stream::{Counters, Entry, Fields, Group, Id, Name, Stream, StreamChange};
@@ -23,23 +23,23 @@ const INVALID_ID: CommandError =
 
 impl Call<'_, '_, '_> {
     /// The ID at an index, written in numbers.
-    fn id(&self, place: usize) -> Result<Id, CommandError> {
-        Id::parse(self.arg(place), 0).ok_or(INVALID_ID)
+    fn id(&self, index: usize) -> Result<Id, CommandError> {
+        Id::parse(self.arg(index), 0).ok_or(INVALID_ID)
     }
 
     /// An integer that has an error text of its own.
-    fn integer_or(&self, place: usize, refusal: &'static str) -> Result<i64, CommandError> {
-        parse_integer(self.arg(place)).ok_or(CommandError::other(refusal))
+    fn integer_or(&self, index: usize, refusal: &'static str) -> Result<i64, CommandError> {
+        parse_integer(self.arg(index)).ok_or(CommandError::other(refusal))
     }
 
     /// The lower end of a range: an ID, `-`, `+`, or `(` and an ID that is left out.
-    fn range_start(&self, place: usize) -> Result<Id, CommandError> {
-        let (id, is_excluded) = bound(self.arg(place), 0)?;
+    fn range_start(&self, index: usize) -> Result<Id, CommandError> {
+        let (id, is_excluded) = bound(self.arg(index), 0)?;
         if is_excluded { id.next().ok_or(CommandError::other("ERR invalid start ID for the interval")) } else { Ok(id) }
     }
 
-    fn range_end(&self, place: usize) -> Result<Id, CommandError> {
-        let (id, is_excluded) = bound(self.arg(place), u64::MAX)?;
+    fn range_end(&self, index: usize) -> Result<Id, CommandError> {
+        let (id, is_excluded) = bound(self.arg(index), u64::MAX)?;
         let refusal = CommandError::other("ERR invalid end ID for the interval");
         if is_excluded { id.previous().ok_or(refusal) } else { Ok(id) }
     }
@@ -51,7 +51,8 @@ impl Call<'_, '_, '_> {
         work: impl FnOnce(&mut Stream, &mut Reply<'_>, &mut EngineContext) -> R,
     ) -> Result<R, CommandError> {
         let reply = &mut *self.reply;
-        let outcome = self.db.edit::<Stream, _>(self.ctx, key, Missing::Leave, |stream, ctx| work(stream, reply, ctx));
+        let outcome =
+            self.db.edit::<Stream, _>(self.ctx, key, MissingKeyPolicy::Leave, |stream, ctx| work(stream, reply, ctx));
         Ok(outcome?.unwrap_or_default())
     }
 
@@ -71,14 +72,15 @@ fn bound(text: &[u8], missing: u64) -> Result<(Id, bool), CommandError> {
 }
 
 /// The stream and the group that the first two arguments name.
-fn group_of<'s>(
+fn find_group<'s>(
     stream: Option<&'s Stream>,
     request: &resp::Request<'_>,
 ) -> Result<(&'s Stream, &'s Name, &'s Group), CommandError> {
     let found = stream
         .and_then(|stream| stream.groups().get_key_value(request.arg(2)).map(|(name, group)| (stream, name, group)));
     found.ok_or_else(|| {
-        let (key, group) = (quoted(request.arg(1)), quoted(request.arg(2)));
+        let key = quoted(request.arg(1));
+        let group = quoted(request.arg(2));
         CommandError::other(format!("NOGROUP No such key '{key}' or consumer group '{group}'"))
     })
 }
@@ -107,7 +109,9 @@ fn write_number(reply: &mut Reply<'_>, number: u64) {
 
 fn write_fields(reply: &mut Reply<'_>, entry: Entry<'_>) {
     reply.array(entry.words().count());
-    entry.words().for_each(|word| reply.bulk(word));
+    for word in entry.words() {
+        reply.bulk(word);
+    }
 }
 
 fn write_entry(reply: &mut Reply<'_>, entry: Entry<'_>) {
@@ -165,22 +169,26 @@ impl NewId {
 
 /// `XADD key [NOMKSTREAM] [trimming] id field value ...`
 pub(super) fn xadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let (mut trim, mut may_create, mut place) = (Trim::default(), true, 2);
-    while place < request.len() {
-        if call.is_word(place, "nomkstream") {
-            (may_create, place) = (false, place + 1);
-        } else if call.is_word(place, "idmp") || call.is_word(place, "idmpauto") {
+    let key = call.key();
+    let request = call.request;
+    let mut trim = Trim::default();
+    let mut may_create = true;
+    let mut index = 2;
+    while index < request.len() {
+        if call.is_word(index, "nomkstream") {
+            may_create = false;
+            index = index + 1;
+        } else if call.is_word(index, "idmp") || call.is_word(index, "idmpauto") {
             return Err(CommandError::Lacking("xadd idmp".into()).into());
-        } else if let Some(next) = trim.take_option(&request, place)? {
-            place = next;
+        } else if let Some(next) = trim.take_option(&request, index)? {
+            index = next;
         } else {
             break;
         }
     }
-    let wanted = request.get(place).map(NewId::parse).transpose()?;
+    let wanted = request.get(index).map(NewId::parse).transpose()?;
     trim.check()?;
-    let words = request.from(place + 1);
+    let words = request.from(index + 1);
     let Some(wanted) = wanted.filter(|_| words.len() > 0 && words.len().is_multiple_of(2)) else {
         return Err(call.arity_error(Command::Xadd));
     };
@@ -189,12 +197,12 @@ pub(super) fn xadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     }
     // The entry is packed before it is stored.
     call.ctx.borrow_memory(request.payload_bytes())?;
-    let missing = if may_create { Missing::Create } else { Missing::Leave };
+    let missing = if may_create { MissingKeyPolicy::Create } else { MissingKeyPolicy::Leave };
     // Every ID that is left fits a new stream, so no refusal leaves an empty one behind.
     let added = call.db.edit::<Stream, _>(call.ctx, key, missing, |stream, ctx| {
         let counters = stream.counters();
         let id = wanted.after(counters.last, ctx.now_ms)?;
-        stream.change(StreamChange::Insert(id, Fields::of(words)));
+        stream.change(StreamChange::Insert(id, Fields::from_words(words)));
         stream.change(StreamChange::Counters(Counters {
             last: id,
             added: counters.added.saturating_add(1),
@@ -221,14 +229,16 @@ pub(super) fn xlen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn xrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (start, end) = (call.range_start(2)?, call.range_end(3)?);
+    let start = call.range_start(2)?;
+    let end = call.range_end(3)?;
     range(call, |reply, stream, count| {
         write_entries(reply, stream.entries().from(start).take_while(|entry| entry.id <= end).take(count));
     })
 }
 
 pub(super) fn xrevrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (start, end) = (call.range_start(3)?, call.range_end(2)?);
+    let start = call.range_start(3)?;
+    let end = call.range_end(2)?;
     range(call, |reply, stream, count| {
         write_entries(reply, stream.entries().down_from(end).take_while(|entry| entry.id >= start).take(count));
     })
@@ -236,11 +246,11 @@ pub(super) fn xrevrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn range(call: &mut Call<'_, '_, '_>, write: impl FnOnce(&mut Reply<'_>, &Stream, usize)) -> Result<(), Stop> {
     let mut count = usize::MAX;
-    for place in (4..call.request.len()).step_by(2) {
-        if !call.is_word(place, "count") || place + 1 == call.request.len() {
+    for index in (4..call.request.len()).step_by(2) {
+        if !call.is_word(index, "count") || index + 1 == call.request.len() {
             return Err(CommandError::Syntax.into());
         }
-        count = at_least_zero(call.integer(place + 1)?);
+        count = at_least_zero(call.integer(index + 1)?);
     }
     match call.db.read::<Stream>(call.ctx, call.request.arg(1))? {
         None => call.reply.array(0),
@@ -253,15 +263,17 @@ fn range(call: &mut Call<'_, '_, '_>, write: impl FnOnce(&mut Reply<'_>, &Stream
 /// `XSETID key id [ENTRIESADDED count] [MAXDELETEDID id]`
 pub(super) fn xsetid(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let refuse = |text: &'static str| Err(CommandError::other(text).into());
-    let (key, last) = (call.key(), call.id(2)?);
-    let (mut added, mut deleted_max) = (None, Id::MIN);
-    for place in (3..call.request.len()).step_by(2) {
-        let has_value = place + 1 < call.request.len();
-        if has_value && call.is_word(place, "entriesadded") {
-            let count = u64::try_from(call.integer(place + 1)?);
+    let key = call.key();
+    let last = call.id(2)?;
+    let mut added = None;
+    let mut deleted_max = Id::MIN;
+    for index in (3..call.request.len()).step_by(2) {
+        let has_value = index + 1 < call.request.len();
+        if has_value && call.is_word(index, "entriesadded") {
+            let count = u64::try_from(call.integer(index + 1)?);
             added = Some(count.map_err(|_| CommandError::other("ERR entries_added must be positive"))?);
-        } else if has_value && call.is_word(place, "maxdeletedid") {
-            deleted_max = call.id(place + 1)?;
+        } else if has_value && call.is_word(index, "maxdeletedid") {
+            deleted_max = call.id(index + 1)?;
             if last < deleted_max {
                 return refuse("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
             }

@@ -1,7 +1,7 @@
 //! Strings: `SET`, `GET` and related commands.
 
 use super::conditions::Condition;
-use super::expiry::{MILLIS, SECONDS, Unit, unit_of};
+use super::expiry::{MILLIS, SECONDS, Unit, parse_unit};
 use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
@@ -62,16 +62,18 @@ impl SetOptions<'_> {
 /// The options of `SET` or `MSETEX` from an index on.
 fn set_options<'r>(
     call: &Call<'_, 'r, '_>,
-    mut place: usize,
+    mut index: usize,
     command: Command,
 ) -> Result<SetOptions<'r>, CommandError> {
     let mut options = SetOptions::default();
-    while let Some(word) = call.request.get(place) {
-        if let Some(condition) = Condition::at(call, place).filter(|_| command == Command::Set) {
+    while let Some(word) = call.request.get(index) {
+        if let Some(condition) = Condition::at(call, index)
+            && command == Command::Set
+        {
             if options.condition.replace(condition).is_some_and(|earlier| !earlier.is_like(&condition)) {
                 return Err(CommandError::Syntax);
             }
-            place += 2;
+            index += 2;
             continue;
         }
         let word = word.to_ascii_lowercase();
@@ -81,13 +83,13 @@ fn set_options<'r>(
             b"get" if command == Command::Set => options.returns_old = true,
             b"keepttl" if options.expires_at.is_none() => options.keeps_time = true,
             word => {
-                let unit = unit_of(word).filter(|_| !options.keeps_time && options.expires_at.is_none());
-                let unit = unit.filter(|_| place + 1 < call.request.len()).ok_or(CommandError::Syntax)?;
-                place += 1;
-                options.expires_at = Some(call.time_of_value(place, unit, command.name())?);
+                let unit = if !options.keeps_time && options.expires_at.is_none() { parse_unit(word) } else { None };
+                let unit = unit.filter(|_| index + 1 < call.request.len()).ok_or(CommandError::Syntax)?;
+                index += 1;
+                options.expires_at = Some(call.time_of_value(index, unit, command.name())?);
             }
         }
-        place += 1;
+        index += 1;
     }
     if options.condition.is_some() && (options.only_new || options.only_known) {
         return Err(CommandError::Syntax);
@@ -96,7 +98,8 @@ fn set_options<'r>(
 }
 
 pub(super) fn set(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, text) = (call.arg(1), call.arg(2));
+    let key = call.arg(1);
+    let text = call.arg(2);
     if call.request.len() == 3 {
         call.db.put_text(call.ctx, key, text, NEVER);
         call.changed(key, Class::Text, "set");
@@ -157,7 +160,8 @@ fn set_with_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Resu
 }
 
 pub(super) fn setnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, text) = (call.arg(1), call.arg(2));
+    let key = call.arg(1);
+    let text = call.arg(2);
     let is_new = !call.db.contains(call.ctx, key);
     if is_new {
         store(call, key, text, NEVER);
@@ -167,7 +171,8 @@ pub(super) fn setnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn getset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, text) = (call.arg(1), call.arg(2));
+    let key = call.arg(1);
+    let text = call.arg(2);
     let old = call.db.read::<Vec<u8>>(call.ctx, key)?;
     call.reply.bulk_or_null(old.map(Vec::as_slice));
     store(call, key, text, NEVER);
@@ -193,7 +198,7 @@ pub(super) fn getex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         (2, _) => None,
         (3, Some(b"persist")) => Some(NEVER),
         (4, Some(word)) => {
-            let unit = unit_of(word).ok_or(CommandError::Syntax)?;
+            let unit = parse_unit(word).ok_or(CommandError::Syntax)?;
             Some(call.time_of_value(3, unit, "getex")?)
         }
         _ => return Err(CommandError::Syntax.into()),
@@ -201,14 +206,17 @@ pub(super) fn getex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let text = call.db.read::<Vec<u8>>(call.ctx, key)?;
     let is_there = text.is_some();
     call.reply.bulk_or_null(text.map(Vec::as_slice));
-    let (Some(expires_at), true) = (expires_at, is_there) else { return Ok(()) };
-    let Some(place) = call.db.live(call.ctx, key) else { return Ok(()) };
+    let Some(expires_at) = expires_at else { return Ok(()) };
+    if !is_there {
+        return Ok(());
+    }
+    let Some(index) = call.db.live(call.ctx, key) else { return Ok(()) };
     if expires_at <= call.ctx.now_ms {
-        call.db.remove_at(call.ctx, place);
+        call.db.remove_at(call.ctx, index);
         call.changed(key, Class::Generic, "del");
     } else {
-        let had_time = call.db.keys().at(place).is_some_and(|(_, entry)| entry.expires_at != NEVER);
-        call.db.set_time(call.ctx, place, expires_at);
+        let had_time = call.db.keys().at(index).is_some_and(|(_, entry)| entry.expires_at != NEVER);
+        call.db.set_time(call.ctx, index, expires_at);
         if expires_at != NEVER {
             call.changed(key, Class::Generic, "expire");
         } else if had_time {
@@ -246,23 +254,27 @@ pub(super) fn msetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if count > (call.request.len() - 2) / 2 {
         return Err(CommandError::other("ERR wrong number of key-value pairs").into());
     }
-    let (options, places) = (set_options(call, 2 + count * 2, Command::Msetex)?, (2..).step_by(2).take(count));
-    let is_met = places.clone().all(|place| options.allows(call.db.contains(call.ctx, call.request.arg(place))));
+    let options = set_options(call, 2 + count * 2, Command::Msetex)?;
+    let positions = (2..).step_by(2).take(count);
+    let is_met = positions.clone().all(|index| options.allows(call.db.contains(call.ctx, call.request.arg(index))));
     if is_met {
-        places.for_each(|place| options.store(call, call.arg(place), call.arg(place + 1)));
+        for index in positions {
+            options.store(call, call.arg(index), call.arg(index + 1));
+        }
     }
     call.reply.flag(is_met);
     Ok(())
 }
 
 fn set_pairs(call: &mut Call<'_, '_, '_>) {
-    for place in (1..call.request.len()).step_by(2) {
-        store(call, call.arg(place), call.arg(place + 1), NEVER);
+    for index in (1..call.request.len()).step_by(2) {
+        store(call, call.arg(index), call.arg(index + 1), NEVER);
     }
 }
 
 pub(super) fn append(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, more) = (call.arg(1), call.arg(2));
+    let key = call.arg(1);
+    let more = call.arg(2);
     let length = call.db.read::<Vec<u8>>(call.ctx, key)?.map_or(0, Vec::len);
     refuse_too_long(length + more.len())?;
     let length = call.db.write_text(call.ctx, key, length, more);
@@ -279,7 +291,8 @@ fn refuse_too_long(length: usize) -> Result<(), CommandError> {
 }
 
 pub(super) fn setrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, part) = (call.arg(1), call.arg(3));
+    let key = call.arg(1);
+    let part = call.arg(3);
     let begin = usize::try_from(call.integer(2)?).map_err(|_| CommandError::other("ERR offset is out of range"))?;
     let length = call.db.read::<Vec<u8>>(call.ctx, key)?.map_or(0, Vec::len);
     if part.is_empty() {
@@ -295,7 +308,8 @@ pub(super) fn setrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn getrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (first, last) = (call.integer(2)?, call.integer(3)?);
+    let first = call.integer(2)?;
+    let last = call.integer(3)?;
     let text = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?.map(Vec::as_slice).unwrap_or_default();
     // Two negative indexes in the wrong order give an empty range, whatever they would be clamped to.
     let is_backwards = first < 0 && last < 0 && first > last;
@@ -308,7 +322,7 @@ pub(super) fn getrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 fn range_of_text(first: i64, last: i64, length: usize) -> (usize, usize) {
     let count = i64::try_from(length).unwrap_or(i64::MAX);
     let last = if last < 0 { last.saturating_add(count).max(0) } else { last };
-    super::ranges::places(first, last, length)
+    super::ranges::positions(first, last, length)
 }
 
 /// Largest product of the two lengths in `LCS`: its table takes four bytes for each pair of positions.
@@ -316,23 +330,23 @@ const LCS_PAIRS_MAX: usize = 64 * 1024 * 1024;
 
 pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut options = LcsOptions::default();
-    let mut place = 3;
-    while place < call.request.len() {
-        if call.is_word(place, "len") {
+    let mut index = 3;
+    while index < call.request.len() {
+        if call.is_word(index, "len") {
             options.only_length = true;
-        } else if call.is_word(place, "idx") {
-            options.with_places = true;
-        } else if call.is_word(place, "withmatchlen") {
+        } else if call.is_word(index, "idx") {
+            options.with_positions = true;
+        } else if call.is_word(index, "withmatchlen") {
             options.with_lengths = true;
-        } else if call.is_word(place, "minmatchlen") && place + 1 < call.request.len() {
-            place += 1;
-            options.length_min = usize::try_from(call.integer(place)?).unwrap_or(0);
+        } else if call.is_word(index, "minmatchlen") && index + 1 < call.request.len() {
+            index += 1;
+            options.length_min = usize::try_from(call.integer(index)?).unwrap_or(0);
         } else {
             return Err(CommandError::Syntax.into());
         }
-        place += 1;
+        index += 1;
     }
-    if options.only_length && options.with_places {
+    if options.only_length && options.with_positions {
         let text = "ERR If you want both the length and indexes, please just use IDX.";
         return Err(CommandError::other(text).into());
     }
@@ -357,7 +371,7 @@ pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 #[derive(Debug, Clone, Copy, Default)]
 struct LcsOptions {
     only_length: bool,
-    with_places: bool,
+    with_positions: bool,
     with_lengths: bool,
     length_min: usize,
 }
@@ -375,7 +389,7 @@ fn reply_lcs(call: &mut Call<'_, '_, '_>, first: &[u8], second: &[u8], options: 
     if options.only_length {
         return call.reply.count(common.len());
     }
-    if !options.with_places {
+    if !options.with_positions {
         return call.reply.bulk(&common);
     }
     let pieces: Vec<&CommonPiece> = pieces.iter().filter(|piece| piece.length >= options.length_min).collect();
@@ -414,8 +428,10 @@ fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<CommonPiece>) {
             }
         }
     }
-    let (mut row, mut column) = (first.len(), second.len());
-    let (mut common, mut pieces) = (Vec::new(), Vec::<CommonPiece>::new());
+    let mut row = first.len();
+    let mut column = second.len();
+    let mut common = Vec::new();
+    let mut pieces = Vec::<CommonPiece>::new();
     while row > 0 && column > 0 {
         let byte = first.get(row - 1).copied().unwrap_or_default();
         if second.get(column - 1) == Some(&byte) {
@@ -426,7 +442,8 @@ fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<CommonPiece>) {
                 }
                 _ => pieces.push(CommonPiece { first_end: row, second_end: column, length: 1 }),
             }
-            (row, column) = (row - 1, column - 1);
+            row = row - 1;
+            column = column - 1;
         } else if at(&lengths, row - 1, column) > at(&lengths, row, column - 1) {
             row -= 1;
         } else {

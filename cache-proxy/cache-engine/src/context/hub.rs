@@ -50,20 +50,20 @@ pub(crate) struct Hub {
 }
 
 /// The memory of a subscription: its name is stored twice.
-fn bytes_of(name: &[u8]) -> usize {
-    const PLACES: usize = size_of::<Name>() * 4 + size_of::<(ClientId, Protocol)>() * 2;
-    name.len() * 2 + PLACES
+fn name_bytes(name: &[u8]) -> usize {
+    const POSITIONS: usize = size_of::<Name>() * 4 + size_of::<(ClientId, Protocol)>() * 2;
+    name.len() * 2 + POSITIONS
 }
 
 impl Hub {
     pub(crate) fn subscribe(&mut self, client: (ClientId, Protocol), channel: Channel, name: &[u8]) {
         let key: Name = (channel, name.into());
-        let (own, count) = self.by_client.entry(client.0).or_default();
-        if own.insert(key.clone()) {
+        let (subscriptions, count) = self.by_client.entry(client.0).or_default();
+        if subscriptions.insert(key.clone()) {
             let count = if channel == Channel::Shard { &mut count.shard } else { &mut count.plain };
             *count += 1;
             self.subscriptions += 1;
-            self.bytes += bytes_of(name);
+            self.bytes += name_bytes(name);
             let listeners = self.listeners.entry(key).or_default();
             if listeners.is_empty() && channel == Channel::Pattern {
                 self.pattern_bytes += name.len();
@@ -73,16 +73,16 @@ impl Hub {
     }
 
     pub(crate) fn unsubscribe(&mut self, client: ClientId, channel: Channel, name: &[u8]) {
-        let Some((own, count)) = self.by_client.get_mut(&client) else { return };
+        let Some((subscriptions, count)) = self.by_client.get_mut(&client) else { return };
         let key: Name = (channel, name.into());
-        if !own.remove(&key) {
+        if !subscriptions.remove(&key) {
             return;
         }
         let count = if channel == Channel::Shard { &mut count.shard } else { &mut count.plain };
         *count -= 1;
         self.subscriptions -= 1;
-        self.bytes -= bytes_of(name);
-        if own.is_empty() {
+        self.bytes -= name_bytes(name);
+        if subscriptions.is_empty() {
             self.by_client.remove(&client);
         }
         if let Some(listeners) = self.listeners.get_mut(&key) {
@@ -112,8 +112,8 @@ impl Hub {
 
     /// The names that a client has subscribed to in this way.
     pub(crate) fn names(&self, client: ClientId, channel: Channel) -> Vec<Box<[u8]>> {
-        let own = self.by_client.get(&client).map(|(own, _)| own);
-        own.into_iter().flatten().filter(|(way, _)| *way == channel).map(|(_, name)| name.clone()).collect()
+        let subscriptions = self.by_client.get(&client).map(|(subscriptions, _)| subscriptions);
+        subscriptions.into_iter().flatten().filter(|(way, _)| *way == channel).map(|(_, name)| name.clone()).collect()
     }
 
     /// Whether a client has any subscription. A RESP2 client gets messages only then; otherwise it would error them
@@ -127,17 +127,19 @@ impl Hub {
     }
 
     pub(crate) fn set_protocol(&mut self, client: ClientId, protocol: Protocol) {
-        let Some((own, _)) = self.by_client.get(&client) else { return };
-        for name in own {
+        let Some((subscriptions, _)) = self.by_client.get(&client) else { return };
+        for name in subscriptions {
             let listeners = self.listeners.get_mut(name).into_iter().flatten();
-            listeners.filter(|(listener, _)| *listener == client).for_each(|(_, own)| *own = protocol);
+            for (_, listener_protocol) in listeners.filter(|(listener, _)| *listener == client) {
+                *listener_protocol = protocol;
+            }
         }
     }
 
     /// Forgets a client.
     pub(crate) fn end(&mut self, client: ClientId) {
-        let Some((own, _)) = self.by_client.get(&client) else { return };
-        for (channel, name) in own.clone() {
+        let Some((subscriptions, _)) = self.by_client.get(&client) else { return };
+        for (channel, name) in subscriptions.clone() {
             self.unsubscribe(client, channel, &name);
         }
     }
@@ -182,11 +184,13 @@ impl Hub {
 /// Sends a message to many. It is written once for each protocol, however many they are.
 fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], outbox: &mut Outbox) {
     for protocol in [Protocol::Two, Protocol::Three] {
-        let receivers = listeners.iter().filter(|(_, own)| *own == protocol).map(|(to, _)| *to);
+        let receivers = listeners.iter().filter(|(_, candidate)| *candidate == protocol).map(|(to, _)| *to);
         outbox.publish(|outbox| {
             outbox.send(receivers, protocol, parts.iter().map(|part| part.len()).sum(), |reply| {
                 reply.push(parts.len());
-                parts.iter().for_each(|part| reply.bulk(part));
+                for part in parts.iter() {
+                    reply.bulk(part);
+                }
             });
         });
     }

@@ -22,7 +22,7 @@ pub(crate) struct Leases {
     swept_at: u64,
 }
 
-fn bytes_of(key: &[u8]) -> usize {
+fn key_bytes(key: &[u8]) -> usize {
     key.len() + size_of::<(Box<[u8]>, Lease)>() * 2
 }
 
@@ -43,9 +43,9 @@ impl Leases {
         token: u64,
         (now, ends_at): (u64, u64),
     ) -> Option<bool> {
-        if self.bytes + bytes_of(key) > self.bytes_max {
+        if self.bytes + key_bytes(key) > self.bytes_max {
             self.forget_ended(now);
-            if self.bytes + bytes_of(key) > self.bytes_max {
+            if self.bytes + key_bytes(key) > self.bytes_max {
                 return None;
             }
         }
@@ -55,7 +55,7 @@ impl Leases {
             Some(lease) => *lease = Lease { token, ends_at },
             None => {
                 leases.insert(key.into(), Lease { token, ends_at });
-                self.bytes += bytes_of(key);
+                self.bytes += key_bytes(key);
             }
         }
         Some(true)
@@ -73,14 +73,14 @@ impl Leases {
             return;
         }
         if self.by_key.get_mut(&database).is_some_and(|leases| leases.remove(key).is_some()) {
-            self.bytes -= bytes_of(key);
+            self.bytes -= key_bytes(key);
         }
     }
 
     /// Ends those of a whole database.
     pub(crate) fn end_all(&mut self, database: DatabaseId) {
         let ended = self.by_key.remove(&database).unwrap_or_default();
-        self.bytes -= ended.keys().map(|key| bytes_of(key)).sum::<usize>();
+        self.bytes -= ended.keys().map(|key| key_bytes(key)).sum::<usize>();
     }
 
     fn forget_ended(&mut self, now: u64) {
@@ -88,8 +88,10 @@ impl Leases {
             return;
         }
         self.swept_at = now;
-        self.by_key.values_mut().for_each(|leases| leases.retain(|_, lease| lease.ends_at > now));
+        for leases in self.by_key.values_mut() {
+            leases.retain(|_, lease| lease.ends_at > now);
+        }
         self.by_key.retain(|_, leases| !leases.is_empty());
-        self.bytes = self.by_key.values().flat_map(HashMap::keys).map(|key| bytes_of(key)).sum();
+        self.bytes = self.by_key.values().flat_map(HashMap::keys).map(|key| key_bytes(key)).sum();
     }
 }

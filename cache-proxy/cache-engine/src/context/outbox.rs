@@ -79,7 +79,7 @@ impl Outbox {
         let begin = self.messages.len();
         send(self);
         if self.is_revocable {
-            self.revocable.extend((begin..self.messages.len()).filter(|place| !self.messages[*place].is_overflow()));
+            self.revocable.extend((begin..self.messages.len()).filter(|index| !self.messages[*index].is_overflow()));
         }
     }
 
@@ -88,8 +88,9 @@ impl Outbox {
     }
 
     pub(crate) fn revoke_published(&mut self) {
-        let (mut revoked, mut places) = (std::mem::take(&mut self.revocable).into_iter().peekable(), 0..);
-        self.messages.retain(|_| places.next().is_none_or(|place| revoked.next_if_eq(&place).is_none()));
+        let mut revoked = std::mem::take(&mut self.revocable).into_iter().peekable();
+        let mut positions = 0..;
+        self.messages.retain(|_| positions.next().is_none_or(|index| revoked.next_if_eq(&index).is_none()));
     }
 
     /// Reserves memory for a reply that copies data; `false` if there is none.
@@ -104,8 +105,8 @@ impl Outbox {
 
     /// Adds the reply that a blocked client waits for, before the messages that its command has caused. `place` is what
     /// [`Outbox::len`] said before that command.
-    pub(crate) fn reply(&mut self, place: usize, to: ClientId, bytes: Vec<u8>) {
-        self.messages.insert(place, PushMessage { to, bytes: bytes.into(), is_reply: true });
+    pub(crate) fn reply(&mut self, index: usize, to: ClientId, bytes: Vec<u8>) {
+        self.messages.insert(index, PushMessage { to, bytes: bytes.into(), is_reply: true });
     }
 
     /// Hands over all messages. The caller charges them to their receivers.

@@ -25,7 +25,7 @@ pub(crate) enum Sign {
     PushedByScript,
 }
 
-fn bytes_of(name: &[u8]) -> usize {
+fn name_bytes(name: &[u8]) -> usize {
     name.len() + size_of::<Box<[u8]>>() * 3
 }
 
@@ -36,21 +36,23 @@ impl Queues {
         if self.is_awaited(id, name) {
             return;
         }
-        if self.bytes + bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
+        if self.bytes + name_bytes(name) > QUEUE_NAMES_BYTES_MAX {
             // Names used for a single reply are short-lived; any that are reused get recorded again.
-            self.names.iter_mut().for_each(|(id, names)| names.retain(|name| is_there(*id, name)));
-            self.bytes = self.names.values().flatten().map(|name| bytes_of(name)).sum();
+            for (id, names) in self.names.iter_mut() {
+                names.retain(|name| is_there(*id, name));
+            }
+            self.bytes = self.names.values().flatten().map(|name| name_bytes(name)).sum();
             self.is_full = self.bytes > QUEUE_NAMES_BYTES_MAX / 2;
         }
         if !self.is_full {
-            self.bytes += bytes_of(name);
+            self.bytes += name_bytes(name);
             self.names.entry(id).or_default().insert(name.into());
         }
     }
 
     /// Notes a name that a client pops from without waiting. At the limit all are forgotten: a worker soon polls its queue again.
     pub(crate) fn note_polled(&mut self, id: DatabaseId, name: &[u8], sign: Sign) {
-        if self.is_awaited(id, name) || bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
+        if self.is_awaited(id, name) || name_bytes(name) > QUEUE_NAMES_BYTES_MAX {
             return;
         }
         if let Some(known) = self.polled.get_mut(&id).and_then(|names| names.get_mut(name)) {
@@ -59,9 +61,10 @@ impl Queues {
             }
             return;
         }
-        self.polled_bytes += bytes_of(name);
+        self.polled_bytes += name_bytes(name);
         if self.polled_bytes > QUEUE_NAMES_BYTES_MAX {
-            (self.polled, self.polled_bytes) = (HashMap::new(), bytes_of(name));
+            self.polled = HashMap::new();
+            self.polled_bytes = name_bytes(name);
         }
         self.polled.entry(id).or_default().insert(name.into(), sign);
     }
@@ -71,7 +74,7 @@ impl Queues {
         let names = self.polled.get_mut(&id).filter(|names| names.get(name) == Some(&Sign::PushedByScript));
         let Some(names) = names else { return };
         names.remove(name);
-        self.polled_bytes -= bytes_of(name);
+        self.polled_bytes -= name_bytes(name);
         if names.is_empty() {
             self.polled.remove(&id);
         }

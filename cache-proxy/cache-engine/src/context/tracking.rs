@@ -3,7 +3,7 @@
 //! As in Redis, an invalidation names no database and is sent once: a client must read the key again to get another.
 //! In broadcast mode the keys that one command or transaction changes are sent together, in one message for each prefix.
 
-use super::{Gone, Hub, Outbox};
+use super::{Hub, Outbox, RemovedValue};
 use crate::caller::ClientId;
 use crate::limits::{ARGUMENT_FRAME_BYTES, BROADCAST_BYTES_MAX, TRACKED_BYTES_MAX, TRACKED_KEYS_MAX};
 use resp::Protocol;
@@ -52,9 +52,9 @@ pub(crate) struct Tracking {
 }
 
 /// The memory of a tracked key, which is stored twice.
-fn bytes_of(key: &[u8]) -> usize {
-    const PLACES: usize = size_of::<Box<[u8]>>() * 4 + size_of::<Vec<ClientId>>() * 2;
-    key.len() * 2 + PLACES
+fn key_bytes(key: &[u8]) -> usize {
+    const POSITIONS: usize = size_of::<Box<[u8]>>() * 4 + size_of::<Vec<ClientId>>() * 2;
+    key.len() * 2 + POSITIONS
 }
 
 impl TrackingSettings {
@@ -82,13 +82,14 @@ impl Tracking {
 
     /// Forgets a client. With the last one all that was remembered is gone, and may be much.
     #[must_use]
-    pub(crate) fn end(&mut self, client: ClientId) -> Option<Gone> {
+    pub(crate) fn end(&mut self, client: ClientId) -> Option<RemovedValue> {
         let tracker = self.trackers.remove(&client)?;
         self.broadcasts -= tracker.settings.broadcasts();
         if !self.trackers.is_empty() || self.order.is_empty() {
             return None;
         }
-        (self.bytes, self.readings) = (0, 0);
+        self.bytes = 0;
+        self.readings = 0;
         Some(Box::new((std::mem::take(&mut self.readers), std::mem::take(&mut self.order))))
     }
 
@@ -104,7 +105,9 @@ impl Tracking {
             tracker.protocol = protocol;
         }
         let redirects = self.trackers.values_mut().filter_map(|tracker| tracker.settings.redirect.as_mut());
-        redirects.filter(|(to, _)| *to == client).for_each(|(_, own)| *own = protocol);
+        for (_, source) in redirects.filter(|(to, _)| *to == client) {
+            *source = protocol;
+        }
     }
 
     pub(crate) fn clients(&self) -> usize {
@@ -125,7 +128,7 @@ impl Tracking {
         self.bytes + self.readings * size_of::<ClientId>() * 2
     }
 
-    pub(crate) fn of(&self, client: ClientId) -> Option<&TrackingSettings> {
+    pub(crate) fn get(&self, client: ClientId) -> Option<&TrackingSettings> {
         self.trackers.get(&client).map(|tracker| &tracker.settings)
     }
 
@@ -142,7 +145,7 @@ impl Tracking {
         } else {
             self.readers.insert(key.into(), vec![client]);
             self.order.push_back(key.into());
-            self.bytes += bytes_of(key);
+            self.bytes += key_bytes(key);
         }
         self.readings += 1;
         // Invalidated keys are still in the order; each iteration removes at least one of them.
@@ -151,7 +154,7 @@ impl Tracking {
             || self.bytes() > self.bytes_max
         {
             let Some(key) = self.order.pop_front() else { break };
-            self.bytes -= bytes_of(&key);
+            self.bytes -= key_bytes(&key);
             self.tell_readers(&key, 0, hub, outbox);
         }
     }
@@ -168,7 +171,7 @@ impl Tracking {
         }
         let first_author = self.changed.entry(key.into()).or_insert(author);
         *first_author = if *first_author == author { author } else { 0 };
-        self.changed_bytes += bytes_of(key);
+        self.changed_bytes += key_bytes(key);
         if self.changed_bytes > BROADCAST_BYTES_MAX {
             self.broadcast(hub, outbox);
         }
@@ -185,11 +188,11 @@ impl Tracking {
         }
         for (client, tracker) in self.trackers.iter().filter(|(_, tracker)| tracker.settings.is_broadcast) {
             let TrackingSettings { prefixes, is_without_own, .. } = &tracker.settings;
-            let news = self.changed.iter().filter(|(_, author)| !(*is_without_own && *author == client));
+            let updates = self.changed.iter().filter(|(_, author)| !(*is_without_own && *author == client));
             let everything = prefixes.is_empty().then_some([].as_slice());
             for prefix in prefixes.iter().map(Vec::as_slice).chain(everything) {
                 let keys: Vec<&[u8]> =
-                    news.clone().map(|(key, _)| &**key).filter(|key| key.starts_with(prefix)).collect();
+                    updates.clone().map(|(key, _)| &**key).filter(|key| key.starts_with(prefix)).collect();
                 if !keys.is_empty() {
                     tracker.tell(*client, Some(&keys), hub, outbox);
                 }
@@ -215,7 +218,9 @@ impl Tracking {
     pub(crate) fn invalidate_all(&mut self, hub: &Hub, outbox: &mut Outbox) {
         self.readers.clear();
         self.readings = 0;
-        self.trackers.iter().for_each(|(client, tracker)| tracker.tell(*client, None, hub, outbox));
+        for (client, tracker) in self.trackers.iter() {
+            tracker.tell(*client, None, hub, outbox);
+        }
     }
 }
 
@@ -235,7 +240,9 @@ impl Tracker {
         let write_keys = |reply: &mut resp::Reply<'_>| match keys {
             Some(keys) => {
                 reply.array(keys.len());
-                keys.iter().for_each(|key| reply.bulk(key));
+                for key in keys.iter() {
+                    reply.bulk(key);
+                }
             }
             None => reply.null_array(),
         };
@@ -249,7 +256,9 @@ impl Tracker {
                 Protocol::Two => &[b"message", b"__redis__:invalidate"],
             };
             reply.push(words.len() + 1);
-            words.iter().for_each(|word| reply.bulk(word));
+            for word in words.iter() {
+                reply.bulk(word);
+            }
             write_keys(reply);
         });
     }

@@ -29,7 +29,7 @@ impl Waiter {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Waiting {
+pub(crate) struct WaitList {
     by_client: BTreeMap<ClientId, Waiter>,
     by_key: HashMap<DatabaseId, HashMap<Box<[u8]>, VecDeque<ClientId>>>,
     /// Changed keys that a client is blocked on.
@@ -40,7 +40,7 @@ pub(crate) struct Waiting {
     group_readers: BTreeSet<ClientId>,
 }
 
-impl Waiting {
+impl WaitList {
     pub(crate) fn len(&self) -> usize {
         self.by_client.len()
     }
@@ -89,7 +89,7 @@ impl Waiting {
         self.group_readers.iter().filter_map(|client| self.by_client.get(client))
     }
 
-    pub(crate) fn of_key(&self, database: DatabaseId, key: &[u8]) -> impl Iterator<Item = &Waiter> {
+    pub(crate) fn for_key(&self, database: DatabaseId, key: &[u8]) -> impl Iterator<Item = &Waiter> {
         let queue = self.by_key.get(&database).and_then(|keys| keys.get(key));
         queue.into_iter().flatten().filter_map(|client| self.by_client.get(client))
     }

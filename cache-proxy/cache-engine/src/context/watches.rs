@@ -16,7 +16,7 @@ pub(crate) struct Watches {
 }
 
 /// The memory of a watched key, which is stored twice.
-fn bytes_of(key: &[u8]) -> usize {
+fn key_bytes(key: &[u8]) -> usize {
     key.len() * 2 + size_of::<WatchedKey>() * 4
 }
 
@@ -26,7 +26,7 @@ impl Watches {
         if !watchers.contains(&client) {
             watchers.push(client);
             self.by_client.entry(client).or_default().push((database, key.into()));
-            self.bytes += bytes_of(key);
+            self.bytes += key_bytes(key);
         }
     }
 
@@ -53,7 +53,7 @@ impl Watches {
     }
 
     /// The keys that a client watches.
-    pub(crate) fn of(&self, client: ClientId) -> Vec<WatchedKey> {
+    pub(crate) fn get(&self, client: ClientId) -> Vec<WatchedKey> {
         self.by_client.get(&client).cloned().unwrap_or_default()
     }
 
@@ -65,7 +65,7 @@ impl Watches {
     /// Forgets what a client watches, and tells whether any of it has changed.
     pub(crate) fn end(&mut self, client: ClientId) -> bool {
         for (database, key) in self.by_client.remove(&client).unwrap_or_default() {
-            self.bytes -= bytes_of(&key);
+            self.bytes -= key_bytes(&key);
             let Some(keys) = self.by_key.get_mut(&database) else { continue };
             if let Some(watchers) = keys.get_mut(&key) {
                 watchers.retain(|watcher| *watcher != client);

@@ -67,7 +67,7 @@ impl Database {
 
     /// Logs a value whole if it fits into this step, else its outline. Tells whether pieces must follow.
     fn begin_copy(&mut self, ctx: &mut EngineContext, key: &[u8], end: usize) -> bool {
-        let Some(entry) = self.keys.find(key).and_then(|place| self.keys.at_mut(place)) else { return false };
+        let Some(entry) = self.keys.find(key).and_then(|index| self.keys.at_mut(index)) else { return false };
         let is_large = entry.weight() > end.saturating_sub(ctx.journal.redo.len());
         let Some(outline) = is_large.then(|| journal::begin_copy(&mut entry.value)).flatten() else {
             ctx.journal.log_put(self.id, key, &entry.value, entry.expires_at);
@@ -79,8 +79,9 @@ impl Database {
     }
 
     fn copy_piece(&mut self, ctx: &mut EngineContext, key: &[u8], cursor: u128, end: usize) -> Option<u128> {
-        let entry = self.keys.find(key).and_then(|place| self.keys.at_mut(place))?;
-        let (out, elements) = (&mut ctx.journal.redo, entry.value.size());
+        let entry = self.keys.find(key).and_then(|index| self.keys.at_mut(index))?;
+        let out = &mut ctx.journal.redo;
+        let elements = entry.value.size();
         let changes_at = record::begin_edit(out, (self.id, key), elements);
         let next = journal::copy_piece(&mut entry.value, cursor, end.saturating_sub(changes_at), out);
         record::end_bytes(out, changes_at);

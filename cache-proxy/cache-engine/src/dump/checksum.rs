@@ -6,7 +6,8 @@ static TABLE: [u64; 256] = {
     let mut table = [0; 256];
     let mut byte = 0;
     while byte < 256 {
-        let (mut sum, mut bit) = (byte as u64, 0);
+        let mut sum = byte as u64;
+        let mut bit = 0;
         while bit < 8 {
             sum = if sum & 1 == 1 { (sum >> 1) ^ POLYNOMIAL } else { sum >> 1 };
             bit += 1;
@@ -19,7 +20,7 @@ static TABLE: [u64; 256] = {
 
 pub(super) fn checksum(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0, |sum, byte| {
-        let place = usize::from(sum.to_le_bytes()[0] ^ byte);
-        TABLE[place] ^ (sum >> 8)
+        let index = usize::from(sum.to_le_bytes()[0] ^ byte);
+        TABLE[index] ^ (sum >> 8)
     })
 }

@@ -11,7 +11,9 @@ type Each<'e> = &'e mut dyn FnMut(&[u8]);
 pub(super) fn integer(bytes: &[u8]) -> i64 {
     let is_negative = bytes.last().is_some_and(|last| last & 0x80 != 0);
     let mut all = [if is_negative { 0xff } else { 0 }; 8];
-    all.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
+    for (to, from) in all.iter_mut().zip(bytes) {
+        *to = *from;
+    }
     i64::from_le_bytes(all)
 }
 
@@ -25,30 +27,32 @@ pub(super) fn intset(bytes: &[u8], each: Each<'_>) -> Option<()> {
     let width = usize::try_from(u32::from_le_bytes(*width)).ok().filter(|width| matches!(width, 2 | 4 | 8))?;
     let count = usize::try_from(u32::from_le_bytes(*count)).ok()?;
     (numbers.len() == count.checked_mul(width)?).then_some(())?;
-    numbers.chunks_exact(width).for_each(|number| give(integer(number), each));
+    for number in numbers.chunks_exact(width) {
+        give(integer(number), each);
+    }
     Some(())
 }
 
 /// An element of a packed list: a string, given by its length and offset, or a number.
-enum Packed {
+enum PackedElement {
     Text { head: usize, bytes: usize },
     Number { bytes: usize, value: i64 },
 }
 
-impl Packed {
+impl PackedElement {
     /// A number in the bytes behind the first.
-    fn number(entry: &[u8], bytes: usize) -> Option<Packed> {
-        Some(Packed::Number { bytes: bytes + 1, value: integer(entry.get(1..=bytes)?) })
+    fn number(entry: &[u8], bytes: usize) -> Option<PackedElement> {
+        Some(PackedElement::Number { bytes: bytes + 1, value: integer(entry.get(1..=bytes)?) })
     }
 
     /// The element at the beginning of `entry`, and how many bytes it takes there.
     fn read(self, entry: &[u8]) -> Option<(Cow<'_, [u8]>, usize)> {
         match self {
-            Packed::Text { head, bytes } => {
+            PackedElement::Text { head, bytes } => {
                 let end = head.checked_add(bytes)?;
                 Some((entry.get(head..end)?.into(), end))
             }
-            Packed::Number { bytes, value } => Some((value.to_string().into_bytes().into(), bytes)),
+            PackedElement::Number { bytes, value } => Some((value.to_string().into_bytes().into(), bytes)),
         }
     }
 }
@@ -82,21 +86,23 @@ impl<'a> Listpack<'a> {
         let second = || rest.get(1).copied();
         let packed = match first {
             0xff => return (rest.len() == 1).then_some(None),
-            0..=0x7f => Packed::Number { bytes: 1, value: i64::from(first) },
-            0x80..=0xbf => Packed::Text { head: 1, bytes: usize::from(first & 0x3f) },
+            0..=0x7f => PackedElement::Number { bytes: 1, value: i64::from(first) },
+            0x80..=0xbf => PackedElement::Text { head: 1, bytes: usize::from(first & 0x3f) },
             0xc0..=0xdf => {
                 let value = i64::from(u16::from_be_bytes([first & 0x1f, second()?]));
-                Packed::Number { bytes: 2, value: if value < 1 << 12 { value } else { value - (1 << 13) } }
+                PackedElement::Number { bytes: 2, value: if value < 1 << 12 { value } else { value - (1 << 13) } }
             }
-            0xe0..=0xef => Packed::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x0f, second()?])) },
+            0xe0..=0xef => {
+                PackedElement::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x0f, second()?])) }
+            }
             0xf0 => {
                 let length = rest.get(1..)?.first_chunk::<4>()?;
-                Packed::Text { head: 5, bytes: usize::try_from(u32::from_le_bytes(*length)).ok()? }
+                PackedElement::Text { head: 5, bytes: usize::try_from(u32::from_le_bytes(*length)).ok()? }
             }
-            0xf1 => Packed::number(rest, 2)?,
-            0xf2 => Packed::number(rest, 3)?,
-            0xf3 => Packed::number(rest, 4)?,
-            0xf4 => Packed::number(rest, 8)?,
+            0xf1 => PackedElement::number(rest, 2)?,
+            0xf2 => PackedElement::number(rest, 3)?,
+            0xf3 => PackedElement::number(rest, 4)?,
+            0xf4 => PackedElement::number(rest, 8)?,
             0xf5..=0xfe => return None,
         };
         let (element, length) = packed.read(rest)?;
@@ -176,20 +182,20 @@ pub(super) fn ziplist(bytes: &[u8], each: Each<'_>) -> Option<()> {
         };
         let first = *rest.first()?;
         let packed = match first {
-            0..=0x3f => Packed::Text { head: 1, bytes: usize::from(first) },
+            0..=0x3f => PackedElement::Text { head: 1, bytes: usize::from(first) },
             0x40..=0x7f => {
-                Packed::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x3f, *rest.get(1)?])) }
+                PackedElement::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x3f, *rest.get(1)?])) }
             }
             0x80 => {
                 let length = rest.get(1..)?.first_chunk::<4>()?;
-                Packed::Text { head: 5, bytes: usize::try_from(u32::from_be_bytes(*length)).ok()? }
+                PackedElement::Text { head: 5, bytes: usize::try_from(u32::from_be_bytes(*length)).ok()? }
             }
-            0xc0 => Packed::number(rest, 2)?,
-            0xd0 => Packed::number(rest, 4)?,
-            0xe0 => Packed::number(rest, 8)?,
-            0xf0 => Packed::number(rest, 3)?,
-            0xfe => Packed::number(rest, 1)?,
-            0xf1..=0xfd => Packed::Number { bytes: 1, value: i64::from(first & 0x0f) - 1 },
+            0xc0 => PackedElement::number(rest, 2)?,
+            0xd0 => PackedElement::number(rest, 4)?,
+            0xe0 => PackedElement::number(rest, 8)?,
+            0xf0 => PackedElement::number(rest, 3)?,
+            0xfe => PackedElement::number(rest, 1)?,
+            0xf1..=0xfd => PackedElement::Number { bytes: 1, value: i64::from(first & 0x0f) - 1 },
             _ => return None,
         };
         let (element, length) = packed.read(rest)?;
@@ -204,10 +210,11 @@ pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
     (bytes <= UNPACKED_BYTES_MAX && bytes <= packed.len().saturating_mul(264)).then_some(())?;
     let mut out = Vec::with_capacity(bytes);
     while let Some((first, rest)) = packed.split_first() {
-        let (first, mut rest) = (usize::from(*first), rest);
+        let first = usize::from(*first);
+        let mut rest = rest;
         if first < 32 {
-            let (own, behind) = rest.split_at_checked(first + 1)?;
-            out.extend_from_slice(own);
+            let (element, behind) = rest.split_at_checked(first + 1)?;
+            out.extend_from_slice(element);
             packed = behind;
             continue;
         }
@@ -221,8 +228,8 @@ pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
         let back = ((first & 0x1f) << 8) + next()? + 1;
         let begin = out.len().checked_sub(back)?;
         (out.len() + length <= bytes).then_some(())?;
-        for place in begin..begin + length {
-            out.push(*out.get(place)?);
+        for index in begin..begin + length {
+            out.push(*out.get(index)?);
         }
         packed = rest;
     }

@@ -25,26 +25,40 @@ const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 2;
 
 pub(super) fn write(out: &mut Vec<u8>, stream: &Stream) {
-    let put_id = |out: &mut Vec<u8>, id: Id| [id.ms, id.sequence].into_iter().for_each(|half| put_number(out, half));
+    let put_id = |out: &mut Vec<u8>, id: Id| {
+        for half in [id.ms, id.sequence] {
+            put_number(out, half);
+        }
+    };
     put_length(out, stream.entries().blocks().len());
     for block in stream.entries().blocks() {
         let Some(first) = block.iter().next() else { continue };
-        let (mut node, names) = (ListpackWriter::default(), first.words().step_by(2));
-        [block.len, 0, names.clone().count()].into_iter().for_each(|count| node.count(count));
-        names.clone().for_each(|name| node.text(name));
+        let mut node = ListpackWriter::default();
+        let names = first.words().step_by(2);
+        for count in [block.len, 0, names.clone().count()] {
+            node.count(count);
+        }
+        for name in names.clone() {
+            node.text(name);
+        }
         node.count(0);
         for entry in block.iter() {
-            let (has_same_names, pairs) = (entry.words().step_by(2).eq(names.clone()), entry.words().count() / 2);
+            let has_same_names = entry.words().step_by(2).eq(names.clone());
+            let pairs = entry.words().count() / 2;
             node.number(if has_same_names { SAME_NAMES } else { 0 });
             node.number(entry.id.ms.wrapping_sub(first.id.ms).cast_signed());
             node.number(entry.id.sequence.wrapping_sub(first.id.sequence).cast_signed());
             // An entry ends with the number of its elements, for reading backwards.
             if has_same_names {
-                entry.words().skip(1).step_by(2).for_each(|value| node.text(value));
+                for value in entry.words().skip(1).step_by(2) {
+                    node.text(value);
+                }
                 node.count(pairs + 3);
             } else {
                 node.count(pairs);
-                entry.words().for_each(|word| node.text(word));
+                for word in entry.words() {
+                    node.text(word);
+                }
                 node.count(pairs * 2 + 4);
             }
         }
@@ -53,7 +67,9 @@ pub(super) fn write(out: &mut Vec<u8>, stream: &Stream) {
     }
     let counters = stream.counters();
     put_length(out, stream.len());
-    [counters.last, stream.first_id(), counters.deleted_max].into_iter().for_each(|id| put_id(out, id));
+    for id in [counters.last, stream.first_id(), counters.deleted_max] {
+        put_id(out, id);
+    }
     put_number(out, counters.added);
     put_length(out, stream.groups().len());
     for (name, group) in stream.groups() {
@@ -80,7 +96,9 @@ fn write_pending(out: &mut Vec<u8>, group: &Group) {
         put(out, name);
         out.extend_from_slice(&seen_ms.to_le_bytes());
         put_length(out, count);
-        ids.for_each(|id| out.extend_from_slice(&id.to_bytes()));
+        for id in ids {
+            out.extend_from_slice(&id.to_bytes());
+        }
     };
     if has_nameless {
         let seen_ms = empty.map_or(0, |consumer| consumer.activity.seen_ms);
@@ -111,7 +129,8 @@ impl<'r, 'a> StreamReader<'r, 'a> {
             let node = this.reader.text()?;
             this.node(base, Listpack::open(&node)?)?;
         }
-        let (len, last) = (this.reader.count()?, this.id()?);
+        let len = this.reader.count()?;
+        let last = this.id()?;
         (len == this.len && last >= this.last).then_some(())?;
         let mut counters = Counters { last, deleted_max: Id::MIN, added: len as u64 };
         if kind >= WITH_COUNTERS {
@@ -173,7 +192,8 @@ impl<'r, 'a> StreamReader<'r, 'a> {
                 continue;
             }
             (id > self.last && pairs > 0).then_some(())?;
-            (self.last, self.len) = (id, self.len + 1);
+            self.last = id;
+            self.len = self.len + 1;
             self.bytes = self.bytes.saturating_add(allocated(size) + ENTRY_BYTES);
             if self.stream.is_some() {
                 let mut fields = Fields::default();
@@ -188,11 +208,12 @@ impl<'r, 'a> StreamReader<'r, 'a> {
     }
 
     fn group(&mut self) -> Option<()> {
-        let (group, last) = (self.name()?, self.id()?);
+        let group = self.name()?;
+        let last = self.id()?;
         let read = if self.kind >= WITH_COUNTERS {
             Some(self.reader.number()?)
         } else {
-            self.stream.as_ref().and_then(|stream| stream.number_of(last))
+            self.stream.as_ref().and_then(|stream| stream.number(last))
         };
         let position = Position { last, read: read.filter(|read| i64::try_from(*read).is_ok()) };
         self.apply(StreamChange::Group(Name::clone(&group), Some(Box::new(Group::new(position)))))?;
@@ -215,7 +236,8 @@ impl<'r, 'a> StreamReader<'r, 'a> {
     }
 
     fn consumer(&mut self, group: &Name) -> Option<()> {
-        let (consumer, seen_ms) = (self.name()?, self.time()?.unwrap_or(0));
+        let consumer = self.name()?;
+        let seen_ms = self.time()?.unwrap_or(0);
         let active_ms = if self.kind >= WITH_ACTIVITY { self.time()? } else { Some(seen_ms) };
         let activity = Some(Activity { seen_ms, active_ms });
         self.apply(StreamChange::Consumer { group: Name::clone(group), consumer: Name::clone(&consumer), activity })?;

@@ -1,20 +1,20 @@
 use super::*;
 
 fn bytes(hex: &str) -> Vec<u8> {
-    (0..hex.len()).step_by(2).map(|place| u8::from_str_radix(&hex[place..place + 2], 16).unwrap()).collect()
+    (0..hex.len()).step_by(2).map(|index| u8::from_str_radix(&hex[index..index + 2], 16).unwrap()).collect()
 }
 
 /// A value as a person reads it; members without an order are sorted.
 fn shown(value: &Value) -> String {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let mut all: Vec<String> = match value {
-        Value::Text(own) => return text(own),
+        Value::Text(bytes) => return text(bytes),
         Value::Stream(stream) => return format!("{} entries", stream.len()),
-        Value::List(list) => return list.elements().iter().map(|one| text(one)).collect::<Vec<_>>().join(" "),
+        Value::List(list) => return list.elements().iter().map(|element| text(element)).collect::<Vec<_>>().join(" "),
         Value::Set(set) => set.keys().map(text).collect(),
         Value::Hash(hash) => hash.iter().map(|(field, value)| format!("{}={}", text(field), text(value))).collect(),
         Value::Sorted(set) => {
-            return set.iter().map(|(one, score)| format!("{}@{score}", text(one))).collect::<Vec<_>>().join(" ");
+            return set.iter().map(|(member, score)| format!("{}@{score}", text(member))).collect::<Vec<_>>().join(" ");
         }
     };
     all.sort();
@@ -26,7 +26,8 @@ fn shown(value: &Value) -> String {
 fn values_of_real_servers_are_read() {
     let b70 = "b".repeat(70);
     let list = format!("a -5 300 70000 5000000000 {b70} 8000 -4000 4611686018427387904 1 \0\u{ff}");
-    let (v100, z100) = ("v".repeat(100), "z".repeat(100));
+    let v100 = "v".repeat(100);
+    let z100 = "z".repeat(100);
     let packed = "abc".repeat(20) + &"x".repeat(40);
     for (kind, payload, want) in [
         ("string", "00c0f90a005e26d130d7a242ab", "-7"),
@@ -62,10 +63,10 @@ fn values_of_real_servers_are_read() {
         assert_eq!(shown(&decode(checked(&written).unwrap(), 7).unwrap()), want);
         fuzz(checked(&payload).unwrap());
         // Any one flipped bit is noticed.
-        for place in 0..payload.len() {
+        for index in 0..payload.len() {
             let mut damaged = payload.clone();
-            damaged[place] ^= 0x10;
-            assert_eq!(checked(&damaged), None, "byte {place}");
+            damaged[index] ^= 0x10;
+            assert_eq!(checked(&damaged), None, "byte {index}");
             damaged.truncate(payload.len() - END_BYTES);
             fuzz(&damaged);
         }

@@ -8,11 +8,10 @@
 use super::Engine;
 use crate::caller::Caller;
 use crate::caller::ClientId;
-use crate::database::Database;
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::journal::record::{Key, Record};
-use crate::journal::{self, Named};
+use crate::journal::{self, DatabaseKey};
 use crate::limits::{DAMAGED_KEYS_MAX, JOURNAL_BYTES_KEPT};
 use crate::list::{BLANK, End, List};
 use crate::saved;
@@ -25,7 +24,7 @@ use std::collections::BTreeSet;
 pub struct Replay {
     is_damaged: bool,
     /// Keys whose records do not fit their values since the damage.
-    damaged: BTreeSet<Named>,
+    damaged: BTreeSet<DatabaseKey>,
 }
 
 impl Replay {
@@ -50,7 +49,7 @@ impl Replay {
 
 /// What the operator should know after a restart.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Restored {
+pub struct RestoreReport {
     /// Keys that are known to lack a change or an element, with the numbers of their databases.
     pub damaged: Vec<(usize, Box<[u8]>)>,
     /// How many keys of the log were left out, because the configuration does not make them durable.
@@ -83,7 +82,7 @@ impl Engine {
 
     /// Whether the reply of a blocked client may depend on a durable key.
     pub fn is_blocked_on_durable(&self, client: ClientId) -> bool {
-        let is_durable = |(database, key): &Named| self.ctx.is_durable(*database, key);
+        let is_durable = |(database, key): &DatabaseKey| self.ctx.is_durable(*database, key);
         self.ctx.waiting.get(client).is_none_or(|waiter| waiter.keys.iter().any(is_durable))
     }
 
@@ -104,13 +103,15 @@ impl Engine {
         let keys = command.keys(request);
         let is_wide = keys.is_empty() || matches!(command, Command::Move | Command::Copy);
         let database = DatabaseId(caller.database);
-        let is_durable = is_wide || keys.iter().any(|place| self.ctx.is_durable(database, request.arg(*place)));
+        let is_durable = is_wide || keys.iter().any(|index| self.ctx.is_durable(database, request.arg(*index)));
         if is_durable { Err(CommandError::LogStalled) } else { Ok(()) }
     }
 
     /// Starts to copy all durable keys into the records; see [`Engine::rewrite`].
     pub fn begin_rewrite(&mut self) {
-        self.databases.iter_mut().for_each(Database::begin_rewrite);
+        for database in self.databases.iter_mut() {
+            database.begin_rewrite();
+        }
     }
 
     /// Adds about `bytes_max` of that copy to the records, and tells whether it is complete.
@@ -125,7 +126,9 @@ impl Engine {
 
     /// Gives up a copy.
     pub fn end_rewrite(&mut self) {
-        self.databases.iter_mut().for_each(Database::end_rewrite);
+        for database in self.databases.iter_mut() {
+            database.end_rewrite();
+        }
     }
 
     /// Applies records of the log. No key expires meanwhile: the log says when each did. Returns `false` if some cannot be
@@ -137,7 +140,8 @@ impl Engine {
             is_whole = Record::read(&mut records).and_then(|record| self.apply(record, replay)).is_some();
         }
         self.ctx.journal.is_muted = false;
-        (self.ctx.discarded, self.ctx.discarded_bytes) = (Vec::new(), 0);
+        self.ctx.discarded = Vec::new();
+        self.ctx.discarded_bytes = 0;
         replay.is_damaged |= !is_whole;
         is_whole
     }
@@ -156,8 +160,9 @@ impl Engine {
                 replay.note_replaced(key);
             }
             Record::Edit { key, elements, changes } => {
-                let edit = |value: &mut Value| (value.size() == elements, journal::apply(value, changes));
-                let (fits, read) = self.databases[key.0.0].change(ctx, key.1, edit).unwrap_or((false, Some(())));
+                let (fits, read) = self.databases[key.0.0]
+                    .change(ctx, key.1, |value: &mut Value| (value.size() == elements, journal::apply(value, changes)))
+                    .unwrap_or((false, Some(())));
                 if !fits || read.is_none() {
                     replay.is_damaged |= read.is_none();
                     replay.note_misfit(key);
@@ -165,7 +170,7 @@ impl Engine {
                 read?;
             }
             Record::Expire { key, expires_at } => match self.databases[key.0.0].keys().find(key.1) {
-                Some(place) => self.databases[key.0.0].set_time(ctx, place, expires_at),
+                Some(index) => self.databases[key.0.0].set_time(ctx, index, expires_at),
                 None => replay.note_misfit(key),
             },
             Record::Move { from, to } => {
@@ -195,7 +200,7 @@ impl Engine {
         }
         let (mut value, expires_at) = saved::decode(state, database.seed())?;
         if let Value::List(list) = &mut value {
-            **list = List::of_blanks(elements);
+            **list = List::for_blanks(elements);
         }
         database.put(&mut self.ctx, key.1, value, expires_at);
         replay.note_replaced(key);
@@ -203,7 +208,7 @@ impl Engine {
     }
 
     /// Ends a restart. The records then say what was mended after damage.
-    pub fn end_replay(&mut self, mut replay: Replay) -> Restored {
+    pub fn end_replay(&mut self, mut replay: Replay) -> RestoreReport {
         let mut left_out = 0;
         for database in &mut self.databases {
             let ctx = &mut self.ctx;
@@ -217,7 +222,7 @@ impl Engine {
             for key in incomplete.map(|(key, _)| key.into()).collect::<Vec<Box<[u8]>>>() {
                 replay.note_misfit((database.id, &key));
                 let is_gone = database.change(ctx, &key, |value| {
-                    List::of_mut(value).map(|list| list.remove(BLANK, End::Left, usize::MAX));
+                    List::from_value_mut(value).map(|list| list.remove(BLANK, End::Left, usize::MAX));
                     value.is_gone()
                 });
                 match database.keys().get(&key) {
@@ -230,7 +235,7 @@ impl Engine {
         }
         self.ctx.has_used_durable = false;
         self.settle();
-        Restored { damaged: replay.damaged.into_iter().map(|(id, key)| (id.0, key)).collect(), left_out }
+        RestoreReport { damaged: replay.damaged.into_iter().map(|(id, key)| (id.0, key)).collect(), left_out }
     }
 
     /// Moves a key, if it is there, over whatever the other one holds.
@@ -253,5 +258,6 @@ impl Engine {
 
 /// Whether damage has left a value empty, or a list without some of its elements.
 fn is_incomplete(value: &Value) -> bool {
-    value.is_gone() || List::of(value).is_some_and(|list| list.elements().iter().any(|element| **element == *BLANK))
+    value.is_gone()
+        || List::from_value(value).is_some_and(|list| list.elements().iter().any(|element| **element == *BLANK))
 }

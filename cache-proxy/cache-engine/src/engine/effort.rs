@@ -66,7 +66,7 @@ impl Engine {
                 return effort;
             }
             let keys = command.keys(request);
-            let longest = keys.iter().map(|place| request.arg(*place).len()).max().unwrap_or(0);
+            let longest = keys.iter().map(|index| request.arg(*index).len()).max().unwrap_or(0);
             // New data may evict as many bytes of small keys.
             let added = request.payload_bytes().saturating_add(self.unsent_growth(caller, command, request));
             let changes = keys.len() + added / ARGUMENT_FRAME_BYTES;
@@ -76,7 +76,7 @@ impl Engine {
             return effort;
         }
         // A read removes the expired keys that it meets.
-        let entries = command.keys(request).into_iter().filter_map(|place| database.keys().get(request.arg(place)));
+        let entries = command.keys(request).into_iter().filter_map(|index| database.keys().get(request.arg(index)));
         let expired = entries.filter(|entry| entry.expires_at <= self.ctx.now_ms).count();
         effort.saturating_add(each_change.saturating_mul(expired))
     }
@@ -111,8 +111,8 @@ impl Engine {
         if command.group() == Group::Streams {
             return self.weigh_streams(database, command, request);
         }
-        let value = |place: usize| database.keys().get(request.arg(place)).map(|entry| &entry.value);
-        let number = |place: usize| request.get(place).and_then(parse_integer);
+        let value = |index: usize| database.keys().get(request.arg(index)).map(|entry| &entry.value);
+        let number = |index: usize| request.get(index).and_then(parse_integer);
         let all = || -> usize { command.keys(request).into_iter().filter_map(value).map(whole).sum() };
         let each_key = |pattern_bytes: usize| {
             matching(pattern_bytes + 1, self.ctx.longest_key).saturating_add(self.change_effort(0))
@@ -135,7 +135,7 @@ impl Engine {
             // Well-compressed data is many times longer than its payload.
             Command::Restore => request.arg(3).len(),
             Command::Lcs => {
-                let length = |place| if let Some(Value::Text(text)) = value(place) { text.len() } else { 0 };
+                let length = |index| if let Some(Value::Text(text)) = value(index) { text.len() } else { 0 };
                 length(1).saturating_mul(length(2)) / PAIRS_PER_STEP
             }
             // Each element may be looked up by each pattern.
@@ -159,8 +159,9 @@ impl Engine {
             }
             Command::Lrange | Command::Zrange | Command::Zrevrange if !has_words(request) => {
                 let length = value(1).map_or(0, Value::elements);
-                let (first, last) = (number(2).unwrap_or(0), number(3).unwrap_or(0));
-                let (begin, end) = crate::commands::places(first, last, length);
+                let first = number(2).unwrap_or(0);
+                let last = number(3).unwrap_or(0);
+                let (begin, end) = crate::commands::positions(first, last, length);
                 value(1).map_or(0, |value| part(value, end - begin))
             }
             Command::Zrange
@@ -176,8 +177,8 @@ impl Engine {
             },
             Command::Lindex => match value(1) {
                 Some(Value::List(list)) => {
-                    let place = number(2).and_then(|place| usize::try_from(place).ok());
-                    place.and_then(|place| list.elements().get(place)).map_or(0, |text| text.len() / BYTES_PER_STEP)
+                    let index = number(2).and_then(|index| usize::try_from(index).ok());
+                    index.and_then(|index| list.elements().get(index)).map_or(0, |text| text.len() / BYTES_PER_STEP)
                 }
                 _ => 0,
             },
@@ -193,7 +194,7 @@ impl Engine {
             Command::Lrem => value(1).map_or(0, |value| searched(value, number(2).unwrap_or(0), request.arg(3))),
             Command::Ltrim => value(1).map_or(0, |value| {
                 let (begin, end) =
-                    crate::commands::places(number(2).unwrap_or(0), number(3).unwrap_or(0), value.elements());
+                    crate::commands::positions(number(2).unwrap_or(0), number(3).unwrap_or(0), value.elements());
                 ends(value, value.elements() - (end - begin)) * 2
             }),
             // The string moves only when it outgrows its allocation.
@@ -223,16 +224,17 @@ impl Engine {
         if !database.may_have_field_times() {
             return 0;
         }
-        let entries = command.keys(request).into_iter().filter_map(|place| database.keys().get(request.arg(place)));
+        let entries = command.keys(request).into_iter().filter_map(|index| database.keys().get(request.arg(index)));
         let times = entries
-            .filter_map(|entry| Hash::of(&entry.value))
+            .filter_map(|entry| Hash::from_value(&entry.value))
             .flat_map(|hash| hash.times().take_while(|(time, _)| *time <= self.ctx.now_ms));
         times.take(LONG_EFFORT).count() * 4
     }
 
     /// The whole value of a key is logged when it becomes durable by a new name or database.
     fn weigh_durable(&self, database: &Database, command: Command, request: &Request<'_>) -> usize {
-        let (from, to) = (request.arg(1), request.arg(2));
+        let from = request.arg(1);
+        let to = request.arg(2);
         let is_durable = |key: &[u8]| self.ctx.is_durable(database.id, key);
         let may_become_durable = match command {
             Command::Rename | Command::Renamenx => is_durable(to),
@@ -294,10 +296,10 @@ fn searched(value: &Value, wanted: i64, element: &[u8]) -> usize {
     let Value::List(list) = value else { return 0 };
     let each = 1 + element.len() / BYTES_PER_STEP;
     let near = from_end(list, if wanted < 0 { End::Right } else { End::Left }, LONG_EFFORT / 10 / each);
-    let mut found = near.enumerate().filter(|(_, own)| ***own == *element);
+    let mut found = near.enumerate().filter(|(_, candidate)| ***candidate == *element);
     let most = count(wanted.saturating_abs());
     let last = (1..=SINGLY_REMOVED_MAX).contains(&most).then(|| found.nth(most - 1)).flatten();
-    last.map_or_else(|| whole(value) * 2, |(place, _)| (place + 1) * each)
+    last.map_or_else(|| whole(value) * 2, |(index, _)| (index + 1) * each)
 }
 
 fn from_end(list: &List, end: End, count: usize) -> Box<dyn Iterator<Item = &Box<[u8]>> + '_> {
@@ -349,9 +351,9 @@ fn pattern_bytes(request: &Request<'_>) -> usize {
 
 /// How many elements `LIMIT offset count` skips and takes.
 fn limit(request: &Request<'_>) -> Option<usize> {
-    let place = (4..request.len()).rfind(|place| request.arg(*place).eq_ignore_ascii_case(b"limit"))?;
-    let taken = request.get(place + 2).and_then(parse_integer).filter(|count| *count >= 0)?;
-    Some(count(taken).saturating_add(request.get(place + 1).and_then(parse_integer).map_or(0, count)))
+    let index = (4..request.len()).rfind(|index| request.arg(*index).eq_ignore_ascii_case(b"limit"))?;
+    let taken = request.get(index + 2).and_then(parse_integer).filter(|count| *count >= 0)?;
+    Some(count(taken).saturating_add(request.get(index + 1).and_then(parse_integer).map_or(0, count)))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@
 
 use super::Engine;
 use crate::caller::Caller;
-use crate::context::{Class, EngineContext, EvictedWork, Gone};
+use crate::context::{Class, EngineContext, EvictedWork, RemovedValue};
 use crate::database::{Database, Entry};
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
@@ -32,8 +32,8 @@ fn slack(needed: u64) -> u64 {
 
 /// Values removed from an engine. Dropping them takes long, and releases their memory.
 #[derive(Debug)]
-pub struct Discarded {
-    _values: Vec<Gone>,
+pub struct DiscardedValues {
+    _values: Vec<RemovedValue>,
     _memory: Reservation,
 }
 
@@ -83,26 +83,26 @@ fn sent_bytes(request: &Request<'_>) -> usize {
 
 impl Engine {
     /// Makes room for what a command is about to add.
-    pub(super) fn make_room_for(
+    pub(super) fn free_capacity_for(
         &mut self,
         caller: &Caller,
         command: Command,
         request: &Request<'_>,
     ) -> Result<(), CommandError> {
-        let made = self.make_room_for_data(caller, command, request);
+        let made = self.free_capacity_for_data(caller, command, request);
         if self.ctx.journal.steps.is_empty() || !command.flags().writes() {
             return made;
         }
         // Every write of a script adds to its undo. A script that has begun to write may exceed a full cache a little, because
         // workers take their jobs out by script.
-        made.and_then(|()| self.make_room(0)).or_else(|error| {
+        made.and_then(|()| self.free_capacity(0)).or_else(|error| {
             let sent = sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request));
             let wanted = self.needed().saturating_add(u64::try_from(sent).unwrap_or(u64::MAX));
             if wanted <= self.memory.bytes() + MOVED_BYTES_FREE { Ok(()) } else { Err(error) }
         })
     }
 
-    fn make_room_for_data(
+    fn free_capacity_for_data(
         &mut self,
         caller: &Caller,
         command: Command,
@@ -112,11 +112,11 @@ impl Engine {
         if only_moves(command) || only_notes(command) || (command == Command::Xgroup && creates()) {
             let sent = sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request));
             let wanted = self.needed().saturating_add(u64::try_from(sent).unwrap_or(u64::MAX));
-            if wanted <= self.memory.bytes() + MOVED_BYTES_FREE { Ok(()) } else { self.make_room(sent) }
+            if wanted <= self.memory.bytes() + MOVED_BYTES_FREE { Ok(()) } else { self.free_capacity(sent) }
         } else if command.flags().grows() {
-            self.make_room(sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request)))
+            self.free_capacity(sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request)))
         } else if matches!(command, Command::Subscribe | Command::Psubscribe | Command::Ssubscribe) {
-            self.make_room_for_notes(request)
+            self.free_capacity_for_notes(request)
         } else {
             Ok(())
         }
@@ -129,7 +129,7 @@ impl Engine {
     }
 
     /// Makes sure that `more` bytes of new data fit, by eviction where that is needed.
-    pub(super) fn make_room(&mut self, more: usize) -> Result<(), CommandError> {
+    pub(super) fn free_capacity(&mut self, more: usize) -> Result<(), CommandError> {
         let more = u64::try_from(more).unwrap_or(u64::MAX);
         loop {
             let wanted = self.needed().saturating_add(more);
@@ -151,14 +151,14 @@ impl Engine {
     pub(super) fn settle(&mut self) {
         if self.needed() > self.memory.bytes() {
             // Without room the next write is refused.
-            let _is_refused_later = self.make_room(0).is_err();
+            let _is_refused_later = self.free_capacity(0).is_err();
         }
     }
 
     /// Makes room for subscriptions, watches and blocked commands, beyond what any tenant may have.
-    pub(super) fn make_room_for_notes(&mut self, request: &Request<'_>) -> Result<(), CommandError> {
+    pub(super) fn free_capacity_for_notes(&mut self, request: &Request<'_>) -> Result<(), CommandError> {
         let bytes = sent_bytes(request) * 3;
-        if self.ctx.noted_bytes() + bytes <= NOTED_BYTES_FREE { Ok(()) } else { self.make_room(bytes) }
+        if self.ctx.noted_bytes() + bytes <= NOTED_BYTES_FREE { Ok(()) } else { self.free_capacity(bytes) }
     }
 
     /// What a command adds beyond the bytes sent: padding a string to a distant offset, or copying a value.
@@ -192,8 +192,8 @@ impl Engine {
             })
             .or_else(|| self.sample(EvictionOrder::Late))
             .or_else(|| self.sample(EvictionOrder::Last));
-        let Some((id, place)) = found else { return false };
-        let entry = self.database(id.0).and_then(|database| database.keys().at(place));
+        let Some((id, index)) = found else { return false };
+        let entry = self.database(id.0).and_then(|database| database.keys().at(index));
         let is_kept_collection = |entry: &Entry| entry.expires_at == NEVER && !matches!(entry.value, Value::Text(_));
         if let Some((key, _)) = entry.filter(|(_, entry)| entry.is_claim || is_kept_collection(entry)) {
             let count = self.ctx.evicted_work.as_ref().map_or(0, |evicted| evicted.count) + 1;
@@ -202,7 +202,7 @@ impl Engine {
         // An eviction is not undone: keeping its value would free nothing.
         let is_undoable = self.ctx.journal.is_undoable;
         self.ctx.set_undoable(false);
-        let removed = self.databases.get_mut(id.0).and_then(|database| database.remove_at(&mut self.ctx, place));
+        let removed = self.databases.get_mut(id.0).and_then(|database| database.remove_at(&mut self.ctx, index));
         if let Some(key) = &removed {
             self.ctx.note_evicted(key);
             self.ctx.changed(id, key, Class::Evicted, "evicted");
@@ -230,17 +230,17 @@ impl Engine {
         })?;
         let mut least: Option<((u8, u32), u32)> = None;
         for _ in 0..EVICTION_SAMPLES {
-            let Some(place) = database.keys().random(&mut self.ctx.rng) else { continue };
-            let Some((key, entry)) = database.keys().at(place) else { continue };
+            let Some(index) = database.keys().random(&mut self.ctx.rng) else { continue };
+            let Some((key, entry)) = database.keys().at(index) else { continue };
             if eviction_order(&self.ctx, database.id, key, entry) != wanted {
                 continue;
             }
             let rank = (entry.frequency(self.ctx.now_s), entry.seen_s);
             if least.is_none_or(|(other, _)| rank < other) {
-                least = Some((rank, place));
+                least = Some((rank, index));
             }
         }
-        least.map(|(_, place)| (database.id, place))
+        least.map(|(_, index)| (database.id, index))
     }
 
     /// Releases the memory that keys no longer use, except for some slack.
@@ -281,7 +281,7 @@ impl Engine {
     }
 
     /// Returns large removed values, for another thread to drop.
-    pub fn take_discarded(&mut self) -> Option<Discarded> {
+    pub fn take_discarded(&mut self) -> Option<DiscardedValues> {
         if self.ctx.discarded.is_empty() {
             return None;
         }
@@ -290,7 +290,7 @@ impl Engine {
         // Some slack is kept, so that no further keys are evicted just because these are not freed yet.
         let free = self.memory.bytes().saturating_sub(needed + slack(needed));
         let memory = self.memory.split_off(bytes.min(free));
-        Some(Discarded { _values: std::mem::take(&mut self.ctx.discarded), _memory: memory })
+        Some(DiscardedValues { _values: std::mem::take(&mut self.ctx.discarded), _memory: memory })
     }
 
     /// The keys of a database, for estimating what a command will touch.

@@ -18,7 +18,7 @@ impl Engine {
     /// # Errors
     /// There is no memory to remember them.
     pub fn watch(&mut self, caller: &Caller, request: &Request<'_>) -> Result<(), CommandError> {
-        self.make_room_for_notes(request)?;
+        self.free_capacity_for_notes(request)?;
         let Some(database) = self.databases.get_mut(caller.database) else { return Ok(()) };
         for key in request.from(1) {
             // Expires the key first, so that its expiry does not count as a later change.
@@ -30,7 +30,7 @@ impl Engine {
 
     /// Forgets what a client watches, and tells whether any of it has changed.
     pub fn unwatch(&mut self, client: ClientId) -> bool {
-        for (id, key) in self.ctx.watches.of(client) {
+        for (id, key) in self.ctx.watches.get(client) {
             if let Some(database) = self.databases.get_mut(id.0) {
                 // A key that has expired since then counts as changed.
                 database.contains(&mut self.ctx, &key);
@@ -67,8 +67,8 @@ impl Engine {
     }
 
     /// A client's tracking settings, if it is tracking.
-    pub fn tracking_of(&self, client: ClientId) -> Option<&TrackingSettings> {
-        self.ctx.tracking.of(client)
+    pub fn tracking(&self, client: ClientId) -> Option<&TrackingSettings> {
+        self.ctx.tracking.get(client)
     }
 
     /// How many clients are told of changes, and for how many keys.

@@ -45,7 +45,7 @@ impl Table {
     }
 
     fn say(&mut self, client: ClientId, line: &str) -> String {
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         let command = Command::find(request.borrow().arg(0)).unwrap();
         assert!(command.takes(request.borrow().len()), "{line}");
         let caller = Caller { client, ..CALLER };
@@ -205,7 +205,7 @@ fn a_waiting_client_gets_what_another_one_brings_in_the_order_they_came() {
 fn a_transaction_is_spoiled_by_a_change_and_by_an_expiry() {
     let mut table = Table::new(1 << 30);
     let caller = Caller { client: 1, may_wait: false, ..CALLER };
-    let watched = OwnedRequest::of([b"watch".as_slice(), b"a"]);
+    let watched = OwnedRequest::from_arguments([b"watch".as_slice(), b"a"]);
     table.say(2, "set a 1 px 10");
     table.engine.watch(&caller, &watched.borrow()).unwrap();
     assert!(!table.engine.unwatch(1));
@@ -251,9 +251,9 @@ fn without_eviction_new_data_is_refused() {
 #[test]
 fn expired_keys_are_swept_without_being_read() {
     let mut table = Table::new(1 << 30);
-    (0..10_000).for_each(|number| {
+    for number in 0..10_000 {
         table.say(1, &format!("set {number} x px 100"));
-    });
+    }
     table.say(1, "set stays x");
     table.pass(100);
     while table.engine.sweep() {}
@@ -267,7 +267,9 @@ fn expired_keys_are_swept_without_being_read() {
 fn durable_keys_are_never_evicted() {
     let mut table = Table::new(1 << 20);
     table.say(1, "set kept:first 1");
-    (0..20_000).for_each(|number| assert_eq!(table.say(1, &format!("set {number} {}", "x".repeat(100))), "+OK"));
+    for number in 0..20_000 {
+        assert_eq!(table.say(1, &format!("set {number} {}", "x".repeat(100))), "+OK");
+    }
     assert_eq!(table.say(1, "get kept:first"), "$1 1");
     let refusal = (0..20_000).map(|number| table.say(1, &format!("set kept:{number} {}", "x".repeat(100))));
     assert!(refusal.into_iter().any(|reply| reply.starts_with("-OOM")), "nothing that may go is left");
@@ -326,7 +328,9 @@ fn news_of_changed_keys_never_pass_for_the_reply_of_another_client() {
 #[test]
 fn a_message_to_many_is_held_once() {
     let mut table = Table::new(1 << 30);
-    (1..=1000).for_each(|client| assert!(table.say(client, "subscribe news").starts_with("*3")));
+    for client in 1..=1000 {
+        assert!(table.say(client, "subscribe news").starts_with("*3"));
+    }
     assert_eq!(table.say(2000, &format!("publish news {}", "x".repeat(1 << 20))), ":1000");
     let messages = table.engine.take_messages();
     assert_eq!(messages.len(), 1000);
@@ -371,7 +375,8 @@ fn a_dumped_value_is_restored_with_its_time() {
     let mut table = Table::new(1 << 30);
     let caller = Caller { client: 1, may_wait: false, ..CALLER };
     let run = |table: &mut Table, command: Command, words: &[&[u8]]| {
-        let request = OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(words.iter().copied()));
+        let request =
+            OwnedRequest::from_arguments(std::iter::once(command.name().as_bytes()).chain(words.iter().copied()));
         let mut out = Vec::new();
         table.engine.run(&caller, command, &request.borrow(), &mut Reply::new(&mut out, Protocol::Two));
         out
@@ -394,7 +399,9 @@ fn a_dumped_value_is_restored_with_its_time() {
 /// Fills the cache with texts until keys have gone.
 fn fill(table: &mut Table) -> u64 {
     let before = table.engine.counts().evicted;
-    (0..20_000).for_each(|number| drop(table.say(1, &format!("set page:{number} {}", "x".repeat(200)))));
+    for number in 0..20_000 {
+        drop(table.say(1, &format!("set page:{number} {}", "x".repeat(200))));
+    }
     table.engine.counts().evicted - before
 }
 
@@ -430,9 +437,12 @@ fn jobs_go_last_and_queues_that_somebody_has_waited_for_never() {
 #[test]
 fn a_tenant_that_fills_the_memory_makes_room_for_another_without_being_asked_to_stop() {
     let memory = SharedMemory::new(MemoryBudget::new(1 << 40), 4 << 20, true);
-    let (mut large, mut small) = (Table::sharing(memory.clone()), Table::sharing(memory));
+    let mut large = Table::sharing(memory.clone());
+    let mut small = Table::sharing(memory);
     let value = "x".repeat(1_000);
-    (0..8_000).for_each(|number| assert_eq!(large.say(1, &format!("set {number} {value}")), "+OK"));
+    for number in 0..8_000 {
+        assert_eq!(large.say(1, &format!("set {number} {value}")), "+OK");
+    }
     let mut kept = 0;
     for number in 0..1_000 {
         kept += usize::from(small.say(1, &format!("set {number} {value}")) == "+OK");
@@ -467,10 +477,10 @@ fn what_a_command_needs_while_it_runs_is_reserved() {
     let process = MemoryBudget::new(24 << 20);
     let mut table = Table::sharing(SharedMemory::new(process.clone(), 6 << 20, true));
     for name in ["a", "b"] {
-        (0..20).for_each(|part| {
+        for part in 0..20 {
             let members: String = (0..1_000).map(|number| format!(" {part}-{number}")).collect();
             assert!(table.say(1, &format!("sadd {name}{members}")).starts_with(':'));
-        });
+        }
     }
     let others = process.try_reserve(process.limit_bytes() - process.used_bytes() - (1 << 20)).unwrap();
     assert!(table.say(1, "sunion a b").starts_with("-OOM not enough free memory"));

@@ -46,7 +46,8 @@ impl Engine {
         let Some(begun_at) = self.ctx.journal.begun_at else { return };
         self.ctx.set_undoable(false);
         self.ctx.journal.redo.truncate(begun_at);
-        (self.ctx.journal.is_muted, self.ctx.is_claiming) = (true, false);
+        self.ctx.journal.is_muted = true;
+        self.ctx.is_claiming = false;
         while let Some(step) = self.ctx.journal.steps.pop() {
             self.undo(step);
         }
@@ -76,8 +77,8 @@ impl Engine {
                 ctx.journal.inverses = inverses;
             }
             Undo::Timed((id, key), expires_at) => {
-                if let Some(place) = self.databases[id.0].keys().find(&key) {
-                    self.databases[id.0].set_time(ctx, place, expires_at);
+                if let Some(index) = self.databases[id.0].keys().find(&key) {
+                    self.databases[id.0].set_time(ctx, index, expires_at);
                 }
             }
             Undo::Moved { from, to } => self.move_entry((to.0, &to.1), (from.0, &from.1)),

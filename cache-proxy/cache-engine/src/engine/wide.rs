@@ -67,7 +67,8 @@ impl Engine {
             self.ctx.leases.end_all(database.id);
         }
         if self.ctx.counts.bytes == 0 {
-            (self.ctx.heaviest, self.ctx.longest_key) = (0, 0);
+            self.ctx.heaviest = 0;
+            self.ctx.longest_key = 0;
         }
         self.ctx.changes += 1;
         self.ctx.tracking.invalidate_all(&self.ctx.hub, &mut self.ctx.outbox);
@@ -104,12 +105,13 @@ impl Engine {
             return Err(CommandError::other("ERR source and destination objects are the same").into());
         }
         let is_taken = self.databases.get_mut(number).is_some_and(|database| database.contains(&mut self.ctx, key));
-        let source = self.databases.get_mut(caller.database).filter(|_| !is_taken);
+        let source = if !is_taken { self.databases.get_mut(caller.database) } else { None };
         if !source.is_some_and(|source| source.contains(&mut self.ctx, key)) {
             reply.flag(false);
             return Ok(());
         }
-        let (from, to) = (DatabaseId(caller.database), DatabaseId(number));
+        let from = DatabaseId(caller.database);
+        let to = DatabaseId(number);
         self.move_entry((from, key), (to, key));
         self.ctx.changed(from, key, Class::Generic, "move_from");
         self.ctx.changed(to, key, Class::Generic, "move_to");
@@ -118,15 +120,18 @@ impl Engine {
     }
 
     fn copy_key(&mut self, caller: &Caller, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), Stop> {
-        let (from, to) = (request.arg(1), request.arg(2));
-        let (mut target, mut is_replacing, mut place) = (caller.database, false, 3);
-        while let Some(word) = request.get(place) {
+        let from = request.arg(1);
+        let to = request.arg(2);
+        let mut target = caller.database;
+        let mut is_replacing = false;
+        let mut index = 3;
+        while let Some(word) = request.get(index) {
             if word.eq_ignore_ascii_case(b"replace") {
                 is_replacing = true;
-                place += 1;
-            } else if word.eq_ignore_ascii_case(b"db") && place + 1 < request.len() {
-                target = database_number(request.arg(place + 1), "ERR value is not an integer or out of range")?;
-                place += 2;
+                index += 1;
+            } else if word.eq_ignore_ascii_case(b"db") && index + 1 < request.len() {
+                target = database_number(request.arg(index + 1), "ERR value is not an integer or out of range")?;
+                index += 2;
             } else {
                 return Err(CommandError::Syntax.into());
             }
@@ -140,7 +145,8 @@ impl Engine {
             source.peek(&mut self.ctx, from).map(|entry| (entry.value.copy(seed), entry.expires_at))
         });
         let target = self.databases.get_mut(target);
-        if let (Some((value, expires_at)), Some(target)) = (found, target)
+        if let Some((value, expires_at)) = found
+            && let Some(target) = target
             && (is_replacing || !target.contains(&mut self.ctx, to))
         {
             target.put(&mut self.ctx, to, value, expires_at);
@@ -156,10 +162,13 @@ impl Engine {
 impl Engine {
     /// `RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]`
     fn restore_key(&mut self, caller: &Caller, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), Stop> {
-        let (key, payload) = (request.arg(1), request.arg(3));
-        let (mut is_replacing, mut is_absolute, mut place) = (false, false, 4);
-        while let Some(word) = request.get(place) {
-            place += match word.to_ascii_lowercase().as_slice() {
+        let key = request.arg(1);
+        let payload = request.arg(3);
+        let mut is_replacing = false;
+        let mut is_absolute = false;
+        let mut index = 4;
+        while let Some(word) = request.get(index) {
+            index += match word.to_ascii_lowercase().as_slice() {
                 b"replace" => {
                     is_replacing = true;
                     1
@@ -169,14 +178,15 @@ impl Engine {
                     1
                 }
                 // How often a key was used elsewhere says little here.
-                b"idletime" | b"freq" if request.get(place + 1).and_then(parse_integer).is_some() => 2,
+                b"idletime" | b"freq" if request.get(index + 1).and_then(parse_integer).is_some() => 2,
                 _ => return Err(CommandError::Syntax.into()),
             };
         }
         let Some(database) = self.databases.get_mut(caller.database) else {
             return Err(CommandError::other("ERR DB index is out of range").into());
         };
-        let (id, seed) = (database.id, database.seed());
+        let id = database.id;
+        let seed = database.seed();
         if !is_replacing && database.contains(&mut self.ctx, key) {
             return Err(CommandError::other("BUSYKEY Target key name already exists.").into());
         }
@@ -192,7 +202,7 @@ impl Engine {
             .ok_or_else(|| CommandError::other("ERR DUMP payload version or checksum are wrong"))?;
         let damaged = || CommandError::other("ERR Bad data format");
         // It may be larger than it was sent.
-        self.make_room(dump::measure(value).ok_or_else(damaged)?)?;
+        self.free_capacity(dump::measure(value).ok_or_else(damaged)?)?;
         let value = dump::decode(value, seed).ok_or_else(damaged)?;
         let Some(database) = self.databases.get_mut(caller.database) else { return Ok(()) };
         if expires_at > now {

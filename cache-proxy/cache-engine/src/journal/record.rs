@@ -104,7 +104,9 @@ impl<'r> Record<'r> {
 
 /// Reads a key and its whole state from an entry of version 1, and returns the record that says the same.
 pub fn record_of_whole_state(rest: &mut &[u8]) -> Option<Vec<u8>> {
-    let (key, state, mut out) = (take_key(rest)?, take_bytes(rest)?, Vec::new());
+    let key = take_key(rest)?;
+    let state = take_bytes(rest)?;
+    let mut out = Vec::new();
     if state.is_empty() { Record::Delete { key } } else { Record::Put { key, state } }.write(&mut out);
     Some(out)
 }

@@ -3,7 +3,9 @@ use super::*;
 #[test]
 fn who_holds_most_beyond_its_part_gives_way() {
     let shared = SharedMemory::new(MemoryBudget::new(1 << 30), 800, true);
-    let (mut large, mut small, mut new) = (shared.join(), shared.join(), shared.join());
+    let mut large = shared.join();
+    let mut small = shared.join();
+    let mut new = shared.join();
     assert!(large.try_grow_to(600), "while there is room, one may take nearly all");
     assert!(small.try_grow_to(200));
     assert!(!large.try_grow_to(601), "it makes room among its own keys");

@@ -7,9 +7,9 @@ fn damaged_bytes_are_no_value() {
     for length in 0..whole.len() {
         assert!(decode(&whole[..length], 1).is_none(), "cut at {length}");
     }
-    for place in 0..whole.len() {
+    for index in 0..whole.len() {
         let mut bytes = whole.clone();
-        bytes[place] ^= 0x81;
+        bytes[index] ^= 0x81;
         fuzz(&bytes);
     }
 }

@@ -10,7 +10,8 @@ proptest! {
         let mut set = SortedSet::new(1);
         let mut plain: std::collections::BTreeMap<Vec<u8>, f64> = std::collections::BTreeMap::new();
         for (member, score, is_removed) in changes {
-            let (member, score) = (member.to_string().into_bytes(), f64::from(score));
+            let member = member.to_string().into_bytes();
+let score = f64::from(score);
             if is_removed {
                 prop_assert_eq!(set.remove(&member), plain.remove(&member));
             } else {

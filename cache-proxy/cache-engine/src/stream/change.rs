@@ -5,7 +5,7 @@
 use super::entries::{Block, put_number, put_word, take_number, take_word};
 use super::{Activity, Counters, Delivery, Fields, Group, Id, Name, Position, Stream};
 use crate::limits::STREAM_BLOCK_ENTRIES;
-use crate::recorder::{Recorded, Recorder};
+use crate::recorder::{RecordedCollection, Recorder};
 
 /// One step from a state of a stream to the next. See [`Stream::apply`].
 #[derive(Debug, Clone)]
@@ -53,7 +53,9 @@ impl StreamChange {
             StreamChange::Remove(id) => put(out, REMOVE, &[], &[id.ms, id.sequence]),
             StreamChange::Trim(id) => put(out, TRIM, &[], &[id.ms, id.sequence]),
             StreamChange::Prepend(blocks) => {
-                blocks.iter().flat_map(Block::iter).for_each(|entry| put_entry(out, entry.id, &entry.fields()));
+                for entry in blocks.iter().flat_map(Block::iter) {
+                    put_entry(out, entry.id, &entry.fields());
+                }
             }
             StreamChange::Counters(Counters { last, deleted_max, added }) => {
                 put(out, COUNTERS, &[], &[last.ms, last.sequence, deleted_max.ms, deleted_max.sequence, *added]);
@@ -116,9 +118,13 @@ impl StreamChange {
 impl Stream {
     /// Appends the changes that build this stream from an empty one.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
-        self.entries().from(Id::MIN).for_each(|entry| put_entry(out, entry.id, &entry.fields()));
+        for entry in self.entries().from(Id::MIN) {
+            put_entry(out, entry.id, &entry.fields());
+        }
         StreamChange::Counters(self.counters()).encode(out);
-        self.groups().iter().for_each(|(name, group)| put_group(out, name, group));
+        for (name, group) in self.groups().iter() {
+            put_group(out, name, group);
+        }
     }
 
     /// Reads what [`Stream::encode`] wrote; `None` for anything else.
@@ -131,7 +137,7 @@ impl Stream {
     }
 }
 
-impl Recorded for Stream {
+impl RecordedCollection for Stream {
     fn recorder(&mut self) -> &mut Recorder {
         &mut self.recorder
     }
@@ -157,16 +163,21 @@ impl Recorded for Stream {
 
     /// Writes entries and pending entries in the order of their IDs; the cursor is the next ID.
     fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        let (end, mut from) = (out.len().saturating_add(bytes_max), Id::from_bytes(cursor.to_be_bytes()));
+        let end = out.len().saturating_add(bytes_max);
+        let mut from = Id::from_bytes(cursor.to_be_bytes());
         loop {
             // One block at a time, and no more pending entries of each group than a block has entries.
             let block = self.entries.block_from(from);
             let ends = self.groups.values().filter_map(|group| group.pending.range(from..).nth(STREAM_BLOCK_ENTRIES));
             let last = ends.map(|(id, _)| *id).chain(block.map(|block| block.last)).min().unwrap_or(Id::MAX);
             let entries = block.into_iter().flat_map(Block::iter).filter(|entry| (from..=last).contains(&entry.id));
-            entries.for_each(|entry| put_entry(out, entry.id, &entry.fields()));
+            for entry in entries {
+                put_entry(out, entry.id, &entry.fields());
+            }
             for (name, group) in &self.groups {
-                group.pending.range(from..=last).for_each(|(id, delivery)| put_pending(out, name, *id, delivery));
+                for (id, delivery) in group.pending.range(from..=last) {
+                    put_pending(out, name, *id, delivery);
+                }
             }
             from = last.next()?;
             if out.len() >= end {
@@ -178,8 +189,12 @@ impl Recorded for Stream {
 
 fn put(out: &mut Vec<u8>, kind: u8, words: &[&[u8]], numbers: &[u64]) {
     out.push(kind);
-    words.iter().for_each(|word| put_word(out, word));
-    numbers.iter().for_each(|number| put_number(out, *number));
+    for word in words.iter() {
+        put_word(out, word);
+    }
+    for number in numbers.iter() {
+        put_number(out, *number);
+    }
 }
 
 fn optional(number: Option<u64>) -> u64 {
@@ -208,6 +223,10 @@ fn put_pending(out: &mut Vec<u8>, group: &[u8], id: Id, delivery: &Delivery) {
 
 fn put_group(out: &mut Vec<u8>, name: &[u8], group: &Group) {
     put_position(out, GROUP, name, group.position);
-    group.consumers.iter().for_each(|(consumer, state)| put_consumer(out, name, consumer, state.activity));
-    group.pending.iter().for_each(|(id, delivery)| put_pending(out, name, *id, delivery));
+    for (consumer, state) in group.consumers.iter() {
+        put_consumer(out, name, consumer, state.activity);
+    }
+    for (id, delivery) in group.pending.iter() {
+        put_pending(out, name, *id, delivery);
+    }
 }

@@ -7,7 +7,7 @@
 //! Always true: no block is empty, and its entries are above the `last` of the block before it.
 
 use super::Id;
-use crate::defragment::{Defragmenter, Remaining};
+use crate::defragment::{Defragmenter, RemainingIndexes};
 use crate::limits::{STREAM_BLOCK_BYTES, STREAM_BLOCK_ENTRIES};
 use crate::weight::allocated;
 use std::collections::VecDeque;
@@ -18,9 +18,11 @@ use std::ops::Range;
 pub(crate) struct Fields(Vec<u8>);
 
 impl Fields {
-    pub(crate) fn of<'w>(words: impl Iterator<Item = &'w [u8]> + Clone) -> Fields {
+    pub(crate) fn from_words<'w>(words: impl Iterator<Item = &'w [u8]> + Clone) -> Fields {
         let mut bytes = Vec::with_capacity(words.clone().map(|word| word.len() + 5).sum());
-        words.for_each(|word| put_word(&mut bytes, word));
+        for word in words {
+            put_word(&mut bytes, word);
+        }
         Fields(bytes)
     }
 
@@ -30,7 +32,8 @@ impl Fields {
 
     /// Takes what [`Fields::packed`] returned; `None` unless it is one or more whole pairs.
     pub(super) fn checked(bytes: &[u8]) -> Option<Fields> {
-        let (mut rest, mut count) = (bytes, 0usize);
+        let mut rest = bytes;
+        let mut count = 0usize;
         while !rest.is_empty() {
             take_word(&mut rest)?;
             count += 1;
@@ -59,7 +62,9 @@ pub(crate) struct Entry<'s> {
 impl<'s> Entry<'s> {
     /// Its field names and values in turn.
     pub(crate) fn words(self) -> impl Iterator<Item = &'s [u8]> + Clone {
-        let (mut names, mut body, mut is_name) = (self.names, self.body, false);
+        let mut names = self.names;
+        let mut body = self.body;
+        let mut is_name = false;
         std::iter::from_fn(move || {
             is_name = !is_name;
             match &mut names {
@@ -76,7 +81,7 @@ impl<'s> Entry<'s> {
     }
 
     pub(super) fn fields(self) -> Fields {
-        Fields::of(self.words())
+        Fields::from_words(self.words())
     }
 }
 
@@ -95,7 +100,9 @@ pub(crate) struct Block {
 impl Block {
     fn new(id: Id, fields: &Fields) -> Block {
         let mut names = Vec::new();
-        fields.words().step_by(2).for_each(|name| put_word(&mut names, name));
+        for name in fields.words().step_by(2) {
+            put_word(&mut names, name);
+        }
         Block { base_ms: id.ms, last: id, len: 0, appended: 0, names: names.into(), bytes: Vec::new() }
     }
 
@@ -134,7 +141,9 @@ impl Block {
         put_number(&mut self.bytes, id.sequence);
         put_number(&mut self.bytes, (body_bytes << 1 | usize::from(has_same_names)) as u64);
         if has_same_names {
-            fields.words().skip(1).step_by(2).for_each(|value| put_word(&mut self.bytes, value));
+            for value in fields.words().skip(1).step_by(2) {
+                put_word(&mut self.bytes, value);
+            }
         } else {
             self.bytes.extend_from_slice(&fields.0);
         }
@@ -172,11 +181,11 @@ impl Entries {
         self.block_bytes + allocated(self.blocks.capacity() * size_of::<Block>())
     }
 
-    pub(super) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
-        defragmenter.walk(remaining, self.blocks.len(), |defragmenter, place| {
-            defragmenter.visit(&mut self.blocks[place].names);
-            defragmenter.visit(&mut self.blocks[place].bytes);
-            if place == 0 {
+    pub(super) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
+        defragmenter.walk(remaining, self.blocks.len(), |defragmenter, index| {
+            defragmenter.visit(&mut self.blocks[index].names);
+            defragmenter.visit(&mut self.blocks[index].bytes);
+            if index == 0 {
                 defragmenter.visit(&mut self.blocks);
             }
             true
@@ -208,18 +217,18 @@ impl Entries {
     }
 
     /// The index of the block in which an ID belongs.
-    fn block_of(&self, id: Id) -> usize {
+    fn block(&self, id: Id) -> usize {
         self.blocks.partition_point(|block| block.last < id)
     }
 
     /// The first block that may have entries from `first` on.
     pub(crate) fn block_from(&self, first: Id) -> Option<&Block> {
-        self.blocks.get(self.block_of(first))
+        self.blocks.get(self.block(first))
     }
 
     /// The entries from `first` on, in ascending order.
     pub(crate) fn from(&self, first: Id) -> impl Iterator<Item = Entry<'_>> + Clone {
-        self.blocks.range(self.block_of(first)..).flat_map(Block::iter).skip_while(move |entry| entry.id < first)
+        self.blocks.range(self.block(first)..).flat_map(Block::iter).skip_while(move |entry| entry.id < first)
     }
 
     /// The entries above `id`, in ascending order.
@@ -229,7 +238,7 @@ impl Entries {
 
     /// The entries from `last` on, in descending order.
     pub(crate) fn down_from(&self, last: Id) -> impl Iterator<Item = Entry<'_>> + Clone {
-        let blocks = self.blocks.range(..self.blocks.len().min(self.block_of(last) + 1)).rev();
+        let blocks = self.blocks.range(..self.blocks.len().min(self.block(last) + 1)).rev();
         blocks.flat_map(|block| block.iter().collect::<Vec<_>>().into_iter().rev()).skip_while(move |at| at.id > last)
     }
 
@@ -248,7 +257,8 @@ impl Entries {
     /// Changes one block, and drops it when it has become empty.
     fn edit<R>(&mut self, index: usize, work: impl FnOnce(&mut Block) -> Option<R>) -> Option<R> {
         let block = self.blocks.get_mut(index)?;
-        let (len, weight) = (block.len, block.weight());
+        let len = block.len;
+        let weight = block.weight();
         let outcome = work(block);
         self.len = self.len + block.len - len;
         self.block_bytes = self.block_bytes + block.weight() - weight;
@@ -272,7 +282,7 @@ impl Entries {
     pub(super) fn insert(&mut self, id: Id, fields: &Fields) -> Option<()> {
         self.longest = fields.0.len().max(if self.len == 0 { 0 } else { self.longest });
         let is_last = self.blocks.back().is_none_or(|block| block.last < id);
-        let mut index = if is_last { self.blocks.len() } else { self.block_of(id) };
+        let mut index = if is_last { self.blocks.len() } else { self.block(id) };
         if let Some(block) = self.blocks.get_mut(index) {
             let next = block.spans().find(|(_, entry)| entry.id >= id).map(|(span, entry)| (span.start, entry.id));
             match next {
@@ -284,15 +294,18 @@ impl Entries {
                         Some(())
                     });
                 }
-                None => (block.last, index) = (block.iter().last()?.id, index + 1),
+                None => {
+                    block.last = block.iter().last()?.id;
+                    index = index + 1;
+                }
             }
         }
         // The entry belongs between two blocks.
-        let has_room = |block: &Block| {
+        let has_capacity = |block: &Block| {
             block.appended < STREAM_BLOCK_ENTRIES && block.bytes.len() + fields.0.len() < STREAM_BLOCK_BYTES
         };
         let before = index.wrapping_sub(1);
-        if self.blocks.get(before).is_some_and(has_room) {
+        if self.blocks.get(before).is_some_and(has_capacity) {
             index = before;
         } else {
             self.edit(before, |full| {
@@ -309,13 +322,14 @@ impl Entries {
         }
         self.edit(index, |block| {
             block.insert(block.bytes.len(), id, fields);
-            (block.last, block.appended) = (id, block.appended + 1);
+            block.last = id;
+            block.appended = block.appended + 1;
             Some(())
         })
     }
 
     pub(super) fn remove(&mut self, id: Id) -> Option<Fields> {
-        self.edit(self.block_of(id), |block| {
+        self.edit(self.block(id), |block| {
             let (span, entry) = block.spans().find(|(_, entry)| entry.id == id)?;
             let fields = entry.fields();
             block.cut(span, 1);
@@ -331,7 +345,8 @@ impl Entries {
         }
         removed.extend(self.edit(0, |block| {
             let (index, (span, entry)) = block.spans().take_while(|(_, entry)| entry.id <= last).enumerate().last()?;
-            let (names, bytes) = (block.names.clone(), block.bytes.get(..span.end)?.to_vec());
+            let names = block.names.clone();
+            let bytes = block.bytes.get(..span.end)?.to_vec();
             let part = Block { last: entry.id, len: index + 1, names, bytes, ..*block };
             block.cut(0..span.end, part.len);
             Some(part)

@@ -1,5 +1,5 @@
 use super::*;
-use crate::recorder::Recorded;
+use crate::recorder::RecordedCollection;
 use crate::value::Kind;
 use crate::weight::Weigh;
 use crate::{dump, limits};
@@ -23,8 +23,9 @@ fn any_id(rng: &mut Rng) -> Id {
 
 /// A change that may or may not fit the stream. The model follows those of entries.
 fn any_change(rng: &mut Rng, model: &mut Model) -> StreamChange {
-    let (id, group, consumer) =
-        (any_id(rng), Name::from(&b"gh"[rng.usize(..2)..]), Name::from(&b"ab"[rng.usize(..2)..]));
+    let id = any_id(rng);
+    let group = Name::from(&b"gh"[rng.usize(..2)..]);
+    let consumer = Name::from(&b"ab"[rng.usize(..2)..]);
     match rng.usize(..200) {
         0 => {
             let last = Id { ms: id.ms / 4, ..id };
@@ -46,7 +47,7 @@ fn any_change(rng: &mut Rng, model: &mut Model) -> StreamChange {
         _ => {
             let pair = [vec![b'f'; rng.usize(..2)], vec![b'7'; [0, 1, 9, 9, 9, 9, 70, 200, 5_000][rng.usize(..9)]]];
             let words: Vec<Vec<u8>> = pair.iter().cycle().take(2 + 2 * rng.usize(..2)).cloned().collect();
-            let fields = Fields::of(words.iter().map(Vec::as_slice));
+            let fields = Fields::from_words(words.iter().map(Vec::as_slice));
             model.entry(id).or_insert(words);
             StreamChange::Insert(id, fields)
         }
@@ -54,7 +55,8 @@ fn any_change(rng: &mut Rng, model: &mut Model) -> StreamChange {
 }
 
 fn any_stream(rng: &mut Rng) -> (Stream, Model) {
-    let (mut stream, mut model) = (Stream::default(), Model::new());
+    let mut stream = Stream::default();
+    let mut model = Model::new();
     stream.change(StreamChange::Counters(Counters { last: Id::MAX, deleted_max: Id::MIN, added: 9_000 }));
     for _ in 0..1_500 {
         stream.apply(any_change(rng, &mut model));
@@ -66,7 +68,8 @@ fn any_stream(rng: &mut Rng) -> (Stream, Model) {
 fn entries_are_found_in_both_directions_wherever_they_were_inserted() {
     for seed in 1..20 {
         let rng = &mut Rng::with_seed(seed);
-        let ((stream, model), id) = (any_stream(rng), any_id(rng));
+        let (stream, model) = any_stream(rng);
+        let id = any_id(rng);
         let owned = |(id, words): (&Id, &Vec<Vec<u8>>)| (*id, words.clone());
         assert_eq!(contents(stream.entries().from(id)), model.range(id..).map(owned).collect::<Vec<_>>());
         assert_eq!(contents(stream.entries().down_from(id)), model.range(..=id).rev().map(owned).collect::<Vec<_>>());
@@ -77,9 +80,12 @@ fn entries_are_found_in_both_directions_wherever_they_were_inserted() {
 #[test]
 fn inverses_undo_changes_and_leave_no_memory_behind() {
     for seed in 1..20 {
-        let (rng, mut stream) = (&mut Rng::with_seed(seed), Stream::default());
+        let rng = &mut Rng::with_seed(seed);
+        let mut stream = Stream::default();
         let inverses: Vec<_> = (0..1_500).filter_map(|_| stream.apply(any_change(rng, &mut Model::new()))).collect();
-        inverses.into_iter().rev().for_each(|inverse| assert!(stream.apply(inverse).is_some(), "seed {seed}"));
+        for inverse in inverses.into_iter().rev() {
+            assert!(stream.apply(inverse).is_some(), "seed {seed}");
+        }
         assert_eq!((encoded(&stream), stream.bytes()), (encoded(&Stream::default()), 0), "seed {seed}");
     }
 }
@@ -89,7 +95,9 @@ fn a_stream_that_changes_while_it_is_copied_in_pieces_arrives_whole() {
     for seed in 1..20 {
         let rng = &mut Rng::with_seed(seed);
         let (mut stream, mut model) = any_stream(rng);
-        let (mut copy, mut log, mut cursor) = (stream.begin_copy(), Vec::new(), Some(0));
+        let mut copy = stream.begin_copy();
+        let mut log = Vec::new();
+        let mut cursor = Some(0);
         while let Some(at) = cursor {
             cursor = stream.copy_piece(at, 500, &mut log);
             let change = any_change(rng, &mut model);
@@ -99,7 +107,7 @@ fn a_stream_that_changes_while_it_is_copied_in_pieces_arrives_whole() {
         }
         let mut rest = log.as_slice();
         while !rest.is_empty() {
-            Recorded::apply(&mut copy, &mut rest).unwrap();
+            RecordedCollection::apply(&mut copy, &mut rest).unwrap();
         }
         assert!(encoded(&copy) == encoded(&stream), "seed {seed}");
     }
@@ -110,14 +118,16 @@ fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
     for seed in 1..8 {
         let rng = &mut Rng::with_seed(seed);
         let (stream, _) = any_stream(rng);
-        let (bytes, payload) = (encoded(&stream), dump::encode(&stream.wrap()));
+        let bytes = encoded(&stream);
+        let payload = dump::encode(&stream.wrap());
         let body = dump::checked(&payload).unwrap();
         let restored = dump::decode(body, 7).unwrap();
-        assert!(encoded(Stream::of(&restored).unwrap()) == bytes, "seed {seed}");
+        assert!(encoded(Stream::from_value(&restored).unwrap()) == bytes, "seed {seed}");
         assert!(restored.weight() < dump::measure(body).unwrap() * 11 / 10, "seed {seed}");
         for _ in 0..20 {
-            let (mut damaged, place) = (body.to_vec(), rng.usize(..400));
-            damaged[if place % 2 == 0 { place } else { body.len() - place }] ^= 1 << rng.usize(..8);
+            let mut damaged = body.to_vec();
+            let index = rng.usize(..400);
+            damaged[if index % 2 == 0 { index } else { body.len() - index }] ^= 1 << rng.usize(..8);
             dump::fuzz(&damaged);
         }
     }
@@ -127,7 +137,7 @@ fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
 fn an_entry_takes_little_more_than_its_values() {
     let mut stream = Stream::default();
     for ms in 0..100_000 {
-        let fields = Fields::of([&b"event"[..], b"completed", b"jobId", b"1234567"].into_iter());
+        let fields = Fields::from_words([&b"event"[..], b"completed", b"jobId", b"1234567"].into_iter());
         stream.change(StreamChange::Insert(Id { ms: 1_800_000_000_000 + ms, sequence: 0 }, fields));
     }
     assert!((21..26).contains(&(stream.bytes() / stream.len())), "{}", stream.bytes());

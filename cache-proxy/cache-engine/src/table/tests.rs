@@ -4,8 +4,12 @@ use super::*;
 fn a_scan_sees_every_entry_that_stays_while_others_come_and_go() {
     let mut table: Table<()> = Table::new(7);
     let name = |number: usize| format!("key:{number}").into_bytes();
-    (0..5_000).for_each(|number| assert!(table.insert(&name(number), ()).is_none()));
-    let (mut cursor, mut round, mut seen) = (0, 0, std::collections::BTreeSet::new());
+    for number in 0..5_000 {
+        assert!(table.insert(&name(number), ()).is_none());
+    }
+    let mut cursor = 0;
+    let mut round = 0;
+    let mut seen = std::collections::BTreeSet::new();
     loop {
         cursor = table.scan(cursor, 100, &mut |key, ()| {
             seen.insert(key.to_vec());
@@ -34,6 +38,8 @@ fn what_comes_and_goes_leaves_no_weight_behind() {
         }
     }
     assert!(table.bytes() > 500 * 200);
-    (0..500u32).for_each(|number| assert!(table.remove(&number.to_le_bytes()).is_some()));
+    for number in 0..500u32 {
+        assert!(table.remove(&number.to_le_bytes()).is_some());
+    }
     assert_eq!((table.len(), table.bytes()), (0, 0));
 }

@@ -15,8 +15,8 @@ pub(crate) fn define(library: &Library<'_>) -> Result<()> {
     for (name, operation) in folds {
         library.define(name, move |arguments| {
             let mut result = bits(arguments, 1)?;
-            for place in 2..=arguments.len() {
-                result = operation(result, bits(arguments, place)?);
+            for index in 2..=arguments.len() {
+                result = operation(result, bits(arguments, index)?);
             }
             Ok(result.cast_signed())
         })?;
@@ -35,9 +35,9 @@ pub(crate) fn define(library: &Library<'_>) -> Result<()> {
 }
 
 /// Rounds an argument to an integer, modulo 2^32.
-fn bits(arguments: &Arguments<'_>, place: usize) -> Result<u32> {
+fn bits(arguments: &Arguments<'_>, index: usize) -> Result<u32> {
     // Adding 2^52 + 2^51 moves the integer part into the lowest bits of the mantissa.
-    let [a, b, c, d, ..] = (arguments.number(place)? + 6_755_399_441_055_744.0).to_le_bytes();
+    let [a, b, c, d, ..] = (arguments.number(index)? + 6_755_399_441_055_744.0).to_le_bytes();
     Ok(u32::from_le_bytes([a, b, c, d]))
 }
 

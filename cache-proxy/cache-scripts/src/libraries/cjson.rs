@@ -104,11 +104,12 @@ fn configure(arguments: &Arguments<'_>, settings: &Cell<Settings>, parameters: &
     if arguments.len() > parameters.len() {
         return Err(arguments.bad(parameters.len() + 1, "found too many arguments"));
     }
-    let (mut changed, mut results) = (settings.get(), MultiValue::new());
-    for (place, (field, takes)) in (1..).zip(parameters) {
+    let mut changed = settings.get();
+    let mut results = MultiValue::new();
+    for (index, (field, takes)) in (1..).zip(parameters) {
         let setting = field(&mut changed);
-        if !arguments.value(place).is_nil() {
-            *setting = read(arguments, place, *takes)?;
+        if !arguments.value(index).is_nil() {
+            *setting = read(arguments, index, *takes)?;
         }
         results.push_back(match (takes, *setting) {
             (Takes::Between(..), number) => Value::Number(number as f64),
@@ -120,17 +121,17 @@ fn configure(arguments: &Arguments<'_>, settings: &Cell<Settings>, parameters: &
     Ok(results)
 }
 
-fn read(arguments: &Arguments<'_>, place: usize, takes: Takes) -> Result<usize> {
-    match (takes, arguments.value(place)) {
+fn read(arguments: &Arguments<'_>, index: usize, takes: Takes) -> Result<usize> {
+    match (takes, arguments.value(index)) {
         (Takes::Words(_), Value::Boolean(is_on)) => Ok(usize::from(is_on)),
         (Takes::Words(count), _) => {
-            let word = arguments.text(place)?;
+            let word = arguments.text(index)?;
             let found = SWITCH_WORDS[..count].iter().position(|known| word == *known);
-            found.ok_or_else(|| arguments.bad(place, &format!("invalid option '{:.64}'", word.to_string_lossy())))
+            found.ok_or_else(|| arguments.bad(index, &format!("invalid option '{:.64}'", word.to_string_lossy())))
         }
         (Takes::Between(least, most), _) => {
             let number =
-                usize::try_from(arguments.integer(place)?).ok().filter(|number| (least..=most).contains(number));
+                usize::try_from(arguments.integer(index)?).ok().filter(|number| (least..=most).contains(number));
             number.ok_or_else(|| arguments.bad(1, &format!("expected integer between {least} and {most}")))
         }
     }

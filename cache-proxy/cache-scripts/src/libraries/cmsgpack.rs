@@ -1,7 +1,7 @@
 //! `cmsgpack`: MessagePack as Redis writes and reads it, which is without binary and extension types.
 
 use super::cjson::Shape;
-use crate::arguments::{Arguments, Library, number_of};
+use crate::arguments::{Arguments, Library, to_number};
 use crate::limits::{DATA_DEPTH_MAX, RESULTS_MAX};
 use crate::number::{single, truncate};
 use mlua::{Error, MultiValue, Result, Table, Value};
@@ -17,7 +17,9 @@ pub(crate) fn define(library: &Library<'_>) -> Result<()> {
             return Err(arguments.bad(0, "MessagePack pack needs input."));
         }
         let mut packer = Packer { arguments, out: Vec::new() };
-        arguments.values.iter().try_for_each(|value| packer.value(value, 0))?;
+        for value in arguments.values.iter() {
+            packer.value(value, 0)?;
+        }
         arguments.string(&packer.out)
     })?;
     library.define("unpack", |arguments| unpack(arguments, 0, 0))?;
@@ -45,7 +47,7 @@ impl Packer<'_> {
                 self.arguments.append(&mut self.out, &text)
             }
             Value::Table(table) if depth < PACKED_DEPTH_MAX => self.table(table, depth + 1),
-            value => match number_of(value) {
+            value => match to_number(value) {
                 Some(number) => self.number(number),
                 None => self.put(0xc0, &[]),
             },
@@ -76,7 +78,7 @@ impl Packer<'_> {
     }
 
     fn table(&mut self, table: &Table, depth: usize) -> Result<()> {
-        let shape = Shape::of(table, self.arguments.meter)?;
+        let shape = Shape::new(table, self.arguments.meter)?;
         let is_array = shape.last_index == Some(shape.count);
         let (short_mark, long_mark) = if is_array { (0x90, 0xdc) } else { (0x80, 0xde) };
         match u8::try_from(shape.count) {
@@ -117,7 +119,8 @@ fn unpack(arguments: &Arguments<'_>, limit: i64, offset: i64) -> Result<MultiVal
         return Err(Error::runtime(format!("Start offset {offset} greater than input length {length}.")));
     };
     let is_all = most == 0 && start == 0;
-    let (mut unpacker, mut values) = (Unpacker { arguments, rest }, MultiValue::new());
+    let mut unpacker = Unpacker { arguments, rest };
+    let mut values = MultiValue::new();
     while !unpacker.rest.is_empty() && (is_all || values.len() < most) {
         if values.len() >= RESULTS_MAX {
             return Err(Error::runtime(

@@ -26,7 +26,8 @@ impl Random {
 }
 
 pub(crate) fn define(library: &Library<'_>, random: &Rc<Random>) -> Result<()> {
-    let (drawn, seeded) = (Rc::clone(random), Rc::clone(random));
+    let drawn = Rc::clone(random);
+    let seeded = Rc::clone(random);
     library.define("random", move |arguments| draw(arguments, drawn.next()))?;
     library.define("randomseed", move |arguments| {
         seeded.set(arguments.integer(1)?.cast_unsigned() << 16 | 0x330E);
@@ -35,7 +36,7 @@ pub(crate) fn define(library: &Library<'_>, random: &Rc<Random>) -> Result<()> {
 }
 
 fn draw(arguments: &Arguments<'_>, fraction: f64) -> Result<f64> {
-    let whole = |place| arguments.number(place).map(|number| truncate(number) as f64);
+    let whole = |index| arguments.number(index).map(|number| truncate(number) as f64);
     let (least, most) = match arguments.len() {
         0 => return Ok(fraction),
         1 => (1.0, whole(1)?),

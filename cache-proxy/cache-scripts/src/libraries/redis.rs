@@ -2,7 +2,7 @@
 //!
 //! Start at [`Calls::call`].
 
-use crate::arguments::{Arguments, Library, number_of};
+use crate::arguments::{Arguments, Library, to_number};
 use crate::error::ScriptError;
 use crate::host::{Host, LogLine};
 use crate::limits::{LOG_LINES_PER_SECOND, MESSAGE_BYTES_MAX, SPARE_REQUEST_BYTES_MAX};
@@ -59,7 +59,9 @@ pub(crate) struct State {
 
 /// Defines all but `call`, which each run brings, and the functions that `sandbox.lua` builds on it.
 pub(crate) fn define(library: &Library<'_>, state: &Rc<State>) -> Result<()> {
-    CONSTANTS.into_iter().try_for_each(|(name, number)| library.table.raw_set(name, number))?;
+    for (name, number) in CONSTANTS {
+        library.table.raw_set(name, number)?;
+    }
     library.table.raw_set("REDIS_VERSION", REDIS_VERSION)?;
     library.define("error_reply", |arguments| reply_table(arguments, "err"))?;
     library.define("status_reply", |arguments| reply_table(arguments, "ok"))?;
@@ -72,7 +74,8 @@ pub(crate) fn define(library: &Library<'_>, state: &Rc<State>) -> Result<()> {
         arguments.meter.spend(text.len())?;
         arguments.string(&digest(text))
     })?;
-    let (logged, chosen) = (Rc::clone(state), Rc::clone(state));
+    let logged = Rc::clone(state);
+    let chosen = Rc::clone(state);
     library.define("log", move |arguments| log(arguments, &mut logged.log.borrow_mut()))?;
     library.define("setresp", move |arguments| {
         chosen.protocol.set(match (arguments.len(), arguments.integer(1)) {
@@ -121,9 +124,9 @@ fn log(arguments: &Arguments<'_>, lines: &mut Vec<LogLine>) -> Result<()> {
         return Ok(());
     }
     let mut line = Vec::new();
-    for word in (2..=arguments.len()).filter_map(|place| arguments.text(place).ok()) {
-        let room = MESSAGE_BYTES_MAX - line.len();
-        line.extend(word.as_bytes().iter().chain(b" ").take(room));
+    for word in (2..=arguments.len()).filter_map(|index| arguments.text(index).ok()) {
+        let available = MESSAGE_BYTES_MAX - line.len();
+        line.extend(word.as_bytes().iter().chain(b" ").take(available));
     }
     lines.push(LogLine {
         is_warning: level == LOG_WARNING,
@@ -203,7 +206,7 @@ impl Calls<'_> {
         spans.clear();
         for value in values {
             let start = bytes.len();
-            match (&value, number_of(&value)) {
+            match (&value, to_number(&value)) {
                 (Value::String(text), _) => self.meter.append(lua, &mut bytes, &text.as_bytes())?,
                 (_, Some(number)) => self.meter.append(lua, &mut bytes, format_argument(number).as_bytes())?,
                 _ => return Err(raise("Lua redis lib command arguments must be strings or integers")),

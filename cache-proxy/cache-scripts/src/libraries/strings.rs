@@ -9,16 +9,16 @@ use mlua::{MultiValue, Result, Value};
 use std::ops::Range;
 
 pub(crate) fn define(library: &Library<'_>) -> Result<()> {
-    library.define("find", |arguments| search(arguments, Wanted::Bounds))?;
-    library.define("match", |arguments| search(arguments, Wanted::Captures))?;
-    library.define("scan", |arguments| search(arguments, Wanted::Both))?;
+    library.define("find", |arguments| search(arguments, SearchOutput::Bounds))?;
+    library.define("match", |arguments| search(arguments, SearchOutput::Captures))?;
+    library.define("scan", |arguments| search(arguments, SearchOutput::Both))?;
     library.define("gsub", substitute)?;
     library.define("rep", repeat)
 }
 
 /// What a search returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Wanted {
+enum SearchOutput {
     /// The first and last position, and the captures if the pattern has any.
     Bounds,
     /// The captures, or else the whole match.
@@ -27,8 +27,9 @@ enum Wanted {
     Both,
 }
 
-fn search(arguments: &Arguments<'_>, wanted: Wanted) -> Result<MultiValue> {
-    let (text, pattern) = (arguments.text(1)?.as_bytes(), arguments.text(2)?.as_bytes());
+fn search(arguments: &Arguments<'_>, wanted: SearchOutput) -> Result<MultiValue> {
+    let text = arguments.text(1)?.as_bytes();
+    let pattern = arguments.text(2)?.as_bytes();
     let position = arguments.integer_or(3, 1)?;
     let distance = usize::try_from(position.unsigned_abs()).unwrap_or(usize::MAX);
     let start =
@@ -39,17 +40,17 @@ fn search(arguments: &Arguments<'_>, wanted: Wanted) -> Result<MultiValue> {
     let (is_anchored, items) = without_anchor(&pattern);
     let mut matcher = Matcher::new(&text, items, arguments.meter)?;
     let has_specials = || pattern.iter().take_while(|byte| **byte != 0).any(|byte| b"^$*+?.([%-".contains(byte));
-    if wanted == Wanted::Bounds && (arguments.is_true(4) || !has_specials()) {
+    if wanted == SearchOutput::Bounds && (arguments.is_true(4) || !has_specials()) {
         let found = find_plain(arguments, &text, &pattern, start)?;
         return Ok(found.map_or_else(nothing, |found| bounds(&found).into_iter().collect()));
     }
     let last_start = if is_anchored { start } else { text.len() };
     let Some(found) = matcher.find(start..last_start + 1)? else { return Ok(nothing()) };
     let mut results = MultiValue::new();
-    if wanted != Wanted::Captures {
+    if wanted != SearchOutput::Captures {
         results.extend(bounds(&found));
     }
-    for index in 0..matcher.capture_count().max(usize::from(wanted != Wanted::Bounds)) {
+    for index in 0..matcher.capture_count().max(usize::from(wanted != SearchOutput::Bounds)) {
         results.push_back(match matcher.capture(index, &found)? {
             Capture::Text(range) => arguments.string(&text[range])?,
             Capture::Position(offset) => Value::Number((offset + 1) as f64),
@@ -79,14 +80,18 @@ fn find_plain(arguments: &Arguments<'_>, text: &[u8], wanted: &[u8], start: usiz
 
 /// `gsub` with a string as the replacement.
 fn substitute(arguments: &Arguments<'_>) -> Result<(Value, i64)> {
-    let (text, pattern) = (arguments.text(1)?.as_bytes(), arguments.text(2)?.as_bytes());
+    let text = arguments.text(1)?.as_bytes();
+    let pattern = arguments.text(2)?.as_bytes();
     let most = arguments.integer_or(4, i64::MAX)?;
     let replacement = arguments.text(3).map_err(|_| arguments.bad(3, "string/function/table expected"))?.as_bytes();
     let (is_anchored, items) = without_anchor(&pattern);
     let most = if is_anchored { most.min(1) } else { most };
     let starts_end = if is_anchored { 1 } else { text.len() + 1 };
     let mut matcher = Matcher::new(&text, items, arguments.meter)?;
-    let (mut result, mut count, mut copied, mut start) = (Vec::new(), 0, 0, 0);
+    let mut result = Vec::new();
+    let mut count = 0;
+    let mut copied = 0;
+    let mut start = 0;
     while count < most
         && let Some(found) = matcher.find(start..starts_end)?
     {
@@ -105,7 +110,9 @@ fn substitute(arguments: &Arguments<'_>) -> Result<(Value, i64)> {
             rest = rest.get(escape + 2..).unwrap_or_default();
         }
         arguments.append(&mut result, rest)?;
-        (count, copied, start) = (count + 1, found.end, found.end + usize::from(found.is_empty()));
+        count = count + 1;
+        copied = found.end;
+        start = found.end + usize::from(found.is_empty());
     }
     arguments.append(&mut result, &text[copied..])?;
     Ok((arguments.string(&result)?, count))

@@ -1,6 +1,6 @@
 //! `struct`: packs values into binary strings and back, with the formats of Roberto Ierusalimschy's library on a 64-bit machine.
 
-use crate::arguments::{Arguments, Library, number_of};
+use crate::arguments::{Arguments, Library, to_number};
 use crate::limits::RESULTS_MAX;
 use crate::number::{single, truncate};
 use mlua::{Error, MultiValue, Result, Value};
@@ -119,27 +119,29 @@ impl<'a> Format<'a> {
 
 fn pack(arguments: &Arguments<'_>) -> Result<Value> {
     let text = arguments.text(1)?.as_bytes();
-    let (mut format, mut packed, mut place) = (Format::new(arguments, &text), Vec::new(), 1);
+    let mut format = Format::new(arguments, &text);
+    let mut packed = Vec::new();
+    let mut index = 1;
     while let Some(field) = format.next()? {
         let mut bytes = [0; INTEGER_BYTES_MAX];
         let padding = field.padding(packed.len());
         arguments.append(&mut packed, &bytes[..padding])?;
-        place += usize::from(!matches!(field.kind, Kind::Padding | Kind::Setting));
-        if place > arguments.len() {
+        index += usize::from(!matches!(field.kind, Kind::Padding | Kind::Setting));
+        if index > arguments.len() {
             let wanted = if matches!(field.kind, Kind::Chars | Kind::Terminated) { "string" } else { "number" };
-            return Err(arguments.bad(place, &format!("{wanted} expected, got nil")));
+            return Err(arguments.bad(index, &format!("{wanted} expected, got nil")));
         }
         match field.kind {
             Kind::Padding | Kind::Setting => {}
-            Kind::Signed | Kind::Unsigned => bytes[..8].copy_from_slice(&bits(arguments.number(place)?).to_le_bytes()),
+            Kind::Signed | Kind::Unsigned => bytes[..8].copy_from_slice(&bits(arguments.number(index)?).to_le_bytes()),
             Kind::Float if field.size == 4 => {
-                bytes[..4].copy_from_slice(&single(arguments.number(place)?).to_le_bytes())
+                bytes[..4].copy_from_slice(&single(arguments.number(index)?).to_le_bytes())
             }
-            Kind::Float => bytes[..8].copy_from_slice(&arguments.number(place)?.to_le_bytes()),
+            Kind::Float => bytes[..8].copy_from_slice(&arguments.number(index)?.to_le_bytes()),
             Kind::Chars | Kind::Terminated => {
-                let text = arguments.text(place)?.as_bytes();
+                let text = arguments.text(index)?.as_bytes();
                 let taken = text.get(..if field.size == 0 { text.len() } else { field.size });
-                arguments.append(&mut packed, taken.ok_or_else(|| arguments.bad(place + 1, "string too short"))?)?;
+                arguments.append(&mut packed, taken.ok_or_else(|| arguments.bad(index + 1, "string too short"))?)?;
                 packed.extend((field.kind == Kind::Terminated).then_some(0));
                 continue;
             }
@@ -161,12 +163,14 @@ fn bits(number: f64) -> u64 {
 }
 
 fn unpack(arguments: &Arguments<'_>) -> Result<MultiValue> {
-    let (text, data) = (arguments.text(1)?.as_bytes(), arguments.text(2)?.as_bytes());
+    let text = arguments.text(1)?.as_bytes();
+    let data = arguments.text(2)?.as_bytes();
     let mut offset = match arguments.integer_or(3, 1)? {
         0 => return Err(arguments.bad(3, "offset must be 1 or greater")),
         position => usize::try_from(position).map_or(usize::MAX, |position| position - 1),
     };
-    let (mut format, mut values) = (Format::new(arguments, &text), MultiValue::new());
+    let mut format = Format::new(arguments, &text);
+    let mut values = MultiValue::new();
     while let Some(field) = format.next()? {
         if values.len() >= RESULTS_MAX {
             return Err(Error::runtime("stack overflow (too many results)"));
@@ -196,7 +200,7 @@ fn unpack(arguments: &Arguments<'_>) -> Result<MultiValue> {
 
 /// Takes the value before `c0`, which is its size.
 fn previous_size(values: &mut MultiValue) -> Result<usize> {
-    let size = values.pop_back().as_ref().and_then(number_of);
+    let size = values.pop_back().as_ref().and_then(to_number);
     let size = size.ok_or_else(|| Error::runtime("format 'c0' needs a previous size"))?;
     Ok(usize::try_from(truncate(size)).unwrap_or(usize::MAX))
 }
@@ -220,7 +224,8 @@ fn number(field: &Field, data: &[u8]) -> f64 {
 
 fn size(arguments: &Arguments<'_>) -> Result<f64> {
     let text = arguments.text(1)?.as_bytes();
-    let (mut format, mut size) = (Format::new(arguments, &text), 0);
+    let mut format = Format::new(arguments, &text);
+    let mut size = 0;
     while let Some(field) = format.next()? {
         match (field.kind, field.size) {
             (Kind::Terminated, _) => return Err(arguments.bad(1, "option 's' has no fixed size")),

@@ -3,7 +3,7 @@
 use super::Command;
 use crate::number::parse_unsigned;
 use crate::request::Request;
-use crate::slot::slot_of;
+use crate::slot::key_slot;
 
 /// The keys of a request are in several cluster slots, which a cluster refuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -12,7 +12,7 @@ pub struct SeveralSlots;
 
 /// The positions of a command's keys among its arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyPlaces {
+pub struct KeyLocations {
     /// The first key; 0 when there is none.
     pub first: usize,
     /// The last key; below zero it is counted from the end.
@@ -44,12 +44,12 @@ impl Command {
             Command::Xread | Command::Xreadgroup => streams(request),
             Command::Sort | Command::Georadius | Command::Georadiusbymember => {
                 let mut keys = vec![1];
-                let places = 2..request.len();
-                let is_store = |place: &usize| {
-                    let word = request.arg(*place);
+                let positions = 2..request.len();
+                let is_store = |index: &usize| {
+                    let word = request.arg(*index);
                     word.eq_ignore_ascii_case(b"store") || word.eq_ignore_ascii_case(b"storedist")
                 };
-                keys.extend(places.filter(is_store).map(|place| place + 1).filter(|place| *place < request.len()));
+                keys.extend(positions.filter(is_store).map(|index| index + 1).filter(|index| *index < request.len()));
                 keys
             }
             // A subcommand precedes the key.
@@ -64,16 +64,16 @@ impl Command {
     /// # Errors
     /// [`SeveralSlots`]
     pub fn slot(self, request: &Request<'_>) -> Result<Option<u16>, SeveralSlots> {
-        if self.key_places() == (KeyPlaces { first: 1, last: 1, step: 1 }) && !self.flags().has_movable_keys() {
-            return Ok(request.get(1).map(slot_of));
+        if self.key_locations() == (KeyLocations { first: 1, last: 1, step: 1 }) && !self.flags().has_movable_keys() {
+            return Ok(request.get(1).map(key_slot));
         }
-        let mut slots = self.keys(request).into_iter().map(|place| slot_of(request.arg(place)));
+        let mut slots = self.keys(request).into_iter().map(|index| key_slot(request.arg(index)));
         let first = slots.next();
         if slots.all(|slot| Some(slot) == first) { Ok(first) } else { Err(SeveralSlots) }
     }
 
     fn fixed(self, count: usize) -> Vec<usize> {
-        let KeyPlaces { first, last, step } = self.key_places();
+        let KeyLocations { first, last, step } = self.key_locations();
         if first == 0 || step == 0 {
             return Vec::new();
         }
@@ -86,24 +86,24 @@ impl Command {
 }
 
 /// The keys that follow their count, which is at `place`.
-fn counted(request: &Request<'_>, place: usize) -> Vec<usize> {
-    let count = request.get(place).and_then(parse_unsigned).and_then(|count| usize::try_from(count).ok());
-    let first = place + 1;
+fn counted(request: &Request<'_>, index: usize) -> Vec<usize> {
+    let count = request.get(index).and_then(parse_unsigned).and_then(|count| usize::try_from(count).ok());
+    let first = index + 1;
     (first..first.saturating_add(count.unwrap_or(0)).min(request.len())).collect()
 }
 
 /// The first half of the arguments after `STREAMS`.
 fn streams(request: &Request<'_>) -> Vec<usize> {
-    let mut place = 1;
+    let mut index = 1;
     loop {
-        let Some(word) = request.get(place) else { return Vec::new() };
+        let Some(word) = request.get(index) else { return Vec::new() };
         if word.eq_ignore_ascii_case(b"streams") {
             break;
         }
         // A group or a consumer may be named `streams`.
-        place += if word.eq_ignore_ascii_case(b"group") { 3 } else { 1 };
+        index += if word.eq_ignore_ascii_case(b"group") { 3 } else { 1 };
     }
-    let first = place + 1;
+    let first = index + 1;
     let count = (request.len() - first) / 2;
     (first..first + count).collect()
 }

@@ -13,7 +13,7 @@ fn a_command_is_found_by_its_name_in_any_case() {
 
 #[track_caller]
 fn check(line: &str, want: &[usize]) {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let command = Command::find(request.borrow().arg(0)).unwrap();
     assert_eq!(command.keys(&request.borrow()), want, "{line}");
 }
@@ -41,7 +41,7 @@ fn the_keys_of_a_request_are_known() {
 #[test]
 fn keys_of_one_request_lie_in_one_slot_or_in_several() {
     let slot = |line: &str| {
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         Command::find(request.borrow().arg(0)).unwrap().slot(&request.borrow())
     };
     assert_eq!(slot("get foo"), Ok(Some(12182)));

@@ -7,14 +7,14 @@ fn check(input: &[u8], want: &str) {
     let mut got = Vec::new();
     let end = loop {
         match parser.parse(rest, Trust::Known) {
-            Ok(Parsed::Complete { length }) => {
+            Ok(ParseOutcome::Complete { length }) => {
                 let request = parser.request(rest);
                 let words: Vec<_> = request.from(0).map(|word| word.escape_ascii().to_string()).collect();
                 got.push(words.join("|"));
                 rest = &rest[length..];
             }
-            Ok(Parsed::Incomplete { .. }) if rest.is_empty() => break "end".to_owned(),
-            Ok(Parsed::Incomplete { .. }) => break "more".to_owned(),
+            Ok(ParseOutcome::Incomplete { .. }) if rest.is_empty() => break "end".to_owned(),
+            Ok(ParseOutcome::Incomplete { .. }) => break "more".to_owned(),
             Err(error) => break error.to_string(),
         }
     };
@@ -71,6 +71,6 @@ fn an_anonymous_client_may_send_only_little() {
 fn a_length_that_lies_allocates_nothing() {
     let mut parser = Parser::default();
     let parsed = parser.parse(b"*2147483647\r\n$3\r\nabc\r\n", Trust::Known).unwrap();
-    assert!(matches!(parsed, Parsed::Incomplete { .. }));
+    assert!(matches!(parsed, ParseOutcome::Incomplete { .. }));
     assert!(parser.spans.capacity() < 16);
 }

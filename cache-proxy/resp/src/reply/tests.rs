@@ -56,10 +56,14 @@ fn memory_is_reserved_before_a_long_reply_is_written() {
 
 #[test]
 fn a_long_reply_moves_seldom_and_only_when_both_copies_are_reserved() {
-    let (budget, part) = (basics::MemoryBudget::new(14 << 20), vec![b'x'; 100_000]);
-    let (mut memory, mut out, mut long_moves) = (budget.try_reserve(0).unwrap(), Vec::new(), 0);
+    let budget = basics::MemoryBudget::new(14 << 20);
+    let part = vec![b'x'; 100_000];
+    let mut memory = budget.try_reserve(0).unwrap();
+    let mut out = Vec::new();
+    let mut long_moves = 0;
     loop {
-        let (length, capacity) = (out.len(), out.capacity());
+        let length = out.len();
+        let capacity = out.capacity();
         let mut reply = Reply::charged(&mut out, Protocol::Two, &mut memory);
         reply.limit(1 << 30);
         reply.bulk(&part);

@@ -4,7 +4,9 @@ use super::*;
 #[track_caller]
 fn check(input: &[u8], want: &[(usize, char)]) {
     for step in 1..=input.len() {
-        let (mut scanner, mut found, mut begin) = (ReplyScanner::default(), Vec::new(), 0);
+        let mut scanner = ReplyScanner::default();
+        let mut found = Vec::new();
+        let mut begin = 0;
         for end in (0..input.len()).step_by(step).map(|at| (at + step).min(input.len())) {
             while begin < end {
                 let scanned = scanner.scan(&input[begin..end]).unwrap();

@@ -22,7 +22,7 @@ fn after_a_failure_one_caller_tries_the_server_and_the_others_follow() {
 fn a_cancelled_probe_blocks_the_next_one_only_briefly() {
     let breaker = Breaker::default();
     let start = Instant::now();
-    breaker.doubt(start);
+    breaker.mark_stale(start);
     assert!(breaker.admits(start) && !breaker.admits(start));
     assert!(breaker.admits(start + BACKEND_CONNECT_TIMEOUT * 2));
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::backend::reply_queue::Expected;
+use crate::backend::reply_queue::ExpectedReply;
 use std::task::{Context, Poll, Waker};
 
 struct Reader(Arc<ReplyQueue>, Instant);
@@ -12,7 +12,7 @@ impl Reader {
     fn waiter(&self) -> Waiter {
         Waiter {
             replies: Arc::clone(&self.0),
-            number: self.0.expect(Expected::at(self.1), None),
+            number: self.0.expect(ExpectedReply::at(self.1), None),
             protocol: Protocol::Three,
         }
     }
@@ -49,7 +49,8 @@ fn fetch(near: &NearCache, reader: &Reader, reply: &str, time: &str) {
 
 #[test]
 fn a_value_is_kept_until_it_changes_or_its_time_is_over() {
-    let (near, now) = (near(), Instant::now());
+    let near = near();
+    let now = Instant::now();
     let reader = Reader::new(now);
     fetch(&near, &reader, "+one\r\n", ":1000\r\n");
     assert_eq!(reader.told(), "+one\r\n");
@@ -65,7 +66,8 @@ fn a_value_is_kept_until_it_changes_or_its_time_is_over() {
 
 #[test]
 fn one_fetches_for_all_and_what_was_read_before_a_change_is_not_kept() {
-    let (near, now) = (near(), Instant::now());
+    let near = near();
+    let now = Instant::now();
     let [first, second, third] = [(); 3].map(|()| Reader::new(now));
     let old = near.wait(b"a:1", b"get", now, first.waiter()).unwrap();
     assert!(near.wait(b"a:1", b"get", now, second.waiter()).is_none(), "it is on its way");
@@ -83,7 +85,8 @@ fn one_fetches_for_all_and_what_was_read_before_a_change_is_not_kept() {
 
 #[test]
 fn an_old_value_is_given_out_only_while_the_backend_is_down_and_not_for_long() {
-    let (near, now) = (near(), Instant::now());
+    let near = near();
+    let now = Instant::now();
     let reader = Reader::new(now);
     fetch(&near, &reader, "+one\r\n", ":-1\r\n");
     assert_eq!(reader.told(), "+one\r\n");
@@ -108,7 +111,8 @@ fn an_old_value_is_given_out_only_while_the_backend_is_down_and_not_for_long() {
 
 #[test]
 fn memory_is_bounded() {
-    let (near, now) = (near(), Instant::now());
+    let near = near();
+    let now = Instant::now();
     let reader = Reader::new(now);
     for number in 0..10_000 {
         let key = format!("a:{number}");
@@ -123,13 +127,14 @@ fn memory_is_bounded() {
 
 #[test]
 fn a_reply_of_the_old_server_of_a_slot_is_not_kept() {
-    let (near, reader) = (near(), Reader::new(Instant::now()));
+    let near = near();
+    let reader = Reader::new(Instant::now());
     let early = near.wait(b"a:1", b"get", reader.1, reader.waiter()).unwrap();
-    near.note_moved(slot_of(b"a:1"));
+    near.note_moved(key_slot(b"a:1"));
     near.deliver(&early, b"+old\r\n");
     near.deliver(&early.time(), b":-1\r\n");
     assert_eq!(get(&near, reader.1), None);
     fetch(&near, &reader, "+new\r\n", ":-1\r\n");
-    near.note_moved(slot_of(b"a:2"));
+    near.note_moved(key_slot(b"a:2"));
     assert!(get(&near, reader.1).is_some(), "other slots do not matter");
 }

@@ -15,8 +15,9 @@ fn told(replies: &ReplyQueue) -> String {
 
 #[test]
 fn replies_leave_in_the_order_of_the_requests() {
-    let (replies, now) = (replies(), Instant::now());
-    let numbers: Vec<u64> = (0..3).map(|_| replies.expect(Expected::at(now), None)).collect();
+    let replies = replies();
+    let now = Instant::now();
+    let numbers: Vec<u64> = (0..3).map(|_| replies.expect(ExpectedReply::at(now), None)).collect();
     replies.respond(now, b"d", None);
     replies.deliver(numbers[2], b"c", true, now);
     replies.deliver(numbers[1], b"b", false, now);
@@ -30,9 +31,10 @@ fn replies_leave_in_the_order_of_the_requests() {
 
 #[test]
 fn a_reply_that_comes_too_late_reaches_nobody() {
-    let (replies, now) = (replies(), Instant::now());
-    let late = replies.expect(Expected::at(now), None);
-    let next = replies.expect(Expected::at(now + Duration::from_secs(1)), None);
+    let replies = replies();
+    let now = Instant::now();
+    let late = replies.expect(ExpectedReply::at(now), None);
+    let next = replies.expect(ExpectedReply::at(now + Duration::from_secs(1)), None);
     assert_eq!(replies.expire(now, "too late"), 1);
     replies.deliver(late, b"old", true, now);
     replies.deliver(next, b"new", true, now);
@@ -41,8 +43,9 @@ fn a_reply_that_comes_too_late_reaches_nobody() {
 
 #[test]
 fn half_a_reply_ends_the_connection() {
-    let (replies, now) = (replies(), Instant::now());
-    let number = replies.expect(Expected::at(now), None);
+    let replies = replies();
+    let now = Instant::now();
+    let number = replies.expect(ExpectedReply::at(now), None);
     replies.deliver(number, b"$5\r\nab", false, now);
     assert_eq!(told(&replies), "$5\r\nab");
     replies.fail(number, "gone");
@@ -52,8 +55,9 @@ fn half_a_reply_ends_the_connection() {
 
 #[test]
 fn replies_beyond_the_memory_are_refused() {
-    let (replies, now) = (replies(), Instant::now());
-    let number = replies.expect(Expected::at(now), None);
+    let replies = replies();
+    let now = Instant::now();
+    let number = replies.expect(ExpectedReply::at(now), None);
     replies.deliver(number, &vec![b'x'; 2 << 20], false, now);
     let mut context = Context::from_waker(Waker::noop());
     assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
@@ -62,11 +66,12 @@ fn replies_beyond_the_memory_are_refused() {
 /// One server of a cluster may reply at length while the client still waits for another.
 #[test]
 fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
-    let (replies, now) = (replies(), Instant::now());
+    let replies = replies();
+    let now = Instant::now();
     let mut context = Context::from_waker(Waker::noop());
     let half = vec![b'x'; 400 << 10];
     for _ in 0..10 {
-        let [first, late, next] = [0, 0, 0].map(|_| replies.expect(Expected::at(now), None));
+        let [first, late, next] = [0, 0, 0].map(|_| replies.expect(ExpectedReply::at(now), None));
         replies.deliver(next, &half, false, now);
         replies.deliver(next, &half, true, now);
         replies.fail(late, "gone");
@@ -74,25 +79,32 @@ fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
         replies.deliver(first, b"a", true, now);
         assert_eq!(told(&replies).len(), 1 + "-UNAVAILABLE gone\r\n".len() + 2 * half.len());
     }
-    let [_first, second, third] = [0, 0, 0].map(|_| replies.expect(Expected::at(now), None));
-    [second, second, third].iter().for_each(|number| replies.deliver(*number, &half, false, now));
+    let [_first, second, third] = [0, 0, 0].map(|_| replies.expect(ExpectedReply::at(now), None));
+    for number in [second, second, third].iter() {
+        replies.deliver(*number, &half, false, now);
+    }
     assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
 }
 
 #[test]
 fn partial_replies_are_charged_while_other_nodes_are_pending() {
-    let (replies, now) = (replies(), Instant::now());
+    let replies = replies();
+    let now = Instant::now();
     let list = |text: &str| format!("*1\r\n${}\r\n{text}\r\n", text.len());
-    let number =
-        replies.expect(Expected { rewrite: Some(Box::new(Rewrite::join(3, Join::List))), ..Expected::at(now) }, None);
+    let number = replies.expect(
+        ExpectedReply { rewrite: Some(Box::new(Rewrite::join(3, Join::List))), ..ExpectedReply::at(now) },
+        None,
+    );
     replies.deliver(number, list(&"x".repeat(300 << 10)).as_bytes(), true, now);
     assert!(replies.budget.used_bytes() >= 300 << 10, "{}", replies.budget.used_bytes());
     replies.deliver(number, list("a").as_bytes(), true, now);
     replies.deliver(number, list("b").as_bytes(), true, now);
     assert!(told(&replies).starts_with("*3\r\n$307200\r\nx"));
     assert_eq!(replies.budget.used_bytes(), 0);
-    let number =
-        replies.expect(Expected { rewrite: Some(Box::new(Rewrite::join(2, Join::List))), ..Expected::at(now) }, None);
+    let number = replies.expect(
+        ExpectedReply { rewrite: Some(Box::new(Rewrite::join(2, Join::List))), ..ExpectedReply::at(now) },
+        None,
+    );
     replies.deliver(number, list(&"x".repeat(2 << 20)).as_bytes(), true, now);
     let mut context = Context::from_waker(Waker::noop());
     assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));

@@ -20,13 +20,13 @@ fn replies_of_all_servers_become_one() {
 
 #[test]
 fn a_scan_goes_from_server_to_server() {
-    let next = |cursor: &str, place| {
+    let next = |cursor: &str, position| {
         let reply = format!("*2\r\n${}\r\n{cursor}\r\n*1\r\n$1\r\na\r\n", cursor.len());
-        let told = Rewrite::Scan { place, servers: 2 }.take(reply.as_bytes()).unwrap();
+        let told = Rewrite::Scan { position, servers: 2 }.take(reply.as_bytes()).unwrap();
         let (cursor, keys): (String, Vec<String>) =
             redis::from_redis_value(redis::parse_redis_value(&told).unwrap()).unwrap();
         assert_eq!(keys, ["a"]);
-        cursor_of(cursor.as_bytes()).unwrap()
+        parse_cursor(cursor.as_bytes()).unwrap()
     };
     assert_eq!(next("77", 0), (0, 77));
     assert_eq!(next("0", 0), (1, 0), "the next server begins");

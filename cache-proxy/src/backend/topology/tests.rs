@@ -7,7 +7,7 @@ fn a_cluster_says_who_has_which_slot() {
                   *3\r\n:100\r\n:100\r\n*3\r\n$1\r\na\r\n:7000\r\n$1\r\nx\r\n";
     let response = redis::parse_redis_value(reply).unwrap();
     let cluster = Cluster::read(&response, "10.0.0.1:6379", &[]).unwrap();
-    let address = |slot| cluster.place(slot).and_then(|place| cluster.nodes()[place].address.clone());
+    let address = |slot| cluster.position(slot).and_then(|index| cluster.nodes()[index].address.clone());
     assert_eq!(address(0).as_deref(), Some("a:7000"));
     assert_eq!(address(100).as_deref(), Some("a:7000"));
     assert_eq!(address(101), None, "nobody has it");

@@ -14,7 +14,7 @@ use crate::charge::Charge;
 use crate::limits::{BACKLOG_BYTES, READ_BYTES};
 use crate::stream::Stream;
 use basics::MemoryBudget;
-use resp::{ReplyScanner, Scanned};
+use resp::{ReplyScanner, ScanOutcome};
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
 const NO_MEMORY: &str = "the reply does not fit in the remaining memory (memory.budget); the command was executed";
-const CLOSED: Closed = Closed::Broken("closed the connection");
+const CLOSED: CloseReason = CloseReason::Broken("closed the connection");
 
 /// Where a reply goes.
 #[derive(Debug, Clone)]
@@ -149,7 +149,7 @@ pub(crate) trait ConnectionUser {
     }
 
     /// Takes a message. An error closes the connection.
-    fn on_message(&mut self, message: Message<'_>) -> Result<(), Closed>;
+    fn on_message(&mut self, message: Message<'_>) -> Result<(), CloseReason>;
 
     /// Takes the end of a reply; errors are always whole. `request` is empty unless [`ConnectionUser::KEEPS_REQUESTS`].
     fn on_reply(&mut self, in_flight: InFlight, request: &[u8], reply: Reply<'_>);
@@ -165,7 +165,7 @@ pub(crate) struct Reply<'r> {
 
 /// Why a connection is no longer usable.
 #[derive(Debug)]
-pub(crate) enum Closed {
+pub(crate) enum CloseReason {
     /// It was never established, so nothing was sent.
     NotConnected(BackendError),
     TimedOut,
@@ -173,13 +173,13 @@ pub(crate) enum Closed {
     Broken(&'static str),
 }
 
-impl Closed {
+impl CloseReason {
     /// Completes "the backend of the cache ...".
     pub(crate) fn event(&self) -> &'static str {
         match self {
-            Closed::NotConnected(_) => "is unavailable",
-            Closed::TimedOut => "did not respond in time",
-            Closed::Broken(event) => event,
+            CloseReason::NotConnected(_) => "is unavailable",
+            CloseReason::TimedOut => "did not respond in time",
+            CloseReason::Broken(event) => event,
         }
     }
 }
@@ -195,17 +195,17 @@ pub(crate) struct PendingRequest<'r> {
     pub(crate) is_begun: bool,
 }
 
-type Connecting = Pin<Box<dyn Future<Output = Result<(Stream, u64), BackendError>> + Send>>;
+type ConnectFuture = Pin<Box<dyn Future<Output = Result<(Stream, u64), BackendError>> + Send>>;
 
 enum State {
     /// Nothing has had to be sent yet.
     Idle,
-    Connecting(Connecting),
+    Connecting(ConnectFuture),
     /// With the [`Backend::failovers`] at which it was opened.
     Open(Stream, u64),
 }
 
-/// One connection. After [`Closed`], its user fails the requests in [`BackendConnection::pending`] and drops it.
+/// One connection. After [`CloseReason`], its user fails the requests in [`BackendConnection::pending`] and drops it.
 pub(crate) struct BackendConnection {
     backend: Arc<Backend>,
     pub(crate) node: Arc<Node>,
@@ -304,7 +304,7 @@ impl BackendConnection {
         &mut self,
         context: &mut Context<'_>,
         user: &mut U,
-    ) -> Poll<Result<(), Closed>> {
+    ) -> Poll<Result<(), CloseReason>> {
         ready!(self.poll_connected(context, user))?;
         let State::Open(stream, _) = &mut self.state else { return Poll::Pending };
         let written_before = self.written;
@@ -315,7 +315,8 @@ impl BackendConnection {
         let wants_replies = user.wants_replies();
         let read = if wants_replies { pin!(stream.read_buf(&mut self.input)).poll(context) } else { Poll::Pending };
         if has_drained {
-            (self.begin, self.silent_since) = (self.written, None);
+            self.begin = self.written;
+            self.silent_since = None;
             self.drop_finished_requests();
         }
         match read {
@@ -328,26 +329,34 @@ impl BackendConnection {
 
     /// Takes out the requests without a reply, in order.
     pub(crate) fn pending(&mut self) -> Vec<PendingRequest<'_>> {
-        let (mut begin, mut is_begun) = (self.begin, !self.scanner.is_between_replies());
-        let (output, written) = (&self.output, self.written);
+        let mut begin = self.begin;
+        let mut is_begun = !self.scanner.is_between_replies();
+        let output = &self.output;
+        let written = self.written;
         let pending = self.in_flight.drain(..).map(|in_flight| {
-            let (request, is_sent) = (&output[begin..begin + in_flight.bytes], in_flight.bytes == 0 || begin < written);
+            let request = &output[begin..begin + in_flight.bytes];
+            let is_sent = in_flight.bytes == 0 || begin < written;
             begin += in_flight.bytes;
             PendingRequest { in_flight, request, is_sent, is_begun: std::mem::take(&mut is_begun) }
         });
         pending.collect()
     }
 
-    fn poll_connected(&mut self, context: &mut Context<'_>, user: &impl ConnectionUser) -> Poll<Result<(), Closed>> {
+    fn poll_connected(
+        &mut self,
+        context: &mut Context<'_>,
+        user: &impl ConnectionUser,
+    ) -> Poll<Result<(), CloseReason>> {
         if matches!(self.state, State::Idle) && !self.output.is_empty() {
-            let (backend, node, settings) =
-                (Arc::clone(&self.backend), Arc::clone(&self.node), user.settings().clone());
+            let backend = Arc::clone(&self.backend);
+            let node = Arc::clone(&self.node);
+            let settings = user.settings().clone();
             self.state = State::Connecting(Box::pin(async move { backend.connect(&node, &settings).await }));
         }
         if let State::Connecting(connecting) = &mut self.state {
             let connected = ready!(connecting.as_mut().poll(context));
             self.state = State::Idle;
-            let (stream, failovers) = connected.map_err(Closed::NotConnected)?;
+            let (stream, failovers) = connected.map_err(CloseReason::NotConnected)?;
             self.state = State::Open(stream, failovers);
             if self.node.address.is_none() {
                 self.failover = Some(Box::pin(Arc::clone(&self.backend).wait_for_failover(failovers)));
@@ -364,7 +373,7 @@ impl BackendConnection {
     }
 
     /// Ready when the server has been silent for too long. The timer is reset only when it fires early, not for each request.
-    fn poll_timeout(&mut self, context: &mut Context<'_>, timeout: Option<Duration>) -> Poll<Closed> {
+    fn poll_timeout(&mut self, context: &mut Context<'_>, timeout: Option<Duration>) -> Poll<CloseReason> {
         let Some(timeout) = timeout.filter(|_| self.is_reply_due()) else {
             self.silent_since = None;
             return Poll::Pending;
@@ -376,18 +385,20 @@ impl BackendConnection {
         loop {
             ready!(self.timer.as_mut().poll(context));
             if Instant::now() >= deadline {
-                return Poll::Ready(Closed::TimedOut);
+                return Poll::Ready(CloseReason::TimedOut);
             }
             self.timer.as_mut().reset(deadline);
         }
     }
 
     /// Passes on what was read.
-    fn dispatch_replies(&mut self, user: &mut impl ConnectionUser) -> Result<(), Closed> {
-        let (mut input, now, waiting) = (std::mem::take(&mut self.input), Instant::now(), self.in_flight.len());
+    fn dispatch_replies(&mut self, user: &mut impl ConnectionUser) -> Result<(), CloseReason> {
+        let mut input = std::mem::take(&mut self.input);
+        let now = Instant::now();
+        let waiting = self.in_flight.len();
         let mut rest = input.as_slice();
         while !rest.is_empty() {
-            let scanned = self.scanner.scan(rest).map_err(|_| Closed::Broken("sent an invalid reply"))?;
+            let scanned = self.scanner.scan(rest).map_err(|_| CloseReason::Broken("sent an invalid reply"))?;
             let (piece, behind) = rest.split_at(scanned.length);
             rest = behind;
             if scanned.mark == b'>' || user.is_subscribed() {
@@ -408,8 +419,8 @@ impl BackendConnection {
         &mut self,
         user: &mut impl ConnectionUser,
         piece: &[u8],
-        scanned: Scanned,
-    ) -> Result<(), Closed> {
+        scanned: ScanOutcome,
+    ) -> Result<(), CloseReason> {
         if user.streams_messages() && self.partial.is_empty() {
             return user.on_message(Message::Piece { bytes: piece, is_last: scanned.is_complete });
         }
@@ -425,10 +436,10 @@ impl BackendConnection {
         &mut self,
         user: &mut impl ConnectionUser,
         piece: &[u8],
-        scanned: Scanned,
+        scanned: ScanOutcome,
         received: Instant,
-    ) -> Result<(), Closed> {
-        let first = self.in_flight.front().ok_or(Closed::Broken("sent a reply without a request"))?;
+    ) -> Result<(), CloseReason> {
+        let first = self.in_flight.front().ok_or(CloseReason::Broken("sent a reply without a request"))?;
         let is_error = scanned.mark == b'-';
         if !scanned.is_complete {
             if first.needs_whole_reply || is_error {
@@ -473,7 +484,7 @@ impl BackendConnection {
 }
 
 /// Writes as much as the stream takes, from `written` on, and flushes when all is written.
-fn write(stream: &mut Stream, bytes: &[u8], written: &mut usize, context: &mut Context<'_>) -> Result<(), Closed> {
+fn write(stream: &mut Stream, bytes: &[u8], written: &mut usize, context: &mut Context<'_>) -> Result<(), CloseReason> {
     while *written < bytes.len() {
         match Pin::new(&mut *stream).poll_write(context, &bytes[*written..]) {
             Poll::Ready(Ok(count @ 1..)) => *written += count,

@@ -5,11 +5,11 @@
 //! Start at [`MultiplexedConnection::run`].
 
 use super::connection::PendingRequest;
-use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
+use super::{BackendConnection, Class, CloseReason, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
 use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
 use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
 use parking_lot::Mutex;
-use resp::{Command, Group, Parsed, Parser, Trust};
+use resp::{Command, Group, ParseOutcome, Parser, Trust};
 use std::collections::{HashSet, VecDeque};
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -54,7 +54,8 @@ impl MultiplexedConnection {
         let mut inbox = self.inbox.lock();
         inbox.bytes.extend_from_slice(request);
         inbox.in_flight.push_back(in_flight);
-        let (waker, is_congested) = (inbox.waker.take(), inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES);
+        let waker = inbox.waker.take();
+        let is_congested = inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES;
         drop(inbox);
         if let Some(waker) = waker {
             waker.wake();
@@ -106,12 +107,12 @@ struct Task<'t> {
 }
 
 impl Task<'_> {
-    fn poll(&mut self, connection: &mut BackendConnection, context: &mut Context<'_>) -> Poll<Closed> {
+    fn poll(&mut self, connection: &mut BackendConnection, context: &mut Context<'_>) -> Poll<CloseReason> {
         loop {
             if !connection.is_outdated() && !self.is_demoted {
                 self.handle.empty_inbox_into(connection, context);
             } else if connection.is_idle() {
-                return Poll::Ready(Closed::Broken("switched to a new primary"));
+                return Poll::Ready(CloseReason::Broken("switched to a new primary"));
             }
             if let Err(closed) = std::task::ready!(connection.poll(context, self)) {
                 return Poll::Ready(closed);
@@ -120,26 +121,32 @@ impl Task<'_> {
     }
 
     /// Fails the requests of a closed connection. Reads move to the `next` one, once, while the retry budget lasts.
-    fn recover(&self, closed: &Closed, pending: Vec<PendingRequest<'_>>, next: &mut BackendConnection) {
+    fn recover(&self, closed: &CloseReason, pending: Vec<PendingRequest<'_>>, next: &mut BackendConnection) {
         let backend = &*self.multiplexer.backend;
-        if let Closed::NotConnected(error) = closed {
+        if let CloseReason::NotConnected(error) = closed {
             let text = not_carried_out(error);
-            return pending.iter().for_each(|request| request.in_flight.fail(backend, &text));
+            for request in pending.iter() {
+                request.in_flight.fail(backend, &text);
+            }
+            return;
         }
         // A healthy server may hold back writes and scripts, and may be flooded by clients that have left.
-        if matches!(closed, Closed::TimedOut) && matches!(self.handle.class, Class::FirstRead | Class::Read) {
+        if matches!(closed, CloseReason::TimedOut) && matches!(self.handle.class, Class::FirstRead | Class::Read) {
             self.handle.node.note_timeout();
         }
-        if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
+        if let Some(near) = backend.near.as_ref()
+            && self.handle.settings.is_tracking
+        {
             near.note_lost(Instant::now());
         }
-        backend.doubt_topology();
+        backend.mark_topology_stale();
         let event = closed.event();
         let sent = outcome_unknown(event);
         let unsent =
             format!("the cache backend {event} before the command was sent to it; the command was not executed");
         // A read must not be repeated after a later write of its client, so the requests are visited from the last.
-        let (mut failed_clients, mut retried) = (HashSet::new(), Vec::new());
+        let mut failed_clients = HashSet::new();
+        let mut retried = Vec::new();
         for PendingRequest { in_flight, request, is_sent, is_begun } in pending.into_iter().rev() {
             let client = match &in_flight.recipient {
                 Recipient::Client(replies, _) => Some(Arc::as_ptr(replies)),
@@ -153,12 +160,15 @@ impl Task<'_> {
                 in_flight.fail(backend, if is_sent { &sent } else { &unsent });
             }
         }
-        retried.into_iter().rev().for_each(|(in_flight, request)| next.push(in_flight, request));
+        for (in_flight, request) in retried.into_iter().rev() {
+            next.push(in_flight, request);
+        }
     }
 
     /// Follows a redirect of the cluster. Returns `false` if the error is none.
     fn redirect(&self, in_flight: &InFlight, request: &[u8], error: &[u8]) -> bool {
-        let (backend, handle) = (&self.multiplexer.backend, self.handle);
+        let backend = &self.multiplexer.backend;
+        let handle = self.handle;
         let Some(redirect) = backend.redirect(&handle.node, &error[1..], || !may_forge_errors(request)) else {
             return false;
         };
@@ -188,7 +198,7 @@ impl ConnectionUser for Task<'_> {
         self.multiplexer.backend.timeout
     }
 
-    fn on_message(&mut self, message: Message<'_>) -> Result<(), Closed> {
+    fn on_message(&mut self, message: Message<'_>) -> Result<(), CloseReason> {
         match (&self.multiplexer.backend.near, message) {
             (Some(near), Message::Whole(message)) => near.hear(message),
             // The keys that it named are not known.
@@ -227,6 +237,6 @@ impl ConnectionUser for Task<'_> {
 /// Tells whether the client can choose the text of an error reply to this request, as it can with scripts and modules.
 fn may_forge_errors(request: &[u8]) -> bool {
     let mut parser = Parser::default();
-    let Ok(Parsed::Complete { .. }) = parser.parse(request, Trust::Known) else { return true };
+    let Ok(ParseOutcome::Complete { .. }) = parser.parse(request, Trust::Known) else { return true };
     Command::find(parser.request(request).arg(0)).is_none_or(|command| command.group() == Group::Scripts)
 }

@@ -2,11 +2,12 @@ use super::*;
 
 #[test]
 fn an_entry_is_read_as_it_was_written_and_not_when_it_was_cut() {
-    let (shop, own): (TenantName, _) = ("shop".parse().unwrap(), TenantName::self_tenant());
+    let shop: TenantName = "shop".parse().unwrap();
+    let self_tenant = TenantName::self_tenant();
     let mut body = Vec::new();
     append(&mut body, &shop, b"first");
-    append(&mut body, &own, b"second");
-    assert_eq!(decode(&body).unwrap(), [(shop, b"first".into()), (own, b"second".into())]);
+    append(&mut body, &self_tenant, b"second");
+    assert_eq!(decode(&body).unwrap(), [(shop, b"first".into()), (self_tenant, b"second".into())]);
     let boundaries = (1..body.len()).filter(|length| decode(&body[..*length]).is_some()).count();
     assert_eq!(boundaries, 2, "nothing, and the first part alone");
     assert_eq!((later_version(&body), later_version(&[9])), (None, Some(9)));

@@ -13,21 +13,27 @@ pub(super) fn respond(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<()
         (b"info", _) => {
             let named = named();
             reply.array(named.len());
-            named.into_iter().for_each(|command| match command {
-                Some(command) => describe(command, reply),
-                None => reply.null_array(),
-            });
+            for command in named {
+                match command {
+                    Some(command) => describe(command, reply),
+                    None => reply.null_array(),
+                }
+            }
         }
         (b"list", _) => {
             let names = list(request)?;
             reply.array(names.len());
-            names.iter().for_each(|name| reply.bulk(name.as_bytes()));
+            for name in names.iter() {
+                reply.bulk(name.as_bytes());
+            }
         }
         (b"docs", count) => {
             let wanted: Vec<Command> =
                 if count == 2 { Command::ALL.to_vec() } else { named().into_iter().flatten().collect() };
             reply.map(wanted.len());
-            wanted.into_iter().for_each(|command| document(command, reply));
+            for command in wanted {
+                document(command, reply);
+            }
         }
         (b"getkeys" | b"getkeysandflags", 3..) => keys(request, reply)?,
         (word, _) => {
@@ -66,22 +72,29 @@ fn categories(command: Command) -> impl Iterator<Item = &'static str> {
 
 fn describe_all(reply: &mut Reply<'_>) {
     reply.array(Command::ALL.len());
-    Command::ALL.iter().for_each(|command| describe(*command, reply));
+    for command in Command::ALL.iter() {
+        describe(*command, reply);
+    }
 }
 
 /// Name, arity, flags, first and last key, step; then categories, tips, key specifications and subcommands.
 fn describe(command: Command, reply: &mut Reply<'_>) {
-    let (flags, keys) = (command.flags(), command.key_places());
+    let flags = command.flags();
+    let keys = command.key_locations();
     reply.array(10);
     reply.bulk(command.name().as_bytes());
     reply.integer(i64::from(command.arity()));
     reply.set(flags.names().count());
-    flags.names().for_each(|name| reply.simple(name));
+    for name in flags.names() {
+        reply.simple(name);
+    }
     reply.count(keys.first);
     reply.integer(i64::from(keys.last));
     reply.count(keys.step);
     reply.set(categories(command).count());
-    categories(command).for_each(|name| reply.simple(name));
+    for name in categories(command) {
+        reply.simple(name);
+    }
     reply.array(0);
     reply.array(0);
     reply.array(0);
@@ -115,28 +128,32 @@ fn category(group: Group) -> &'static str {
 }
 
 fn keys(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
-    let inner = OwnedRequest::of(request.from(2));
+    let inner = OwnedRequest::from_arguments(request.from(2));
     let inner = inner.borrow();
     let command = Command::find(inner.arg(0)).ok_or("ERR Invalid command specified")?;
     if !command.takes(inner.len()) {
         return Err("ERR Invalid number of arguments specified for command".to_owned());
     }
-    let places = command.keys(&inner);
-    if places.is_empty() && !(command.group() == Group::Scripts && command.flags().has_movable_keys()) {
+    let positions = command.keys(&inner);
+    if positions.is_empty() && !(command.group() == Group::Scripts && command.flags().has_movable_keys()) {
         return Err("ERR The command has no key arguments".to_owned());
     }
-    reply.array(places.len());
+    reply.array(positions.len());
     if request.arg(1).eq_ignore_ascii_case(b"getkeys") {
-        places.into_iter().for_each(|place| reply.bulk(inner.arg(place)));
+        for index in positions {
+            reply.bulk(inner.arg(index));
+        }
         return Ok(());
     }
     let (first, others) = key_flags(command, &inner);
-    for (index, place) in places.into_iter().enumerate() {
+    for (index, position) in positions.into_iter().enumerate() {
         let flags = if index == 0 { first } else { others }.split(' ');
         reply.array(2);
-        reply.bulk(inner.arg(place));
+        reply.bulk(inner.arg(position));
         reply.set(flags.clone().count());
-        flags.for_each(|flag| reply.simple(flag));
+        for flag in flags {
+            reply.simple(flag);
+        }
     }
     Ok(())
 }

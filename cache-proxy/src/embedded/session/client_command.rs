@@ -36,12 +36,12 @@ enum TrackingMode {
 
 /// A client's tracking mode, and what `CLIENT CACHING` set for the next command.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Caching {
+pub(super) struct CachingMode {
     wish: TrackingMode,
     next: Option<bool>,
 }
 
-impl Caching {
+impl CachingMode {
     /// Tells whether this command's keys are tracked. `CLIENT CACHING` applies to one command, or to a whole
     /// transaction.
     pub(super) fn next_is_tracked(self) -> bool {
@@ -118,7 +118,7 @@ impl Session {
                 Ok(())
             }
             (b"getredir", 2) => {
-                let redirect = turn.engine.tracking_of(self.client.id).map(|settings| settings.redirect);
+                let redirect = turn.engine.tracking(self.client.id).map(|settings| settings.redirect);
                 reply.integer(redirect.map_or(-1, |redirect| redirect.map_or(0, |(client, _)| number(client))));
                 Ok(())
             }
@@ -152,7 +152,7 @@ impl Session {
     }
 
     fn list(&self, cache: &Cache, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
-        let clients = cache.clients.of_tenant(&self.tenant);
+        let clients = cache.clients.for_tenant(&self.tenant);
         let is_wanted: Box<dyn Fn(&Client) -> bool> = match request.get(2).map(<[u8]>::to_ascii_lowercase).as_deref() {
             None => Box::new(|_| true),
             Some(b"id") if request.len() > 3 => {
@@ -176,7 +176,7 @@ impl Session {
 
     /// `CLIENT KILL address`, or with filters that all have to fit.
     fn kill(&self, cache: &Cache, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
-        let mut victims: Vec<Arc<Client>> = cache.clients.of_tenant(&self.tenant);
+        let mut victims: Vec<Arc<Client>> = cache.clients.for_tenant(&self.tenant);
         if request.len() == 3 {
             let address = String::from_utf8_lossy(request.arg(2)).into_owned();
             let victim = victims.iter().find(|client| client.peer.to_string() == address);
@@ -188,9 +188,9 @@ impl Session {
             return Err("ERR syntax error".to_owned());
         }
         let mut spares_me = true;
-        for place in (2..request.len()).step_by(2) {
-            let value = String::from_utf8_lossy(request.arg(place + 1)).to_ascii_lowercase();
-            match request.arg(place).to_ascii_lowercase().as_slice() {
+        for index in (2..request.len()).step_by(2) {
+            let value = String::from_utf8_lossy(request.arg(index + 1)).to_ascii_lowercase();
+            match request.arg(index).to_ascii_lowercase().as_slice() {
                 b"id" => {
                     let id = value.parse::<ClientId>().ok().filter(|id| *id > 0);
                     let id = id.ok_or("ERR client-id should be greater than 0")?;
@@ -211,7 +211,9 @@ impl Session {
             }
         }
         victims.retain(|client| !spares_me || client.id != self.client.id);
-        victims.iter().for_each(|client| client.mailbox.close());
+        for client in victims.iter() {
+            client.mailbox.close();
+        }
         reply.count(victims.len());
         Ok(())
     }
@@ -240,20 +242,22 @@ impl Session {
         if !is_on && !request.arg(2).eq_ignore_ascii_case(b"off") {
             return Err("ERR syntax error".to_owned());
         }
-        let (mut settings, mut wish, mut place) = (TrackingSettings::default(), TrackingMode::All, 3);
-        while let Some(word) = request.get(place) {
-            let value = request.get(place + 1);
+        let mut settings = TrackingSettings::default();
+        let mut wish = TrackingMode::All;
+        let mut index = 3;
+        while let Some(word) = request.get(index) {
+            let value = request.get(index + 1);
             match (word.to_ascii_lowercase().as_slice(), value) {
                 (b"redirect", Some(id)) => {
                     let id = parse_unsigned(id).ok_or("ERR value is not an integer or out of range")?;
                     let other = cache.clients.get(id).filter(|other| other.is_of(&self.tenant));
                     let other = other.ok_or("ERR The client ID you want redirect to does not exist")?;
                     settings.redirect = Some((id, other.info().protocol));
-                    place += 1;
+                    index += 1;
                 }
                 (b"prefix", Some(prefix)) => {
                     settings.prefixes.push(prefix.to_vec());
-                    place += 1;
+                    index += 1;
                 }
                 (b"bcast", _) => settings.is_broadcast = true,
                 (b"noloop", _) => settings.is_without_own = true,
@@ -264,7 +268,7 @@ impl Session {
                 }
                 _ => return Err("ERR syntax error".to_owned()),
             }
-            place += 1;
+            index += 1;
         }
         if !settings.is_broadcast && !settings.prefixes.is_empty() {
             return Err("ERR PREFIX option requires BCAST mode to be enabled".to_owned());
@@ -273,12 +277,12 @@ impl Session {
             return Err("ERR OPTIN and OPTOUT are not compatible with BCAST".to_owned());
         }
         if is_on {
-            add_prefixes(&mut settings, turn.engine.tracking_of(self.client.id))?;
+            add_prefixes(&mut settings, turn.engine.tracking(self.client.id))?;
             turn.engine.begin_tracking(&self.caller, settings);
-            self.caching = Caching { wish, next: None };
+            self.caching = CachingMode { wish, next: None };
         } else {
             turn.engine.end_tracking(self.client.id);
-            self.caching = Caching::default();
+            self.caching = CachingMode::default();
         }
         reply.ok();
         Ok(())
@@ -329,13 +333,13 @@ impl Session {
         let client = client.filter(|client| client.is_of(&self.tenant));
         let mut bytes = Vec::new();
         let is_waiting = client.as_ref().is_some_and(|client| {
-            let mut waiter_reply = Reply::new(&mut bytes, protocol_of(client));
+            let mut waiter_reply = Reply::new(&mut bytes, client_protocol(client));
             turn.engine.stop_waiting(client.id, &mut waiter_reply)
         });
-        if let (true, Some(client)) = (is_waiting, client) {
+        if is_waiting && let Some(client) = client {
             if is_error {
                 bytes.clear();
-                Reply::new(&mut bytes, protocol_of(&client)).error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+                Reply::new(&mut bytes, client_protocol(&client)).error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
             }
             let message = PushMessage { to: client.id, bytes: bytes.into(), is_reply: true };
             cache.clients.deliver(std::iter::once(message), &self.tenant.budget);
@@ -345,7 +349,7 @@ impl Session {
     }
 
     fn tell_tracking(&self, turn: &Turn<'_>, reply: &mut Reply<'_>) {
-        let settings = turn.engine.tracking_of(self.client.id);
+        let settings = turn.engine.tracking(self.client.id);
         let mut flags = vec![if settings.is_some() { "on" } else { "off" }];
         if let Some(settings) = settings {
             let more = [
@@ -362,7 +366,9 @@ impl Session {
         reply.map(3);
         reply.bulk(b"flags");
         reply.set(flags.len());
-        flags.iter().for_each(|flag| reply.bulk(flag.as_bytes()));
+        for flag in flags.iter() {
+            reply.bulk(flag.as_bytes());
+        }
         reply.bulk(b"redirect");
         let redirect = settings.map(|settings| settings.redirect);
         reply.integer(redirect.map_or(-1, |redirect| redirect.map_or(0, |(client, _)| number(client))));
@@ -371,7 +377,9 @@ impl Session {
         let is_everything = prefixes.is_empty() && settings.is_some_and(|settings| settings.is_broadcast);
         let prefixes = if is_everything { &[Vec::new()][..] } else { prefixes };
         reply.array(prefixes.len());
-        prefixes.iter().for_each(|prefix| reply.bulk(prefix));
+        for prefix in prefixes.iter() {
+            reply.bulk(prefix);
+        }
     }
 }
 
@@ -396,7 +404,8 @@ fn add_prefixes(settings: &mut TrackingSettings, before: Option<&TrackingSetting
         sorted.windows(2).find(|pair| matches!(pair, [short, long] if long.0.starts_with(&short.0)))
     {
         let (first, second) = if short.1 < long.1 { (short, long) } else { (long, short) };
-        let (first, second) = (String::from_utf8_lossy(&first.0), String::from_utf8_lossy(&second.0));
+        let first = String::from_utf8_lossy(&first.0);
+        let second = String::from_utf8_lossy(&second.0);
         return Err(format!(
             "ERR Prefix '{first}' overlaps with '{second}'. Prefixes for a single client must not overlap."
         ));
@@ -411,6 +420,6 @@ fn number(id: ClientId) -> i64 {
     i64::try_from(id).unwrap_or(i64::MAX)
 }
 
-fn protocol_of(client: &Client) -> Protocol {
+fn client_protocol(client: &Client) -> Protocol {
     client.info().protocol
 }

@@ -79,5 +79,7 @@ pub(super) fn write_help(command: Command, words: &str, reply: &mut Reply<'_>) {
         "{} <subcommand> [<arg> ...]. The embedded cache supports:",
         command.name().to_ascii_uppercase()
     ));
-    words.split(' ').for_each(|word| reply.simple(word));
+    for word in words.split(' ') {
+        reply.simple(word);
+    }
 }

@@ -8,9 +8,9 @@ use cache_scripts::REDIS_VERSION;
 
 /// The requested sections; without any, all except `Commandstats`.
 pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bool, wanted: &[Vec<u8>]) -> String {
-    let own = Counters::of(&turn.engine, turn.tally);
-    let counters = if is_admin { cache.tenants.counters_beside(turn.tenant(), own) } else { own };
-    let clients = if is_admin { cache.clients.count() } else { cache.clients.of_tenant(turn.tenant()).len() };
+    let local_counters = Counters::from_engine(&turn.engine, turn.tally);
+    let counters = if is_admin { cache.tenants.counters_beside(turn.tenant(), local_counters) } else { local_counters };
+    let clients = if is_admin { cache.clients.count() } else { cache.clients.for_tenant(turn.tenant()).len() };
     let has = |name: &str| wanted.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
     let is_default = wanted.is_empty() || has("default");
     let is_wanted = |name| has(name) || has("all") || has("everything") || (is_default && name != "Commandstats");
@@ -55,7 +55,7 @@ fn server(cache: &Cache) -> Vec<String> {
 fn about_clients(cache: &Cache, counters: &Counters, count: usize) -> Vec<String> {
     vec![
         format!("connected_clients:{count}"),
-        format!("maxclients:{}", cache.places.total_max()),
+        format!("maxclients:{}", cache.slots.total_max()),
         format!("blocked_clients:{}", counters.waiting),
         format!("tracking_clients:{}", counters.tracking.0),
     ]

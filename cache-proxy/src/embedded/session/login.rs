@@ -160,7 +160,8 @@ impl Session {
         }
         // Its subscriptions and watches belong to its previous tenant.
         self.tenant.forget(self.client.id);
-        (self.subscriptions, self.watched) = (0, 0);
+        self.subscriptions = 0;
+        self.watched = 0;
         self.tenant = cache.tenants.get(name);
         self.client.info().subscriptions = 0;
     }
@@ -169,7 +170,8 @@ impl Session {
     async fn reset(&mut self, cache: &Cache) {
         self.transaction = None;
         self.tenant.forget(self.client.id);
-        (self.subscriptions, self.watched) = (0, 0);
+        self.subscriptions = 0;
+        self.watched = 0;
         self.caching = Default::default();
         self.mute = Default::default();
         self.set_protocol(Protocol::Two).await;
@@ -218,15 +220,16 @@ impl Session {
             }
             Some(_) => return Err("NOPROTO unsupported protocol version".to_owned()),
         };
-        let (mut place, mut name) = (2, None);
-        while let Some(word) = request.get(place) {
-            let left = request.len() - place - 1;
+        let mut index = 2;
+        let mut name = None;
+        while let Some(word) = request.get(index) {
+            let left = request.len() - index - 1;
             if word.eq_ignore_ascii_case(b"auth") && left >= 2 {
-                self.take_password(cache, request.arg(place + 1), request.arg(place + 2)).await?;
-                place += 3;
+                self.take_password(cache, request.arg(index + 1), request.arg(index + 2)).await?;
+                index += 3;
             } else if word.eq_ignore_ascii_case(b"setname") && left >= 1 {
-                name = Some(client_name(request.arg(place + 1))?);
-                place += 2;
+                name = Some(client_name(request.arg(index + 1))?);
+                index += 2;
             } else {
                 return Err(format!("ERR Syntax error in HELLO option '{}'", String::from_utf8_lossy(word)));
             }
@@ -244,13 +247,21 @@ impl Session {
     fn introduce(&self, reply: &mut Reply<'_>) {
         reply.map(7);
         let words = [("server", "redis"), ("version", cache_scripts::REDIS_VERSION)];
-        words.iter().for_each(|(name, word)| [name, word].iter().for_each(|text| reply.bulk(text.as_bytes())));
+        for (name, word) in words.iter() {
+            for text in [name, word].iter() {
+                reply.bulk(text.as_bytes());
+            }
+        }
         reply.bulk(b"proto");
         reply.integer(if reply.protocol() == Protocol::Three { 3 } else { 2 });
         reply.bulk(b"id");
         reply.integer(i64::try_from(self.client.id).unwrap_or(i64::MAX));
         let words = [("mode", "standalone"), ("role", "master")];
-        words.iter().for_each(|(name, word)| [name, word].iter().for_each(|text| reply.bulk(text.as_bytes())));
+        for (name, word) in words.iter() {
+            for text in [name, word].iter() {
+                reply.bulk(text.as_bytes());
+            }
+        }
         reply.bulk(b"modules");
         reply.array(0);
     }

@@ -24,11 +24,14 @@ impl Session {
         request: &Request<'_>,
         out: &mut Output,
     ) -> Next {
-        let (tenant, pace, caller) = (turn.tenant(), turn.pace, self.caller);
+        let tenant = turn.tenant();
+        let pace = turn.pace;
+        let caller = self.caller;
         let handled = if command == Command::Script {
             tenant.scripts.manage(request, pace, &mut out.reply(caller.protocol))
         } else {
-            let (replies, tally) = (Output::new(&tenant.budget), turn.tally);
+            let replies = Output::new(&tenant.budget);
+            let tally = turn.tally;
             let mut host = ScriptHost { session: self, cache, turn, caller, tally, replies, effort: SCRIPT_EFFORT };
             tenant.scripts.evaluate(command, request, caller.protocol, pace, &mut host, &mut out.bytes)
         };

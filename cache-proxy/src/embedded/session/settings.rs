@@ -54,9 +54,9 @@ pub(super) fn respond(
             Ok(())
         }
         (b"set", 4..) if request.len().is_multiple_of(2) => {
-            for place in (2..request.len()).step_by(2) {
-                let name = String::from_utf8_lossy(request.arg(place)).to_lowercase();
-                set(cache, turn, database, &name, &String::from_utf8_lossy(request.arg(place + 1)))?;
+            for index in (2..request.len()).step_by(2) {
+                let name = String::from_utf8_lossy(request.arg(index)).to_lowercase();
+                set(cache, turn, database, &name, &String::from_utf8_lossy(request.arg(index + 1)))?;
             }
             reply.ok();
             Ok(())
@@ -78,7 +78,7 @@ fn values(cache: &Cache, turn: &Turn<'_>, database: usize) -> Vec<(&'static str,
     let memory = &cache.tenants.shared().settings.memory;
     let policy = super::info::policy(turn, database);
     let mut all: Vec<(&str, String)> = FIXED.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-    all.push(("maxclients", cache.places.total_max().to_string()));
+    all.push(("maxclients", cache.slots.total_max().to_string()));
     all.push(("maxmemory", memory.bytes_max().to_string()));
     all.push(("maxmemory-policy", policy.to_owned()));
     all.push(("notify-keyspace-events", turn.engine.notices().to_owned()));

@@ -47,7 +47,8 @@ fn spoils_estimates(command: Command) -> bool {
 impl Session {
     /// How many steps its commands are going to take, by what is there before the first.
     pub(super) fn effort_of_transaction(&self, turn: &Turn<'_>, transaction: &Transaction) -> usize {
-        let (mut effort, mut written) = (transaction.bytes / 512, 0);
+        let mut effort = transaction.bytes / 512;
+        let mut written = 0;
         for (command, request) in &transaction.queue {
             // A script could not start again on another thread, since the commands before it have run.
             if effort > LONG_EFFORT || spoils_estimates(*command) || is_for_scripts(*command) {
@@ -133,7 +134,8 @@ impl Session {
 
     /// Forgets the transaction without the engine. Its watches end at the next turn.
     pub(super) fn abandon_transaction(&mut self) {
-        (self.transaction, self.has_stale_watches) = (None, true);
+        self.transaction = None;
+        self.has_stale_watches = true;
         self.client.info().is_in_transaction = false;
     }
 
@@ -171,7 +173,8 @@ impl Session {
         let begun = reply.position();
         reply.array(transaction.queue.len());
         self.caller = Caller { may_wait: false, ..self.caller };
-        let (mut next, mut refusal) = (Next::GoOn, None);
+        let mut next = Next::GoOn;
+        let mut refusal = None;
         for (command, request) in &transaction.queue {
             if command.flags().reads() && self.client.has_left() {
                 refusal = refusal.or(Some(CLIENT_LEFT));

@@ -117,12 +117,12 @@ impl<'de> Visitor<'de> for PutValueVisitor {
 
 /// A list with no more elements than a batch may have.
 fn bounded<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Vec<T>, D::Error> {
-    from.deserialize_seq(Bounded(PhantomData))
+    from.deserialize_seq(BoundedVisitor(PhantomData))
 }
 
-struct Bounded<T>(PhantomData<T>);
+struct BoundedVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for Bounded<T> {
+impl<'de, T: Deserialize<'de>> Visitor<'de> for BoundedVisitor<T> {
     type Value = Vec<T>;
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -33,7 +33,9 @@ async fn the_response_is_reserved_before_it_is_written_and_until_it_is_dropped()
     let budget = MemoryBudget::new(64 * 1024);
     let writer = || BatchWriter::new(["a", "b", "c"].map(str::to_owned).into(), &budget).unwrap();
     let mut short = writer();
-    [Some(b"1".as_slice()), Some(b"\xff"), None].into_iter().for_each(|value| short.add(value).unwrap());
+    for value in [Some(b"1".as_slice()), Some(b"\xff"), None] {
+        short.add(value).unwrap();
+    }
     let text = short.finish().unwrap().into_body().collect().await.unwrap().to_bytes();
     assert_eq!(text, br#"{"values":{"a":"1","b":{"base64":"/w=="},"c":null}}"#.as_slice());
     assert!(budget.used_bytes() > 0);

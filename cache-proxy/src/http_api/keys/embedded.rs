@@ -8,7 +8,7 @@ use super::{
     Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis,
 };
 use crate::cache::Cache;
-use crate::durable::{Syncing, is_durable};
+use crate::durable::{SyncingEntry, is_durable};
 use crate::embedded::output::Output;
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, reserve};
@@ -45,13 +45,13 @@ struct Footprint {
 
 impl Footprint {
     /// Returns `None` if the step is long whatever its keys hold.
-    fn of<'k>(keys: impl Iterator<Item = &'k [u8]> + Clone, written_bytes: usize) -> Option<Footprint> {
-        let request = || OwnedRequest::of(std::iter::once(b"mget".as_slice()).chain(keys));
+    fn new<'k>(keys: impl Iterator<Item = &'k [u8]> + Clone, written_bytes: usize) -> Option<Footprint> {
+        let request = || OwnedRequest::from_arguments(std::iter::once(b"mget".as_slice()).chain(keys));
         (written_bytes <= LONG_REQUEST_BYTES).then(|| Footprint { keys: request(), written_bytes })
     }
 
-    fn of_key(key: &[u8], written_bytes: usize) -> Option<Footprint> {
-        Footprint::of(std::iter::once(key), written_bytes)
+    fn from_key(key: &[u8], written_bytes: usize) -> Option<Footprint> {
+        Footprint::new(std::iter::once(key), written_bytes)
     }
 
     fn is_short(&self, turn: &Turn<'_>) -> bool {
@@ -98,7 +98,7 @@ impl<'c> EmbeddedKeys<'c> {
 
 impl Keys for EmbeddedKeys<'_> {
     fn read(&self, key: Vec<u8>, lease: Option<Lease>) -> KeysFuture<'_, Lookup> {
-        self.step(Footprint::of_key(&key, 0), move |turn| {
+        self.step(Footprint::from_key(&key, 0), move |turn| {
             if let Some(value) = run(turn, Command::Get, &[&key])?.text() {
                 return Ok(Lookup::Found(StoredValue::new(value, run(turn, Command::Pttl, &[&key])?.number())));
             }
@@ -110,7 +110,7 @@ impl Keys for EmbeddedKeys<'_> {
 
     fn put(&self, entry: Entry, precondition: Precondition, lease: Option<u64>) -> KeysFuture<'_, String> {
         let budget = self.context.cache.process_budget.clone();
-        self.step(Footprint::of_key(&entry.key, entry.value.len()), move |turn| {
+        self.step(Footprint::from_key(&entry.key, entry.value.len()), move |turn| {
             check(turn, &entry.key, &precondition)?;
             if lease.is_some_and(|token| !turn.engine.has_lease(&CALLER, &entry.key, token)) {
                 return Err(ApiError::NoLease);
@@ -123,17 +123,19 @@ impl Keys for EmbeddedKeys<'_> {
     }
 
     fn delete(&self, key: Vec<u8>, precondition: Precondition) -> KeysFuture<'_, ()> {
-        self.step(Footprint::of_key(&key, 0), move |turn| {
+        self.step(Footprint::from_key(&key, 0), move |turn| {
             check(turn, &key, &precondition)?;
             run(turn, Command::Del, &[&key]).map(drop)
         })
     }
 
     fn add(&self, key: Vec<u8>, amount: i64, ttl: Option<Duration>) -> KeysFuture<'_, i64> {
-        self.step(Footprint::of_key(&key, 0), move |turn| {
+        self.step(Footprint::from_key(&key, 0), move |turn| {
             let is_new = run(turn, Command::Exists, &[&key])?.number() == 0;
             let sum = run(turn, Command::Incrby, &[&key, amount.to_string().as_bytes()])?.number();
-            if let Some(ttl) = ttl.filter(|_| is_new) {
+            if let Some(ttl) = ttl
+                && is_new
+            {
                 run(turn, Command::Pexpire, &[&key, millis(ttl).as_bytes()])?;
             }
             Ok(sum)
@@ -142,15 +144,19 @@ impl Keys for EmbeddedKeys<'_> {
 
     fn batch(&self, batch: Batch, mut writer: BatchWriter) -> KeysFuture<'_, BatchWriter> {
         let has_few_keys = batch.keys().count() <= SHORT_BATCH_KEYS_MAX;
-        let footprint = has_few_keys.then(|| Footprint::of(batch.keys(), batch.bytes)).flatten();
+        let footprint = has_few_keys.then(|| Footprint::new(batch.keys(), batch.bytes)).flatten();
         self.step(footprint, move |turn| {
             // Moves the whole batch here, with its reservation.
             let batch = batch;
             if batch.gets.iter().map(|key| turn.engine.text_bytes(0, key)).sum::<usize>() > BATCH_RESPONSE_BYTES_MAX {
                 return Err(ApiError::LongBatch);
             }
-            batch.puts.iter().try_for_each(|entry| set(turn, entry))?;
-            batch.deletes.iter().try_for_each(|key| run(turn, Command::Del, &[key]).map(drop))?;
+            for entry in batch.puts.iter() {
+                set(turn, entry)?;
+            }
+            for key in batch.deletes.iter() {
+                run(turn, Command::Del, &[key]).map(drop)?;
+            }
             for key in &batch.gets {
                 match run(turn, Command::Get, &[key]) {
                     // A key of another type counts as missing, as with MGET.
@@ -190,7 +196,8 @@ impl Keys for EmbeddedKeys<'_> {
     fn stats(&self) -> KeysFuture<'_, Stats> {
         Box::pin(async {
             let counters = counters(self.context).await;
-            let (commands, refused) = (counters.tally.total(), counters.tally.refused);
+            let commands = counters.tally.total();
+            let refused = counters.tally.refused;
             Ok(Stats { usage: usage(self.context, &counters), commands, refused })
         })
     }
@@ -212,7 +219,7 @@ impl Keys for EmbeddedKeys<'_> {
 }
 
 /// Runs `work`, then passes its changes on to subscribers and to the log of durable keys.
-fn run_step<T>(cache: &Cache, turn: &mut Turn<'_>, work: impl FnOnce(&mut Turn<'_>) -> T) -> (T, Option<Syncing>) {
+fn run_step<T>(cache: &Cache, turn: &mut Turn<'_>, work: impl FnOnce(&mut Turn<'_>) -> T) -> (T, Option<SyncingEntry>) {
     let result = work(turn);
     turn.deliver();
     (result, cache.write_durable(turn))
@@ -245,8 +252,9 @@ fn caller_in(database: Option<usize>) -> Result<Caller, ApiError> {
 
 /// Runs a command of an operator, which is left out of the tenant's counts.
 fn run_as(turn: &mut Turn<'_>, caller: &Caller, command: Command, arguments: &[Vec<u8>]) -> Result<Value, ApiError> {
-    let request =
-        OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)));
+    let request = OwnedRequest::from_arguments(
+        std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)),
+    );
     let mut out = Output::new(&turn.tenant().budget);
     if command == Command::Slowlog {
         turn.statistics.respond(&request.borrow(), &mut out.reply(Protocol::Two)).map_err(ApiError::from_reply)?;
@@ -259,7 +267,8 @@ fn run_as(turn: &mut Turn<'_>, caller: &Caller, command: Command, arguments: &[V
 
 /// Runs a command whose reply is a scalar.
 fn run(turn: &mut Turn<'_>, command: Command, arguments: &[&[u8]]) -> Result<ScalarReply, ApiError> {
-    let request = OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().copied()));
+    let request =
+        OwnedRequest::from_arguments(std::iter::once(command.name().as_bytes()).chain(arguments.iter().copied()));
     let mut out = Output::new(&turn.tenant().budget);
     turn.engine.run(&CALLER, command, &request.borrow(), &mut out.reply(Protocol::Two));
     let reply = out.into_paid().ok_or(ApiError::NoMemory).and_then(ScalarReply::new);

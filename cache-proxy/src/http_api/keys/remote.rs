@@ -3,7 +3,7 @@
 //! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
 
 use super::{
-    Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Place, Precondition, StoredValue, etag, matches, millis,
+    Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Precondition, Server, StoredValue, etag, matches, millis,
 };
 use crate::backend::{Backend, Call, Replies};
 use crate::http_api::batch_writer::BatchWriter;
@@ -13,7 +13,7 @@ use crate::http_api::usage::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
 use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
 use redis::{FromRedisValue, InfoDict, Value};
-use resp::slot_of;
+use resp::key_slot;
 use service::paid;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -92,7 +92,9 @@ impl<'c> RemoteKeys<'c> {
     }
 
     async fn take_lease(&self, key: &[u8], Lease { token, duration }: Lease) -> Result<bool, ApiError> {
-        let (key, token, duration) = (lease_key(key), token_text(token), millis(duration));
+        let key = lease_key(key);
+        let token = token_text(token);
+        let duration = millis(duration);
         let call = self.prepare(&[&key], &[b"SET", &key, token.as_bytes(), b"NX", b"PX", duration.as_bytes()])?;
         Ok(self.backend.call(call).await?.take::<Value>(0)? != Value::Nil)
     }
@@ -103,7 +105,8 @@ impl<'c> RemoteKeys<'c> {
         precondition: Precondition,
         lease: Option<u64>,
     ) -> Result<Call, ApiError> {
-        let (key, ttl) = (entry.key.as_slice(), entry.ttl.map(millis).unwrap_or_default());
+        let key = entry.key.as_slice();
+        let ttl = entry.ttl.map(millis).unwrap_or_default();
         let (mode, expected) = match (precondition, lease) {
             (precondition @ (Precondition::None | Precondition::Absent), None) => {
                 let expiry: &[&[u8]] = if ttl.is_empty() { &[] } else { &[b"PX", ttl.as_bytes()] };
@@ -114,7 +117,8 @@ impl<'c> RemoteKeys<'c> {
             (Precondition::Absent, Some(_)) => ("absent", Bytes::new()),
             (Precondition::Matches(wanted), _) => ("equal", self.matching_value(key, &wanted).await?),
         };
-        let (lease_key, token) = (lease.map(|_| lease_key(key)), lease.map(token_text).unwrap_or_default());
+        let lease_key = lease.map(|_| lease_key(key));
+        let token = lease.map(token_text).unwrap_or_default();
         let keys: Vec<&[u8]> = std::iter::once(key).chain(lease_key.as_deref()).collect();
         self.prepare_script(
             PUT_IF,
@@ -137,8 +141,9 @@ impl Keys for RemoteKeys<'_> {
     fn read(&self, key: Vec<u8>, lease: Option<Lease>) -> KeysFuture<'_, Lookup> {
         Box::pin(async move {
             let mut replies = self.query(&key, &[&[b"GET", &key], &[b"PTTL", &key]]).await?;
-            let (pttl, value) = (replies.take(1)?, replies.into_value()?);
-            self.backend.reads.count(self.backend.reads.group_of(&key), value.is_some());
+            let pttl = replies.take(1)?;
+            let value = replies.into_value()?;
+            self.backend.reads.count(self.backend.reads.group(&key), value.is_some());
             Ok(match (value, lease) {
                 (Some(value), _) => Lookup::Found(StoredValue::new(value, pttl)),
                 (None, Some(lease)) if self.take_lease(&key, lease).await? => Lookup::Leased,
@@ -180,7 +185,8 @@ impl Keys for RemoteKeys<'_> {
 
     fn add(&self, key: Vec<u8>, amount: i64, ttl: Option<Duration>) -> KeysFuture<'_, i64> {
         Box::pin(async move {
-            let (amount, ttl) = (amount.to_string(), ttl.map(millis).unwrap_or_default());
+            let amount = amount.to_string();
+            let ttl = ttl.map(millis).unwrap_or_default();
             let call = self.prepare_script(COUNT, &[&key], &[amount.as_bytes(), ttl.as_bytes()])?;
             Ok(self.backend.call(call).await?.take(0)?)
         })
@@ -204,24 +210,25 @@ impl Keys for RemoteKeys<'_> {
         })
     }
 
-    fn inspect(&self, Inspection { database, place, commands }: Inspection) -> KeysFuture<'_, Vec<Value>> {
+    fn inspect(&self, Inspection { database, location, commands }: Inspection) -> KeysFuture<'_, Vec<Value>> {
         Box::pin(async move {
             if commands.is_empty() {
                 return Ok(Vec::new());
             }
             // The connection returns to its pool in its own database.
-            let own = self.backend.url.database;
-            let selects =
-                database.filter(|other| *other != own).map(|other| [other, own].map(|number| number.to_string()));
+            let default_database = self.backend.url.database;
+            let selects = database
+                .filter(|other| *other != default_database)
+                .map(|other| [other, default_database].map(|number| number.to_string()));
             let select = |at: usize| selects.as_ref().map(|numbers| vec![b"SELECT".as_slice(), numbers[at].as_bytes()]);
             let words = commands.iter().map(|(command, arguments)| {
                 std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)).collect()
             });
             let all: Vec<Vec<&[u8]>> = select(0).into_iter().chain(words).chain(select(1)).collect();
             let all: Vec<&[&[u8]]> = all.iter().map(Vec::as_slice).collect();
-            let mut replies = match &place {
-                Place::Key(key) => self.query(key, &all).await?,
-                Place::Node(node) => {
+            let mut replies = match &location {
+                Server::Key(key) => self.query(key, &all).await?,
+                Server::Node(node) => {
                     self.backend.call_at(*node, Call::read(b"", &all, &self.context.tenant.budget)?).await?
                 }
             };
@@ -244,7 +251,9 @@ impl Keys for RemoteKeys<'_> {
         Box::pin(async {
             let mut sizes = BTreeMap::new();
             for mut replies in self.backend.call_each(&[b"INFO", b"keyspace"], &self.context.tenant.budget).await? {
-                key_counts(&replies.take(0)?).for_each(|(database, keys)| *sizes.entry(database).or_default() += keys);
+                for (database, keys) in key_counts(&replies.take(0)?) {
+                    *sizes.entry(database).or_default() += keys;
+                }
             }
             Ok((self.backend.url.database, sizes))
         })
@@ -262,7 +271,8 @@ impl Keys for RemoteKeys<'_> {
             }
             let sum = |name: &str| infos.iter().filter_map(|info| info.get::<u64>(name)).sum::<u64>();
             let mut groups = self.backend.reads.groups().iter().map(|group| {
-                let (hits, misses) = (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed));
+                let hits = group.hits.load(Ordering::Relaxed);
+                let misses = group.misses.load(Ordering::Relaxed);
                 NamespaceCounts { name: group.name.clone(), counts: KeyCounts { hits, misses, ..KeyCounts::default() } }
             });
             let counts = KeyCounts {
@@ -330,7 +340,7 @@ fn key_counts(info: &InfoDict) -> impl Iterator<Item = (usize, u64)> {
 /// Names the key that holds the lease for `key`, in the same slot.
 fn lease_key(key: &[u8]) -> Vec<u8> {
     let tagged = [b"outrigger:lease:{".as_slice(), key, b"}"].concat();
-    if slot_of(&tagged) == slot_of(key) { tagged } else { [b"outrigger:lease:".as_slice(), key].concat() }
+    if key_slot(&tagged) == key_slot(key) { tagged } else { [b"outrigger:lease:".as_slice(), key].concat() }
 }
 
 fn token_text(token: u64) -> String {

@@ -8,16 +8,16 @@
 //!
 //! Start at [`Relay::plan_tracking`].
 
-use super::{Dedicated, Owner};
-use crate::backend::reply_queue::Expected;
+use super::{DedicatedConnection, Owner};
+use crate::backend::reply_queue::ExpectedReply;
 use crate::backend::rewrite::{Join, Rewrite};
-use crate::backend::upstream::{BackendConnection, Closed, InFlight, Recipient};
+use crate::backend::upstream::{BackendConnection, CloseReason, InFlight, Recipient};
 use crate::backend::{Cluster, NO_SLOT, Node, Topology};
 use crate::command::OK;
 use crate::limits::TRACKING_REQUESTS_MAX;
 use crate::relay::Relay;
 use crate::relay::client_state::Setting;
-use crate::relay::outgoing::{Dispatched, Next, Outgoing};
+use crate::relay::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use crate::relay::split::{Part, Parts};
 use resp::Command;
 use std::collections::VecDeque;
@@ -69,7 +69,7 @@ fn next_change(mut topologies: watch::Receiver<Arc<Topology>>) -> LayoutChange {
     })
 }
 
-impl Dedicated {
+impl DedicatedConnection {
     /// Whether the client has tracking on a cluster.
     pub(in crate::relay) fn is_tracking(&self) -> bool {
         self.tracking.is_some()
@@ -88,8 +88,12 @@ impl Dedicated {
 
 impl Relay {
     /// Deals with the requests that switch or steer tracking on a cluster; `None` for any other.
-    pub(super) fn plan_tracking(&mut self, outgoing: &Outgoing<'_>, setting: Option<&Setting>) -> Option<Dispatched> {
-        let Outgoing { command, request, raw, arrived, .. } = *outgoing;
+    pub(super) fn plan_tracking(
+        &mut self,
+        outgoing: &OutgoingRequest<'_>,
+        setting: Option<&Setting>,
+    ) -> Option<DispatchFlow> {
+        let OutgoingRequest { command, request, raw, arrived, .. } = *outgoing;
         let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
         let has_word =
             |word: &str| (3..request.len()).any(|index| is_word(index, word) && !is_word(index - 1, "prefix"));
@@ -109,7 +113,8 @@ impl Relay {
                 return Some(self.replied(OK, arrived));
             }
         }
-        let (is_on, is_off) = (is_word(2, "on"), is_word(2, "off") && request.len() == 3);
+        let is_on = is_word(2, "on");
+        let is_off = is_word(2, "off") && request.len() == 3;
         if command != Some(Command::Client) || !is_word(1, "tracking") {
             return None;
         }
@@ -150,7 +155,7 @@ impl Relay {
             })
         });
         let rewrite = Some(Box::new(Rewrite::join(topology.nodes().len(), Join::Any)));
-        let number = self.expect(Expected { rewrite, ..Expected::at(arrived) });
+        let number = self.expect(ExpectedReply { rewrite, ..ExpectedReply::at(arrived) });
         for node in topology.nodes() {
             self.use_node(node);
             let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
@@ -183,7 +188,7 @@ impl Relay {
     /// Makes the connection to a node the current one, and keeps the one that was.
     pub(super) fn use_tracked_node(&mut self, node: &Arc<Node>) {
         let Some(index) = self.connect_tracked(node) else { return };
-        let Dedicated { connection, tracking: Some(tracking), .. } = &mut self.dedicated else { return };
+        let DedicatedConnection { connection, tracking: Some(tracking), .. } = &mut self.dedicated else { return };
         match connection {
             Some(current) => std::mem::swap(&mut **current, &mut tracking.others[index]),
             None => *connection = Some(Box::new(tracking.others.swap_remove(index))),
@@ -192,14 +197,18 @@ impl Relay {
 
     /// Opens the connection to a node if there is none. Returns its index among the others; `None` for the current one.
     fn connect_tracked(&mut self, node: &Arc<Node>) -> Option<usize> {
-        let Dedicated { connection: current, tracking: Some(tracking), .. } = &mut self.dedicated else { return None };
+        let DedicatedConnection { connection: current, tracking: Some(tracking), .. } = &mut self.dedicated else {
+            return None;
+        };
         let is_to_node = |connection: &BackendConnection| connection.node.address == node.address;
         if current.as_deref().is_some_and(is_to_node) {
             return None;
         }
         tracking.others.iter().position(is_to_node).or_else(|| {
             let mut new = BackendConnection::new(Arc::clone(&self.backend), Arc::clone(node), self.budget.clone());
-            tracking.requests.iter().for_each(|on| new.push(InFlight::new(Recipient::None, 0), &on.raw));
+            for on in tracking.requests.iter() {
+                new.push(InFlight::new(Recipient::None, 0), &on.raw);
+            }
             tracking.others.push(new);
             Some(tracking.others.len() - 1)
         })
@@ -209,12 +218,13 @@ impl Relay {
     pub(in crate::relay) fn send_tracked_parts(
         &mut self,
         cluster: &Cluster,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
         Parts { parts, rewrite, forget }: Parts,
-    ) -> Dispatched {
+    ) -> DispatchFlow {
         let caching = self.dedicated.take_caching();
         self.dedicated.is_active = true;
-        let number = self.expect(Expected { rewrite: Some(rewrite), forget, ..Expected::at(outgoing.arrived) });
+        let number =
+            self.expect(ExpectedReply { rewrite: Some(rewrite), forget, ..ExpectedReply::at(outgoing.arrived) });
         self.dedicated.last_split = Some(number);
         let current = self.dedicated.connection.as_ref().map(|connection| Arc::clone(&connection.node));
         for (index, Part { node, request, group }) in (0..).zip(&parts) {
@@ -223,7 +233,8 @@ impl Relay {
                 self.dedicated.push(InFlight::new(Recipient::None, 0), caching);
             }
             let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
-            let (is_read, group) = (outgoing.is_read(), *group);
+            let is_read = outgoing.is_read();
+            let group = *group;
             self.dedicated
                 .push(InFlight { is_read, needs_whole_reply: true, part: Some(index), group, ..plain }, request);
         }
@@ -241,7 +252,9 @@ impl Relay {
             let topology = topologies.borrow_and_update().clone();
             tracking.topology_change = next_change(topologies);
             // A new primary must report changes to the prefixes of BCAST although nothing is read from it.
-            topology.nodes().iter().for_each(|node| _ = self.connect_tracked(node));
+            for node in topology.nodes().iter() {
+                _ = self.connect_tracked(node);
+            }
             if self.state.settings.hello.as_deref() == Some(b"3") {
                 self.replies.push_between(INVALIDATE_ALL);
             }
@@ -259,7 +272,8 @@ impl Relay {
             is_one_of_several: true,
             wants_replies,
         };
-        let (mut progress, count) = (Poll::Pending, tracking.others.len());
+        let mut progress = Poll::Pending;
+        let count = tracking.others.len();
         tracking.others.retain_mut(|connection| {
             let Poll::Ready(outcome) = connection.poll(context, &mut owner) else { return true };
             progress = Poll::Ready(());
@@ -271,7 +285,7 @@ impl Relay {
             self.is_ending = true;
             // A blocked client would stay connected, and trust its values, for as long as it waits.
             if self.is_blocked() {
-                self.recover(&Closed::Broken("lost a node that sends invalidations to this client"));
+                self.recover(&CloseReason::Broken("lost a node that sends invalidations to this client"));
             }
         }
         progress

@@ -33,15 +33,15 @@ impl<'a> Walk<'a> {
             KeysIn::Message => return self.message(),
             KeysIn::Each | KeysIn::First | KeysIn::BehindCursor | KeysIn::Streams | KeysIn::Replies(_) => {}
         }
-        for place in 0..self.open()? {
+        for index in 0..self.open()? {
             let inner = match keys {
                 KeysIn::Each => &KeysIn::Itself,
-                KeysIn::First if place == 0 => &KeysIn::Itself,
-                KeysIn::BehindCursor if place == 1 => &KeysIn::Each,
+                KeysIn::First if index == 0 => &KeysIn::Itself,
+                KeysIn::BehindCursor if index == 1 => &KeysIn::Each,
                 // RESP3 has a map here, whose keys these are, and RESP2 a list of pairs.
                 KeysIn::Streams if !is_map => &KeysIn::First,
-                KeysIn::Streams if place % 2 == 0 => &KeysIn::Itself,
-                KeysIn::Replies(replies) => replies.get(place).unwrap_or(&KeysIn::Nowhere),
+                KeysIn::Streams if index % 2 == 0 => &KeysIn::Itself,
+                KeysIn::Replies(replies) => replies.get(index).unwrap_or(&KeysIn::Nowhere),
                 _ => &KeysIn::Nowhere,
             };
             self.value(inner)?;
@@ -53,9 +53,9 @@ impl<'a> Walk<'a> {
     fn message(&mut self) -> Option<()> {
         let count = self.open()?;
         let kind = if count > 0 { self.text() } else { None };
-        for place in 0..count {
+        for index in 0..count {
             let is_list = self.rest.first() == Some(&b'*');
-            let inner = match (kind, place) {
+            let inner = match (kind, index) {
                 (Some(b"message" | b"smessage" | b"pmessage"), 1) | (Some(b"pmessage"), 2) => KeysIn::Itself,
                 // A RESP2 client gets invalidations as a message whose payload is a list of keys.
                 (Some(b"message"), 2) if is_list => KeysIn::Each,

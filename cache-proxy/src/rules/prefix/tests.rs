@@ -1,7 +1,7 @@
 use super::*;
 
 fn request(line: &str) -> OwnedRequest {
-    OwnedRequest::of(line.split(' ').map(str::as_bytes))
+    OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes))
 }
 
 #[track_caller]

@@ -3,7 +3,8 @@ use std::time::Duration;
 
 #[test]
 fn a_key_that_is_requested_often_is_found_among_any_number_of_others() {
-    let (hot, now) = (HotKeys::default(), Instant::now());
+    let hot = HotKeys::default();
+    let now = Instant::now();
     for round in 0..50_000u32 {
         hot.count(format!("rare:{round}").as_bytes(), now);
         if round % 20 == 0 {
@@ -17,10 +18,15 @@ fn a_key_that_is_requested_often_is_found_among_any_number_of_others() {
 
 #[test]
 fn what_was_hot_yesterday_is_not_today() {
-    let (hot, begun) = (HotKeys::default(), Instant::now());
-    (0..100).for_each(|_| hot.count(b"old", begun));
+    let hot = HotKeys::default();
+    let begun = Instant::now();
+    for _ in 0..100 {
+        hot.count(b"old", begun);
+    }
     let later = begun + HOT_KEYS_FADE * 3;
-    (0..20).for_each(|_| hot.count(b"new", later));
+    for _ in 0..20 {
+        hot.count(b"new", later);
+    }
     let found = hot.most(9, later);
     assert_eq!(found, [(b"new".to_vec(), 20 * HOT_KEYS_SAMPLED), (b"old".to_vec(), 12 * HOT_KEYS_SAMPLED)]);
     assert!(hot.most(9, later + Duration::from_secs(86_400)).is_empty());

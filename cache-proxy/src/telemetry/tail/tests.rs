@@ -7,9 +7,9 @@ use service::SystemClock;
 use std::time::Duration;
 
 fn show(tail: &Tail, service: &str, tenant: &TenantName, line: &str) {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let request = request.borrow();
-    let summary = RequestSummary::of(Command::find(request.arg(0)), &request, Instant::now());
+    let summary = RequestSummary::new(Command::find(request.arg(0)), &request, Instant::now());
     let took = Duration::from_micros(250);
     tail.show(&CompletedCommand { service: service.into(), tenant, summary: &summary, outcome: Outcome::Done, took });
 }
@@ -28,17 +28,19 @@ fn a_viewer_sees_only_matching_and_permitted_commands() {
     };
     let mut all = tail.begin(&caller, Filter::default()).unwrap();
     let mut some = tail.begin(&caller, filter("shop", "user", "set")).unwrap();
-    let (own, other) = (TenantName::default_tenant(), "other".parse().unwrap());
-    show(&tail, "shop", &own, "set user:7 secret");
+    let tenant = TenantName::default_tenant();
+    let other = "other".parse().unwrap();
+    show(&tail, "shop", &tenant, "set user:7 secret");
     for (service, tenant, line) in [
-        ("cart", &own, "set user:7 x"),
-        ("shop", &own, "get user:7"),
-        ("shop", &own, "set users:7 x"),
+        ("cart", &tenant, "set user:7 x"),
+        ("shop", &tenant, "get user:7"),
+        ("shop", &tenant, "set users:7 x"),
         ("shop", &other, "set user:7 x"),
     ] {
         show(&tail, service, tenant, line);
     }
-    let (all, some) = (told(&mut all), told(&mut some));
+    let all = told(&mut all);
+    let some = told(&mut some);
     assert_eq!((all.len(), some.len()), (4, 1), "{all:?} {some:?}");
     assert_eq!([&some[0]["key"], &some[0]["took_us"]], [&json!("user:7"), &json!(250)]);
     assert!(!some[0].to_string().contains("secret"));
@@ -49,7 +51,9 @@ fn excess_lines_are_omitted_and_counted() {
     let tail = Tail::new(Arc::new(SystemClock::new()));
     let mut lines = tail.begin(&Caller::local("127.0.0.1:1".parse().unwrap()), Filter::default()).unwrap();
     let tenant = TenantName::default_tenant();
-    (0..20_000).for_each(|_| show(&tail, "shop", &tenant, "get a"));
+    for _ in 0..20_000 {
+        show(&tail, "shop", &tenant, "get a");
+    }
     let first = told(&mut lines);
     assert!((1..=TAIL_LINES_WAITING).contains(&first.len()), "{}", first.len());
     std::thread::yield_now();

@@ -30,7 +30,7 @@ struct Inner {
 }
 
 impl Inner {
-    fn has_room(&mut self, bytes: usize, budget: &MemoryBudget) -> bool {
+    fn has_capacity(&mut self, bytes: usize, budget: &MemoryBudget) -> bool {
         if bytes <= UNCHARGED_BYTES {
             return true;
         }
@@ -57,7 +57,8 @@ impl Mailbox {
         }
         let bytes = inner.bytes.len() + message.bytes.len();
         // A reply holds an element that has left its list, however long that is.
-        if message.is_overflow() || (bytes > MAIL_BYTES_MAX && !message.is_reply) || !inner.has_room(bytes, budget) {
+        if message.is_overflow() || (bytes > MAIL_BYTES_MAX && !message.is_reply) || !inner.has_capacity(bytes, budget)
+        {
             inner.is_closed = true;
             inner.bytes = Vec::new();
             inner.held = None;

@@ -40,7 +40,9 @@ impl Entry for StoredIncident {
     }
 
     fn read(input: &mut ByteReader<'_>) -> Option<StoredIncident> {
-        let (sender, renewed, length) = (CollectorId(input.u32()?), Timestamp(input.i64()?), input.u64()?);
+        let sender = CollectorId(input.u32()?);
+        let renewed = Timestamp(input.i64()?);
+        let length = input.u64()?;
         Some(StoredIncident {
             incident: TrackedIncident::decode(input.take(usize::try_from(length).ok()?)?)?,
             sender,
@@ -62,8 +64,8 @@ impl Incidents {
     }
 
     /// Those of a tenant; none if the file is damaged, which was logged.
-    pub fn of(&self, tenant: &TenantName) -> Vec<TrackedIncident> {
-        self.0.of(tenant).unwrap_or_default().iter().map(|stored| stored.incident.clone()).collect()
+    pub fn for_tenant(&self, tenant: &TenantName) -> Vec<TrackedIncident> {
+        self.0.for_tenant(tenant).unwrap_or_default().iter().map(|stored| stored.incident.clone()).collect()
     }
 
     /// Closes an open incident for good, durably. Blocks for the disk, the bucket or ClickHouse.
@@ -78,7 +80,7 @@ impl Incidents {
 }
 
 /// The labels of an incident's alert. A higher severity makes it a new alert, and the earlier one expires.
-pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
+pub(crate) fn incident_labels(incident: &TrackedIncident) -> LabelSet {
     let labels = [
         ("alertname", ALERT_NAME),
         ("environment", incident.environment.as_ref().map_or("", |environment| &environment.0)),
@@ -96,15 +98,18 @@ pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
 }
 
 /// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
-pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &str, now: Timestamp) -> Alert {
+pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url: &str, now: Timestamp) -> Alert {
     let mut alert = Alert::raised(labels, incident.opened.as_millis(), now.as_millis());
     if let Some(closed) = incident.closed {
         alert.state = AlertState::Resolved { at_ms: closed.as_millis() };
     }
-    let line = |finding: &Finding| {
-        format!("{}, since {}", finding.headline(), Timestamp(finding.since().0 / 1_000_000_000 * 1_000_000_000))
-    };
-    let mut lines: Vec<String> = incident.findings.iter().map(line).collect();
+    let mut lines: Vec<String> = incident
+        .findings
+        .iter()
+        .map(|finding| {
+            format!("{}, since {}", finding.headline(), Timestamp(finding.since().0 / 1_000_000_000 * 1_000_000_000))
+        })
+        .collect();
     if let Some(fault) = incident.findings.first().and_then(Finding::fault) {
         lines.extend(
             fault.release.as_ref().map(|release| format!("version {} was deployed shortly before", release.version)),
@@ -115,14 +120,18 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
     }
     let remark = if incident.is_dismissed { " (closed without a recovery)" } else { "" };
     let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
-    let place = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
+    let location = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
     alert.annotations.push(("description".to_owned(), lines.join("\n")));
     alert.annotations.extend(
-        incident.findings.first().map(|first| ("summary".to_owned(), format!("{place}{}{remark}", first.headline()))),
+        incident
+            .findings
+            .first()
+            .map(|first| ("summary".to_owned(), format!("{location}{}{remark}", first.headline()))),
     );
     // The page of failures or delays has the impact and the traces, and lists the cause.
-    let has_traces = |one: &&Finding| {
-        one.fault()
+    let has_traces = |finding: &&Finding| {
+        finding
+            .fault()
             .is_some_and(|fault| matches!(fault.kind, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals))
     };
     alert.link = incident
@@ -131,23 +140,23 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
         .find(has_traces)
         .or(incident.findings.first())
         .filter(|_| !base_url.is_empty())
-        .map(|first| format!("{base_url}{}", path_of(first, incident.environment.as_ref())));
+        .map(|first| format!("{base_url}{}", finding_path(first, incident.environment.as_ref())));
     alert
 }
 
 /// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
-fn path_of(finding: &Finding, environment: Option<&Environment>) -> String {
+fn finding_path(finding: &Finding, environment: Option<&Environment>) -> String {
     let encoded = |text: &str| rules::url_query(text).unwrap_or_default().replace('+', "%20");
     let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
     let start = Timestamp(start.0 / 1_000_000_000 * 1_000_000_000);
-    let place = environment.map_or_else(String::new, |environment| format!("&env={}", encoded(&environment.0)));
+    let location = environment.map_or_else(String::new, |environment| format!("&env={}", encoded(&environment.0)));
     match finding {
         Finding::Fault(fault) => format!(
-            "/ui/incident/{}?id={}&at={}&start={start}{place}",
+            "/ui/incident/{}?id={}&at={}&start={start}{location}",
             encoded(&fault.service),
             encoded(&fault.id),
             fault.since
         ),
-        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{place}", encoded(&pattern.query)),
+        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{location}", encoded(&pattern.query)),
     }
 }

@@ -29,4 +29,4 @@ pub use runner::{
 };
 pub use saved_rules::{NewRule, SAVED_RULES_FILE, SavedRule, name_taken, signal_named};
 pub use search::StoredRecords;
-pub use silences::{InEffect, Matcher, Matchers, NewSilence, Silence};
+pub use silences::{Matcher, Matchers, NewSilence, Silence, SilenceSnapshot};

@@ -30,7 +30,7 @@ use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use model::LabelSet;
 use parking_lot::{Mutex, MutexGuard};
-use refused::Refused;
+use refused::RefusalLog;
 use route::Router;
 use rules::{Alert, AlertState};
 use serde_json::Value;
@@ -102,7 +102,7 @@ pub struct Notifier {
     log: Arc<Mutex<NotificationLog>>,
     /// Signals that the log is behind.
     delivered: Arc<Notify>,
-    news: mpsc::Receiver<AlertBatch>,
+    batch: mpsc::Receiver<AlertBatch>,
     silences: Arc<Silences>,
 }
 
@@ -139,15 +139,16 @@ impl AlertReceivers {
         let written = tokio::task::spawn_blocking(move || {
             // The lock orders a write that was given up before the last one.
             let mut log = log.lock();
-            let notices = |one: &Arc<Receiver>| Some((one.id, one.unsent().router.as_ref()?.delivered()));
+            let notices =
+                |receiver: &Arc<Receiver>| Some((receiver.id, receiver.unsent().router.as_ref()?.delivered()));
             log.write(&receivers.iter().filter_map(notices).collect());
         });
         basics::ignore_error(written.await, "a missing log only repeats messages");
     }
 
     /// Whether the last attempt to reach some receiver has failed.
-    pub fn is_any_away(&self) -> bool {
-        self.0.iter().any(|receiver| receiver.unsent().is_away)
+    pub fn is_any_unreachable(&self) -> bool {
+        self.0.iter().any(|receiver| receiver.unsent().is_unreachable)
     }
 }
 
@@ -189,14 +190,14 @@ struct UnsentAlerts {
     /// No more rules are evaluated.
     is_last: bool,
     /// The last message could not be delivered.
-    is_away: bool,
+    is_unreachable: bool,
     /// When a message last failed or was refused, and why.
     last_failure: Option<(Instant, String)>,
     /// How long the last response asked to wait.
     retry_after: Duration,
     /// `None` for an Alertmanager, which routes alerts itself.
     router: Option<Router>,
-    refused: Refused,
+    refused: RefusalLog,
     counts: AlertCounts,
 }
 
@@ -211,14 +212,16 @@ impl UnsentAlerts {
     }
 
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
-    fn add(&mut self, news: &AlertBatch, now: Instant) -> u64 {
-        self.validity = news.validity;
-        self.external_url.clone_from(&news.external_url);
-        let all = || route::Selected { to_send: news.alerts.clone(), withdrawn: Vec::new() };
-        let selected = self.router.as_mut().map_or_else(all, |router| router.select(news, now));
-        selected.withdrawn.iter().for_each(|labels| _ = self.alerts.remove(labels));
+    fn add(&mut self, batch: &AlertBatch, now: Instant) -> u64 {
+        self.validity = batch.validity;
+        self.external_url.clone_from(&batch.external_url);
+        let all = || route::QueueChanges { to_send: batch.alerts.clone(), withdrawn: Vec::new() };
+        let selected = self.router.as_mut().map_or_else(all, |router| router.select(batch, now));
+        for labels in selected.withdrawn.iter() {
+            self.alerts.remove(labels);
+        }
         for alert in
-            news.alerts.iter().filter(|alert| self.router.as_ref().is_some_and(|router| router.has_told(alert)))
+            batch.alerts.iter().filter(|alert| self.router.as_ref().is_some_and(|router| router.has_told(alert)))
         {
             // It was delivered before a restart.
             if self.delivered.len() < DELIVERED_MAX {
@@ -230,7 +233,9 @@ impl UnsentAlerts {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
-                self.router.iter_mut().for_each(|router| router.note_queued(&alert, news));
+                for router in self.router.iter_mut() {
+                    router.note_queued(&alert, batch);
+                }
                 self.alerts.insert(alert.labels.clone(), alert);
             }
         }
@@ -239,11 +244,13 @@ impl UnsentAlerts {
     }
 
     /// Notes the silenced alerts of some news. An older state of them that still waits must not be sent later.
-    fn withhold(&mut self, silenced: &[Alert], news: &AlertBatch) {
+    fn withhold(&mut self, silenced: &[Alert], batch: &AlertBatch) {
         let Some(router) = &mut self.router else { return };
         for alert in silenced {
-            router.note_silenced(alert, news);
-            self.alerts.remove(&alert.labels).iter().for_each(|waiting| router.note_unsent(waiting));
+            router.note_silenced(alert, batch);
+            for waiting in self.alerts.remove(&alert.labels).iter() {
+                router.note_unsent(waiting);
+            }
         }
     }
 
@@ -272,9 +279,9 @@ impl UnsentAlerts {
                 .ok_or(None);
         };
         let mut groups = BTreeMap::<LabelSet, Vec<&Alert>>::new();
-        self.alerts
-            .values()
-            .for_each(|alert| groups.entry(router.route.group_of(&alert.labels)).or_default().push(alert));
+        for alert in self.alerts.values() {
+            groups.entry(router.route.group(&alert.labels)).or_default().push(alert);
+        }
         let first_due = groups.keys().filter_map(|group| router.due(group)).chain(router.next_reminder()).min();
         groups.retain(|group, _| router.due(group).is_none_or(|due| due <= now));
         let tenants = groups.keys().map(|group| group.get(TENANT_LABEL));
@@ -289,11 +296,14 @@ impl UnsentAlerts {
     /// Notes that the receiver has accepted these alerts of one message.
     fn note_delivered(&mut self, alerts: &[Alert], now: Instant) {
         self.forget(alerts);
-        let (Some(router), Some(first)) = (&mut self.router, alerts.first()) else { return };
-        alerts.iter().for_each(|alert| router.note_delivered(alert));
+        let Some(router) = &mut self.router else { return };
+        let Some(first) = alerts.first() else { return };
+        for alert in alerts.iter() {
+            router.note_delivered(alert);
+        }
         // The rest of a group that does not fit into one message follows at once.
         if alerts.len() != MESSAGE_ALERTS_MAX {
-            router.note_flushed(&router.route.group_of(&first.labels), now);
+            router.note_flushed(&router.route.group(&first.labels), now);
         }
     }
 
@@ -314,7 +324,8 @@ fn next_in_turn<'a, T: Ord + ?Sized>(items: impl Iterator<Item = &'a T>, last: &
 
 /// Splits alerts into the silenced ones and the others. Many alerts and silences take too long for the event loop.
 async fn split_silenced(silences: &Silences, alerts: &[Alert]) -> (Vec<Alert>, Vec<Alert>) {
-    let (silences, copies) = (silences.in_effect(), alerts.to_vec());
+    let silences = silences.in_effect();
+    let copies = alerts.to_vec();
     let parted = tokio::task::spawn_blocking(move || copies.into_iter().partition(|alert| silences.is_muted(alert)));
     parted.await.unwrap_or_else(|_| (Vec::new(), alerts.to_vec()))
 }
@@ -336,7 +347,7 @@ impl Notifier {
     pub(crate) fn new(
         settings: &ReceiverSettings,
         mut log: NotificationLog,
-        news: mpsc::Receiver<AlertBatch>,
+        batch: mpsc::Receiver<AlertBatch>,
         silences: Arc<Silences>,
     ) -> Notifier {
         let ReceiverSettings { alertmanagers, webhooks, webhook_route, chats } = settings;
@@ -361,15 +372,16 @@ impl Notifier {
         let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind, route)| {
             let id = receiver_id(&url, &kind, route);
             let router = route.map(|route| Router::new(route.clone(), logged.get(&id).cloned().unwrap_or_default()));
-            let (client, unsent) = (client(&url), Mutex::new(UnsentAlerts { router, ..UnsentAlerts::default() }));
-            let name = format!("{key} {}", origin_of(&url));
+            let client = client(&url);
+            let unsent = Mutex::new(UnsentAlerts { router, ..UnsentAlerts::default() });
+            let name = format!("{key} {}", url_origin(&url));
             Arc::new(Receiver { name, id, url, kind, client, unsent, changed: Notify::new() })
         });
         Notifier {
             receivers: receivers.collect(),
             log: Arc::new(Mutex::new(log)),
             delivered: Arc::default(),
-            news,
+            batch,
             silences,
         }
     }
@@ -381,7 +393,8 @@ impl Notifier {
 
     /// Sends until rule evaluation ends. Requests in flight are abandoned soon after `shutdown`.
     pub async fn run(mut self, shutdown: Shutdown) {
-        let (log, receivers) = (self.log.clone(), self.receivers());
+        let log = self.log.clone();
+        let receivers = self.receivers();
         let delivered = self.delivered.clone();
         let logging = async {
             loop {
@@ -397,20 +410,22 @@ impl Notifier {
             let managers = all().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
             // These end when they are dropped.
             let _copying: JoinSet<()> =
-                managers.zip(0..).map(|(manager, place)| manager.copy_silences(self.silences.clone(), place)).collect();
-            while let Some(news) = self.news.recv().await {
-                let (silenced, alerts) = split_silenced(&self.silences, &news.alerts).await;
-                let audible = AlertBatch { alerts, validity: news.validity, external_url: news.external_url.clone() };
+                managers.zip(0..).map(|(manager, index)| manager.copy_silences(self.silences.clone(), index)).collect();
+            while let Some(batch) = self.batch.recv().await {
+                let (silenced, alerts) = split_silenced(&self.silences, &batch.alerts).await;
+                let audible = AlertBatch { alerts, validity: batch.validity, external_url: batch.external_url.clone() };
                 for receiver in &self.receivers {
                     match receiver.kind {
-                        ReceiverKind::Alertmanager => receiver.add(&news),
+                        ReceiverKind::Alertmanager => receiver.add(&batch),
                         ReceiverKind::Webhook(_) | ReceiverKind::Chat(_) => {
-                            receiver.unsent().withhold(&silenced, &news);
+                            receiver.unsent().withhold(&silenced, &batch);
                             receiver.add(&audible);
                         }
                     }
-                    let ends = news.alerts.iter().filter(|alert| alert.state != AlertState::Firing);
-                    ends.for_each(|alert| _ = receiver.unsent().delivered.remove(&alert.labels));
+                    let ends = batch.alerts.iter().filter(|alert| alert.state != AlertState::Firing);
+                    for alert in ends {
+                        receiver.unsent().delivered.remove(&alert.labels);
+                    }
                 }
             }
             for receiver in &self.receivers {
@@ -443,8 +458,8 @@ impl Receiver {
         if let ReceiverKind::Chat(chat) = &self.kind { Some(chat) } else { None }
     }
 
-    fn add(&self, news: &AlertBatch) {
-        let dropped = self.unsent().add(news, Instant::now());
+    fn add(&self, batch: &AlertBatch) {
+        let dropped = self.unsent().add(batch, Instant::now());
         if dropped > 0 {
             let receiver = self.name.as_str();
             tracing::error!(receiver, dropped, "alerts dropped: {UNSENT_MAX} are already queued for this receiver");
@@ -477,7 +492,9 @@ impl Receiver {
                     let mut unsent = self.unsent();
                     unsent.forget(&silenced);
                     if let Some(router) = &mut unsent.router {
-                        silenced.iter().for_each(|alert| router.note_unsent(alert));
+                        for alert in silenced.iter() {
+                            router.note_unsent(alert);
+                        }
                     }
                     continue;
                 }
@@ -487,10 +504,10 @@ impl Receiver {
             if self.unsent().router.is_some() {
                 delivered.notify_one();
             }
-            let was_away = std::mem::replace(&mut self.unsent().is_away, delivery.is_err());
+            let was_unreachable = std::mem::replace(&mut self.unsent().is_unreachable, delivery.is_err());
             match delivery {
                 Ok(()) => {
-                    if was_away {
+                    if was_unreachable {
                         tracing::info!(receiver, "alert delivery has resumed");
                     }
                     backoff.reset();
@@ -500,7 +517,7 @@ impl Receiver {
                 }
                 Err(problem) => {
                     // Logged once per outage.
-                    if !was_away {
+                    if !was_unreachable {
                         tracing::warn!(
                             receiver,
                             problem = &*problem,
@@ -530,16 +547,17 @@ impl Receiver {
 
     /// An alert that fails while the receiver takes others counts as refused.
     async fn tell_each(&self, alerts: &[Alert], timeout: Duration) -> Result<(), String> {
-        let (mut failed, mut is_well) = (Vec::new(), false);
+        let mut failed = Vec::new();
+        let mut is_well = false;
         for alert in alerts {
-            let one = std::slice::from_ref(alert);
-            match self.send(one, timeout).await {
+            let single = std::slice::from_ref(alert);
+            match self.send(single, timeout).await {
                 SendOutcome::Yes => {
-                    self.note_sent(one);
+                    self.note_sent(single);
                     is_well = true;
                 }
                 SendOutcome::Later(problem) => return Err(problem),
-                SendOutcome::Refused(reason) => self.keep(one, &reason),
+                SendOutcome::Refused(reason) => self.keep(single, &reason),
                 SendOutcome::Failed(reason) => failed.push((alert, reason)),
             }
         }
@@ -548,11 +566,11 @@ impl Receiver {
                 return Err(reason);
             }
             // An outage may have ended since this alert failed, so it gets one more attempt.
-            let one = std::slice::from_ref(alert);
-            match self.send(one, timeout).await {
-                SendOutcome::Yes => self.note_sent(one),
+            let single = std::slice::from_ref(alert);
+            match self.send(single, timeout).await {
+                SendOutcome::Yes => self.note_sent(single),
                 SendOutcome::Later(problem) => return Err(problem),
-                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(one, &reason),
+                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(single, &reason),
             }
         }
         Ok(())
@@ -573,7 +591,8 @@ impl Receiver {
     }
 
     fn keep(&self, alerts: &[Alert], reason: &str) {
-        let (receiver, name) = (self.name.as_str(), alerts.first().map(|alert| alert.labels.get("alertname")));
+        let receiver = self.name.as_str();
+        let name = alerts.first().map(|alert| alert.labels.get("alertname"));
         tracing::error!(receiver, reason, alert = name, "the receiver refused an alert; see /api/v1/alerts/receivers");
         let mut unsent = self.unsent();
         unsent.counts.refused += alerts.len() as u64;
@@ -599,8 +618,9 @@ impl Receiver {
             ReceiverKind::Webhook(route) => for_webhook(alerts, route, &external_url).to_string(),
             ReceiverKind::Chat(chat) => {
                 // A template over many alerts takes too long for the event loop.
-                let (body, alerts) = (chat.clone(), alerts.to_vec());
-                match tokio::task::spawn_blocking(move || body.of(&alerts, &external_url)).await {
+                let body = chat.clone();
+                let alerts = alerts.to_vec();
+                match tokio::task::spawn_blocking(move || body.render(&alerts, &external_url)).await {
                     Ok(Ok(body)) => body,
                     Ok(Err(reason)) => return SendOutcome::Refused(reason),
                     Err(error) => return SendOutcome::Refused(error_chain(&error)),
@@ -625,7 +645,7 @@ impl Receiver {
                 }
                 let excerpt = without_secrets(String::from_utf8_lossy(&excerpt).into_owned(), &self.url);
                 let excerpt = &excerpt[..excerpt.floor_char_boundary(REASON_BYTES_MAX)];
-                outcome_of(status, format!("{status} {excerpt}").trim_end().to_owned())
+                classify_response(status, format!("{status} {excerpt}").trim_end().to_owned())
             }
             Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
             Err(_) => SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs())),
@@ -636,13 +656,13 @@ impl Receiver {
 /// A hash of what tells two receivers apart. Telegram's chats share a URL.
 fn receiver_id(url: &str, kind: &ReceiverKind, route: Option<&Route>) -> u64 {
     let chat_id = if let ReceiverKind::Chat(ChatBody::Ready { chat_id, .. }) = kind { chat_id.as_str() } else { "" };
-    let own = [("__url__", url), ("__chat__", chat_id)].map(|(name, value)| (name.into(), value.into()));
+    let built_in = [("__url__", url), ("__chat__", chat_id)].map(|(name, value)| (name.into(), value.into()));
     let matched = route.iter().flat_map(|route| route.labels.iter().cloned());
-    rules::fingerprint(&LabelSet::new(matched.chain(own).collect()))
+    rules::fingerprint(&LabelSet::new(matched.chain(built_in).collect()))
 }
 
 /// An address without the path: webhooks have their secret in it.
-fn origin_of(url: &str) -> String {
+fn url_origin(url: &str) -> String {
     let start = url.split(['/', '?', '#']).take(3).collect::<Vec<_>>().join("/");
     match start.split_once("://") {
         Some((scheme, rest)) => format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default()),
@@ -666,7 +686,7 @@ fn retry_after(headers: &HeaderMap, body: &[u8]) -> Duration {
 }
 
 /// Classifies a response. An operator can fix a wrong token or path, so those are retried.
-fn outcome_of(status: StatusCode, reason: String) -> SendOutcome {
+fn classify_response(status: StatusCode, reason: String) -> SendOutcome {
     match status.as_u16() {
         200..=299 => SendOutcome::Yes,
         400 | 413 | 415 | 422 => SendOutcome::Refused(reason),

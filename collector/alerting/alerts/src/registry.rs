@@ -75,8 +75,8 @@ impl RuleRegistry {
         dir: &Path,
         clock: Arc<dyn Clock>,
     ) -> RuleRegistry {
-        let (silences, saved) =
-            (Arc::new(Silences::open(disk.clone(), dir, clock)), SavedRules::open(disk.clone(), dir));
+        let silences = Arc::new(Silences::open(disk.clone(), dir, clock));
+        let saved = SavedRules::open(disk.clone(), dir);
         let of_files = Mutex::new((tenant, Groups::new()));
         let (of_saved, evaluated_by, do_files_differ, own_url) = Default::default();
         let incidents = Incidents::open(disk.clone(), dir);
@@ -126,10 +126,14 @@ impl RuleRegistry {
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
     pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, ReadError>); 3] {
-        fn of<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
-            (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|own| own.len()).sum()))
+        fn open_on_disk<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
+            (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|entries| entries.len()).sum()))
         }
-        [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir), of::<StoredIncident>(disk, dir)]
+        [
+            open_on_disk::<Silence>(disk, dir),
+            open_on_disk::<crate::saved_rules::SavedRule>(disk, dir),
+            open_on_disk::<StoredIncident>(disk, dir),
+        ]
     }
 
     /// Replaces the state of the rule files with the latest evaluation, which covered this tenant.
@@ -172,21 +176,20 @@ impl RuleRegistry {
 
     /// The labels with which a tenant's alert is sent, and by which it is silenced.
     pub fn sent_labels(&self, tenant: &TenantName, labels: &LabelSet) -> LabelSet {
-        let renamed = |(name, value): &(Arc<str>, Arc<str>)| {
+        let label = Some(tenant_label(tenant)).filter(|name| !name.is_empty());
+        let labels = self.external_labels.iter().chain(labels.iter()).map(|(name, value)| {
             (if **name == *TENANT_LABEL { EXPORTED_LABEL.into() } else { name.clone() }, value.clone())
-        };
-        let own = Some(tenant_label(tenant)).filter(|name| !name.is_empty());
-        let labels = self.external_labels.iter().chain(labels.iter()).map(renamed);
-        LabelSet::new(labels.chain(own.map(|name| (TENANT_LABEL.into(), name.into()))).collect())
+        });
+        LabelSet::new(labels.chain(label.map(|name| (TENANT_LABEL.into(), name.into()))).collect())
     }
 
     /// The labels, as they are sent, of a tenant's pending and firing alerts, and of its open incidents.
     pub fn alert_labels(&self, tenant: &TenantName) -> Vec<LabelSet> {
         let groups = self.groups(tenant);
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts);
-        let open = self.incidents.of(tenant).into_iter().filter(|incident| incident.closed.is_none());
+        let open = self.incidents.for_tenant(tenant).into_iter().filter(|incident| incident.closed.is_none());
         let labels =
-            alerts.map(|alert| alert.labels.clone()).chain(open.map(|incident| incidents::labels_of(&incident)));
+            alerts.map(|alert| alert.labels.clone()).chain(open.map(|incident| incidents::incident_labels(&incident)));
         labels.map(|labels| self.sent_labels(tenant, &labels)).collect()
     }
 }

@@ -113,7 +113,8 @@ fn cannot_read(path: &Path, source: std::io::Error) -> FileError {
 /// The files that paths and patterns name, each once, and the folders that exist and cannot be listed. A path without
 /// wildcards is listed even if it does not exist.
 pub(crate) fn expand(patterns: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
-    let (mut seen, mut unlisted) = (std::collections::BTreeSet::new(), Vec::new());
+    let mut seen = std::collections::BTreeSet::new();
+    let mut unlisted = Vec::new();
     let paths = patterns.iter().flat_map(|pattern| matching(pattern, &mut unlisted));
     (paths.filter(|path| seen.insert(path.clone())).collect(), unlisted)
 }
@@ -129,8 +130,10 @@ fn matching(pattern: &Path, unlisted: &mut Vec<PathBuf>) -> Vec<PathBuf> {
     }
     let mut paths = vec![PathBuf::new()];
     for part in pattern {
-        let Some(regex) = is_pattern(part.as_ref()).then(|| regex_of(&part.to_string_lossy())).flatten() else {
-            paths.iter_mut().for_each(|path| path.push(part));
+        let Some(regex) = is_pattern(part.as_ref()).then(|| compile_pattern(&part.to_string_lossy())).flatten() else {
+            for path in paths.iter_mut() {
+                path.push(part);
+            }
             continue;
         };
         let entries = paths.iter().flat_map(|folder| {
@@ -153,8 +156,9 @@ fn is_hidden(error: &std::io::Error) -> bool {
     !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::NotADirectory)
 }
 
-fn regex_of(pattern: &str) -> Option<Regex> {
-    let (mut text, mut is_in_class) = (String::new(), false);
+fn compile_pattern(pattern: &str) -> Option<Regex> {
+    let mut text = String::new();
+    let mut is_in_class = false;
     for letter in pattern.chars() {
         match (letter, is_in_class) {
             ('*', false) => text.push_str(".*"),

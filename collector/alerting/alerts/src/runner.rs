@@ -23,7 +23,7 @@ use live_series::LiveSeries;
 use metric_store::MetricStore;
 use pipeline::{Ingest, TenantDirectory};
 use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
-use published::{FileText, Published};
+use published::{FileText, PublishedState};
 use record_store::RecordStore;
 use rules::{ALERT_STATE_FORMAT, Alert, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet};
 use service::{StopFlag, timers};
@@ -54,7 +54,7 @@ const MEMORY_SHARE_OF_BUDGET: u64 = 8;
 /// How long an alert of the quickest group stays valid at a receiver.
 const TIMEOUT_MIN: Duration = Duration::from_secs(240);
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
-const NEWS_MAX: usize = 256;
+const BATCHES_MAX: usize = 256;
 
 /// A path, and the modification time and length of its file.
 type FileVersion = (PathBuf, Option<(SystemTime, u64)>);
@@ -102,7 +102,7 @@ struct Evaluator {
     search_timeout: Duration,
     external: External,
     book: Arc<RuleRegistry>,
-    news: mpsc::Sender<AlertBatch>,
+    batch: mpsc::Sender<AlertBatch>,
 }
 
 /// A file that keeps the state of alerts.
@@ -176,17 +176,20 @@ impl AlertFile {
 
     fn save(&mut self, state: &[u8]) {
         let saved = self.file.write(state);
-        if let (Err(error), false) = (&saved, self.is_save_failing) {
+        if let Err(error) = &saved
+            && !self.is_save_failing
+        {
             tracing::error!(error = error_chain(error), "cannot save the alert state; alerts are still sent");
         }
-        (self.is_unsaved, self.is_save_failing) = (saved.is_err(), saved.is_err());
+        self.is_unsaved = saved.is_err();
+        self.is_save_failing = saved.is_err();
     }
 }
 
 impl RulesRunner {
     /// Returns itself with the other runners.
     pub fn with_others(settings: RulesSettings, resources: RulesResources, book: Arc<RuleRegistry>) -> Runners {
-        let (news, receiver) = mpsc::channel(NEWS_MAX);
+        let (batch, receiver) = mpsc::channel(BATCHES_MAX);
         let RulesSettings { receivers, external, .. } = &settings;
         let log = NotificationLog::new(resources.disk.clone(), &resources.data_dir);
         let sender = Notifier::new(receivers, log, receiver, book.silences.clone());
@@ -213,9 +216,10 @@ impl RulesRunner {
             search_timeout: SEARCH_TIMEOUT,
             external: external.clone(),
             book,
-            news,
+            batch,
         };
-        let (memory, search_timeout) = (budget.share(memory_bytes / 2), saved::SEARCH_TIMEOUT);
+        let memory = budget.share(memory_bytes / 2);
+        let search_timeout = saved::SEARCH_TIMEOUT;
         let of_saved = Evaluator { memory, search_timeout, ..evaluator.clone() };
         let saved = SavedRulesRunner::new(of_saved, file(saved::STATE_FILE, saved::STATE_FORMAT), settings.interval);
         let watcher = IncidentWatcher::new(
@@ -269,17 +273,21 @@ impl RulesRunner {
 
     /// Shows and saves the state of the collector that evaluates. The own files are read again when this one takes over.
     fn follow(&mut self, hand_over: &HandOver) {
-        (self.read, self.check_files_at, self.first_sequence) = (None, Duration::ZERO, None);
-        let Some(Published { interval, files, mut tenants }) = Published::decode(&hand_over.bytes) else { return };
-        let none = || (self.settings.tenant.clone(), RuleSet::default(), Default::default());
-        let (tenant, mut rules, health) = tenants.pop().unwrap_or_else(none);
+        self.read = None;
+        self.check_files_at = Duration::ZERO;
+        self.first_sequence = None;
+        let Some(PublishedState { interval, files, mut tenants }) = PublishedState::decode(&hand_over.bytes) else {
+            return;
+        };
+        let (tenant, mut rules, health) =
+            tenants.pop().unwrap_or_else(|| (self.settings.tenant.clone(), RuleSet::default(), Default::default()));
         if files != self.texts.0 {
             let parsed = parse_all(&files, interval);
             self.texts = (files, parsed);
         }
         rules.replace(self.texts.1.clone(), &self.settings.external);
         self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
-        self.evaluator.book.set(&tenant, health.views_of(&rules));
+        self.evaluator.book.set(&tenant, health.views(&rules));
         // After a takeover or a restart they would be shown to the own tenant.
         if tenant != self.settings.tenant {
             rules = RuleSet::default();
@@ -293,12 +301,13 @@ impl RulesRunner {
     /// Warns when the files in effect are not the own ones. A change does not reach all collectors at once, so they must differ
     /// twice. A collector without files never evaluates any.
     fn compare_files(&mut self, now: Duration) {
-        let own = || {
+        let default_rules = || {
             let (paths, _) = rule_files::expand(&self.settings.files);
             paths.iter().map(|path| rule_files::read(path).ok()).collect::<BTreeSet<_>>()
         };
         let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
-        let do_differ = self.leadership.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
+        let do_differ =
+            self.leadership.is_held_by_another() && !self.settings.files.is_empty() && default_rules() != in_effect();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
         self.comparison = (now + timers::scaled(FILES_INTERVAL), do_differ);
     }
@@ -336,7 +345,8 @@ impl RulesRunner {
             self.texts = (texts, files.clone());
         }
         for problem in files.iter().flat_map(|file| &file.problems) {
-            let (at, message) = (&*problem.location, &*problem.message);
+            let at = &*problem.location;
+            let message = &*problem.message;
             if problem.is_warning {
                 tracing::warn!(at, problem = message, "a rule may not work as intended");
             } else {
@@ -371,27 +381,27 @@ impl RulesRunner {
     fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
         let Some(tenant) = self.evaluator.tenants.find(&self.settings.tenant) else { return };
         let mut has_run = false;
-        for place in 0..self.due.len() {
-            if now < self.due[place] || stop.is_set() {
+        for index in 0..self.due.len() {
+            if now < self.due[index] || stop.is_set() {
                 continue;
             }
             // Advance by whole intervals, so a late evaluation does not shift the later ones.
-            while self.due[place] <= now {
-                self.due[place] += self.rules.groups()[place].interval;
+            while self.due[index] <= now {
+                self.due[index] += self.rules.groups()[index].interval;
             }
-            self.leadership.prepare(&mut self.rules, place);
-            let evaluated = self.evaluator.evaluate(&mut self.rules, place, (&self.settings.tenant, tenant), stop);
-            let Some((news, is_changed)) = evaluated else { break };
+            self.leadership.prepare(&mut self.rules, index);
+            let evaluated = self.evaluator.evaluate(&mut self.rules, index, (&self.settings.tenant, tenant), stop);
+            let Some((batch, is_changed)) = evaluated else { break };
             if is_changed || self.alert_file.is_unsaved {
                 self.alert_file.save(&self.rules.encode());
             }
-            if !news.alerts.is_empty() && self.leadership.is_shared() {
+            if !batch.alerts.is_empty() && self.leadership.is_shared() {
                 self.publish();
                 if !self.leadership.confirm() {
                     return;
                 }
             }
-            self.evaluator.send(news);
+            self.evaluator.send(batch);
             has_run = true;
         }
         if has_run {
@@ -414,15 +424,19 @@ impl Evaluator {
     fn evaluate(
         &self,
         rules: &mut RuleSet,
-        place: usize,
+        index: usize,
         (tenant_name, tenant): (&TenantName, TenantId),
         stop: &StopFlag,
     ) -> Option<(AlertBatch, bool)> {
-        let (fleet, history, clock, memory) = (&self.fleet, &self.history, &self.clock, &self.memory);
+        let fleet = &self.fleet;
+        let history = &self.history;
+        let clock = &self.clock;
+        let memory = &self.memory;
         let is_given_up = stop.flag();
         let guard =
             |within| QueryGuard::new(clock.clone(), clock.monotonic() + within, is_given_up.clone(), memory.clone());
-        let (logs, spans) = (&*self.logs, &*self.spans);
+        let logs = &*self.logs;
+        let spans = &*self.spans;
         let records = StoredRecords {
             logs,
             spans,
@@ -432,14 +446,14 @@ impl Evaluator {
         };
         let querier = StoreQuerier { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
         let begun = clock.monotonic();
-        let evaluated = rules.evaluate(place, clock.now().as_millis(), &querier, &mut |work| {
+        let evaluated = rules.evaluate(index, clock.now().as_millis(), &querier, &mut |work| {
             fleet.still(|| history.write(tenant, |sink| work(sink)));
         });
         // Cancelled queries are no failures, and their results are neither saved nor sent.
         if stop.is_set() {
             return None;
         }
-        let group = &mut rules.groups()[place];
+        let group = &mut rules.groups()[index];
         group.note_duration(clock.monotonic().saturating_sub(begun));
         for (rule, error) in evaluated.failed {
             tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a rule could not be evaluated");
@@ -447,23 +461,29 @@ impl Evaluator {
         for (rule, error) in evaluated.failed_templates {
             tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a template could not be expanded");
         }
-        let labelled = |mut alert: Alert| {
-            alert.labels = self.book.sent_labels(tenant_name, &alert.labels);
-            alert
-        };
-        let (alerts, external_url) = (evaluated.to_send.into_iter().map(labelled).collect(), self.external.url.clone());
+        let alerts = evaluated
+            .to_send
+            .into_iter()
+            .map(|mut alert| {
+                alert.labels = self.book.sent_labels(tenant_name, &alert.labels);
+                alert
+            })
+            .collect();
+        let external_url = self.external.url.clone();
         Some((AlertBatch { alerts, validity: group.validity(), external_url }, evaluated.is_changed))
     }
 
     /// Ends the alerts of `own` that the collector with the rules `other` will never end.
-    fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
-        let mut alerts = hand_over.ends(own, other, self.clock.now().as_millis());
-        alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
+    fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, current: &RuleSet, other: &RuleSet) {
+        let mut alerts = hand_over.ends(current, other, self.clock.now().as_millis());
+        for alert in alerts.iter_mut() {
+            alert.labels = self.book.sent_labels(tenant, &alert.labels);
+        }
         self.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: self.external.url.clone() });
     }
 
-    fn send(&self, news: AlertBatch) {
-        if !news.alerts.is_empty() && self.news.try_send(news).is_err() {
+    fn send(&self, batch: AlertBatch) {
+        if !batch.alerts.is_empty() && self.batch.try_send(batch).is_err() {
             tracing::warn!("too many alerts are queued for their receivers; retrying in a minute");
         }
     }
@@ -489,7 +509,7 @@ impl Querier for StoreQuerier<'_> {
     }
 
     fn is_receiver_behind(&self) -> bool {
-        self.receivers.is_any_away()
+        self.receivers.is_any_unreachable()
     }
 
     fn resend_interval(&self) -> Duration {
@@ -500,7 +520,7 @@ impl Querier for StoreQuerier<'_> {
         let limits = (self.guard)(RULE_TIMEOUT).for_series();
         let settings = Settings::default();
         let stored = self.history.snapshot(self.tenant);
-        let source = metric_store::ClassicView::of(&stored);
+        let source = metric_store::ClassicView::new(&stored);
         Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)
     }
 }

@@ -47,7 +47,7 @@ impl SavedRule {
     }
 
     /// Writes rules as a rule file. Each has a group of its own, so that they are evaluated one at a time.
-    pub fn file_of(rules: &[SavedRule]) -> String {
+    pub fn file(rules: &[SavedRule]) -> String {
         if rules.is_empty() {
             return "groups: []\n".to_owned();
         }
@@ -69,7 +69,8 @@ impl SavedRule {
     /// A text in JSON is a text in YAML.
     fn group(&self) -> String {
         let SavedRule { name, signal, above, window_minutes, service, .. } = self;
-        let (name, search) = (json!(name), json!(self.search()));
+        let name = json!(name);
+        let search = json!(self.search());
         let what = match signal {
             Signal::Logs => "log records",
             Signal::Spans => "spans",
@@ -100,7 +101,7 @@ fn required_environment(filter: &Filter) -> Option<&str> {
         Filter::Equals { field: Field::Attribute(key), value } => ENVIRONMENT_KEYS.contains(&&**key).then_some(value),
         Filter::And(all) => all.iter().find_map(required_environment),
         Filter::Or(any) => required_environment(any.first()?)
-            .filter(|name| any.iter().all(|one| required_environment(one) == Some(name))),
+            .filter(|name| any.iter().all(|filter| required_environment(filter) == Some(name))),
         _ => None,
     }
 }
@@ -116,7 +117,9 @@ impl Entry for SavedRule {
 
     fn write(&self, out: &mut Vec<u8>) {
         let texts = [&self.name, self.signal.name(), &self.q, &self.service, &self.by];
-        texts.into_iter().for_each(|text| put_text(out, text));
+        for text in texts {
+            put_text(out, text);
+        }
         out.extend(self.above.to_le_bytes());
         out.extend(self.window_minutes.to_le_bytes());
         out.extend(self.saved_ms.to_le_bytes());
@@ -124,8 +127,14 @@ impl Entry for SavedRule {
 
     fn read(input: &mut ByteReader<'_>) -> Option<SavedRule> {
         let mut text = || input.text().map(str::to_owned);
-        let (name, signal, q, service, by) = (text()?, signal_named(&text()?)?, text()?, text()?, text()?);
-        let (above, window_minutes, saved_ms) = (input.u32()?, input.u16()?, input.i64()?);
+        let name = text()?;
+        let signal = signal_named(&text()?)?;
+        let q = text()?;
+        let service = text()?;
+        let by = text()?;
+        let above = input.u32()?;
+        let window_minutes = input.u16()?;
+        let saved_ms = input.i64()?;
         Some(SavedRule { name, signal, q, above, window_minutes, service, by, saved_ms })
     }
 
@@ -153,31 +162,31 @@ impl SavedRules {
         self.0.all().ok()
     }
 
-    pub fn of(&self, tenant: &TenantName) -> Result<Arc<Vec<SavedRule>>, ApiError> {
-        self.0.of(tenant)
+    pub fn for_tenant(&self, tenant: &TenantName) -> Result<Arc<Vec<SavedRule>>, ApiError> {
+        self.0.for_tenant(tenant)
     }
 
     /// Blocks for the disk.
     pub fn add(&self, tenant: &TenantName, rule: SavedRule) -> Result<(), ApiError> {
-        self.0.change(tenant, |own| {
-            if own.iter().any(|other| other.name == rule.name) {
+        self.0.change(tenant, |rules| {
+            if rules.iter().any(|other| other.name == rule.name) {
                 return Err(name_taken(&rule.name));
             }
-            if own.len() >= SAVED_RULES_PER_TENANT_MAX {
+            if rules.len() >= SAVED_RULES_PER_TENANT_MAX {
                 let message =
                     format!("a tenant can have at most {SAVED_RULES_PER_TENANT_MAX} saved rules; remove one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
-            own.push(rule.clone());
+            rules.push(rule.clone());
             Ok(())
         })
     }
 
     /// Blocks for the disk.
     pub fn remove(&self, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
-        self.0.change(tenant, |own| {
+        self.0.change(tenant, |rules| {
             let missing = || ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}"));
-            own.remove(own.iter().position(|rule| rule.name == name).ok_or_else(missing)?);
+            rules.remove(rules.iter().position(|rule| rule.name == name).ok_or_else(missing)?);
             Ok(())
         })
     }

@@ -32,7 +32,8 @@ pub struct StoredRecords<'a> {
 impl StoredRecords<'_> {
     /// Lends stores without records, with which the query engine only checks a search.
     pub fn with_empty<T>(work: impl FnOnce(&StoredRecords<'_>) -> T) -> T {
-        let (logs, spans) = (RecordStore::new(Signal::Logs), RecordStore::new(Signal::Spans));
+        let logs = RecordStore::new(Signal::Logs);
+        let spans = RecordStore::new(Signal::Spans);
         let clock = Arc::new(service::SystemClock::new());
         let guard = || QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(u64::MAX / 2));
         work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, environment: None, guard: &guard })
@@ -43,7 +44,7 @@ impl StoredRecords<'_> {
             Signal::Logs => self.logs,
             Signal::Spans => self.spans,
         };
-        store.snapshot_of(self.tenant).in_environment(self.environment)
+        store.snapshot_for(self.tenant).in_environment(self.environment)
     }
 }
 
@@ -53,11 +54,12 @@ impl Records for StoredRecords<'_> {
     }
 
     fn search(&self, request: &SearchRequest) -> Result<Table, RuleError> {
-        let (guard, snapshot) = ((self.guard)(), self.snapshot(request.signal));
+        let guard = (self.guard)();
+        let snapshot = self.snapshot(request.signal);
         let _regexes = guard.reserve(request.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let request = RuleRequest {
-            pipeline: pipeline_of(request),
-            arrivals: arrivals_of(&request.arrivals),
+            pipeline: to_pipeline_request(request),
+            arrivals: to_executor_arrivals(&request.arrivals),
             expected_groups: request.expected_groups.clone(),
             groups_max: if request.group_retention.is_zero() { 0 } else { SEARCH_GROUPS_MAX },
         };
@@ -68,7 +70,7 @@ impl Records for StoredRecords<'_> {
             return Err(incomplete(reason));
         }
         // `context` reads only around the newest matches.
-        let table = table_of(&response.rows);
+        let table = table_from_rows(&response.rows);
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
             return Err(RuleError::Limit("the search has too many matches for `context`; remove that pipe".to_owned()));
         }
@@ -82,16 +84,19 @@ impl Records for StoredRecords<'_> {
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
     ) -> Result<(), RuleError> {
-        let (guard, arrivals, group_retention) = ((self.guard)(), arrivals_of(&first.arrivals), first.group_retention);
-        let request = SlidingRequest { first: pipeline_of(first), step, count, arrivals, group_retention };
+        let guard = (self.guard)();
+        let arrivals = to_executor_arrivals(&first.arrivals);
+        let group_retention = first.group_retention;
+        let request = SlidingRequest { first: to_pipeline_request(first), step, count, arrivals, group_retention };
         let _regexes = guard.reserve(first.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let ended =
-            executor::sliding(&self.snapshot(first.signal), &request, &guard, &mut |rows| each(&table_of(rows)));
+            executor::sliding(&self.snapshot(first.signal), &request, &guard, &mut |rows| each(&table_from_rows(rows)));
         ended.map_err(|error| RuleError::Store(error_chain(&error)))?.map(incomplete).map_or(Ok(()), Err)
     }
 
     fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, RuleError> {
-        let (guard, snapshot) = ((self.guard)(), self.snapshot(Signal::Logs));
+        let guard = (self.guard)();
+        let snapshot = self.snapshot(Signal::Logs);
         let _regexes = guard.reserve(metric.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let Steps { first_ms, last_ms, step_ms } = steps;
         let windows = Windows {
@@ -100,14 +105,19 @@ impl Records for StoredRecords<'_> {
             count: u32::try_from((last_ms - first_ms) / step_ms + 1).unwrap_or(u32::MAX),
             length: Duration::ZERO,
         };
-        let count = |range| {
-            let counted = executor::count_range(&snapshot, RangeRequest::of(range, windows), &guard);
-            let counted = counted.map_err(|error| RuleError::Store(error_chain(&error)))?;
-            counted.cut_short.map_or(Ok(counted), |reason| Err(incomplete(reason)))
-        };
-        let counts = metric.query.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
-        let source = RangeResults { ranges: counts.iter().map(|one| &one.series[..]).collect(), first_ms, step_ms };
-        let (watch, settings) = (guard.for_series(), Settings { lookback_ms: 1, ..Settings::default() });
+        let counts = metric
+            .query
+            .ranges
+            .iter()
+            .map(|range| {
+                let counted = executor::count_range(&snapshot, RangeRequest::new(range, windows), &guard);
+                let counted = counted.map_err(|error| RuleError::Store(error_chain(&error)))?;
+                counted.cut_short.map_or(Ok(counted), |reason| Err(incomplete(reason)))
+            })
+            .collect::<Result<Vec<_>, _>>()?;
+        let source = RangeResults { ranges: counts.iter().map(|count| &count.series[..]).collect(), first_ms, step_ms };
+        let watch = guard.for_series();
+        let settings = Settings { lookback_ms: 1, ..Settings::default() };
         let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
         match engine.range(&metric.promql, steps)?.value {
             promql::Value::Matrix(series) => Ok(series),
@@ -118,7 +128,7 @@ impl Records for StoredRecords<'_> {
     }
 }
 
-fn arrivals_of(arrivals: &Arrivals) -> executor::Arrivals {
+fn to_executor_arrivals(arrivals: &Arrivals) -> executor::Arrivals {
     let cursor = |after: &Sequences, since| ArrivalCursor { after: after.clone(), since: Some(since) };
     match arrivals {
         Arrivals::All => executor::Arrivals::All,
@@ -128,7 +138,7 @@ fn arrivals_of(arrivals: &Arrivals) -> executor::Arrivals {
     }
 }
 
-fn pipeline_of(request: &SearchRequest) -> PipelineRequest {
+fn to_pipeline_request(request: &SearchRequest) -> PipelineRequest {
     let SearchRequest { filter, pipes, range, .. } = request.clone();
     PipelineRequest { filter, pipes, range, rows_max: SEARCH_ROWS_MAX + 1, now: range.end }
 }
@@ -144,22 +154,22 @@ fn incomplete(reason: CutShort) -> RuleError {
     RuleError::Store(format!("the search result is incomplete ({}): {advice}", reason.name()))
 }
 
-fn table_of(rows: &PipelineRows) -> Table {
+fn table_from_rows(rows: &PipelineRows) -> Table {
     match rows {
         PipelineRows::Table { columns, rows } if !rows.is_empty() => {
-            let rows = rows.iter().map(|row| row.iter().map(cell_of).collect()).collect();
+            let rows = rows.iter().map(|row| row.iter().map(to_table_cell).collect()).collect();
             Table { columns: columns.clone(), rows, groups: Vec::new() }
         }
         PipelineRows::Table { .. } | PipelineRows::Records(_) => Table::default(),
     }
 }
 
-fn cell_of(cell: &Cell) -> TableCell {
+fn to_table_cell(cell: &Cell) -> TableCell {
     let seconds = |nanos: f64| nanos / 1e9;
     let (mut text, number) = match cell {
         Cell::Missing => (String::new(), None),
         Cell::Time(time @ Timestamp(nanos)) => (time.to_string(), Some(seconds(*nanos as f64))),
-        Cell::Duration(nanos) => (Amount::of_nanos(*nanos).to_string(), Some(seconds(*nanos as f64))),
+        Cell::Duration(nanos) => (Amount::from_nanos(*nanos).to_string(), Some(seconds(*nanos as f64))),
         Cell::Value(value) => {
             let mut text = String::new();
             value.plain_text(&mut text);

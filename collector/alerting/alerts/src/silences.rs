@@ -6,7 +6,7 @@
 //!   there;
 //! - an alert that ends while it is silenced is not announced as resolved, even after the silence has ended.
 //!
-//! Start at [`Silences::add`] and [`InEffect::is_muted`].
+//! Start at [`Silences::add`] and [`SilenceSnapshot::is_muted`].
 
 mod validation;
 
@@ -16,7 +16,7 @@ use crate::limits::{
     SILENCE_BYTES_PER_TENANT_MAX, SILENCE_KEPT, SILENCE_REGEX_BYTES, SILENCES_ACTIVE_MAX, SILENCES_BYTES_MAX,
     SILENCES_KEPT_MAX,
 };
-use crate::tenant_label::{TENANT_LABEL, tenant_of};
+use crate::tenant_label::{TENANT_LABEL, tenant_from_labels};
 use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName, millis};
 use model::limits::REGEX_COST_MAX;
 use model::{LabelMatcher, LabelSet, LabelTest, regex_cost};
@@ -55,7 +55,7 @@ fn yes() -> bool {
 
 impl Matcher {
     /// The matcher that keeps a tenant's silence from the alerts of other tenants in an Alertmanager.
-    pub(crate) fn of_tenant(tenant: &TenantName) -> Matcher {
+    pub(crate) fn for_tenant(tenant: &TenantName) -> Matcher {
         let value = crate::tenant_label::tenant_label(tenant).to_owned();
         Matcher { name: TENANT_LABEL.to_owned(), value, is_regex: false, is_equal: true }
     }
@@ -92,11 +92,14 @@ pub struct Matchers(Arc<[(Matcher, LabelMatcher)]>);
 
 impl Matchers {
     pub(crate) fn compile(matchers: Vec<Matcher>) -> Result<Matchers, String> {
-        let compile = |matcher: Matcher| match matcher.compile() {
-            Ok(compiled) => Ok((matcher, compiled)),
-            Err(reason) => Err(format!("the regular expression for {:?} is not valid: {reason}", matcher.name)),
-        };
-        matchers.into_iter().map(compile).collect::<Result<_, _>>().map(Matchers)
+        matchers
+            .into_iter()
+            .map(|matcher| match matcher.compile() {
+                Ok(compiled) => Ok((matcher, compiled)),
+                Err(reason) => Err(format!("the regular expression for {:?} is not valid: {reason}", matcher.name)),
+            })
+            .collect::<Result<_, _>>()
+            .map(Matchers)
     }
 
     /// Returns the matchers as they were given.
@@ -114,8 +117,9 @@ impl Matchers {
     pub fn is_meant_for(&self, tenant: &TenantName, has_files: bool) -> bool {
         let label = crate::tenant_label::tenant_label(tenant);
         let tests = || self.0.iter().filter(|(matcher, _)| matcher.name == TENANT_LABEL);
-        let is_named = tests()
-            .any(|(one, _)| one.is_equal && one.value.trim_matches(['(', ')']).split('|').any(|name| name == label));
+        let is_named = tests().any(|(matcher, _)| {
+            matcher.is_equal && matcher.value.trim_matches(['(', ')']).split('|').any(|name| name == label)
+        });
         tests().all(|(_, test)| test.matches(label)) && (is_named || has_files)
     }
 }
@@ -153,7 +157,9 @@ impl Entry for Silence {
     }
 
     fn write(&self, out: &mut Vec<u8>) {
-        [&self.id, &self.by, &self.reason].into_iter().for_each(|text| put_text(out, text));
+        for text in [&self.id, &self.by, &self.reason] {
+            put_text(out, text);
+        }
         out.extend([self.starts_ms.to_le_bytes(), self.ends_ms.to_le_bytes()].as_flattened());
         out.push(u8::try_from(self.matchers.0.len()).expect("a silence has at most SILENCE_MATCHERS_MAX matchers"));
         for (matcher, _) in self.matchers.0.iter() {
@@ -164,10 +170,15 @@ impl Entry for Silence {
     }
 
     fn read(input: &mut ByteReader<'_>) -> Option<Silence> {
-        let (id, by, reason) = (input.text()?.to_owned(), input.text()?.to_owned(), input.text()?.to_owned());
-        let (starts_ms, ends_ms) = (input.i64()?, input.i64()?);
+        let id = input.text()?.to_owned();
+        let by = input.text()?.to_owned();
+        let reason = input.text()?.to_owned();
+        let starts_ms = input.i64()?;
+        let ends_ms = input.i64()?;
         let matchers = (0..input.u8()?).map(|_| {
-            let (name, value, kind) = (input.text()?.to_owned(), input.text()?.to_owned(), input.u8()?);
+            let name = input.text()?.to_owned();
+            let value = input.text()?.to_owned();
+            let kind = input.u8()?;
             (kind < 4).then_some(Matcher { name, value, is_regex: kind & 1 != 0, is_equal: kind & 2 == 0 })
         });
         let matchers = Matchers::compile(matchers.collect::<Option<_>>()?).ok()?;
@@ -211,13 +222,13 @@ impl Silences {
     /// Saves a silence. Blocks for the disk.
     pub fn add(&self, tenant: &TenantName, silence: Silence) -> Result<(), ApiError> {
         let now_ms = self.now_ms();
-        self.file.change(tenant, |own| {
-            own.retain(|old| old.ends_ms > now_ms - millis(SILENCE_KEPT) && old.id != silence.id);
-            own.push(silence.clone());
-            let bytes: usize = own.iter().map(Silence::bytes).sum();
-            let message = if own.iter().filter(|one| one.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
+        self.file.change(tenant, |silences| {
+            silences.retain(|old| old.ends_ms > now_ms - millis(SILENCE_KEPT) && old.id != silence.id);
+            silences.push(silence.clone());
+            let bytes: usize = silences.iter().map(Silence::bytes).sum();
+            let message = if silences.iter().filter(|silence| silence.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
                 "this tenant has reached the limit of active silences; end one first"
-            } else if own.len() > SILENCES_KEPT_MAX || bytes > SILENCE_BYTES_PER_TENANT_MAX {
+            } else if silences.len() > SILENCES_KEPT_MAX || bytes > SILENCE_BYTES_PER_TENANT_MAX {
                 "this tenant's silences exceed the storage limit; a silence counts until two days after it ends"
             } else {
                 return Ok(());
@@ -229,8 +240,8 @@ impl Silences {
     /// Ends a silence now, unless it has ended. Blocks for the disk.
     pub fn end(&self, tenant: &TenantName, id: &str) -> Result<(), ApiError> {
         let now_ms = self.now_ms();
-        self.file.change(tenant, |own| {
-            let silence = own.iter_mut().find(|silence| silence.id == id).ok_or_else(|| {
+        self.file.change(tenant, |silences| {
+            let silence = silences.iter_mut().find(|silence| silence.id == id).ok_or_else(|| {
                 let message = "silence not found; a silence that was created in Alertmanager must be ended there";
                 ApiError::new(ErrorClass::NotFound, message)
             })?;
@@ -250,7 +261,9 @@ impl Silences {
         let mut foreign = self.foreign.lock();
         // The last list of a cluster's member that is down must not keep a silence that was ended on another.
         for list in foreign.values_mut().filter(|list| list.iter().any(|old| end_of(old) < old.ends_ms)) {
-            Arc::make_mut(list).iter_mut().for_each(|old| old.ends_ms = end_of(old));
+            for old in Arc::make_mut(list).iter_mut() {
+                old.ends_ms = end_of(old);
+            }
         }
         foreign.insert(alertmanager.to_owned(), Arc::new(silences));
     }
@@ -260,38 +273,40 @@ impl Silences {
         self.file.all().err()
     }
 
-    pub fn in_effect(&self) -> InEffect {
+    pub fn in_effect(&self) -> SilenceSnapshot {
         let foreign = self.foreign.lock().clone();
-        InEffect { own: self.file.all().unwrap_or_default(), foreign, now_ms: self.now_ms() }
+        SilenceSnapshot { own: self.file.all().unwrap_or_default(), foreign, now_ms: self.now_ms() }
     }
 }
 
 /// All silences at one moment, including those that ended lately.
-pub struct InEffect {
+pub struct SilenceSnapshot {
     pub(crate) own: Arc<Entries<Silence>>,
     foreign: BTreeMap<String, Arc<Vec<Silence>>>,
     /// The time of this snapshot, in milliseconds since 1970.
     pub now_ms: i64,
 }
 
-impl InEffect {
+impl SilenceSnapshot {
     /// The silences that may apply to a tenant's alerts, each with the Alertmanager that it was made in, if any.
-    pub fn of<'a>(&'a self, tenant: &TenantName) -> impl Iterator<Item = (&'a Silence, Option<&'a str>)> {
-        let own = self.own.get(tenant).into_iter().flat_map(|own| own.iter()).map(|silence| (silence, None));
-        own.chain(self.foreign.iter().flat_map(|(name, all)| all.iter().map(move |silence| (silence, Some(&**name)))))
+    pub fn for_tenant<'a>(&'a self, tenant: &TenantName) -> impl Iterator<Item = (&'a Silence, Option<&'a str>)> {
+        let local =
+            self.own.get(tenant).into_iter().flat_map(|silences| silences.iter()).map(|silence| (silence, None));
+        local.chain(self.foreign.iter().flat_map(|(name, all)| all.iter().map(move |silence| (silence, Some(&**name)))))
     }
 
     /// The active silence of these labels that lasts longest.
     pub fn silencing(&self, tenant: &TenantName, labels: &LabelSet) -> Option<&Silence> {
-        let all = self.of(tenant).map(|(silence, _)| silence);
-        all.filter(|one| one.is_active(self.now_ms) && one.matchers.matches(labels)).max_by_key(|one| one.ends_ms)
+        let all = self.for_tenant(tenant).map(|(silence, _)| silence);
+        all.filter(|silence| silence.is_active(self.now_ms) && silence.matchers.matches(labels))
+            .max_by_key(|silence| silence.ends_ms)
     }
 
     /// Whether this state of an alert is kept from webhooks and chats. Its labels are those that are sent.
     pub(crate) fn is_muted(&self, alert: &Alert) -> bool {
         let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { at_ms } else { self.now_ms };
-        tenant_of(&alert.labels).is_some_and(|tenant| {
-            self.of(&tenant).any(|(silence, _)| {
+        tenant_from_labels(&alert.labels).is_some_and(|tenant| {
+            self.for_tenant(&tenant).any(|(silence, _)| {
                 (silence.is_active(self.now_ms) || silence.is_active(ended_ms))
                     && silence.matchers.matches(&alert.labels)
             })

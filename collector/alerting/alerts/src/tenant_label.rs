@@ -13,6 +13,6 @@ pub(crate) fn tenant_label(tenant: &TenantName) -> &str {
 }
 
 /// The tenant of an alert that is sent.
-pub(crate) fn tenant_of(labels: &LabelSet) -> Option<TenantName> {
+pub(crate) fn tenant_from_labels(labels: &LabelSet) -> Option<TenantName> {
     labels.value(TENANT_LABEL).map_or_else(|| Some(TenantName::default_tenant()), |name| tenant_named(name))
 }

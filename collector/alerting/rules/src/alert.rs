@@ -141,7 +141,8 @@ impl Alert {
 
     /// Fires because of late records from this time on. Their own windows have already lasted for the rule's `for`.
     pub(crate) fn fire_late(&mut self, earliest_ms: i64, now_ms: i64) {
-        (self.state, self.fired_ms) = (AlertState::Firing, self.fired_ms.or(Some(now_ms)));
+        self.state = AlertState::Firing;
+        self.fired_ms = self.fired_ms.or(Some(now_ms));
         self.earliest_ms = self.earliest_ms.min(earliest_ms);
     }
 

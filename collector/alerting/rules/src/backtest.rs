@@ -144,7 +144,7 @@ impl Backtest<'_> {
     }
 
     fn alerting(&self) -> impl Iterator<Item = (&Group, &Rule, &RuleQuery, &AlertRule)> {
-        rules_of(self.files).filter_map(|(group, rule, query)| match &rule.kind {
+        parse_rules(self.files).filter_map(|(group, rule, query)| match &rule.kind {
             RuleKind::Alert(alert) => Some((group, rule, query, alert)),
             RuleKind::Record(_) => None,
         })
@@ -171,7 +171,7 @@ fn rounded_up(number: i64, unit: i64) -> i64 {
     (number.saturating_add(unit - 1) / unit).saturating_mul(unit)
 }
 
-fn rules_of(files: &[RuleFile]) -> impl Iterator<Item = (&Group, &Rule, &RuleQuery)> {
+fn parse_rules(files: &[RuleFile]) -> impl Iterator<Item = (&Group, &Rule, &RuleQuery)> {
     files.iter().flat_map(|file| &file.groups).flat_map(|group| {
         group.rules.iter().filter_map(move |state| Some((group, &state.rule, state.rule.query.as_ref().ok()?)))
     })
@@ -193,15 +193,18 @@ impl Run<'_> {
     /// Evaluates the rule at each step, with these series as its results.
     fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QueryWatch) -> Result<(), RuleError> {
         let are_labels_fixed = self.rule.labels.iter().all(|(_, template)| template.is_fixed());
-        let (mut read, mut present, mut before) = (vec![0; series.len()], Vec::new(), Vec::new());
-        let (mut is_steady, mut held) = (false, 0);
-        for time_ms in times_of(steps) {
+        let mut read = vec![0; series.len()];
+        let mut present = Vec::new();
+        let mut before = Vec::new();
+        let mut is_steady = false;
+        let mut held = 0;
+        for time_ms in step_times(steps) {
             watch.worked(1 + series.len())?;
             self.outcome.evaluations += 1;
             present.clear();
-            for (place, (one, read)) in series.iter().zip(&mut read).enumerate() {
-                if one.samples.times_ms.get(*read) == Some(&time_ms) {
-                    present.extend(self.rule.raises_alert(one.samples.values[*read]).then_some(place));
+            for (index, (series, read)) in series.iter().zip(&mut read).enumerate() {
+                if series.samples.times_ms.get(*read) == Some(&time_ms) {
+                    present.extend(self.rule.raises_alert(series.samples.values[*read]).then_some(index));
                     *read += 1;
                 }
             }
@@ -209,16 +212,17 @@ impl Run<'_> {
             if is_steady && present == before && (are_labels_fixed || present.is_empty()) {
                 continue;
             }
-            let point = |place: &usize| {
-                let (Series { labels, samples }, at) = (&series[*place], read[*place] - 1);
+            let point = |index: &usize| {
+                let Series { labels, samples } = &series[*index];
+                let at = read[*index] - 1;
                 let histogram = samples.histograms.get(at).cloned().flatten();
                 Point { labels: labels.clone(), time_ms, value: samples.values[at], histogram }
             };
-            let mut hold = |bytes: isize| {
-                held += bytes;
-                watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(RuleError::from)
-            };
-            let evaluated = self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms, &mut hold)?;
+            let evaluated =
+                self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms, &mut |bytes: isize| {
+                    held += bytes;
+                    watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(RuleError::from)
+                })?;
             let kept: isize = self.history.alerts.keys().map(alert_bytes).sum();
             watch.holds(kept - std::mem::replace(&mut held, kept))?;
             let mut alerts = self.history.alerts.values();
@@ -241,7 +245,8 @@ impl Run<'_> {
         if let Err(error) = self.group.check_limit(points.len()) {
             return Ok(Err(error));
         }
-        let (name, now_ms) = (&*self.alert.name, query_ms + millis(self.group.offset));
+        let name = &*self.alert.name;
+        let now_ms = query_ms + millis(self.group.offset);
         let mut expander = Expander::new(self.archive, &self.group.external, query_ms);
         let mut seen = BTreeMap::new();
         for point in points {
@@ -252,21 +257,22 @@ impl Run<'_> {
             }
         }
         let values =
-            seen.iter().map(|(labels, point)| (labels.clone(), (crate::querier::number_of(point), Vec::new())));
+            seen.iter().map(|(labels, point)| (labels.clone(), (crate::querier::point_number(point), Vec::new())));
         self.history.update(self.alert, values.collect(), now_ms);
         self.history.alerts.retain(|_, alert| alert.is_active());
         for (_, past) in self.open.extract_if(.., |labels, _| !self.history.alerts.contains_key(labels)) {
             self.outcome.add(PastAlert { ended_ms: Some(now_ms), ..past });
         }
-        let annotation = |key: &str| self.alert.annotations.iter().find(|(name, _)| name == key);
-        let template = ["summary", "description", "message"].into_iter().find_map(annotation);
+        let template = ["summary", "description", "message"]
+            .into_iter()
+            .find_map(|key| self.alert.annotations.iter().find(|(name, _)| name == key));
         for (labels, alert) in &self.history.alerts {
             if self.open.get(labels).is_some_and(|past| past.fired_ms == alert.fired_ms) {
                 continue;
             }
             hold(0)?;
             let count = if alert.state == AlertState::Firing { self.outcome.fired } else { self.outcome.only_pending };
-            let shown = template.zip(seen.get(labels)).filter(|_| count < BACKTEST_ALERTS_MAX);
+            let shown = if count < BACKTEST_ALERTS_MAX { template.zip(seen.get(labels)) } else { None };
             let summary =
                 shown.map(|((_, template), point)| expander.expand(name, template, &point.labels, alert.value));
             let past = PastAlert {
@@ -283,7 +289,9 @@ impl Run<'_> {
     }
 
     fn finish(mut self) -> RuleOutcome {
-        self.open.into_values().for_each(|past| self.outcome.add(past));
+        for past in self.open.into_values() {
+            self.outcome.add(past);
+        }
         self.outcome.alerts.sort_by_key(|past| past.pending_ms);
         self.outcome
     }
@@ -307,7 +315,7 @@ fn alert_bytes(labels: &LabelSet) -> isize {
     isize::try_from(1_024 + 2 * bytes).unwrap_or(isize::MAX)
 }
 
-fn times_of(Steps { first_ms, last_ms, step_ms }: Steps) -> impl Iterator<Item = i64> {
+fn step_times(Steps { first_ms, last_ms, step_ms }: Steps) -> impl Iterator<Item = i64> {
     std::iter::successors(Some(first_ms), move |time_ms| time_ms.checked_add(step_ms))
         .take_while(move |time_ms| *time_ms <= last_ms)
 }

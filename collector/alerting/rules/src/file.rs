@@ -10,11 +10,11 @@ mod language;
 use crate::group::{Group, RuleState};
 use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
 use crate::log_metric::LogMetric;
-use crate::notation::{documents, duration_of};
+use crate::notation::{documents, read_duration};
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Records, Search};
 use crate::template::Template;
-use crate::unit_test::store::Unwatched;
+use crate::unit_test::store::NoWatch;
 use model::{QueryWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
@@ -57,14 +57,14 @@ pub struct Problem {
 }
 
 /// What the rules of a group are read with.
-struct Shared<'a> {
+struct GroupContext<'a> {
     labels: BTreeMap<&'a str, &'a Node>,
     interval: Duration,
     watch: &'a dyn QueryWatch,
 }
 
 impl Problem {
-    pub(crate) fn of(file: &str, LocatedError { line, column, message }: LocatedError) -> Problem {
+    pub(crate) fn new(file: &str, LocatedError { line, column, message }: LocatedError) -> Problem {
         Problem { location: format!("{file}:{line}:{column}"), message, is_warning: false }
     }
 }
@@ -78,7 +78,7 @@ impl fmt::Display for Problem {
 impl RuleFile {
     /// Reads a text. `interval` is for groups that set none.
     pub fn parse(name: &str, text: &str, interval: Duration) -> RuleFile {
-        RuleFile::parse_under(name, text, interval, &Unwatched)
+        RuleFile::parse_under(name, text, interval, &NoWatch)
     }
 
     /// Like [`RuleFile::parse`], for a text from any caller. A file or rule whose time or memory `watch` refuses is
@@ -86,7 +86,9 @@ impl RuleFile {
     pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QueryWatch) -> RuleFile {
         let groups = documents(text).and_then(|documents| {
             let mut groups = Vec::new();
-            documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
+            for document in documents.iter() {
+                collect_groups(document, &mut groups)?;
+            }
             // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
             let bytes = expanded_bytes(&groups)?.saturating_mul(PARSED_BYTES_PER_BYTE + name.len() / 4);
             let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
@@ -94,7 +96,7 @@ impl RuleFile {
         });
         let groups = match groups {
             Ok(groups) => groups,
-            Err(cause) => return RuleFile::with_problem(name, Problem::of(name, cause), interval),
+            Err(cause) => return RuleFile::with_problem(name, Problem::new(name, cause), interval),
         };
         let mut file = RuleFile {
             name: name.to_owned(),
@@ -106,7 +108,7 @@ impl RuleFile {
         for siblings in &groups {
             let mut names = std::collections::BTreeSet::new();
             for node in siblings {
-                let is_repeated = !names.insert(node.text_of("name").unwrap_or_default());
+                let is_repeated = !names.insert(node.text_for("name").unwrap_or_default());
                 let repeated = is_repeated.then(|| node.error("another group in this file has the same name"));
                 file.add_group(node, interval, repeated, watch);
             }
@@ -129,8 +131,9 @@ impl RuleFile {
         for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
             let Some(search) = state.rule.search() else { continue };
             let Err(error) = search.request(0).and_then(|request| records.search(&request)) else { continue };
-            let ((line, column), message) = (search.place, format!("rule {:?}: search: {error}", state.rule.name()));
-            let problem = Problem::of(&self.name, LocatedError { line, column, message });
+            let (line, column) = search.position;
+            let message = format!("rule {:?}: search: {error}", state.rule.name());
+            let problem = Problem::new(&self.name, LocatedError { line, column, message });
             *state = RuleState::new(invalid(state.rule.kind.clone(), search.text(), &problem));
             self.problems.push(problem);
         }
@@ -156,7 +159,7 @@ impl RuleFile {
 
     fn note(&mut self, subject: &str, error: LocatedError) -> &mut Problem {
         let message = format!("{subject:.QUOTED_NAME_CHARS_MAX$}: {}", error.message);
-        self.problems.push(Problem::of(&self.name, LocatedError { message, ..error }));
+        self.problems.push(Problem::new(&self.name, LocatedError { message, ..error }));
         self.problems.last_mut().expect("it was pushed in the line above")
     }
 
@@ -175,31 +178,33 @@ impl RuleFile {
         // Thanos adds the last key, and the schema of PrometheusRule has it.
         let keys = ["name", "interval", "query_offset", "limit", "labels", "rules", "partial_response_strategy"];
         or_default(node.allow_keys(&keys), &mut errors);
-        let name = node.text_of("name").unwrap_or_default();
+        let name = node.text_for("name").unwrap_or_default();
         errors.extend(name.is_empty().then(|| node.error("a group needs a name")));
         let interval =
-            Some(or_default(duration_of(node, "interval"), &mut errors)).filter(|interval| !interval.is_zero());
-        let offset = or_default(duration_of(node, "query_offset"), &mut errors);
+            Some(or_default(read_duration(node, "interval"), &mut errors)).filter(|interval| !interval.is_zero());
+        let offset = or_default(read_duration(node, "query_offset"), &mut errors);
         let limit = node.get("limit").map_or(Ok(0), |limit| {
             limit.text()?.parse().map_err(|_| limit.error("limit: expected a number of series, or 0 for no limit"))
         });
-        let (limit, labels) = (or_default(limit, &mut errors), or_default(node.map_of("labels"), &mut errors));
-        let nodes = or_default(node.list_of("rules"), &mut errors);
+        let limit = or_default(limit, &mut errors);
+        let labels = or_default(node.map_for("labels"), &mut errors);
+        let nodes = or_default(node.list_for("rules"), &mut errors);
         self.has_hidden_rules |= nodes.is_empty() && !errors.is_empty();
         let subject = format!("group {name:?}");
         let mut rules: Vec<Rule> = (errors.into_iter())
             .map(|error| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, error)))
             .collect();
         let interval = interval.unwrap_or(default_interval).max(INTERVAL_MIN);
-        let shared = Shared { labels, interval, watch };
+        let shared = GroupContext { labels, interval, watch };
         rules.extend(nodes.iter().map(|node| self.rule(node, &shared)));
         let mut group = Group::new(name.to_owned(), self.name.clone(), interval, rules);
-        (group.offset, group.limit) = (offset, limit);
+        group.offset = offset;
+        group.limit = limit;
         self.groups.push(group);
     }
 
-    fn rule(&mut self, node: &Node, shared: &Shared<'_>) -> Rule {
-        let text = |key| node.text_of(key).unwrap_or_default();
+    fn rule(&mut self, node: &Node, shared: &GroupContext<'_>) -> Rule {
+        let text = |key| node.text_for(key).unwrap_or_default();
         let (subject, kind) = match (text("alert"), text("record")) {
             ("", "") => {
                 self.has_hidden_rules = true;
@@ -207,7 +212,8 @@ impl RuleFile {
             }
             ("", name) => (format!("rule {name:?}"), RuleKind::Record(name.to_owned())),
             (name, _) => {
-                let (hold, keep_firing) = (Duration::ZERO, Duration::ZERO);
+                let hold = Duration::ZERO;
+                let keep_firing = Duration::ZERO;
                 let alert = AlertRule { name: name.to_owned(), hold, keep_firing, annotations: Vec::new() };
                 (format!("alert {name:?}"), RuleKind::Alert(alert))
             }
@@ -248,18 +254,24 @@ fn invalid(kind: RuleKind, query: &str, problem: &Problem) -> Rule {
 
 /// Adds the list of groups of a rule file, or of each `PrometheusRule` in a manifest. Other objects have none.
 fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), LocatedError> {
-    match document.text_of("kind")? {
+    match document.text_for("kind")? {
         "" => {
             // Other keys may hold anchors, but without `groups` they are more likely a misspelling.
             if document.get("groups").is_none() {
                 document.allow_keys(&["groups"])?;
             }
-            lists.push(document.list_of("groups")?.to_vec());
+            lists.push(document.list_for("groups")?.to_vec());
         }
-        _ if document.get("groups").is_some() => lists.push(document.list_of("groups")?.to_vec()),
-        "PrometheusRule" => document.get("spec").into_iter().try_for_each(|spec| collect_groups(spec, lists))?,
+        _ if document.get("groups").is_some() => lists.push(document.list_for("groups")?.to_vec()),
+        "PrometheusRule" => {
+            for spec in document.get("spec") {
+                collect_groups(spec, lists)?;
+            }
+        }
         "List" | "PrometheusRuleList" => {
-            document.list_of("items")?.iter().try_for_each(|item| collect_groups(item, lists))?
+            for item in document.list_for("items")?.iter() {
+                collect_groups(item, lists)?;
+            }
         }
         _ => {}
     }
@@ -271,7 +283,7 @@ fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, LocatedError> {
     let mut bytes = 0;
     for group in lists.iter().flatten() {
         let shared: usize = ["name", "labels"].iter().filter_map(|key| group.get(key)).map(Node::weight).sum();
-        bytes += shared * group.list_of("rules").map_or(0, <[Node]>::len);
+        bytes += shared * group.list_for("rules").map_or(0, <[Node]>::len);
         if bytes > YAML_BYTES_MAX {
             let message = format!(
                 "the file exceeds {YAML_BYTES_MAX} bytes once each group's name and labels are copied to its rules"
@@ -282,28 +294,31 @@ fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, LocatedError> {
     Ok(bytes + lists.iter().flatten().map(Node::weight).sum::<usize>())
 }
 
-fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, LocatedError> {
+fn valid_rule(node: &Node, mut kind: RuleKind, shared: &GroupContext<'_>) -> Result<Rule, LocatedError> {
     shared.watch.worked(0).map_err(|error| node.error(error.to_string()))?;
     #[rustfmt::skip]
     node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window", "group_retention"])?;
-    if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {
+    if node.text_for("alert")?.is_empty() == node.text_for("record")?.is_empty() {
         return Err(node.error("a rule needs either `alert` or `record`"));
     }
     let query = match (node.get("expr"), node.get("search")) {
-        (Some(expr), None) => expr_of(node, expr, shared.watch)?,
-        (None, Some(search)) => RuleQuery::Records(search_of(node, search, &kind, shared.interval)?),
+        (Some(expr), None) => parse_expr(node, expr, shared.watch)?,
+        (None, Some(search)) => RuleQuery::Records(parse_search(node, search, &kind, shared.interval)?),
         (None, None) => return Err(node.error("a rule needs a query in `expr`, or a `search`")),
         (Some(_), Some(search)) => return Err(search.error("a rule can have `expr` or `search`, but not both")),
     };
-    let (hold, keep_firing) = (duration_of(node, "for")?, duration_of(node, "keep_firing_for")?);
-    let (mut labels, annotations) = (shared.labels.clone(), node.map_of("annotations")?);
-    labels.extend(node.map_of("labels")?);
+    let hold = read_duration(node, "for")?;
+    let keep_firing = read_duration(node, "keep_firing_for")?;
+    let mut labels = shared.labels.clone();
+    let annotations = node.map_for("annotations")?;
+    labels.extend(node.map_for("labels")?);
     if let Some((name, label)) = labels.iter().find(|(name, _)| matches!(**name, "" | model::NAME_LABEL)) {
         return Err(label.error(format!("labels: a rule cannot set the label {name:?}")));
     }
     let labels = match &mut kind {
         RuleKind::Alert(alert) => {
-            (alert.hold, alert.keep_firing) = (hold, keep_firing);
+            alert.hold = hold;
+            alert.keep_firing = keep_firing;
             alert.annotations = templates("annotations", &annotations)?;
             templates("labels", &labels)?
         }
@@ -313,15 +328,15 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
         RuleKind::Record(_) if !hold.is_zero() || !keep_firing.is_zero() || !annotations.is_empty() => {
             return Err(node.error("`for`, `keep_firing_for` and `annotations` are only valid in alerting rules"));
         }
-        RuleKind::Record(_) => {
-            let literal = |(name, node): (&&str, &&Node)| Ok(((*name).to_owned(), Template::literal(node.text()?)));
-            labels.iter().map(literal).collect::<Result<_, LocatedError>>()?
-        }
+        RuleKind::Record(_) => labels
+            .iter()
+            .map(|(name, node)| Ok(((*name).to_owned(), Template::literal(node.text()?))))
+            .collect::<Result<_, LocatedError>>()?,
     };
     Ok(Rule { query: Ok(query), labels, kind })
 }
 
-fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<RuleQuery, LocatedError> {
+fn parse_expr(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<RuleQuery, LocatedError> {
     if let Some(key) = ["window", "signal", "group_retention"].into_iter().find_map(|key| rule.get(key)) {
         return Err(key.error("`window`, `signal` and `group_retention` are only valid with `search`"));
     }
@@ -341,14 +356,14 @@ fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<RuleQuery
     Ok(RuleQuery::Metrics(query))
 }
 
-fn search_of(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> Result<Search, LocatedError> {
+fn parse_search(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> Result<Search, LocatedError> {
     let at = |key| rule.get(key).unwrap_or(rule);
-    let signal = match rule.text_of("signal")? {
+    let signal = match rule.text_for("signal")? {
         "" | "logs" => Signal::Logs,
         "spans" | "traces" => Signal::Spans,
         other => return Err(at("signal").error(format!("signal: unknown signal {other:?}: expected logs or spans"))),
     };
-    let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| duration_of(rule, "window"))?;
+    let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| read_duration(rule, "window"))?;
     if window.is_zero() || window > WINDOW_MAX {
         return Err(at("window").error("window: expected more than 0 and at most 31d"));
     }
@@ -359,8 +374,8 @@ fn search_of(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> R
     let search = Search::parse(text.text()?, signal, window.max(interval));
     let mut search = search.map_err(|error| text.error(format!("search: {error}")))?;
     let LocatedError { line, column, .. } = text.error("");
-    search.place = (line, column);
-    let retention = rule.get("group_retention").map(|_| duration_of(rule, "group_retention")).transpose()?;
+    search.position = (line, column);
+    let retention = rule.get("group_retention").map(|_| read_duration(rule, "group_retention")).transpose()?;
     if retention.is_some_and(|retention| retention > WINDOW_MAX) {
         return Err(at("group_retention").error("group_retention: expected at most 31d"));
     }
@@ -375,11 +390,13 @@ fn search_of(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> R
 }
 
 fn templates(key: &str, texts: &BTreeMap<&str, &Node>) -> Result<Vec<(String, Template)>, LocatedError> {
-    let parse = |(name, node): (&&str, &&Node)| match Template::parse(node.text()?) {
-        Ok(template) => Ok(((*name).to_owned(), template)),
-        Err(error) => Err(node.error(format!("{key}.{name}: {error}"))),
-    };
-    texts.iter().map(parse).collect()
+    texts
+        .iter()
+        .map(|(name, node)| match Template::parse(node.text()?) {
+            Ok(template) => Ok(((*name).to_owned(), template)),
+            Err(error) => Err(node.error(format!("{key}.{name}: {error}"))),
+        })
+        .collect()
 }
 
 #[cfg(test)]

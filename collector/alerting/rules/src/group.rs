@@ -5,7 +5,7 @@ use crate::error::RuleError;
 use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
-use crate::querier::{Querier, number_of, points_of};
+use crate::querier::{Querier, point_number, points_of};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{KnownGroups, LateAlerts, Schedule, Search, Sequences};
 use crate::template::{Expander, External, Template};
@@ -21,7 +21,7 @@ use std::time::Duration;
 const ALERTS: &str = "ALERTS";
 const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
 /// A restored alert that should have fired this long ago starts over: the process was down for at least that long.
-const AWAY_MAX_MS: i64 = 3_600_000;
+const ABSENCE_MAX_MS: i64 = 3_600_000;
 /// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
 /// intervals if that is shorter.
 const GRACE_MAX: Duration = Duration::from_secs(120);
@@ -86,7 +86,7 @@ pub(crate) struct History {
 
 /// The result of an evaluation.
 #[derive(Debug, Default)]
-pub struct Evaluated {
+pub struct EvaluationResult {
     /// Alerts to send now.
     pub to_send: Vec<Alert>,
     /// Rules that could not be evaluated: their names, and why. Only new failures are listed.
@@ -150,12 +150,14 @@ impl Group {
     }
 
     /// Evaluates all rules at one time, passes their samples to `sink`, and returns the alerts to send.
-    pub fn evaluate(&mut self, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> Evaluated {
+    pub fn evaluate(&mut self, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> EvaluationResult {
         let query_ms = now_ms - millis(self.offset);
-        let (mut evaluated, before) = (Evaluated::default(), self.digest());
-        let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), querier.is_receiver_behind());
+        let mut evaluated = EvaluationResult::default();
+        let before = self.digest();
+        let mut rules = std::mem::take(&mut self.rules);
+        let is_receiver_behind = querier.is_receiver_behind();
         for state in &mut rules {
-            if self.is_removed || !state.rule.looks_at_late_records() {
+            if self.is_removed || !state.rule.includes_late_records() {
                 state.history.evaluated = None;
             }
             if state.error.is_none() && state.is_resting(querier) {
@@ -190,10 +192,13 @@ impl Group {
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
             }
-            if let (Some(error), None) = (&expander.failure, &state.template_error) {
+            if let Some(error) = &expander.failure
+                && state.template_error.is_none()
+            {
                 evaluated.failed_templates.push((name.to_owned(), error.clone()));
             }
-            (state.error, state.template_error) = (error, expander.failure);
+            state.error = error;
+            state.template_error = expander.failure;
         }
         self.rules = rules;
         evaluated.to_send = self.take_due(now_ms, querier.resend_interval());
@@ -216,7 +221,7 @@ impl Group {
         let names: BTreeSet<String> = due.map(|alert| alert.labels.get("alertname").to_owned()).collect();
         let mut to_send = Vec::new();
         for state in self.rules.iter_mut().filter(|state| names.contains(state.rule.name())) {
-            let links = state.rule.query.as_ref().ok().map(Links::of);
+            let links = state.rule.query.as_ref().ok().map(Links::new);
             for alert in state.history.alerts.values_mut() {
                 if alert.state == AlertState::Firing || alert.is_due(now_ms, resend_interval) {
                     alert.sent_ms = Some(now_ms);
@@ -235,9 +240,12 @@ impl Group {
     /// Changes when the state must be saved. Values and annotations change all the time, and do not count.
     fn digest(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        self.alerts()
-            .for_each(|alert| (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher));
-        self.rules.iter().for_each(|state| state.history.evaluated.hash(&mut hasher));
+        for alert in self.alerts() {
+            (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher);
+        }
+        for state in self.rules.iter() {
+            state.history.evaluated.hash(&mut hasher);
+        }
         hasher.finish()
     }
 
@@ -273,8 +281,8 @@ impl Group {
 fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, RuleError> {
     let Some(records) = querier.records() else { return Ok(Vec::new()) };
     let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
-    let point = |one: promql::Series| {
-        Some(Point { value: *one.samples.values.first()?, labels: one.labels, time_ms, histogram: None })
+    let point = |series: promql::Series| {
+        Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
     };
     Ok(series.into_iter().filter_map(point).collect())
 }
@@ -294,7 +302,7 @@ fn recorded(histogram: &Arc<NativeHistogram>) -> Arc<NativeHistogram> {
 impl History {
     /// The alerts of the previous run.
     pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>, evaluated: Option<Sequences>) -> History {
-        let written = samples_of(&alerts).into_iter().map(|(labels, _)| labels).collect();
+        let written = alert_samples(&alerts).into_iter().map(|(labels, _)| labels).collect();
         History { alerts, written, evaluated, is_restored: true, ..History::default() }
     }
 
@@ -306,8 +314,8 @@ impl History {
     fn forget_oldest_ends(&mut self) {
         let end_of = |alert: &Alert| if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
         let mut ends: Vec<i64> = self.alerts.values().filter_map(end_of).collect();
-        let Some(place) = ends.len().checked_sub(ENDED_ALERTS_MAX) else { return };
-        let oldest_ms = *ends.select_nth_unstable(place).1;
+        let Some(index) = ends.len().checked_sub(ENDED_ALERTS_MAX) else { return };
+        let oldest_ms = *ends.select_nth_unstable(index).1;
         self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.sent_ms.is_none());
     }
 
@@ -352,7 +360,8 @@ impl History {
                 missing_ms: None,
                 sent_ms: None,
             });
-            (alert.value, alert.annotations) = (value, annotations);
+            alert.value = value;
+            alert.annotations = annotations;
             alert.see(rule.hold, now_ms);
             self.alerts.insert(labels, alert);
         }
@@ -389,14 +398,19 @@ impl RuleState {
         querier: &dyn Querier,
     ) -> Result<Vec<Point>, RuleError> {
         let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(Vec::new()) };
-        if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(querier)) {
+        if let Some(error) = self.error.as_ref()
+            && self.is_resting(querier)
+        {
             return Err(RuleError::Repeated(error.clone()));
         }
-        let (request, newest) = (search.request(time_ms)?, records.newest_sequences(search.signal));
+        let request = search.request(time_ms)?;
+        let newest = records.newest_sequences(search.signal);
         let alerted = self.history.alerts.values().filter(|alert| alert.is_active());
-        let alerted = alerted.filter_map(|alert| search.group_of(&request, &alert.labels));
+        let alerted = alerted.filter_map(|alert| search.group(&request, &alert.labels));
         let table = self.history.groups.search(request.clone(), newest.clone(), alerted, records);
-        if let (Ok(_), RuleKind::Alert(rule), true) = (&table, &self.rule.kind, self.rule.looks_at_late_records())
+        if table.is_ok()
+            && let RuleKind::Alert(rule) = &self.rule.kind
+            && self.rule.includes_late_records()
             && let Some(after) = newest.and_then(|newest| self.history.evaluated.replace(newest))
         {
             let evaluated = self.history.late.update(
@@ -431,7 +445,7 @@ impl RuleState {
             return;
         };
         self.history.grace_until_ms = Some(now_ms + millis(GRACE_MAX.min(2 * interval)));
-        let oldest_ms = now_ms - AWAY_MAX_MS - millis(rule.hold);
+        let oldest_ms = now_ms - ABSENCE_MAX_MS - millis(rule.hold);
         self.history.alerts.retain(|_, alert| alert.state != AlertState::Pending || alert.active_ms >= oldest_ms);
     }
 
@@ -449,15 +463,19 @@ impl RuleState {
             }
             RuleKind::Alert(rule) => {
                 // Labels identify alerts, so they are expanded before annotations can use up the allowance.
-                let labels_of = |point| with(point, &self.rule.labels, ("alertname", &rule.name), expander);
-                let all_labels: Vec<LabelSet> = points.iter().map(labels_of).collect();
-                let (mut seen, mut late, mut ongoing) = (BTreeMap::new(), Vec::new(), Vec::new());
+                let all_labels: Vec<LabelSet> = points
+                    .iter()
+                    .map(|point| with(point, &self.rule.labels, ("alertname", &rule.name), expander))
+                    .collect();
+                let mut seen = BTreeMap::new();
+                let mut late = Vec::new();
+                let mut ongoing = Vec::new();
                 for (point, labels) in points.iter().zip(all_labels) {
                     late.extend(self.history.late.earliest_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)));
                     ongoing.extend(
                         self.history.late.take_active_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)),
                     );
-                    let value = number_of(point);
+                    let value = point_number(point);
                     let text = |(name, template): &(String, Template)| {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
                     };
@@ -472,7 +490,7 @@ impl RuleState {
                 for (labels, earliest_ms) in late {
                     self.history.alerts.entry(labels).and_modify(|alert| alert.fire_late(earliest_ms, now_ms));
                 }
-                Ok(samples_of(&self.history.alerts))
+                Ok(alert_samples(&self.history.alerts))
             }
         }
     }
@@ -494,7 +512,7 @@ impl RuleState {
     }
 }
 
-fn samples_of(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
+fn alert_samples(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
     let mut samples = Vec::new();
     for alert in alerts.values().filter(|alert| alert.is_active()) {
         let named = |name: &str, more: Option<(&str, &str)>| {
@@ -519,7 +537,7 @@ pub(crate) fn with(
     let mut labels: Vec<(Arc<str>, Arc<str>)> =
         point.labels.iter().filter(|(name, _)| **name != *NAME_LABEL).cloned().collect();
     for (name, template) in added {
-        labels.push((Arc::from(&**name), expander.expand(last.1, template, &point.labels, number_of(point)).into()));
+        labels.push((Arc::from(&**name), expander.expand(last.1, template, &point.labels, point_number(point)).into()));
     }
     labels.push((last.0.into(), last.1.into()));
     LabelSet::new(labels)

@@ -23,7 +23,7 @@ pub(crate) struct Links<'a> {
 }
 
 impl Links<'_> {
-    pub(crate) fn of(of: &RuleQuery) -> Links<'_> {
+    pub(crate) fn new(of: &RuleQuery) -> Links<'_> {
         match of {
             RuleQuery::Metrics(query) => {
                 Links { page: "metrics", query: vec![query.text().trim().to_owned()], of, lead_ms: CHART_LEAD_MS }

@@ -66,14 +66,17 @@ impl LogMetric {
         let mut pairs: Vec<_> = logs.equalities().chain(of_series).collect();
         pairs.sort_unstable();
         pairs.dedup();
-        let condition = |(name, value): (&str, &str)| {
-            let field = match name {
-                SERVICE_NAME => Field::Service,
-                _ if name.contains('_') => return None,
-                _ => Field::Attribute(name.into()),
-            };
-            search_lang::render(&Filter::Equals { field, value: value.into() }, Signal::Logs)
-        };
-        pairs.into_iter().filter(|(_, value)| !value.is_empty()).filter_map(condition).collect()
+        pairs
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty())
+            .filter_map(|(name, value)| {
+                let field = match name {
+                    SERVICE_NAME => Field::Service,
+                    _ if name.contains('_') => return None,
+                    _ => Field::Attribute(name.into()),
+                };
+                search_lang::render(&Filter::Equals { field, value: value.into() }, Signal::Logs)
+            })
+            .collect()
     }
 }

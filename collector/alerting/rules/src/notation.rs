@@ -23,7 +23,7 @@ pub(crate) fn documents(text: &str) -> Result<Vec<Node>, LocatedError> {
 }
 
 /// The duration under a key; zero if it is missing.
-pub(crate) fn duration_of(parent: &Node, key: &str) -> Result<Duration, LocatedError> {
+pub(crate) fn read_duration(parent: &Node, key: &str) -> Result<Duration, LocatedError> {
     let Some(node) = parent.get(key) else { return Ok(Duration::ZERO) };
     let text = node.text()?;
     let millis = promql::notation::duration_ms(text)

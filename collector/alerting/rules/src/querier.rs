@@ -52,6 +52,6 @@ pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, RuleError> {
 }
 
 /// The `$value` of a series; for a histogram, the number of its observations.
-pub(crate) fn number_of(point: &Point) -> f64 {
+pub(crate) fn point_number(point: &Point) -> f64 {
     point.histogram.as_ref().map_or(point.value, |histogram| histogram.count)
 }

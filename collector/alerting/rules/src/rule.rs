@@ -79,7 +79,7 @@ impl Rule {
 
     /// The path of the page that shows the chart or the records behind one of its alerts, unless it is invalid.
     pub fn link(&self, alert: &Alert, now_ms: i64) -> Option<String> {
-        Some(Links::of(self.query.as_ref().ok()?).path(alert, now_ms))
+        Some(Links::new(self.query.as_ref().ok()?).path(alert, now_ms))
     }
 
     /// Whether a series of the result with this value is an alert.
@@ -88,8 +88,8 @@ impl Rule {
     }
 
     /// Whether late records can raise its alert. They cannot make a count lower, and recorded samples are final.
-    pub(crate) fn looks_at_late_records(&self) -> bool {
-        matches!(self.kind, RuleKind::Alert(_)) && self.search().is_some_and(|search| !search.looks_for_silence())
+    pub(crate) fn includes_late_records(&self) -> bool {
+        matches!(self.kind, RuleKind::Alert(_)) && self.search().is_some_and(|search| !search.detects_silence())
     }
 
     /// The name of the metric or of the alert.

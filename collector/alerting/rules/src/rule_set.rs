@@ -15,7 +15,7 @@ mod saved;
 
 use crate::alert::{Alert, AlertState};
 use crate::file::{RuleFile, UNREADABLE_GROUP};
-use crate::group::{Evaluated, Group, GroupView, LendSink, RuleState};
+use crate::group::{EvaluationResult, Group, GroupView, LendSink, RuleState};
 use crate::querier::Querier;
 use crate::rule::RuleKind;
 use crate::template::External;
@@ -45,12 +45,12 @@ impl RuleSet {
     /// Puts the rules of these files in effect.
     pub fn replace(&mut self, files: Vec<RuleFile>, external: &External) {
         let mut old = std::mem::take(&mut self.groups);
-        let (mut kept, mut incomplete) = (Vec::new(), BTreeSet::new());
+        let mut kept = Vec::new();
+        let mut incomplete = BTreeSet::new();
         for file in files {
             incomplete.extend(file.has_hidden_rules.then(|| file.name.clone()));
             if file.is_unreadable {
-                let is_kept = |group: &mut Group| group.file == file.name && group.name != UNREADABLE_GROUP;
-                kept.extend(old.extract_if(.., is_kept));
+                kept.extend(old.extract_if(.., |group| group.file == file.name && group.name != UNREADABLE_GROUP));
             }
             self.groups.extend(file.groups);
         }
@@ -72,7 +72,9 @@ impl RuleSet {
         }
         self.groups.extend(kept);
         self.groups.push(removed);
-        self.groups.iter_mut().for_each(|group| group.external = external.clone());
+        for group in self.groups.iter_mut() {
+            group.external = external.clone();
+        }
     }
 
     /// The groups, followed by one that ends the alerts of removed rules.
@@ -99,7 +101,7 @@ impl RuleSet {
     /// first evaluation.
     pub fn count_arrivals_after(&mut self, collector: model::CollectorId, sequence: u64) {
         for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
-            if state.rule.looks_at_late_records() {
+            if state.rule.includes_late_records() {
                 state.history.evaluated.get_or_insert_with(|| [(collector, sequence)].into());
             }
         }
@@ -108,13 +110,21 @@ impl RuleSet {
     /// Keeps alerts whose series are missing until this time, because data is known to be missing.
     pub fn keep_alerts_until(&mut self, time_ms: i64) {
         for group in self.groups.iter_mut().filter(|group| !group.is_removed) {
-            group.rules.iter_mut().for_each(|state| state.history.extend_grace(time_ms));
+            for state in group.rules.iter_mut() {
+                state.history.extend_grace(time_ms);
+            }
         }
     }
 
     /// Evaluates the group at a place of [`RuleSet::groups`].
-    pub fn evaluate(&mut self, place: usize, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> Evaluated {
-        let (earlier, [group, ..]) = self.groups.split_at_mut(place) else { return Evaluated::default() };
+    pub fn evaluate(
+        &mut self,
+        index: usize,
+        now_ms: i64,
+        querier: &dyn Querier,
+        sink: &mut LendSink<'_>,
+    ) -> EvaluationResult {
+        let (earlier, [group, ..]) = self.groups.split_at_mut(index) else { return EvaluationResult::default() };
         if group.is_removed {
             group.rules.retain(|state| !state.history.alerts.is_empty() || !state.history.written.is_empty());
             // Another rule may yield the same alerts and series; those have not ended.
@@ -150,16 +160,17 @@ impl Identity {
     }
 
     fn key(&self, similarity: [bool; 4]) -> (bool, &str, [&str; 4]) {
-        (self.0, &self.1, std::array::from_fn(|place| if similarity[place] { &*self.2[place] } else { "" }))
+        (self.0, &self.1, std::array::from_fn(|index| if similarity[index] { &*self.2[index] } else { "" }))
     }
 }
 
 /// Moves the history of each old rule to its successor. The old rules that have none stay in their groups.
 fn hand_over(old_groups: &mut [Group], new: &mut [Group]) {
-    let (old_identities, new_identities) = (Identity::all_of(old_groups), Identity::all_of(new));
+    let old_identities = Identity::all_of(old_groups);
+    let new_identities = Identity::all_of(new);
     let mut old: Vec<Option<(usize, RuleState)>> = Vec::new();
-    for (place, group) in old_groups.iter_mut().enumerate() {
-        old.extend(group.rules.drain(..).map(|state| Some((place, state))));
+    for (index, group) in old_groups.iter_mut().enumerate() {
+        old.extend(group.rules.drain(..).map(|state| Some((index, state))));
     }
     let mut heirs: Vec<_> = new.iter_mut().flat_map(|group| &mut group.rules).zip(&new_identities).collect();
     for similarity in SIMILARITIES {
@@ -172,7 +183,9 @@ fn hand_over(old_groups: &mut [Group], new: &mut [Group]) {
             found.map(|(_, state)| heir.inherit(state)).is_none()
         });
     }
-    old.into_iter().flatten().for_each(|(place, state)| old_groups[place].rules.push(state));
+    for (index, state) in old.into_iter().flatten() {
+        old_groups[index].rules.push(state);
+    }
 }
 
 #[cfg(test)]

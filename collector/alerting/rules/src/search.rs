@@ -132,11 +132,11 @@ pub struct Search {
     /// How long a group without records counts 0. It is 0 if that makes no difference.
     pub(crate) group_retention: Duration,
     /// What its last `where` pipes make of a count of 0.
-    at_zero: silence::AtZero,
+    at_zero: silence::ZeroVerdict,
     /// The columns of its result, except those that a `parse` adds to a table.
     columns: Arc<[(String, Role)]>,
     /// Its line and column in its file.
-    pub(crate) place: (usize, usize),
+    pub(crate) position: (usize, usize),
 }
 
 /// What a column means for an alert.
@@ -147,7 +147,7 @@ enum Role {
     TimeBucket,
     /// A figure that is 0 without records.
     Count,
-    Figure,
+    Statistic,
     /// The example of a pattern, which changes from one evaluation to the next.
     Example,
 }
@@ -158,11 +158,12 @@ impl Search {
     /// # Errors
     /// What is wrong with it.
     pub fn parse(text: &str, signal: Signal, window: Duration) -> Result<Search, RuleError> {
-        let (group_retention, at_zero, columns, place) = Default::default();
-        let mut search = Search { text: text.trim().into(), signal, window, group_retention, at_zero, columns, place };
+        let (group_retention, at_zero, columns, position) = Default::default();
+        let mut search =
+            Search { text: text.trim().into(), signal, window, group_retention, at_zero, columns, position };
         let pipes = search.request(0)?.pipes;
-        let columns = columns_of(&pipes);
-        search.at_zero = silence::AtZero::of(&pipes);
+        let columns = output_columns(&pipes);
+        search.at_zero = silence::ZeroVerdict::from_pipes(&pipes);
         if columns.iter().any(|(_, role)| *role == Role::TimeBucket) {
             return Err(RuleError::Invalid(
                 "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned(),
@@ -191,34 +192,38 @@ impl Search {
 
     /// The evaluation at a time. Relative times in the text are counted from there.
     pub(crate) fn request(&self, time_ms: i64) -> Result<SearchRequest, RuleError> {
-        let (end, signal) = (Timestamp::from_millis(time_ms), self.signal);
+        let end = Timestamp::from_millis(time_ms);
+        let signal = self.signal;
         let present = Present { now: end, zone: Zone::Utc, signal };
         let (filter, mut pipes) = search_lang::parse_pipeline(&self.text, present)?;
         match pipes.iter().enumerate().find(|(_, pipe)| is_aggregate(pipe)) {
             None => pipes.push(count_by(None)),
             // Only a `stats` can slide, and merges a number with its text.
-            Some((place, Pipe::Top { count, field })) => {
+            Some((index, Pipe::Top { count, field })) => {
                 let same = top_as_stats(field, *count);
-                pipes.splice(place..=place, same);
+                pipes.splice(index..=index, same);
             }
             Some(_) => {}
         }
         let range = TimeRange { start: end.saturating_sub(self.window), end };
         let regex_bytes = search_lang::regex_bytes(&self.text, present);
-        let (arrivals, group_retention, expected_groups) = (Arrivals::All, self.group_retention, Vec::new());
+        let arrivals = Arrivals::All;
+        let group_retention = self.group_retention;
+        let expected_groups = Vec::new();
         Ok(SearchRequest { signal, filter, pipes, range, arrivals, group_retention, expected_groups, regex_bytes })
     }
 
     /// Like [`Search::request`], if one scan can answer it for many windows, which excludes a relative time.
     pub(crate) fn sliding_request(&self, time_ms: i64) -> Option<SearchRequest> {
         const YEAR_MS: i64 = 365 * 86_400_000;
-        let (request, earlier) = (self.request(time_ms).ok()?, self.request(time_ms - YEAR_MS).ok()?);
+        let request = self.request(time_ms).ok()?;
+        let earlier = self.request(time_ms - YEAR_MS).ok()?;
         ((&request.filter, &request.pipes) == (&earlier.filter, &earlier.pipes) && request.can_slide())
             .then_some(request)
     }
 
-    fn figure(&self) -> Option<&(String, Role)> {
-        self.columns.iter().find(|(_, role)| matches!(role, Role::Count | Role::Figure))
+    fn statistic(&self) -> Option<&(String, Role)> {
+        self.columns.iter().find(|(_, role)| matches!(role, Role::Count | Role::Statistic))
     }
 
     /// The series of a result. A row whose figure is missing is left out, or counts 0 where silence matters. Without any
@@ -235,29 +240,32 @@ impl Search {
         let role_of = |column: &str| self.columns.iter().find(|(name, _)| name == column).map(|(_, role)| role);
         let name_of = |column: &str| match role_of(column) {
             None | Some(Role::Label(_)) => Some(Arc::<str>::from(label_name(column))),
-            Some(Role::TimeBucket | Role::Count | Role::Figure | Role::Example) => None,
+            Some(Role::TimeBucket | Role::Count | Role::Statistic | Role::Example) => None,
         };
         let names: Vec<_> = table.columns.iter().map(|column| name_of(column)).collect();
-        let figure = self.figure().and_then(|(name, _)| table.columns.iter().position(|column| **column == **name));
+        let statistic =
+            self.statistic().and_then(|(name, _)| table.columns.iter().position(|column| **column == **name));
         let mut values = BTreeMap::new();
         for row in &table.rows {
-            let value = figure.map_or(Some(1.0), |place| row.get(place)?.number);
-            let Some(value) = value.or(self.looks_for_silence().then_some(0.0)) else { continue };
+            let value = statistic.map_or(Some(1.0), |index| row.get(index)?.number);
+            let Some(value) = value.or(self.detects_silence().then_some(0.0)) else { continue };
             let labels = names.iter().zip(row).filter_map(|(name, cell)| Some((name.clone()?, (*cell.text).into())));
             // Long values may become equal when they are cut.
-            let merge = |known: &mut f64| *known = if self.is_count() { *known + value } else { known.max(value) };
-            values.entry(LabelSet::new(labels.collect())).and_modify(merge).or_insert(value);
+            values
+                .entry(LabelSet::new(labels.collect()))
+                .and_modify(|known: &mut f64| *known = if self.is_count() { *known + value } else { known.max(value) })
+                .or_insert(value);
         }
         Ok(values.into_iter().map(|(labels, value)| Point { labels, time_ms, value, histogram: None }).collect())
     }
 
     /// Whether a row with this value raises an alert. A count of 0 does if a `where` asks for it.
     pub(crate) fn raises_alert(&self, value: f64) -> bool {
-        value != 0.0 || !self.is_count() || self.looks_for_silence()
+        value != 0.0 || !self.is_count() || self.detects_silence()
     }
 
     fn is_count(&self) -> bool {
-        self.figure().is_some_and(|(_, role)| *role == Role::Count)
+        self.statistic().is_some_and(|(_, role)| *role == Role::Count)
     }
 
     /// The tests that it puts to stored records, without those of their time: a link has a range of its own.
@@ -266,11 +274,13 @@ impl Search {
         let mut parts = if let Filter::And(parts) = filter { parts } else { vec![filter] };
         parts.extend(pipes.into_iter().map_while(|pipe| if let Pipe::Where(test) = pipe { Some(test) } else { None }));
         parts.retain(|part| *part != Filter::All && !has_time(part));
-        let text_of = |part: &Filter| {
-            let text = search_lang::render(part, self.signal)?;
-            Some(if matches!(part, Filter::Or(_)) { format!("({text})") } else { text })
-        };
-        parts.iter().filter_map(text_of).collect()
+        parts
+            .iter()
+            .filter_map(|part| {
+                let text = search_lang::render(part, self.signal)?;
+                Some(if matches!(part, Filter::Or(_)) { format!("({text})") } else { text })
+            })
+            .collect()
     }
 
     /// The tests for the records of the group with these labels.
@@ -300,7 +310,8 @@ fn is_aggregate(pipe: &Pipe) -> bool {
 }
 
 fn top_as_stats(field: &Field, count: u32) -> [Pipe; 5] {
-    let (key, counted) = (|field, is_descending| SortKey { field, is_descending }, Field::Attribute("count".into()));
+    let key = |field, is_descending| SortKey { field, is_descending };
+    let counted = Field::Attribute("count".into());
     let is_counted =
         Filter::Compare { field: counted.clone(), comparison: model::Comparison::Greater, literal: Literal::Int(0) };
     [
@@ -329,42 +340,43 @@ fn count_by(group: Option<StatGroup>) -> Pipe {
 }
 
 /// The columns of the table that the pipes make.
-fn columns_of(pipes: &[Pipe]) -> Vec<(String, Role)> {
-    let (mut columns, mut are_stored) = (Vec::<(String, Role)>::new(), true);
+fn output_columns(pipes: &[Pipe]) -> Vec<(String, Role)> {
+    let mut columns = Vec::<(String, Role)>::new();
+    let mut are_stored = true;
     for pipe in pipes {
         let known = |field: &Field| columns.iter().find(|(name, _)| *name == field.column_name());
         let label = |field: &Field| match known(field) {
             Some((_, role @ (Role::Label(_) | Role::TimeBucket))) => role.clone(),
-            Some((_, Role::Count | Role::Figure | Role::Example)) | None => {
+            Some((_, Role::Count | Role::Statistic | Role::Example)) | None => {
                 Role::Label(are_stored.then(|| field.clone()))
             }
         };
         let count = ("count".to_owned(), Role::Count);
         columns = match pipe {
-            Pipe::Stats { columns: figures, groups } => {
+            Pipe::Stats { columns: stats, groups } => {
                 let groups = groups.iter().map(|group| match &group.by {
                     StatGroup::Field(field) => (group.column().column_name(), label(field)),
                     StatGroup::TimeBucket(_) => (group.column().column_name(), Role::TimeBucket),
                 });
-                let figures = figures.iter().map(|figure| {
+                let stats = stats.iter().map(|statistic| {
                     use StatFunction::{Count, CountDistinct, Rate};
-                    let is_count = matches!(figure.function, Count(_) | CountDistinct(_) | Rate);
-                    (figure.column().column_name(), if is_count { Role::Count } else { Role::Figure })
+                    let is_count = matches!(statistic.function, Count(_) | CountDistinct(_) | Rate);
+                    (statistic.column().column_name(), if is_count { Role::Count } else { Role::Statistic })
                 });
-                groups.chain(figures).collect()
+                groups.chain(stats).collect()
             }
             Pipe::Top { field, .. } => vec![(field.column_name(), label(field)), count],
             Pipe::Patterns { .. } => {
                 vec![("pattern".to_owned(), Role::Label(None)), count, ("example".to_owned(), Role::Example)]
             }
-            Pipe::Fields(chosen) if chosen.iter().all(|one| one.is_left_out) => {
-                let is_kept = |name: &str| chosen.iter().all(|one| one.field.column_name() != name);
+            Pipe::Fields(chosen) if chosen.iter().all(|choice| choice.is_left_out) => {
+                let is_kept = |name: &str| chosen.iter().all(|choice| choice.field.column_name() != name);
                 columns.iter().filter(|(name, _)| is_kept(name)).cloned().collect()
             }
             Pipe::Fields(chosen) => {
-                let kept = chosen.iter().filter(|one| !one.is_left_out);
+                let kept = chosen.iter().filter(|choice| !choice.is_left_out);
                 let role = |field| known(field).map_or_else(|| label(field), |(_, role)| role.clone());
-                kept.map(|one| (one.column().column_name(), role(&one.field))).collect()
+                kept.map(|choice| (choice.column().column_name(), role(&choice.field))).collect()
             }
             Pipe::Where(_) | Pipe::Sort(_) | Pipe::Limit(_) => continue,
             Pipe::Parse { .. } | Pipe::Context { .. } => columns,

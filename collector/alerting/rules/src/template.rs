@@ -118,7 +118,8 @@ pub(crate) struct Expander<'a> {
 impl<'a> Expander<'a> {
     /// `time_ms` is the time of `query` and `now`.
     pub(crate) fn new(querier: &'a dyn Querier, external: &'a External, time_ms: i64) -> Expander<'a> {
-        let (deadline, bytes_left) = (querier.monotonic() + RULE_TEXT_TIME_MAX, RULE_TEXT_BYTES_MAX);
+        let deadline = querier.monotonic() + RULE_TEXT_TIME_MAX;
+        let bytes_left = RULE_TEXT_BYTES_MAX;
         Expander {
             querier,
             external,
@@ -160,7 +161,8 @@ impl<'a> Expander<'a> {
     }
 
     fn run(&mut self, program: &Program, data: &Value) -> Result<String, RunError> {
-        (self.queries, self.work) = (0, 0);
+        self.queries = 0;
+        self.work = 0;
         let settings =
             Settings { text_bytes_max: TEXT_BYTES_MAX, total_bytes_max: EXPANSION_BYTES_MAX, is_json: self.is_json };
         go_template::run(program, data, self, settings)
@@ -208,7 +210,8 @@ impl Runtime for Expander<'_> {
     }
 
     fn result_bytes(&self, function: &str, result: &Value) -> usize {
-        let ("query", Value::List(samples)) = (function, result) else { return result.weight() };
+        let "query" = function else { return result.weight() };
+        let Value::List(samples) = result else { return result.weight() };
         let labels = samples.iter().filter_map(|sample| sample.field("Labels"));
         result.weight() + labels.map(|labels| size_of::<Struct>() + labels.weight()).sum::<usize>()
     }

@@ -12,7 +12,7 @@ use crate::error::RuleError;
 use crate::file::{Problem, RuleFile};
 use crate::group::Group;
 use crate::limits::{TEST_EVALUATIONS_MAX, TEST_SAMPLES_MAX};
-use crate::notation::{documents, duration_of};
+use crate::notation::{documents, read_duration};
 use crate::querier::{Querier, points_of};
 use crate::template::External;
 use basics::{Timestamp, millis};
@@ -66,7 +66,7 @@ impl TestFile {
 
     /// The paths and patterns of the rule files, relative to this file.
     pub fn rule_files(&self) -> Vec<&str> {
-        self.root.list_of("rule_files").unwrap_or_default().iter().filter_map(|path| path.text().ok()).collect()
+        self.root.list_for("rule_files").unwrap_or_default().iter().filter_map(|path| path.text().ok()).collect()
     }
 
     /// Runs all tests over the rules of these files.
@@ -75,7 +75,7 @@ impl TestFile {
         for outcome in self.outcomes(files).unwrap_or_else(|error| vec![Err(error)]) {
             match outcome {
                 Ok(()) => report.passed += 1,
-                Err(error) => report.failures.push(Problem::of(&self.name, error)),
+                Err(error) => report.failures.push(Problem::new(&self.name, error)),
             }
         }
         report
@@ -83,14 +83,14 @@ impl TestFile {
 
     fn outcomes(&self, files: &[RuleFile]) -> Result<Vec<Result<(), LocatedError>>, LocatedError> {
         self.root.allow_keys(FILE_KEYS)?;
-        self.root.list_of("rule_files")?;
-        let order = self.root.list_of("group_eval_order")?.iter().map(Node::text).collect::<Result<Vec<_>, _>>()?;
+        self.root.list_for("rule_files")?;
+        let order = self.root.list_for("group_eval_order")?.iter().map(Node::text).collect::<Result<Vec<_>, _>>()?;
         let mut groups: Vec<Group> = files.iter().flat_map(|file| file.groups.iter().cloned()).collect();
         groups.sort_by_key(|group| order.iter().position(|name| *name == group.name).unwrap_or(0));
         let step_ms = interval_ms(&self.root, "evaluation_interval", DEFAULT_INTERVAL_MS)?;
-        let is_fuzzy = self.root.text_of("fuzzy_compare")? == "true";
+        let is_fuzzy = self.root.text_for("fuzzy_compare")? == "true";
         let mut outcomes = Vec::new();
-        for (number, test) in (1..).zip(self.root.list_of("tests")?) {
+        for (number, test) in (1..).zip(self.root.list_for("tests")?) {
             let store = TestStore::new(step_ms);
             let mut run = Run { test, store, start_ms: 0, step_ms, is_fuzzy, outcomes: Vec::new() };
             let ended = run.run(groups.clone());
@@ -114,9 +114,12 @@ impl Run<'_> {
         }
         self.load()?;
         let external =
-            External { labels: labels_of(test, "external_labels")?, url: test.text_of("external_url")?.to_owned() };
-        groups.iter_mut().for_each(|group| group.external = external.clone());
-        let (alerts, queries) = (timed(test, "alert_rule_test")?, timed(test, "promql_expr_test")?);
+            External { labels: read_labels(test, "external_labels")?, url: test.text_for("external_url")?.to_owned() };
+        for group in groups.iter_mut() {
+            group.external = external.clone();
+        }
+        let alerts = timed(test, "alert_rule_test")?;
+        let queries = timed(test, "promql_expr_test")?;
         let last_step = alerts.iter().chain(&queries).map(|(after_ms, _)| after_ms / self.step_ms).max().unwrap_or(0);
         if last_step > TEST_EVALUATIONS_MAX {
             return Err(test.error(format!("it needs more than {TEST_EVALUATIONS_MAX} evaluations")));
@@ -139,10 +142,12 @@ impl Run<'_> {
     }
 
     fn load(&mut self) -> Result<(), LocatedError> {
-        let (interval_ms, mut count) = (interval_ms(self.test, "interval", self.step_ms)?, 0);
-        for series in self.test.list_of("input_series")? {
+        let interval_ms = interval_ms(self.test, "interval", self.step_ms)?;
+        let mut count = 0;
+        for series in self.test.list_for("input_series")? {
             series.allow_keys(&["series", "values"])?;
-            let (labels, items) = (series_of(series, "series")?, items_of(series, "values")?);
+            let labels = read_series(series, "series")?;
+            let items = read_items(series, "values")?;
             let weight =
                 |item: &Item| if let Item::Histogram(histogram, _) = item { 1 + histogram.bucket_count() } else { 1 };
             count += items.iter().map(weight).sum::<usize>();
@@ -157,19 +162,19 @@ impl Run<'_> {
 
     fn check_query(&self, case: &Node, time_ms: i64) -> Result<(), LocatedError> {
         case.allow_keys(&["expr", "eval_time", "exp_samples"])?;
-        let text = case.text_of("expr")?;
+        let text = case.text_for("expr")?;
         let subject = format!("`{}` at {}", text.trim(), case.get("eval_time").map_or(Ok("0"), Node::text)?);
         let result = Query::parse(text).and_then(|query| self.store.ask(&query, time_ms));
         let points = result.map_err(RuleError::from).and_then(points_of);
         let points = points.map_err(|error| case.error(format!("{subject}: {error}")))?;
         let mut expected = Vec::new();
-        for sample in case.list_of("exp_samples")? {
+        for sample in case.list_for("exp_samples")? {
             sample.allow_keys(&["labels", "value", "histogram"])?;
-            let labels = series_of(sample, "labels")?;
-            let value = match &items_of(sample, "histogram")?[..] {
+            let labels = read_series(sample, "labels")?;
+            let value = match &read_items(sample, "histogram")?[..] {
                 [Item::Histogram(histogram, _)] => shown_histogram(histogram),
                 [] => {
-                    let value = number_of(sample)?;
+                    let value = sample_number(sample)?;
                     let is_near = |found: &f64| self.is_fuzzy && (value.next_down()..=value.next_up()).contains(found);
                     let found = points.iter().find(|point| point.labels == labels).map(|point| point.value);
                     shown_number(found.filter(is_near).unwrap_or(value))
@@ -192,11 +197,11 @@ fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), LocatedError> {
     let line =
         |labels: &LabelSet, annotations: &LabelSet| format!("{} annotations {}", shown(labels), shown(annotations));
     let mut expected = Vec::new();
-    for alert in case.list_of("exp_alerts")? {
+    for alert in case.list_for("exp_alerts")? {
         alert.allow_keys(&["exp_labels", "exp_annotations"])?;
-        let mut labels: Vec<_> = labels_of(alert, "exp_labels")?.iter().cloned().collect();
+        let mut labels: Vec<_> = read_labels(alert, "exp_labels")?.iter().cloned().collect();
         labels.push(("alertname".into(), name.into()));
-        expected.push(line(&LabelSet::new(labels), &labels_of(alert, "exp_annotations")?));
+        expected.push(line(&LabelSet::new(labels), &read_labels(alert, "exp_annotations")?));
     }
     let alerts = || groups.iter().flat_map(Group::alerts).filter(|alert| alert.labels.get("alertname") == name);
     let found = alerts().filter(|alert| alert.state == AlertState::Firing).map(|alert| {
@@ -218,7 +223,7 @@ fn compare(mut expected: Vec<String>, found: Vec<String>) -> Result<(), String> 
     let mut unexpected = String::new();
     for line in found {
         match expected.iter().position(|wanted| *wanted == line) {
-            Some(place) => drop(expected.remove(place)),
+            Some(index) => drop(expected.remove(index)),
             None => unexpected.push_str(&format!("\n    unexpected: {line}")),
         }
     }
@@ -245,31 +250,31 @@ fn shown_histogram(histogram: &NativeHistogram) -> String {
 }
 
 fn interval_ms(node: &Node, key: &str, default_ms: i64) -> Result<i64, LocatedError> {
-    Ok(Some(millis(duration_of(node, key)?)).filter(|interval| *interval > 0).unwrap_or(default_ms))
+    Ok(Some(millis(read_duration(node, key)?)).filter(|interval| *interval > 0).unwrap_or(default_ms))
 }
 
 /// The cases under a key, each with its `eval_time` in milliseconds.
 fn timed<'a>(test: &'a Node, key: &str) -> Result<Vec<(i64, &'a Node)>, LocatedError> {
-    test.list_of(key)?.iter().map(|case| Ok((millis(duration_of(case, "eval_time")?), case))).collect()
+    test.list_for(key)?.iter().map(|case| Ok((millis(read_duration(case, "eval_time")?), case))).collect()
 }
 
-fn labels_of(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
-    let pairs = node.map_of(key)?.into_iter().map(|(name, value)| Ok((name.into(), value.text()?.into())));
+fn read_labels(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
+    let pairs = node.map_for(key)?.into_iter().map(|(name, value)| Ok((name.into(), value.text()?.into())));
     pairs.collect::<Result<_, LocatedError>>().map(LabelSet::new)
 }
 
-fn series_of(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
-    let text = node.text_of(key)?.trim();
+fn read_series(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
+    let text = node.text_for(key)?.trim();
     let labels = notation::labels(text).filter(|(_, rest)| rest.is_empty()).map(|(labels, _)| labels);
     labels.ok_or_else(|| node.error(format!("{key}: {text:?} is not a series such as up{{job=\"cart\"}}")))
 }
 
-fn items_of(node: &Node, key: &str) -> Result<Vec<Item>, LocatedError> {
-    notation::items(node.text_of(key)?)
+fn read_items(node: &Node, key: &str) -> Result<Vec<Item>, LocatedError> {
+    notation::items(node.text_for(key)?)
         .map_err(|error| node.error(format!("{key}: {error}; write 1, 1x5, 1+2x5, _, _x5, stale or {{{{count:1}}}}")))
 }
 
-fn number_of(sample: &Node) -> Result<f64, LocatedError> {
+fn sample_number(sample: &Node) -> Result<f64, LocatedError> {
     let Some(value) = sample.get("value") else { return Ok(0.0) };
     // YAML writes `.inf` and `.nan`.
     let text = value.text()?.to_ascii_lowercase().replace(".inf", "inf").replace(".nan", "nan").replace('_', "");

@@ -40,7 +40,8 @@ fn combined<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
 fn haproxy<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
     let (counts, request) = rest.split_once(" \"")?;
     let mut words = counts.split(' ');
-    let (frontend, (backend, server)) = (words.next()?, words.next()?.split_once('/')?);
+    let frontend = words.next()?;
+    let (backend, server) = words.next()?.split_once('/')?;
     let duration_ms = words.next()?.splitn(5, '/').nth(4)?.parse().ok()?;
     // The status is -1 when there was no response.
     let status = words.next().and_then(|status| level::status(if status == "-1" { "0" } else { status }))?;
@@ -53,7 +54,9 @@ fn haproxy<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
 
 fn with_status<'t>(request: &'t str, status: u16, bytes: &str) -> AccessLine<'t> {
     let mut parts = request.splitn(3, ' ');
-    let (method, target, protocol) = (parts.next().unwrap_or(""), parts.next(), parts.next().unwrap_or(""));
+    let method = parts.next().unwrap_or("");
+    let target = parts.next();
+    let protocol = parts.next().unwrap_or("");
     let (path, query) = target.map(|target| target.split_once('?').unwrap_or((target, ""))).unwrap_or_default();
     // Anything may have been sent in place of a request.
     let method = if target.is_some() { method } else { "" };
@@ -61,7 +64,7 @@ fn with_status<'t>(request: &'t str, status: u16, bytes: &str) -> AccessLine<'t>
     AccessLine {
         texts: vec![("method", method), ("path", path), ("query", query), ("protocol", protocol)],
         numbers: [("status", i64::from(status))].into_iter().chain(bytes).collect(),
-        severity: level::of_status(status, false).lowest().0,
+        severity: level::from_status(status, false).lowest().0,
     }
 }
 

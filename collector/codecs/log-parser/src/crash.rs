@@ -35,12 +35,15 @@ pub fn find(text: &str) -> Option<Crash<'_>> {
     if !may_be_in(text.as_bytes()) {
         return None;
     }
-    let (mut offset, mut preamble, mut named) = (0, None, None);
+    let mut offset = 0;
+    let mut preamble = None;
+    let mut named = None;
     // The lines between the name of an exception and its frames are its message, which may quote other exceptions. Only the
     // first line of the text may be a logger's own message that looks like such a name.
     let mut message_start = None;
     for whole in text.split_inclusive('\n').take(CRASH_LINES_BEFORE_MAX) {
-        let (start, line) = (offset, whole.trim_end());
+        let start = offset;
+        let line = whole.trim_end();
         offset += whole.len();
         let rest = text.get(offset..)?;
         if is_traceback(line) && !rest.is_empty() {
@@ -60,10 +63,14 @@ pub fn find(text: &str) -> Option<Crash<'_>> {
         }
         if is_node_location(line) {
             preamble = Some(start);
-        } else if let Some((kind, message)) = headline(line).filter(|_| matches!(message_start, None | Some(0))) {
+        } else if let Some((kind, message)) = headline(line)
+            && matches!(message_start, None | Some(0))
+        {
             named = Some(Crash { start, kind, message: message_or_below(message, line, rest) });
             message_start = Some(start);
-        } else if let Some((kind, message)) = headline_within(line).filter(|_| message_start.is_none()) {
+        } else if let Some((kind, message)) = headline_within(line)
+            && message_start.is_none()
+        {
             named = Some(Crash { start, kind, message });
         }
     }
@@ -83,9 +90,9 @@ pub fn is_python_frame(line: &str) -> bool {
 /// True for a frame of Java, Node.js, .NET or Ruby.
 pub fn is_frame(line: &str) -> bool {
     let frame = line.trim_start();
-    let has_place = || frame.contains('(') || frame.contains(':');
+    let has_position = || frame.contains('(') || frame.contains(':');
     frame.len() < line.len()
-        && (frame.starts_with("at ") && has_place() || frame.starts_with("from ") && frame.contains(":in "))
+        && (frame.starts_with("at ") && has_position() || frame.starts_with("from ") && frame.contains(":in "))
 }
 
 /// True for `/srv/shop.js:12`, which Node.js prints above the line that threw.
@@ -127,9 +134,9 @@ pub fn uncaught<'t>(line: &'t str, rest: &'t str) -> Option<(&'t str, &'t str)> 
 /// Reads `shop.rb:7:in 'pay': no card (ArgumentError)`.
 fn ruby_headline(line: &str) -> Option<(&str, &str)> {
     let (text, kind) = line.strip_suffix(')')?.rsplit_once(" (")?;
-    let (place, message) = text.split_once("': ")?;
-    let is_place = place.split_once(":in ").is_some_and(|(file, _)| !file.contains(' '));
-    (is_place && is_type_name(kind)).then_some((kind, message))
+    let (index, message) = text.split_once("': ")?;
+    let is_position = index.split_once(":in ").is_some_and(|(file, _)| !file.contains(' '));
+    (is_position && is_type_name(kind)).then_some((kind, message))
 }
 
 /// The type and message in the first line without indentation after the last frames of Python.
@@ -168,7 +175,7 @@ pub fn headline(line: &str) -> Option<(&str, &str)> {
     let (kind, message) = typed(line);
     // Node.js adds a code, as in `Error [ERR_MODULE_NOT_FOUND]`, and .NET a number.
     let kind = kind.split_once(" [").or_else(|| kind.split_once(" (0x")).map_or(kind, |(kind, _)| kind);
-    let class = class_of(kind);
+    let class = exception_class(kind);
     // `Timeout: 5s` is a sentence, and a stack trace of Go begins with a function such as `main.Charge`.
     let is_type = is_named_like_one(class) || class.len() < kind.len() && !message.is_empty();
     (is_type_name(kind) && is_type).then_some((kind, message))
@@ -180,11 +187,11 @@ fn headline_within(line: &str) -> Option<(&str, &str)> {
     starts.find_map(|start| {
         let rest = line.get(start..)?;
         let kind = rest.split(' ').next()?.strip_suffix(':')?;
-        (is_type_name(kind) && is_named_like_one(class_of(kind))).then(|| headline(rest))?
+        (is_type_name(kind) && is_named_like_one(exception_class(kind))).then(|| headline(rest))?
     })
 }
 
-fn class_of(kind: &str) -> &str {
+fn exception_class(kind: &str) -> &str {
     kind.rsplit(['.', ':', '\\']).next().unwrap_or(kind)
 }
 
@@ -195,5 +202,5 @@ pub fn is_named_like_one(class: &str) -> bool {
 
 fn is_type_name(kind: &str) -> bool {
     kind.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b':' | b'_' | b'$' | b'<' | b'>'))
-        && (class_of(kind).starts_with(|first: char| first.is_ascii_uppercase()) || kind.ends_with("error"))
+        && (exception_class(kind).starts_with(|first: char| first.is_ascii_uppercase()) || kind.ends_with("error"))
 }

@@ -25,8 +25,9 @@ pub(crate) struct Exceptions {
 impl Exceptions {
     /// Notes the exception of a record, if it has one and there is room for it.
     pub(crate) fn add(&mut self, row: usize, texts: &Texts, allowance: &mut Allowance) {
-        let (kind, message, stack) =
-            (texts.get(Text::ExceptionType), texts.get(Text::ExceptionMessage), texts.get(Text::StackTrace));
+        let kind = texts.get(Text::ExceptionType);
+        let message = texts.get(Text::ExceptionMessage);
+        let stack = texts.get(Text::StackTrace);
         let (kind, message) = match (kind, headline(stack).or_else(|| headline(message))) {
             ("", Some(both)) => both,
             (_, Some((_, from_stack))) if message.is_empty() => (kind, from_stack),
@@ -37,7 +38,9 @@ impl Exceptions {
         let bytes: u64 = present.map(|value| ATTRIBUTE_CHARGE_BYTES + value.len() as u64).sum();
         if bytes > 0 && allowance.take(bytes + if self.rows.is_empty() { EXCEPTION_KEYS_CHARGE_BYTES } else { 0 }) {
             self.rows.push(row);
-            values.iter().for_each(|value| self.texts.push(value));
+            for value in values.iter() {
+                self.texts.push(value);
+            }
         }
     }
 
@@ -47,8 +50,8 @@ impl Exceptions {
             return;
         }
         let mut old = take(attributes);
-        let (entries, text_bytes) =
-            (old.key.len() + self.texts.len(), old.text.as_parts().0.len() + self.texts.as_parts().0.len());
+        let entries = old.key.len() + self.texts.len();
+        let text_bytes = old.text.as_parts().0.len() + self.texts.as_parts().0.len();
         *attributes = AttributeRows {
             keys: take(&mut old.keys),
             ends: Vec::with_capacity(old.ends.len()),
@@ -58,17 +61,20 @@ impl Exceptions {
             text: TextColumn::with_capacity(entries, text_bytes),
         };
         let mut numbers = [None; KEYS.len()];
-        let (mut texts, mut copied) = (self.texts.iter(), 0);
+        let mut texts = self.texts.iter();
+        let mut copied = 0;
         for row in self.rows {
             copy_records(&old, std::mem::replace(&mut copied, row + 1)..row + 1, attributes);
             for ((key, number), text) in
                 KEYS.iter().zip(&mut numbers).zip(&mut texts).filter(|(_, text)| !text.is_empty())
             {
-                attributes.key.push(*number.get_or_insert_with(|| number_of(key, &mut attributes.keys)));
+                attributes.key.push(*number.get_or_insert_with(|| field_number(key, &mut attributes.keys)));
                 attributes.kind.push(ValueKind::Str);
                 attributes.bits.push(0);
                 attributes.text.push(text);
-                attributes.ends.last_mut().into_iter().for_each(|end| *end += 1);
+                for end in attributes.ends.last_mut() {
+                    *end += 1;
+                }
             }
         }
         copy_records(&old, copied..old.ends.len(), attributes);
@@ -89,7 +95,7 @@ fn copy_records(from: &AttributeRows, records: Range<usize>, to: &mut AttributeR
     to.text.extend_from(&from.text, entries);
 }
 
-fn number_of(key: &str, keys: &mut Vec<Box<str>>) -> u32 {
+fn field_number(key: &str, keys: &mut Vec<Box<str>>) -> u32 {
     let index = keys.iter().position(|known| **known == *key).unwrap_or_else(|| {
         keys.push(key.into());
         keys.len() - 1
@@ -119,7 +125,10 @@ pub(crate) fn push_frames(frames: &str, out: &mut String) {
             json::push_unescaped(text, out);
             return out.push('\n');
         }
-        let (mut class, mut function, mut file, mut line) = ("", "", "", "");
+        let mut class = "";
+        let mut function = "";
+        let mut file = "";
+        let mut line = "";
         json::members(frame, &mut |key, value| {
             let value = json::string(value).unwrap_or(value);
             match key {
@@ -132,9 +141,9 @@ pub(crate) fn push_frames(frames: &str, out: &mut String) {
         });
         if !function.is_empty() {
             let dot = if class.is_empty() { "" } else { "." };
-            ["at ", class, dot, function, "(", file, ":", line, ")\n"]
-                .iter()
-                .for_each(|part| json::push_unescaped(part, out));
+            for part in ["at ", class, dot, function, "(", file, ":", line, ")\n"].iter() {
+                json::push_unescaped(part, out);
+            }
         }
     });
 }

@@ -8,7 +8,7 @@
 use crate::level;
 use crate::limits::LINE_HEADER_BYTES_MAX;
 use crate::plain::{has_colours, push_without_colours};
-use crate::time::{month_of, scaled_fraction};
+use crate::time::{parse_month, scaled_fraction};
 use basics::Timestamp;
 use chrono::{DateTime, Datelike, NaiveDate};
 use model::Zone;
@@ -55,7 +55,7 @@ pub struct HeaderTime {
 impl HeaderTime {
     /// The moment, given the zone of times that name none.
     pub fn in_zone(self, zone: Zone) -> Timestamp {
-        self.zone.unwrap_or(zone).moment_of(self.shown)
+        self.zone.unwrap_or(zone).moment(self.shown)
     }
 }
 
@@ -86,7 +86,8 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     let (before, after) = line.split_at_checked(colon)?;
     let date_end = before.trim_end_matches(|digit: char| digit.is_ascii_digit());
     let hour: u32 = before.get(date_end.len()..).filter(|hour| hour.len() <= 2)?.parse().ok()?;
-    let (minute, second) = (after.get(1..3)?.parse().ok()?, after.get(4..6)?.parse::<u32>().ok()?);
+    let minute = after.get(1..3)?.parse().ok()?;
+    let second = after.get(4..6)?.parse::<u32>().ok()?;
     let mut rest = after.get(6..)?;
     let fraction = rest.strip_prefix(['.', ',']).map_or("", leading_digits);
     rest = rest.get(fraction.len() + usize::from(!fraction.is_empty())..)?;
@@ -144,13 +145,18 @@ fn month_and_day(year: i32, first: u32, second: u32, now: Timestamp) -> (u32, u3
 /// counts only before a time with AM or PM.
 fn date_in(text: &str, has_half_of_day: bool, now: Timestamp) -> Option<(usize, Option<i32>, u32, u32)> {
     let mut words = text.rsplit(['-', '/', '.', ' ', ',', ':', '[', '\t', '"', '<']).filter(|word| !word.is_empty());
-    let (last, second, third) = (words.next()?, words.next().unwrap_or(""), words.next().unwrap_or(""));
+    let last = words.next()?;
+    let second = words.next().unwrap_or("");
+    let third = words.next().unwrap_or("");
     let offset = |word: &str| word.as_ptr().addr() - text.as_ptr().addr();
     let small = |word: &str| word.parse::<u32>().ok().filter(|_| word.len() <= 2);
     let year = |word: &str| word.parse::<i32>().ok().filter(|_| word.len() == 4);
-    let named = |word: &str| month_of(word.as_bytes()).map(u32::from);
+    let named = |word: &str| parse_month(word.as_bytes()).map(u32::from);
     // klog writes `E1229`.
-    if let (0, 5, Some(digits)) = (offset(last), last.len(), last.strip_prefix(['I', 'W', 'E', 'F'])) {
+    if offset(last) == 0
+        && last.len() == 5
+        && let Some(digits) = last.strip_prefix(['I', 'W', 'E', 'F'])
+    {
         return Some((0, None, small(digits.get(..2)?)?, small(digits.get(2..)?)?));
     }
     let with_year = || {
@@ -211,7 +217,7 @@ fn is_header(before: &str, after: &str) -> bool {
     // `order_db` names a container or a program, unlike `created_at`, if a bar or the line's level follows.
     let names_the_writer = || {
         let next = after.split_ascii_whitespace().next().unwrap_or("");
-        before.contains('|') || level::of_text(next.trim_matches(['[', ']', ':'])).is_some()
+        before.contains('|') || level::from_text(next.trim_matches(['[', ']', ':'])).is_some()
     };
     let is_prose = |word: &str| {
         let name = word.trim_end_matches([':', ',']);
@@ -220,7 +226,7 @@ fn is_header(before: &str, after: &str) -> bool {
             && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
             && !WEEKDAYS.contains(&name)
             && !KOREAN_LEVELS.contains(&name)
-            && level::of_text(name).is_none()
+            && level::from_text(name).is_none()
             && !(name.contains('_') && names_the_writer())
     };
     let mut words = before.trim_end_matches('[').split_ascii_whitespace();

@@ -18,14 +18,17 @@ pub(crate) fn read(text: &str, show: &mut dyn FnMut(Meaning, &str)) {
         show(Meaning::TraceId, trace_id);
         return show(Meaning::SpanId, span_id);
     }
-    for name_end in ends_of(line, &TRACE, b't') {
+    for name_end in find_ends(line, &TRACE, b't') {
         if let Some(header) = name_end.strip_prefix("parent").and_then(value) {
             return show(Meaning::Traceparent, header);
         }
         if let Some(trace_id) = id_after(name_end) {
             show(Meaning::TraceId, trace_id);
-            let span_id = ends_of(line, &SPAN, b's').find_map(id_after);
-            return span_id.into_iter().for_each(|span_id| show(Meaning::SpanId, span_id));
+            let span_id = find_ends(line, &SPAN, b's').find_map(id_after);
+            for span_id in span_id {
+                show(Meaning::SpanId, span_id);
+            }
+            return;
         }
     }
 }
@@ -41,7 +44,7 @@ fn in_brackets(line: &str) -> Option<(&str, &str)> {
 }
 
 /// The text after each occurrence of a name, except in `parent_span_id` and the like.
-fn ends_of<'t>(line: &'t str, name: &'t Finder<'static>, first: u8) -> impl Iterator<Item = &'t str> {
+fn find_ends<'t>(line: &'t str, name: &'t Finder<'static>, first: u8) -> impl Iterator<Item = &'t str> {
     name.find_iter(line.as_bytes()).filter_map(move |at| {
         let (letter, before) = line.as_bytes().get(..at)?.split_last()?;
         let is_of_parent = before.strip_suffix(b"_").unwrap_or(before).ends_with(b"arent");

@@ -32,10 +32,10 @@ const OTHER_NAMES: [(&str, Level); 22] = [
 ];
 
 /// The severity number of a level's name.
-pub fn of_text(text: &str) -> Option<u8> {
+pub fn from_text(text: &str) -> Option<u8> {
     let level = match text.as_bytes() {
         name if name.len() as u64 > SEVERITY_TEXT_CHARGE_BYTES => None,
-        name => match severity::of_text(name) {
+        name => match severity::from_text(name) {
             Some(number) => return Some(number),
             None => OTHER_NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, level)| *level),
         },
@@ -44,13 +44,13 @@ pub fn of_text(text: &str) -> Option<u8> {
 }
 
 /// The level of a number of pino and Bunyan.
-pub(crate) fn of_number(digits: &str) -> Option<Level> {
+pub(crate) fn from_number(digits: &str) -> Option<Level> {
     let [tens @ b'1'..=b'6', b'0' | b'5'] = digits.as_bytes() else { return None };
     Level::ALL.get(usize::from(tens - b'1')).copied()
 }
 
 /// The level of one of MongoDB's letters.
-pub(crate) fn of_mongo(letter: &str) -> Option<Level> {
+pub(crate) fn from_mongo(letter: &str) -> Option<Level> {
     match letter.as_bytes() {
         b"F" => Some(Level::Fatal),
         b"E" => Some(Level::Error),
@@ -67,7 +67,7 @@ pub(crate) fn status(text: &str) -> Option<u16> {
 }
 
 /// The level of a line of an access log.
-pub fn of_status(status: u16, has_failure_flags: bool) -> Level {
+pub fn from_status(status: u16, has_failure_flags: bool) -> Level {
     match status {
         500.. => Level::Error,
         0 if has_failure_flags => Level::Error,

@@ -42,29 +42,31 @@ use bounds::Allowance;
 use exception::Exceptions;
 use model::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, RECORD_CHARGE_BYTES};
 use model::{DecodedRecords, LineSyntax, TextColumn, ValueKind};
-use reader::{Reader, Sent};
+use reader::{Reader, SentFields};
 use resource::Resources;
 use time::Window;
 
 /// Completes decoded log records.
 pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
-    let names: Vec<_> = batch.attributes.keys.iter().map(|key| names::of(key)).collect();
+    let names: Vec<_> = batch.attributes.keys.iter().map(|key| names::classify(key)).collect();
     let has_names = names.iter().flatten().any(|name| !name.meaning.is_only_a_clue());
     let has_names_for_all = names.iter().flatten().any(|name| !name.meaning.is_only_for_lines());
     let mut allowance = Allowance(bounds.head_bytes.saturating_sub(charged_bytes(batch)));
     let mut severity_texts = batch.severity.contains(&0).then(|| TextColumn::with_capacity(batch.len(), 0));
-    let (mut reader, mut exceptions, mut resources) = (Reader::default(), Exceptions::default(), Resources::default());
+    let mut reader = Reader::default();
+    let mut exceptions = Exceptions::default();
+    let mut resources = Resources::default();
     let times = batch.time_unix_nano.iter_mut().zip(&batch.observed_time_unix_nano);
     let ids = batch.trace_id.iter_mut().zip(&mut batch.span_id);
     let rows = batch.severity.iter_mut().zip(&batch.body_kind).zip(&mut batch.stream).zip(times).zip(ids);
     for (row, ((((severity, kind), stream), (time, observed)), (trace_id, span_id))) in rows.enumerate() {
         let body = if matches!(kind, ValueKind::Str | ValueKind::Map) { batch.body.get(row) } else { "" };
-        let is_line = *severity == 0 || LineSyntax::of(body.as_bytes()) != LineSyntax::Plain;
+        let is_line = *severity == 0 || LineSyntax::new(body.as_bytes()) != LineSyntax::Plain;
         // A logging library names its logger. Without one, the severity is that of syslog, a label or an agent.
         let is_text = is_line || batch.streams.get(*stream as usize).is_some_and(|stream| stream.scope_name.is_empty());
         let mut severity_text = batch.severity_text.get(row);
         if is_text || has_names_for_all || (has_names && *time == 0) {
-            let sent = Sent {
+            let sent = SentFields {
                 is_line,
                 has_severity: *severity != 0,
                 has_time: *time != 0,
@@ -86,7 +88,7 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
             *trace_id = reader.trace_id.value.unwrap_or(*trace_id);
             *span_id = reader.span_id.value.filter(|_| *trace_id != [0; 16]).unwrap_or(*span_id);
             if reader.texts.has_any() {
-                *stream = resources.stream_of(&reader.texts, *stream, &mut batch.streams, &mut allowance);
+                *stream = resources.stream(&reader.texts, *stream, &mut batch.streams, &mut allowance);
                 // Without a level, a field named `error` may mean anything.
                 if *severity != 0 && !reader.has_sent_exception {
                     exceptions.add(row, &reader.texts, &mut allowance);

@@ -1,6 +1,6 @@
 //! Reads the severity and the time of single lines, for the decoders that cut text into records.
 
-use crate::reader::{Reader, Sent};
+use crate::reader::{Reader, SentFields};
 use crate::time::Window;
 use basics::Timestamp;
 use model::{LineSyntax, Zone};
@@ -18,7 +18,7 @@ impl LineReader {
 
     /// The time of a line, whatever its age. A date without a year is at most two days after `now`.
     pub fn time(&mut self, line: &str, zone: Zone, now: Timestamp) -> Option<Timestamp> {
-        if LineSyntax::of(line.as_bytes()) == LineSyntax::Plain {
+        if LineSyntax::new(line.as_bytes()) == LineSyntax::Plain {
             return crate::header_time::find(line, now).map(|found| found.in_zone(zone));
         }
         self.read(line, Window::any(zone));
@@ -26,7 +26,8 @@ impl LineReader {
     }
 
     fn read(&mut self, line: &str, window: Window) {
-        let sent = Sent { is_line: true, has_severity: false, has_time: false, has_trace_id: true, has_span_id: true };
+        let sent =
+            SentFields { is_line: true, has_severity: false, has_time: false, has_trace_id: true, has_span_id: true };
         self.0.begin(sent, window);
         self.0.body(line);
     }

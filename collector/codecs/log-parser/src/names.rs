@@ -104,7 +104,7 @@ pub(crate) struct Name {
 }
 
 /// The field with this path.
-pub(crate) fn of(path: &str) -> Option<Name> {
+pub(crate) fn classify(path: &str) -> Option<Name> {
     let (meaning, rank) = match path {
         "levelname" | "level_name" | "_level_name" | "severity_text" | "SeverityText" | "error_severity" | "@l" => {
             (Meaning::Level, 0)
@@ -253,12 +253,12 @@ pub(crate) fn of(path: &str) -> Option<Name> {
 
 /// True for a key under which loggers write the level.
 pub fn is_level_key(key: &str) -> bool {
-    key == "detected_level" || of(key).is_some_and(|name| name.meaning == Meaning::Level)
+    key == "detected_level" || classify(key).is_some_and(|name| name.meaning == Meaning::Level)
 }
 
 /// The usual name of a key under which loggers write the id of a trace or a span.
 pub fn id_key(key: &str) -> Option<&'static str> {
-    let meaning = of(key)?.meaning;
+    let meaning = classify(key)?.meaning;
     let ids = [(Meaning::TraceId, "trace_id"), (Meaning::SpanId, "span_id"), (Meaning::Traceparent, "traceparent")];
     ids.into_iter().find(|(known, _)| *known == meaning).map(|(_, name)| name)
 }

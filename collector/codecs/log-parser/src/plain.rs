@@ -12,12 +12,17 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
     if let Some(name) = klog_level(line.as_bytes()) {
         return show(Meaning::Level, name);
     }
-    let (mut rest, mut previous, mut time, mut has_clock) = (line, "", "", false);
+    let mut rest = line;
+    let mut previous = "";
+    let mut time = "";
+    let mut has_clock = false;
     for index in 0..LINE_HEADER_WORDS_MAX {
         let is_after_tab = rest.starts_with('\t');
         // An indented line continues another one.
         rest = if index == 0 { rest } else { rest.trim_start_matches([' ', '\t']) };
-        if let Some(request) = rest.strip_prefix('"').filter(|_| has_clock) {
+        if let Some(request) = rest.strip_prefix('"')
+            && has_clock
+        {
             access_log(request, time, show);
             return;
         }
@@ -32,7 +37,9 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         } else if word.starts_with(|first: char| first.is_ascii_digit()) {
             // zerolog's console omits the seconds.
             has_clock |= matches!(word.as_bytes(), [.., b':', _, _, b'A' | b'P', b'M']);
-        } else if let Some((key, value)) = word.split_once('=').filter(|_| has_clock) {
+        } else if let Some((key, value)) = word.split_once('=')
+            && has_clock
+        {
             if matches!(key, "level" | "lvl") && is_level(value) {
                 return show(Meaning::Level, value);
             }
@@ -62,7 +69,8 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
             }
         }
         has_clock |= has_time_of_day(word);
-        (rest, previous) = (after, word);
+        rest = after;
+        previous = word;
     }
 }
 
@@ -93,7 +101,7 @@ fn next_word(text: &str) -> Option<(&str, &str)> {
         true => bytes.position(|byte| byte == b']')? + 1,
         false => bytes.position(|byte| byte.is_ascii_whitespace()).unwrap_or(text.len().min(LINE_HEADER_BYTES_MAX)),
     };
-    text.split_at_checked(length).filter(|_| length > 0)
+    if length > 0 { text.split_at_checked(length) } else { None }
 }
 
 /// True for punctuation, and for the `E,` that Ruby's logger begins with.
@@ -136,7 +144,7 @@ fn is_level(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_alphabetic())
         && !["http", "success", "exception"].iter().any(|other| other.eq_ignore_ascii_case(name))
         && (name == "LOG" || !name.eq_ignore_ascii_case("log"))
-        && level::of_text(name).is_some()
+        && level::from_text(name).is_some()
 }
 
 /// The level in `[error]`, `[WARN ]` or Apache's `[core:error]`, or after a time: Serilog's `[10:30:00 ERR]`, env_logger's

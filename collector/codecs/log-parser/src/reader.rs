@@ -7,13 +7,13 @@ use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_NAME_BYTES_M
 use crate::names::{self, Meaning, Name, Text};
 use crate::time::{self, Window};
 use crate::{crash, exception, ids, level, plain};
-use model::logfmt::{self, Written};
+use model::logfmt::{self, RawValue};
 use model::{AttributeRows, Level, LineSyntax, SpanId, TraceId, ValueKind, WRAPPERS_MAX, json};
 use std::fmt::Write;
 
 /// What the sender has filled in.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Sent {
+pub(crate) struct SentFields {
     /// The record has no severity, or a structured body. Any other one was made by a logging library.
     pub(crate) is_line: bool,
     pub(crate) has_severity: bool,
@@ -48,7 +48,7 @@ impl<T> Best<T> {
 pub(crate) struct Texts {
     buffer: String,
     /// Where each is in the buffer.
-    places: [Best<(usize, usize)>; Text::COUNT],
+    positions: [Best<(usize, usize)>; Text::COUNT],
     /// The line follows the Elastic Common Schema.
     pub(crate) is_ecs: bool,
 }
@@ -60,20 +60,20 @@ impl Texts {
 
     /// Empty if the record has none.
     pub(crate) fn get(&self, text: Text) -> &str {
-        let place = self.places.get(text as usize).and_then(|place| place.value);
-        place.and_then(|(start, end)| self.buffer.get(start..end)).unwrap_or("")
+        let index = self.positions.get(text as usize).and_then(|index| index.value);
+        index.and_then(|(start, end)| self.buffer.get(start..end)).unwrap_or("")
     }
 
     fn clear(&mut self) {
         self.buffer.clear();
         self.is_ecs = false;
-        self.places = std::array::from_fn(|_| Best::unless_sent(false));
+        self.positions = std::array::from_fn(|_| Best::unless_sent(false));
     }
 
     fn offer(&mut self, text: Text, rank: u8, write: impl FnOnce(&mut String)) {
-        let Texts { buffer, places, .. } = self;
-        let Some(place) = places.get_mut(text as usize) else { return };
-        place.offer(rank, || {
+        let Texts { buffer, positions, .. } = self;
+        let Some(index) = positions.get_mut(text as usize) else { return };
+        index.offer(rank, || {
             let start = buffer.len();
             write(buffer);
             if text.is_of_exception() {
@@ -103,7 +103,7 @@ enum Raw<'t> {
 
 impl<'t> Raw<'t> {
     #[inline]
-    fn of_json(value: &'t str) -> Raw<'t> {
+    fn from_json(value: &'t str) -> Raw<'t> {
         match value.as_bytes().first() {
             Some(b'"') => json::string(value).map_or(Raw::Other, Raw::Json),
             Some(b'{') => Raw::Object(value),
@@ -185,14 +185,15 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    pub(crate) fn begin(&mut self, sent: Sent, window: Window) {
+    pub(crate) fn begin(&mut self, sent: SentFields, window: Window) {
         self.severity = Best::unless_sent(sent.has_severity);
         self.status = Best::unless_sent(sent.has_severity);
         self.time = Best::unless_sent(sent.has_time);
         self.trace_id = Best::unless_sent(sent.has_trace_id);
         self.span_id = Best::unless_sent(sent.has_span_id);
         self.texts.clear();
-        (self.is_line, self.window) = (sent.is_line, window);
+        self.is_line = sent.is_line;
+        self.window = window;
         (self.is_access_log, self.has_failure_flags, self.is_serilog, self.has_sent_exception) = Default::default();
     }
 
@@ -201,8 +202,8 @@ impl Reader {
         if let Some(number) = self.severity.value {
             return Some((number, &self.severity_text));
         }
-        let status = self.status.value.filter(|_| self.is_access_log);
-        let implied = status.map(|status| level::of_status(status, self.has_failure_flags));
+        let status = if self.is_access_log { self.status.value } else { None };
+        let implied = status.map(|status| level::from_status(status, self.has_failure_flags));
         let implied = if self.is_serilog && self.severity.rank > 0 { Some(Level::Info) } else { implied };
         implied.map(|level| (level.lowest().0, ""))
     }
@@ -215,12 +216,14 @@ impl Reader {
     fn entries(&mut self, rows: &AttributeRows, row: usize, names: &[Option<Name>]) {
         for entry in rows.entries(row) {
             let Some(key) = rows.key.get(entry).map(|key| *key as usize) else { continue };
-            let (Some(Some(name)), Some(key)) = (names.get(key), rows.keys.get(key)) else { continue };
+            let Some(Some(name)) = names.get(key) else { continue };
+            let Some(key) = rows.keys.get(key) else { continue };
             self.has_sent_exception |= exception::KEYS.contains(&&**key);
-            let (text, bits) = (rows.text.get(entry), rows.bits.get(entry).copied().unwrap_or(0));
+            let text = rows.text.get(entry);
+            let bits = rows.bits.get(entry).copied().unwrap_or(0);
             match rows.kind.get(entry) {
                 Some(ValueKind::Str) => self.field(key, *name, Raw::Text(text), ATTRIBUTES),
-                Some(ValueKind::Map | ValueKind::Array) => self.field(key, *name, Raw::of_json(text), ATTRIBUTES),
+                Some(ValueKind::Map | ValueKind::Array) => self.field(key, *name, Raw::from_json(text), ATTRIBUTES),
                 // Numbers are levels, statuses and times only.
                 Some(_) if self.severity.rank == 0 && self.time.rank == 0 => {}
                 Some(ValueKind::Int) => self.number(*name, &bits.cast_signed()),
@@ -242,7 +245,7 @@ impl Reader {
     }
 
     fn line(&mut self, line: &str, source: Source) {
-        self.as_one_line(source, |reader| match LineSyntax::of(line.as_bytes()) {
+        self.as_one_line(source, |reader| match LineSyntax::new(line.as_bytes()) {
             LineSyntax::Json => reader.object(line, source),
             LineSyntax::Logfmt => reader.pairs(line, source),
             LineSyntax::Plain => reader.plain(line),
@@ -266,7 +269,7 @@ impl Reader {
         if plain::has_colours(line) {
             self.with_buffer(|reader, buffer| {
                 plain::push_without_colours(line, buffer);
-                match LineSyntax::of(buffer.as_bytes()) {
+                match LineSyntax::new(buffer.as_bytes()) {
                     LineSyntax::Logfmt => reader.pairs(buffer, PLAIN),
                     LineSyntax::Json | LineSyntax::Plain => reader.header(buffer),
                 }
@@ -287,7 +290,8 @@ impl Reader {
     }
 
     fn header(&mut self, line: &str) {
-        let (needs_level, needs_ids) = (self.severity.rank > 0, self.trace_id.rank > 0);
+        let needs_level = self.severity.rank > 0;
+        let needs_ids = self.trace_id.rank > 0;
         let mut show = |meaning, text: &str| self.field("", Name { meaning, rank: 0 }, Raw::Text(text), PLAIN);
         if needs_level {
             plain::read(line, &mut show);
@@ -302,18 +306,21 @@ impl Reader {
         if object.strip_prefix('{').is_some_and(|members| members.trim_ascii_start().starts_with("\"level\"")) {
             self.clues.seen |= clues::LEVEL_FIRST;
         }
-        let (mut message, mut is_wrapper) = (None, false);
-        json::members(object, &mut |key, value| match names::of(key) {
+        let mut message = None;
+        let mut is_wrapper = false;
+        json::members(object, &mut |key, value| match names::classify(key) {
             Some(Name { meaning: Meaning::Message, .. }) => {
                 self.clues.note(Meaning::Message);
                 message = Some(value);
             }
             Some(Name { meaning: Meaning::Stream, .. }) => is_wrapper = matches!(value, "\"stdout\"" | "\"stderr\""),
-            Some(name) => self.field(key, name, Raw::of_json(value), source),
+            Some(name) => self.field(key, name, Raw::from_json(value), source),
             None => {}
         });
-        if let Some(line) = message.filter(|_| is_wrapper) {
-            self.wrapped(Raw::of_json(line), source);
+        if let Some(line) = message
+            && is_wrapper
+        {
+            self.wrapped(Raw::from_json(line), source);
         }
     }
 
@@ -321,15 +328,17 @@ impl Reader {
     fn pairs(&mut self, line: &str, source: Source) {
         let mut known = [None; LINE_FIELDS_MAX];
         let mut free = known.iter_mut();
-        let (mut leading_pairs, mut has_bare_key) = (0, false);
+        let mut leading_pairs = 0;
+        let mut has_bare_key = false;
         let whole = logfmt::walk(line, &mut |key, value| {
-            has_bare_key |= matches!(value, Written::Nothing);
+            has_bare_key |= matches!(value, RawValue::Nothing);
             leading_pairs += usize::from(!has_bare_key);
-            if let Some(name) = names::of(key).filter(|_| !matches!(value, Written::Nothing))
+            if let Some(name) = names::classify(key)
+                && !matches!(value, RawValue::Nothing)
                 && !name.meaning.is_only_a_clue()
-                && let Some(place) = free.next()
+                && let Some(index) = free.next()
             {
-                *place = Some((name, value));
+                *index = Some((name, value));
             }
         });
         if whole.is_none() && leading_pairs < LEADING_PAIRS_MIN {
@@ -337,9 +346,9 @@ impl Reader {
         }
         for (name, value) in known.into_iter().map_while(|pair| pair) {
             match value {
-                Written::Nothing => {}
-                Written::Quoted(text) => self.field("", name, Raw::Logfmt(text), source),
-                Written::Plain(word) => {
+                RawValue::Nothing => {}
+                RawValue::Quoted(text) => self.field("", name, Raw::Logfmt(text), source),
+                RawValue::Plain(word) => {
                     self.field("", name, Raw::Text(single_quoted(line, word).unwrap_or(word)), source)
                 }
             }
@@ -351,7 +360,11 @@ impl Reader {
     fn wrapped(&mut self, line: Raw<'_>, source: Source) {
         self.clues.seen |= clues::WRAPPER;
         let Some(inner) = source.inner() else { return };
-        self.with_buffer(|reader, buffer| line.text(buffer).into_iter().for_each(|line| reader.line(line, inner)));
+        self.with_buffer(|reader, buffer| {
+            for line in line.text(buffer) {
+                reader.line(line, inner);
+            }
+        });
     }
 
     /// Takes the value of a known field. `key` is its key within the current object.
@@ -375,17 +388,16 @@ impl Reader {
             }
             (Meaning::Time, Raw::Object(object)) => {
                 self.clues.seen |= if key == "t" { clues::MONGO_TIME } else { 0 };
-                self.time.offer(rank, || time::of_object(object, self.window));
+                self.time.offer(rank, || time::from_object(object, self.window));
             }
             (Meaning::Log, _) if self.is_line => self.wrapped(raw, source),
             // structlog lists an exception and then its causes.
             (Meaning::Thrown, Raw::Array(list)) => {
                 let mut first = None;
                 json::elements(list, &mut |element| first = first.or(Some(element)));
-                first
-                    .filter(|first| first.starts_with('{'))
-                    .into_iter()
-                    .for_each(|first| self.nested(key, first, source));
+                for first in first.filter(|first| first.starts_with('{')) {
+                    self.nested(key, first, source);
+                }
             }
             (Meaning::Text(Text::StackTrace), Raw::Array(frames)) if self.is_line => {
                 self.texts.offer(Text::StackTrace, rank, |out| exception::push_frames(frames, out));
@@ -393,7 +405,9 @@ impl Reader {
             (Meaning::Request, _) => self.is_access_log = true,
             (Meaning::Thrown | Meaning::Text(_), Raw::Number(_)) => {}
             (meaning, _) => self.with_buffer(|reader, buffer| {
-                raw.text(buffer).into_iter().for_each(|text| reader.scalar(meaning, rank, text));
+                for text in raw.text(buffer) {
+                    reader.scalar(meaning, rank, text);
+                }
             }),
         }
     }
@@ -401,21 +415,21 @@ impl Reader {
     fn scalar(&mut self, meaning: Meaning, rank: u8, text: &str) {
         match meaning {
             Meaning::Level if text.starts_with(|first: char| first.is_ascii_digit()) => {
-                self.clues.numbered_level = self.clues.numbered_level.or_else(|| level::of_number(text));
+                self.clues.numbered_level = self.clues.numbered_level.or_else(|| level::from_number(text));
             }
             Meaning::Level => {
-                if self.severity.offer(rank, || level::of_text(text)) {
+                if self.severity.offer(rank, || level::from_text(text)) {
                     self.severity_text.clear();
                     self.severity_text.push_str(text);
                 }
             }
-            Meaning::MongoLevel => self.clues.mongo_level = level::of_mongo(text),
+            Meaning::MongoLevel => self.clues.mongo_level = level::from_mongo(text),
             Meaning::StartTime | Meaning::Date if self.time.rank == 0 => {}
-            Meaning::StartTime => self.clues.start_time = time::of_text(text, self.window),
-            Meaning::Date => self.clues.date = time::of_text(text, self.window),
+            Meaning::StartTime => self.clues.start_time = time::from_text(text, self.window),
+            Meaning::Date => self.clues.date = time::from_text(text, self.window),
             Meaning::Time | Meaning::SerilogTime => {
                 self.is_serilog |= meaning == Meaning::SerilogTime;
-                self.time.offer(rank, || time::of_text(text, self.window));
+                self.time.offer(rank, || time::from_text(text, self.window));
             }
             Meaning::TraceId => drop(self.trace_id.offer(rank, || trace_id(text))),
             Meaning::SpanId => drop(self.span_id.offer(rank, || span_id(text))),
@@ -437,7 +451,8 @@ impl Reader {
                 None => self.clues.status_level = self.clues.status_level.or_else(|| Level::parse(text)),
             },
             Meaning::ResponseFlags => {
-                (self.is_access_log, self.has_failure_flags) = (true, level::has_failure_flags(text));
+                self.is_access_log = true;
+                self.has_failure_flags = level::has_failure_flags(text);
             }
             Meaning::Text(field) if !field.is_of_exception() => self.texts.offer(field, rank, |out| out.push_str(text)),
             Meaning::Text(_) | Meaning::Thrown if !self.is_line || exception::is_nothing(text) => {}
@@ -465,12 +480,14 @@ impl Reader {
     fn nested(&mut self, key: &str, object: &str, source: Source) {
         let outer = self.path.len();
         self.path.extend([key, "."]);
-        let own = self.path.len();
+        let path_length = self.path.len();
         json::members(object, &mut |key, value| {
             self.path.push_str(key);
-            let name = names::of(&self.path);
-            self.path.truncate(own);
-            name.into_iter().for_each(|name| self.field(key, name, Raw::of_json(value), source));
+            let name = names::classify(&self.path);
+            self.path.truncate(path_length);
+            for name in name {
+                self.field(key, name, Raw::from_json(value), source);
+            }
         });
         self.path.truncate(outer);
     }
@@ -478,9 +495,9 @@ impl Reader {
     fn context(&mut self, object: &str, source: Source) {
         json::members(object, &mut |key, value| {
             if let Some(name @ Name { meaning: Meaning::TraceId | Meaning::SpanId | Meaning::Traceparent, .. }) =
-                names::of(key)
+                names::classify(key)
             {
-                self.field(key, name, Raw::of_json(value), source);
+                self.field(key, name, Raw::from_json(value), source);
             }
         });
     }
@@ -498,7 +515,7 @@ impl Reader {
 fn single_quoted<'t>(line: &'t str, word: &str) -> Option<&'t str> {
     let start = word.strip_prefix('\'')?.as_ptr().addr() - line.as_ptr().addr();
     let rest = line.get(start..)?.trim_end();
-    let is_pair = |text: &str| LineSyntax::of(text.as_bytes()) == LineSyntax::Logfmt;
+    let is_pair = |text: &str| LineSyntax::new(text.as_bytes()) == LineSyntax::Logfmt;
     let mut ends = rest.match_indices("' ").filter_map(|(end, _)| rest.split_at_checked(end));
     let before_pair =
         ends.find(|(_, after)| after.strip_prefix("' ").is_some_and(|next| !next.starts_with(' ') && is_pair(next)));
@@ -508,8 +525,11 @@ fn single_quoted<'t>(line: &'t str, word: &str) -> Option<&'t str> {
 /// Reads 32 hexadecimal digits, the 16 of Zipkin's short ids, or Google's `projects/NAME/traces/ID`.
 fn trace_id(text: &str) -> Option<[u8; 16]> {
     let digits = if text.len() > 32 { text.rsplit_once("/traces/")?.1 } else { text };
-    let short = || span_id(digits).map(|low| u128::from(u64::from_be_bytes(low)).to_be_bytes());
-    digits.parse::<TraceId>().ok().map(|id| *id.bytes()).or_else(short)
+    digits
+        .parse::<TraceId>()
+        .ok()
+        .map(|id| *id.bytes())
+        .or_else(|| span_id(digits).map(|low| u128::from(u64::from_be_bytes(low)).to_be_bytes()))
 }
 
 fn span_id(text: &str) -> Option<[u8; 8]> {

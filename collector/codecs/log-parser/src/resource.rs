@@ -52,14 +52,14 @@ pub(crate) struct Resources {
 
 impl Resources {
     /// The stream of a record that was sent in stream `sent`. At a limit it stays there.
-    pub(crate) fn stream_of(
+    pub(crate) fn stream(
         &mut self,
         texts: &Texts,
         sent: u32,
         streams: &mut Vec<Stream>,
         allowance: &mut Allowance,
     ) -> u32 {
-        let service = self.service_of(texts, sent, streams);
+        let service = self.service_for(texts, sent, streams);
         if service.is_empty() && ATTRIBUTES.iter().all(|(text, _)| texts.get(*text).is_empty()) {
             return sent;
         }
@@ -73,9 +73,12 @@ impl Resources {
         if let Some(known) = self.known.get(&*self.key) {
             return *known;
         }
-        let Some(stream) = streams.get(sent as usize).filter(|_| self.known.len() < LINE_STREAMS_MAX) else {
+        let Some(stream) = streams.get(sent as usize) else {
             return sent;
         };
+        if self.known.len() >= LINE_STREAMS_MAX {
+            return sent;
+        }
         let added = missing(texts, service, stream);
         let mut number = sent;
         if !added.is_empty() && allowance.take(charged_bytes(stream) + attributes_bytes(&added)) {
@@ -92,7 +95,7 @@ impl Resources {
     }
 
     /// The line's `service.name`; empty if it does not count.
-    fn service_of<'t>(&mut self, texts: &'t Texts, sent: u32, streams: &[Stream]) -> &'t str {
+    fn service_for<'t>(&mut self, texts: &'t Texts, sent: u32, streams: &[Stream]) -> &'t str {
         let service = texts.get(Text::Service);
         if is_placeholder_service(service) {
             return "";

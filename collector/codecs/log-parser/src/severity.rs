@@ -6,7 +6,7 @@ use model::Severity;
 pub const HIGHEST: u8 = 24;
 
 /// The number of a severity's name, where the text is one.
-pub fn of_text(severity_text: &[u8]) -> Option<u8> {
+pub fn from_text(severity_text: &[u8]) -> Option<u8> {
     let text = str::from_utf8(severity_text).ok()?;
     named(text).or_else(|| stepped(text))
 }

@@ -14,7 +14,7 @@ pub struct Window {
     received: i64,
     oldest: i64,
     /// The observed time, else the time of receipt.
-    judged: i64,
+    evaluated: i64,
     /// Set before admission, when every time is believed. It is the zone of times that name none.
     zone: Option<Zone>,
 }
@@ -22,8 +22,8 @@ pub struct Window {
 impl Window {
     pub(crate) fn new(bounds: &Bounds, observed_unix_nano: u64) -> Window {
         let observed = i64::try_from(observed_unix_nano).ok().filter(|observed| *observed != 0);
-        let judged = observed.unwrap_or(bounds.received.0);
-        Window { received: bounds.received.0, oldest: bounds.oldest.0, judged, zone: None }
+        let evaluated = observed.unwrap_or(bounds.received.0);
+        Window { received: bounds.received.0, oldest: bounds.oldest.0, evaluated, zone: None }
     }
 
     /// Every time since 1970, for a record that admission has yet to judge.
@@ -35,42 +35,45 @@ impl Window {
         if self.zone.is_some() {
             return u64::try_from(time.0).ok();
         }
-        let (received, judged) = (Timestamp(self.received), Timestamp(self.judged));
+        let received = Timestamp(self.received);
+        let evaluated = Timestamp(self.evaluated);
         let is_recent =
             (received.saturating_sub(LINE_AGE_MAX)..=received.saturating_add(LINE_CLOCK_SKEW_MAX)).contains(&time);
-        let is_just_before = (judged.saturating_sub(LINE_CLOCK_SKEW_MAX)..=judged).contains(&time);
+        let is_just_before = (evaluated.saturating_sub(LINE_CLOCK_SKEW_MAX)..=evaluated).contains(&time);
         u64::try_from(time.0).ok().filter(|_| (is_recent || is_just_before) && time.0 >= self.oldest)
     }
 
     /// A time without a zone is UTC only if it is too close to the judged time for any other zone.
     fn admit_zoneless(self, time: Timestamp) -> Option<u64> {
         if let Some(zone) = self.zone {
-            return self.admit(zone.moment_of(time));
+            return self.admit(zone.moment(time));
         }
-        let is_close = u128::from(time.0.abs_diff(self.judged)) <= LINE_ZONELESS_SKEW_MAX.as_nanos();
+        let is_close = u128::from(time.0.abs_diff(self.evaluated)) <= LINE_ZONELESS_SKEW_MAX.as_nanos();
         self.admit(time).filter(|_| is_close)
     }
 }
 
 /// Reads a date and time, or a number of seconds, milliseconds, microseconds or nanoseconds since 1970.
-pub fn of_text(text: &str, window: Window) -> Option<u64> {
+pub fn from_text(text: &str, window: Window) -> Option<u64> {
     match text.as_bytes() {
         [_, _, _, _, b'-' | b'/', _, _, b'-' | b'/', ..] => {
             // A date alone is not the time of a record.
             let (clock, rest) = text.split_at_checked(CLOCK_BYTES)?;
             match Timestamp::parse_rfc3339(text) {
                 Some(time) => window.admit(time),
-                None => of_parts(clock.as_bytes().try_into().ok()?, rest, window),
+                None => from_parts(clock.as_bytes().try_into().ok()?, rest, window),
             }
         }
-        [_, _, b'/', ..] => of_common_log_format(text, window),
-        _ => window.admit(of_number(text)?),
+        [_, _, b'/', ..] => from_common_log_format(text, window),
+        _ => window.admit(from_number(text)?),
     }
 }
 
 /// Reads whole seconds and nanoseconds, as Log4j and Google write them, or the time in an object of MongoDB or loguru.
-pub(crate) fn of_object(object: &str, window: Window) -> Option<u64> {
-    let (mut seconds, mut nanos, mut whole) = (None, None, None);
+pub(crate) fn from_object(object: &str, window: Window) -> Option<u64> {
+    let mut seconds = None;
+    let mut nanos = None;
+    let mut whole = None;
     json::members(object, &mut |key, value| match key {
         "epochSecond" | "seconds" => seconds = value.parse::<i64>().ok(),
         "nanoOfSecond" | "nanos" => nanos = value.parse::<i64>().ok(),
@@ -78,7 +81,7 @@ pub(crate) fn of_object(object: &str, window: Window) -> Option<u64> {
         _ => {}
     });
     if let Some(text) = whole {
-        return of_text(text, window);
+        return from_text(text, window);
     }
     window.admit(Timestamp(Timestamp::from_seconds(seconds?).0.checked_add(nanos.unwrap_or(0))?))
 }
@@ -87,8 +90,10 @@ pub(crate) fn of_object(object: &str, window: Window) -> Option<u64> {
 const CLOCK_BYTES: usize = 19;
 
 /// Reads what is nearly RFC 3339: `2026/12/25 10:30:00`, then maybe `,123`, then maybe `+0900`, ` +09:00` or ` UTC`.
-fn of_parts(mut clock: [u8; CLOCK_BYTES], rest: &str, window: Window) -> Option<u64> {
-    clock.iter_mut().filter(|byte| **byte == b'/').for_each(|byte| *byte = b'-');
+fn from_parts(mut clock: [u8; CLOCK_BYTES], rest: &str, window: Window) -> Option<u64> {
+    for byte in clock.iter_mut().filter(|byte| **byte == b'/') {
+        *byte = b'-';
+    }
     let mut text = [b'Z'; CLOCK_BYTES + 1];
     *text.first_chunk_mut()? = clock;
     let whole = Timestamp::parse_rfc3339(str::from_utf8(&text).ok()?)?;
@@ -113,26 +118,26 @@ fn of_parts(mut clock: [u8; CLOCK_BYTES], rest: &str, window: Window) -> Option<
 }
 
 /// Reads `25/Dec/2026:10:30:00 +0900`.
-fn of_common_log_format(text: &str, window: Window) -> Option<u64> {
+fn from_common_log_format(text: &str, window: Window) -> Option<u64> {
     let (date, rest) = text.split_once(':')?;
     let (time, zone) = rest.split_at_checked(8)?;
     let [d0, d1, b'/', m0, m1, m2, b'/', y0, y1, y2, y3] = *date.as_bytes() else { return None };
-    let month = month_of(&[m0, m1, m2])?;
+    let month = parse_month(&[m0, m1, m2])?;
     let mut clock = [0; CLOCK_BYTES];
     *clock.first_chunk_mut()? = [y0, y1, y2, y3, b'-', b'0' + month / 10, b'0' + month % 10, b'-', d0, d1, b'T'];
     *clock.last_chunk_mut::<8>()? = time.as_bytes().try_into().ok()?;
-    of_parts(clock, zone, window)
+    from_parts(clock, zone, window)
 }
 
 /// The number of a month, from `Jan` to `Dec`.
-pub fn month_of(name: &[u8]) -> Option<u8> {
+pub fn parse_month(name: &[u8]) -> Option<u8> {
     const MONTHS: [&[u8]; 12] =
         [b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec"];
     (1u8..).zip(MONTHS).find(|(_, known)| *known == name).map(|(month, _)| month)
 }
 
 /// The count of whole digits tells the unit, from the year 2001 to 2262.
-fn of_number(text: &str) -> Option<Timestamp> {
+fn from_number(text: &str) -> Option<Timestamp> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let whole_digits = whole.len().checked_add(exponent.parse().ok()?)?;
@@ -146,7 +151,7 @@ fn of_number(text: &str) -> Option<Timestamp> {
 }
 
 /// The first `places` digits of a fraction, as a number.
-pub(crate) fn scaled_fraction(fraction: &str, places: usize) -> Option<i64> {
-    let mut digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(places);
+pub(crate) fn scaled_fraction(fraction: &str, positions: usize) -> Option<i64> {
+    let mut digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(positions);
     digits.try_fold(0i64, |number, digit| digit.is_ascii_digit().then(|| number * 10 + i64::from(digit - b'0')))
 }

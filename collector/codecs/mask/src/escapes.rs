@@ -30,7 +30,8 @@ pub(crate) enum Escapes {
 impl Escapes {
     /// The text without one level of escapes; `None` when it has none.
     pub(crate) fn decode(self, text: &[u8]) -> Option<Vec<u8>> {
-        let (mut decoded, mut from) = (Vec::new(), 0);
+        let mut decoded = Vec::new();
+        let mut from = 0;
         self.each(text, |escape, bytes| {
             if from == 0 {
                 decoded.reserve_exact(text.len());
@@ -47,15 +48,22 @@ impl Escapes {
 
     /// Sets the marks of `text` from those of its decoded form. An escape is marked whole or not at all.
     pub(crate) fn carry_back(self, text: &[u8], decoded_marks: &[u8], marks: &mut [u8]) {
-        let (mut source, mut from) = (decoded_marks.iter().copied(), 0);
+        let mut source = decoded_marks.iter().copied();
+        let mut from = 0;
         let mut targets = marks.iter_mut();
         self.each(text, |escape, bytes| {
-            targets.by_ref().take(escape.start - from).zip(source.by_ref()).for_each(|(target, mark)| *target = mark);
+            for (target, mark) in targets.by_ref().take(escape.start - from).zip(source.by_ref()) {
+                *target = mark;
+            }
             let mark = source.by_ref().take(bytes.len()).max().unwrap_or(0);
-            targets.by_ref().take(escape.len()).for_each(|target| *target = mark);
+            for target in targets.by_ref().take(escape.len()) {
+                *target = mark;
+            }
             from = escape.end;
         });
-        targets.zip(source).for_each(|(target, mark)| *target = mark);
+        for (target, mark) in targets.zip(source) {
+            *target = mark;
+        }
     }
 
     /// Calls back with each escape and the bytes that it stands for.

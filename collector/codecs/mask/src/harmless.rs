@@ -141,7 +141,7 @@ const NAME_WORD_BYTES_MAX: usize = 19;
 
 /// Where a value stands.
 #[derive(Clone, Copy)]
-pub(crate) enum Place<'t> {
+pub(crate) enum ValueContext<'t> {
     /// In an attribute or in JSON.
     Field,
     /// In a label or an attribute of a metric.
@@ -151,13 +151,13 @@ pub(crate) enum Place<'t> {
 }
 
 /// Judges the value of a key. `path` ends with the key.
-pub(crate) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
+pub(crate) fn is_harmless(path: &[u8], value: &[u8], location: ValueContext<'_>) -> bool {
     is_one_of(value, &FLAGS)
         || is_working_directory(path, value)
-        || match place {
-            Place::Field => false,
-            Place::Label => (path == b"secret" && is_object_name(value)) || ends_with_describing_word(path),
-            Place::Text { text, pair, start } => {
+        || match location {
+            ValueContext::Field => false,
+            ValueContext::Label => (path == b"secret" && is_object_name(value)) || ends_with_describing_word(path),
+            ValueContext::Text { text, pair, start } => {
                 let is_qualifier = text.get(pair.key.end..start) == Some(b":") && is_one_of(value, &QUALIFIERS);
                 is_qualifier || matches!(value, [sign] if sign.is_ascii_punctuation()) || is_reason(text, pair, start)
             }
@@ -167,7 +167,7 @@ pub(crate) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
 /// True for a key such as `gen_ai.token.type`, which only looks like the child of a secret.
 pub(crate) fn is_conventional_key(path: &[u8]) -> bool {
     // Loki's clients write each dot as `_`.
-    let is_same = |(one, other): (&u8, u8)| *one == other || b"._".contains(one) && b"._".contains(&other);
+    let is_same = |(left, right): (&u8, u8)| *left == right || b"._".contains(left) && b"._".contains(&right);
     CONVENTIONAL_KEYS.iter().any(|key| {
         let has_length = if key.ends_with('.') { path.len() > key.len() } else { path.len() == key.len() };
         has_length && path.iter().zip(key.bytes()).all(is_same)
@@ -213,7 +213,8 @@ fn is_reason(text: &[u8], pair: &Pair, start: usize) -> bool {
     if text.get(pair.key.end..start) != Some(b": ") {
         return false;
     }
-    let (before, key) = (head(text, pair.key.start), text.get(pair.key.clone()).unwrap_or_default());
+    let before = head(text, pair.key.start);
+    let key = text.get(pair.key.clone()).unwrap_or_default();
     let end = run_end(text, start, |byte| !byte.is_ascii_whitespace() && !b",;)\"".contains(&byte));
     let word = text.get(start..end).unwrap_or_default();
     let has_more =

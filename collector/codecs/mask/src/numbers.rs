@@ -121,14 +121,15 @@ fn stands_alone(text: &[u8], digits: Range<usize>) -> bool {
             next.is_ascii_alphanumeric() || (*next == b'.' && further.is_some_and(u8::is_ascii_digit))
         })
     };
-    let (mut before, mut after) = (head(text, digits.start).iter().rev(), tail(text, digits.end).iter());
+    let mut before = head(text, digits.start).iter().rev();
+    let mut after = tail(text, digits.end).iter();
     !continues(before.next(), before.next()) && !continues(after.next(), after.next())
 }
 
 fn is_card(digits: &[u8]) -> bool {
     let prefix = u32::try_from(value(head(digits, 4))).unwrap_or(0);
-    let weighted = digits.iter().rev().enumerate().map(|(place, digit)| {
-        let product = u32::from(digit - b'0') << (place % 2);
+    let weighted = digits.iter().rev().enumerate().map(|(location, digit)| {
+        let product = u32::from(digit - b'0') << (location % 2);
         product / 10 + product % 10
     });
     ISSUERS.iter().any(|(prefixes, lengths)| prefixes.contains(&prefix) && lengths.contains(&digits.len()))
@@ -140,16 +141,21 @@ fn grouped_card_end(text: &[u8], start: usize) -> Option<usize> {
     let mut end = start + 4;
     // A form encodes a space as `+`.
     let separator = text.get(end).filter(|byte| b" -+".contains(byte))?;
-    let (mut digits, mut count) = ([0; CARD_DIGITS_MAX], 4);
+    let mut digits = [0; CARD_DIGITS_MAX];
+    let mut count = 4;
     digits.get_mut(..4)?.copy_from_slice(text.get(start..end)?);
     let mut found = None;
     while text.get(end) == Some(separator) {
         let group = text.get(end + 1..digits_end(text, end + 1))?;
-        let Some(space) = digits.get_mut(count..count + group.len()).filter(|_| matches!(group.len(), 1..=7)) else {
+        let Some(space) = digits.get_mut(count..count + group.len()) else {
             break;
         };
+        if !matches!(group.len(), 1..=7) {
+            break;
+        }
         space.copy_from_slice(group);
-        (count, end) = (count + group.len(), end + 1 + group.len());
+        count = count + group.len();
+        end = end + 1 + group.len();
         if is_card(head(&digits, count)) {
             found = Some(end);
         }
@@ -186,7 +192,9 @@ fn is_resident(date: &[u8], serial: &[u8]) -> bool {
         _ => return false,
     };
     let date = value(date);
-    let (year, month, day) = (century + date / 10_000, date / 100 % 100, date % 100);
+    let year = century + date / 10_000;
+    let month = date / 100 % 100;
+    let day = date % 100;
     let days = match month {
         2 if year % 4 == 0 && year != 1900 => 29,
         2 => 28,

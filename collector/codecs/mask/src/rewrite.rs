@@ -1,7 +1,7 @@
 //! Copies a request field by field, as [`forms`](super::forms) describes it, and masks each text on the way.
 
 use crate::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm, SPAN_EVENT};
-use crate::harmless::{Place, has_describing_word};
+use crate::harmless::{ValueContext, has_describing_word};
 use crate::limits::{MASK_PATH_BYTES_MAX, MASK_TEXT_BYTES_MAX};
 use crate::pairs::{holds_name, holds_value, key_of_item};
 use crate::rule::MaskRule;
@@ -9,11 +9,11 @@ use crate::secrets::{report_marked, report_text};
 use crate::slices::{head, tail};
 use crate::text::{Searcher, Tagger, render, write_marker};
 use codecs::limits::{ATTRIBUTES_MAX, VALUE_DEPTH_MAX};
-use codecs::otlp::records::points_of;
+use codecs::otlp::records::metric_points;
 use codecs::otlp::schema::{any_value, key_value, span_event, value_list};
 use codecs::remote_write::schema::label;
 use codecs::remote_write::{NAME_LABEL, read_label};
-use codecs::{Field, Fields, Malformed, MessageWriter};
+use codecs::{Field, Fields, Malformation, MessageWriter};
 use model::Telemetry;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ pub enum MaskError {
     TooLong,
     /// The request is broken around its records, which validation refuses too.
     #[error(transparent)]
-    Malformed(#[from] Malformed),
+    Malformed(#[from] Malformation),
 }
 
 /// Rewrites a request that validation has accepted. A resource, scope, metric or series that loses all its records is left out too.
@@ -79,10 +79,10 @@ fn rewrite(body: &[u8], job: &MaskJob<'_>, report: Option<&mut dyn FnMut(&str)>)
         ordinal: 0,
         kept: 0,
         points: None,
-        place: match job.form {
-            RequestForm::RemoteWrite | RequestForm::Otlp(Telemetry::Metrics) => Place::Label,
+        location: match job.form {
+            RequestForm::RemoteWrite | RequestForm::Otlp(Telemetry::Metrics) => ValueContext::Label,
             RequestForm::Otlp(Telemetry::Logs | Telemetry::Spans) | RequestForm::Loki | RequestForm::Zipkin => {
-                Place::Field
+                ValueContext::Field
             }
         },
         form: job.form,
@@ -109,7 +109,7 @@ struct Rewriter<'a, 'o, 'r> {
     /// The list of points that counts in the current metric.
     points: Option<&'a [u8]>,
     /// Where the attributes of this request stand.
-    place: Place<'static>,
+    location: ValueContext<'static>,
     form: RequestForm,
     /// The outer key of the current annotation of Zipkin's.
     event_name: Option<&'a [u8]>,
@@ -122,11 +122,13 @@ type Outcome = Result<(), MaskError>;
 
 impl<'a> Rewriter<'a, '_, '_> {
     fn fields(&mut self, message: &'a [u8], form: Form) -> Outcome {
-        let (mut fields, mut histograms) = (Fields::new(message), None);
+        let mut fields = Fields::new(message);
+        let mut histograms = None;
         let mut named_parents = None;
         while let Some(field) = fields.next()? {
             let Some((_, holds)) = form.iter().find(|(number, _)| *number == field.number) else { continue };
-            let (start, ordinal) = (self.out.len(), self.ordinal);
+            let start = self.out.len();
+            let ordinal = self.ordinal;
             if matches!(holds, Holds::NativeHistogram) {
                 histograms = Some(field.number);
             }
@@ -169,7 +171,7 @@ impl<'a> Rewriter<'a, '_, '_> {
                 self.kept += 1;
                 self.nested(field, |this, record| this.fields(record, form))
             }
-            Holds::Metric => match points_of(field.bytes()?) {
+            Holds::Metric => match metric_points(field.bytes()?) {
                 Ok(points) => {
                     self.points = points;
                     self.envelope(field, METRIC)
@@ -179,7 +181,7 @@ impl<'a> Rewriter<'a, '_, '_> {
                 Err(malformed) => Err(malformed.into()),
             },
             Holds::Points(form)
-                if self.points.zip(field.bytes().ok()).is_some_and(|(one, other)| std::ptr::eq(one, other)) =>
+                if self.points.zip(field.bytes().ok()).is_some_and(|(left, right)| std::ptr::eq(left, right)) =>
             {
                 self.nested(field, |this, points| this.fields(points, form))
             }
@@ -198,7 +200,7 @@ impl<'a> Rewriter<'a, '_, '_> {
         let mut named = None;
         if holds_value(key) {
             let parents = parents.get_or_insert_with(|| self.named_parents(message, field.number));
-            named = parents.get(parent_of(key)).copied();
+            named = parents.get(parent_key(key)).copied();
         }
         self.nested(field, |this, attribute| this.attribute(attribute, named, 1))
     }
@@ -211,7 +213,7 @@ impl<'a> Rewriter<'a, '_, '_> {
             if let Some(rule) = name_in(attribute).and_then(|name| self.searcher.rule_of_key(name))
                 && let Ok(Some(key)) = last_bytes(attribute, key_value::KEY)
             {
-                parents.insert(parent_of(key), rule);
+                parents.insert(parent_key(key), rule);
             }
             // No record has more attributes. The limit keeps those of a resource within the scratch memory.
             if parents.len() >= ATTRIBUTES_MAX as usize {
@@ -231,7 +233,7 @@ impl<'a> Rewriter<'a, '_, '_> {
     }
 
     /// The path that the key of an attribute stands for, where a protocol has spelled it otherwise.
-    fn path_of(&self, key: &'a [u8]) -> Cow<'a, [u8]> {
+    fn path(&self, key: &'a [u8]) -> Cow<'a, [u8]> {
         match self.event_name {
             // The name is copied for each attribute, so only its end is.
             Some(name) => [tail(name, name.len().saturating_sub(MASK_PATH_BYTES_MAX)), b".", key].concat().into(),
@@ -257,7 +259,9 @@ impl<'a> Rewriter<'a, '_, '_> {
     }
 
     fn envelope(&mut self, field: Field<'a>, form: Form) -> Outcome {
-        let (start, ordinal, kept) = (self.out.len(), self.ordinal, self.kept);
+        let start = self.out.len();
+        let ordinal = self.ordinal;
+        let kept = self.kept;
         self.nested(field, |this, message| this.fields(message, form))?;
         if self.ordinal > ordinal && self.kept == kept {
             self.out.truncate(start);
@@ -280,7 +284,7 @@ impl<'a> Rewriter<'a, '_, '_> {
         if let Some(key) = key {
             self.text(key_value::KEY, key)?;
         }
-        let path = self.path_of(key.unwrap_or_default());
+        let path = self.path(key.unwrap_or_default());
         self.under_key(&path, |this, rule| {
             let named = named.filter(|_| key.is_some_and(holds_value));
             let mut fields = Fields::new(message);
@@ -305,7 +309,7 @@ impl<'a> Rewriter<'a, '_, '_> {
             Some((any_value::BOOL, _, Ok(0 | 1))) => b"true",
             _ => return Some(rule),
         };
-        self.searcher.rule_of_value(rule, text, self.place)
+        self.searcher.rule_of_value(rule, text, self.location)
     }
 
     fn label(&mut self, message: &'a [u8]) -> Outcome {
@@ -317,7 +321,7 @@ impl<'a> Rewriter<'a, '_, '_> {
         self.text(label::NAME, name)?;
         self.under_key(name, |this, rule| {
             match rule
-                .and_then(|rule| this.searcher.rule_of_value(rule, value, Place::Label))
+                .and_then(|rule| this.searcher.rule_of_value(rule, value, ValueContext::Label))
                 .filter(|_| !value.is_empty())
             {
                 Some(rule) => {
@@ -355,7 +359,7 @@ impl<'a> Rewriter<'a, '_, '_> {
 
     fn value(&mut self, message: &'a [u8], depth: u32) -> Outcome {
         if depth > VALUE_DEPTH_MAX {
-            return Err(Malformed::ValuesTooDeep.into());
+            return Err(Malformation::ValuesTooDeep.into());
         }
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -374,7 +378,8 @@ impl<'a> Rewriter<'a, '_, '_> {
 
     /// The item after `--key` or `key` is the value of that key.
     fn array(&mut self, message: &'a [u8], depth: u32) -> Outcome {
-        let (mut fields, mut rule) = (Fields::new(message), None);
+        let mut fields = Fields::new(message);
+        let mut rule = None;
         while let Some(field) = fields.next()? {
             if field.number == value_list::VALUES {
                 self.nested(field, |this, item| this.value_or_marker(rule, item, depth))?;
@@ -386,7 +391,8 @@ impl<'a> Rewriter<'a, '_, '_> {
     }
 
     fn map(&mut self, message: &'a [u8], depth: u32) -> Outcome {
-        let (mut fields, mut named) = (Fields::new(message), None);
+        let mut fields = Fields::new(message);
+        let mut named = None;
         while let Some(field) = fields.next()? {
             named = named.or_else(|| self.searcher.rule_of_key(name_in(field.bytes().ok()?)?));
         }
@@ -451,7 +457,7 @@ impl<'a> Rewriter<'a, '_, '_> {
 }
 
 /// Reports each text and number in an `AnyValue`.
-fn report_value(message: &[u8], depth: u32, report: &mut dyn FnMut(&str)) -> Result<(), Malformed> {
+fn report_value(message: &[u8], depth: u32, report: &mut dyn FnMut(&str)) -> Result<(), Malformation> {
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -475,8 +481,9 @@ fn report_value(message: &[u8], depth: u32, report: &mut dyn FnMut(&str)) -> Res
 }
 
 /// The last field of a message that has this number.
-fn last_bytes(message: &[u8], number: u32) -> Result<Option<&[u8]>, Malformed> {
-    let (mut fields, mut last) = (Fields::new(message), None);
+fn last_bytes(message: &[u8], number: u32) -> Result<Option<&[u8]>, Malformation> {
+    let mut fields = Fields::new(message);
+    let mut last = None;
     while let Some(field) = fields.next()? {
         if field.number == number {
             last = Some(field.bytes()?);
@@ -486,7 +493,7 @@ fn last_bytes(message: &[u8], number: u32) -> Result<Option<&[u8]>, Malformed> {
 }
 
 /// What precedes the last dot of a flattened key.
-fn parent_of(key: &[u8]) -> &[u8] {
+fn parent_key(key: &[u8]) -> &[u8] {
     head(key, memchr::memrchr(b'.', key).unwrap_or(0))
 }
 

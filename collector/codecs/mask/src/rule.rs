@@ -1,6 +1,6 @@
 //! A rule: the keys whose values are secret, and the patterns of secrets.
 
-use crate::harmless::{Place, is_conventional_key, is_harmless};
+use crate::harmless::{ValueContext, is_conventional_key, is_harmless};
 use crate::limits::{MASK_PATH_BYTES_MAX, MASK_REGEX_BYTES_MAX, MASK_REGEX_CACHE_BYTES};
 use crate::numbers::NumberKind;
 use crate::presets::Preset;
@@ -67,7 +67,7 @@ pub(crate) struct Pattern {
 }
 
 /// One match of a pattern.
-pub(crate) struct Found {
+pub(crate) struct PatternMatch {
     pub(crate) whole: Range<usize>,
     pub(crate) secret: Range<usize>,
 }
@@ -99,8 +99,10 @@ impl MaskRule {
     /// Makes the rule leave the values of these fields, and the secrets that one of these patterns matches as a whole.
     pub fn except(self, fields: &[&str], patterns: &[&str]) -> Result<MaskRule, MaskRuleError> {
         // Compiled as it is first, so that an error shows what the operator wrote.
-        let whole = |source: &&str| compile(source).and_then(|_| compile(&format!("^(?:{source})$")));
-        let excepted_values = patterns.iter().map(whole).collect::<Result<_, _>>()?;
+        let excepted_values = patterns
+            .iter()
+            .map(|source| compile(source).and_then(|_| compile(&format!("^(?:{source})$"))))
+            .collect::<Result<_, _>>()?;
         Ok(MaskRule { excepted_keys: keys_regex(fields)?, excepted_values, ..self })
     }
 
@@ -118,10 +120,10 @@ impl MaskRule {
     }
 
     /// Tells whether the rule masks this value of the key that `path` ends with.
-    pub(crate) fn masks_field(&self, path: &[u8], value: &[u8], place: Place<'_>) -> bool {
+    pub(crate) fn masks_field(&self, path: &[u8], value: &[u8], location: ValueContext<'_>) -> bool {
         self.has_key_or_parent(path)
             && !self.excepts_value(value)
-            && (self.has_own_field(path) || !is_harmless(path, value, place))
+            && (self.has_own_field(path) || !is_harmless(path, value, location))
     }
 
     /// Tells whether `path` ends with a field that the operator named, or leads through one.
@@ -156,14 +158,14 @@ impl MaskRule {
 
 impl Pattern {
     /// The first match from `start` on.
-    pub(crate) fn find_at(&self, text: &[u8], start: usize) -> Option<Found> {
+    pub(crate) fn find_at(&self, text: &[u8], start: usize) -> Option<PatternMatch> {
         if start >= text.len() {
             return None;
         }
         let whole = self.regex.find_at(text, start)?.range();
         let groups = self.has_secret_group.then(|| self.regex.captures_at(text, whole.start)).flatten();
         let secret = groups.and_then(|groups| groups.name(SECRET_GROUP)).map_or(whole.clone(), |group| group.range());
-        Some(Found { whole, secret })
+        Some(PatternMatch { whole, secret })
     }
 }
 

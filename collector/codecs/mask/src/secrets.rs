@@ -27,7 +27,7 @@ enum Extent {
 /// Reports the values of each secret in a marked text.
 pub(crate) fn report_marked(text: &[u8], marks: &[u8], report: &mut dyn FnMut(&str)) {
     let mut start = 0;
-    for run in marks.chunk_by(|one, next| one == next) {
+    for run in marks.chunk_by(|current, next| current == next) {
         if !run.starts_with(&[KEPT]) {
             let is_quoted = head(text, start).last().copied().is_some_and(is_quote);
             let extent = if is_quoted { Extent::Exact } else { Extent::Guessed };
@@ -72,9 +72,11 @@ fn report_parts(text: &str, report: &mut dyn FnMut(&str)) {
         }
     };
     report_part(text);
-    let (is_xml, mut start) = (text.contains("</"), 0);
+    let is_xml = text.contains("</");
+    let mut start = 0;
     for item in text.split(|sign| SEPARATORS.contains(sign)) {
-        let (before, after) = (head(text.as_bytes(), start), tail(text.as_bytes(), start + item.len()));
+        let before = head(text.as_bytes(), start);
+        let after = tail(text.as_bytes(), start + item.len());
         let next = after.iter().take(2).find(|byte| !is_quote(**byte));
         // A key, a type as in `Some(a)`, or a tag. The first item may be a value that a remark follows, as in `a (new)`.
         let is_placed_as_name = next.is_some_and(|byte| b":=([{".contains(byte)) || (is_xml && before.ends_with(b"<"));
@@ -84,9 +86,9 @@ fn report_parts(text: &str, report: &mut dyn FnMut(&str)) {
             report_part(item);
         }
         let words = item.split_whitespace().enumerate();
-        words
-            .filter(|(at, word)| (is_first_value && *at == 0) || word.contains('@'))
-            .for_each(|(_, word)| report_part(word));
+        for (_, word) in words.filter(|(at, word)| (is_first_value && *at == 0) || word.contains('@')) {
+            report_part(word);
+        }
         start += item.len() + 1;
     }
 }

@@ -22,7 +22,9 @@ fn check_with(rule: &MaskRule, text: &str) {
 #[track_caller]
 fn check(texts: &[&str]) {
     let rule = presets();
-    texts.iter().for_each(|text| check_with(&rule, text));
+    for text in texts.iter() {
+        check_with(&rule, text);
+    }
 }
 
 #[test]
@@ -31,7 +33,7 @@ fn a_secret_is_reported_as_the_values_that_it_holds() {
     let check = |text: &str, wanted: &[&str], unwanted: &[&str]| {
         let mut found = Vec::new();
         secrets_in_text(&[&rule], text, &mut |value| found.push(value.to_owned()));
-        let has = |value: &&str| found.iter().any(|one| one == value);
+        let has = |value: &&str| found.iter().any(|candidate| candidate == value);
         assert!(wanted.iter().all(has) && !unwanted.iter().any(has), "{text}: {found:?}");
     };
     for text in [
@@ -300,7 +302,9 @@ fn the_address_of_every_chat_is_masked() {
         "https://hook.swit.io/chat/«1/ID»",
         "POST /hooks/github /api/webhooks/7/deliveries",
     ];
-    addresses.iter().for_each(|address| check(&[&address.replace("ID", id)]));
+    for address in addresses.iter() {
+        check(&[&address.replace("ID", id)]);
+    }
 }
 
 #[test]
@@ -379,7 +383,9 @@ fn an_operator_names_fields_and_patterns() {
         r#"{"pin": ‹12›,"msg":"to «kim@shop.kr», code «12»","a":"«key-1»","b":2}"#,
         "username=kim user.name=«kim» «kim@shop.kr»",
     ];
-    texts.iter().for_each(|text| check_with(&rule, text));
+    for text in texts.iter() {
+        check_with(&rule, text);
+    }
 }
 
 #[test]

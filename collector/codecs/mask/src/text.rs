@@ -6,7 +6,7 @@
 //! Start at [`Searcher::mark`].
 
 use crate::escapes::Escapes;
-use crate::harmless::Place;
+use crate::harmless::ValueContext;
 use crate::json::{Token, TokenKind, Tokens, is_json};
 use crate::limits::{MASK_LEVELS_MAX, MASK_MATCHES_MAX, MASK_PATH_BYTES_MAX, MASK_REREADS_MAX, MASK_TEXT_BYTES_MAX};
 use crate::numbers::DIGITS_MIN;
@@ -100,12 +100,12 @@ impl<'a> Searcher<'a> {
     }
 
     /// The first rule that masks this value of the key that was entered last, for which [`Searcher::enter`] returned `rule`.
-    pub(crate) fn rule_of_value(&self, rule: usize, value: &[u8], place: Place<'_>) -> Option<usize> {
+    pub(crate) fn rule_of_value(&self, rule: usize, value: &[u8], location: ValueContext<'_>) -> Option<usize> {
         // The path has only the end of a long key.
         if self.path.len() >= MASK_PATH_BYTES_MAX {
             return Some(rule);
         }
-        self.rules.iter().position(|rule| rule.masks_field(&self.path, value, place))
+        self.rules.iter().position(|rule| rule.masks_field(&self.path, value, location))
     }
 
     /// Tells whether a rule leaves a match of one of its patterns or numbers, because of its key or its text.
@@ -171,7 +171,8 @@ impl<'a> Searcher<'a> {
             self.set(0, marks, 0..text.len(), SECRET);
             return true;
         }
-        let (before, mut decoded_marks) = (self.found, vec![KEPT; decoded.len()]);
+        let before = self.found;
+        let mut decoded_marks = vec![KEPT; decoded.len()];
         self.search(&decoded, &mut decoded_marks, level + 1);
         if self.found > before {
             escapes.carry_back(text, &decoded_marks, marks);
@@ -181,7 +182,8 @@ impl<'a> Searcher<'a> {
 
     fn search_pairs(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
         // The rule that the previous pair matches, if that is `name=…`.
-        let (mut from, mut named) = (0, None);
+        let mut from = 0;
+        let mut named = None;
         let outside = self.path.len();
         // The objects around the pair: where each ends, and the length of the path without its key.
         let mut objects: Vec<(usize, usize)> = Vec::new();
@@ -195,9 +197,10 @@ impl<'a> Searcher<'a> {
             let rule = if pair.is_of_data(text) { self.enter(key) } else { self.enter_word(key) };
             let by_key = rule.and_then(|rule| {
                 let range = pair.value(text).range;
-                let (place, value) = (Place::Text { text, pair: &pair, start: range.start }, text.get(range.clone())?);
+                let location = ValueContext::Text { text, pair: &pair, start: range.start };
+                let value = text.get(range.clone())?;
                 // A value that is left is read again for each pair within it.
-                if self.may_reread(value) { self.rule_of_value(rule, value, place) } else { Some(rule) }
+                if self.may_reread(value) { self.rule_of_value(rule, value, location) } else { Some(rule) }
             });
             let may_be_parent = by_key.is_none() && objects.len() < PARENTS_MAX;
             match may_be_parent.then(|| pair.object_end(text)).flatten() {
@@ -247,8 +250,7 @@ impl<'a> Searcher<'a> {
             let local_name = name.rsplit(|byte| *byte == b':').next().unwrap_or_default();
             let Some(rule) = self.enter_word(local_name) else { continue };
             let rest = tail(text, from);
-            let closes = |at: &usize| tail(rest, at + 2).starts_with(name);
-            let length = match memchr::memmem::find_iter(rest, b"</").find(closes) {
+            let length = match memchr::memmem::find_iter(rest, b"</").find(|at| tail(rest, at + 2).starts_with(name)) {
                 Some(length) => length,
                 // The text is cut off, unless this is a placeholder as in `login <password> <host>`.
                 None if rest.first().is_some_and(u8::is_ascii_alphanumeric) || !self.may_reread(rest) => rest.len(),
@@ -304,8 +306,10 @@ impl<'a> Searcher<'a> {
     }
 
     fn search_json(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
-        let (outside, mut parents) = (self.path.len(), Vec::<Parent>::new());
-        let (mut tokens, mut key) = (Tokens::new(text), &[][..]);
+        let outside = self.path.len();
+        let mut parents = Vec::<Parent>::new();
+        let mut tokens = Tokens::new(text);
+        let mut key = &[][..];
         while let Some(token) = tokens.next() {
             let content = text.get(token.range.clone()).unwrap_or_default();
             if let Some(parent) = parents.last_mut() {
@@ -332,7 +336,7 @@ impl<'a> Searcher<'a> {
                     let by_key = self.enter(Escapes::Json.decode(content).as_deref().unwrap_or(content));
                     let rule = by_key.and_then(|rule| {
                         match tokens.clone().next().filter(|next| next.kind != TokenKind::Open) {
-                            Some(scalar) => self.rule_of_value(rule, text.get(scalar.range)?, Place::Field),
+                            Some(scalar) => self.rule_of_value(rule, text.get(scalar.range)?, ValueContext::Field),
                             None => Some(rule),
                         }
                     });
@@ -375,7 +379,9 @@ impl<'a> Searcher<'a> {
         let is_scalar = matches!(token.kind, TokenKind::String | TokenKind::Number);
         let name = || text.get(token.range.clone()).filter(|_| token.kind == TokenKind::String).and_then(key_of_item);
         if parent.is_array {
-            if let Some(rule) = parent.named.filter(|_| is_scalar) {
+            if let Some(rule) = parent.named
+                && is_scalar
+            {
                 self.set_value(rule, marks, token.clone(), level);
             }
             parent.named = name().and_then(|name| self.rule_of_key(name));
@@ -397,8 +403,9 @@ impl<'a> Searcher<'a> {
 
     /// Applies a pattern such as `"pin":\s*\d+`, whose match begins outside of a value. The values that it touches are masked whole.
     fn search_across_tokens(&mut self, rule: usize, pattern: &Pattern, text: &[u8], marks: &mut [u8], level: u8) {
-        let is_value = |token: &Token| matches!(token.kind, TokenKind::String | TokenKind::Number | TokenKind::Bool);
-        let mut values = Tokens::new(text).filter(is_value).peekable();
+        let mut values = Tokens::new(text)
+            .filter(|token| matches!(token.kind, TokenKind::String | TokenKind::Number | TokenKind::Bool))
+            .peekable();
         let mut from = 0;
         for _ in 0..MASK_MATCHES_MAX {
             let Some(found) = pattern.find_at(text, from) else { return };
@@ -417,7 +424,9 @@ impl<'a> Searcher<'a> {
                 }
             }
         }
-        values.for_each(|value| self.set_value(rule, marks, value, level));
+        for value in values {
+            self.set_value(rule, marks, value, level);
+        }
     }
 
     /// Returns the end of the value.
@@ -450,7 +459,7 @@ pub(crate) fn render(text: &[u8], marks: &[u8], tagger: Option<Tagger<'_>>, writ
         return write_marker(text, tagger, write);
     }
     let mut rest = text;
-    for run in marks.chunk_by(|one, next| one == next) {
+    for run in marks.chunk_by(|current, next| current == next) {
         let (piece, after) = rest.split_at(run.len());
         rest = after;
         match run.first().copied().unwrap_or(KEPT) {

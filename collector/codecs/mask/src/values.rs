@@ -99,7 +99,9 @@ impl Pair {
         if text.get(scheme_end) != Some(&b' ') || !self.is_scheme(text, start..scheme_end) {
             return None;
         }
-        let (mut at, mut end, mut count) = (scheme_end + 1, scheme_end, 0);
+        let mut at = scheme_end + 1;
+        let mut end = scheme_end;
+        let mut count = 0;
         while begins_pair(text, at) {
             let value = run_end(text, at, |byte| byte != b'=') + 1;
             end = match text.get(value) {
@@ -209,7 +211,8 @@ fn wrapper_end(text: &[u8], start: usize) -> usize {
 
 /// The end of the brackets that open at `start`.
 fn bracket_end(text: &[u8], start: usize, [open, close]: [u8; 2]) -> usize {
-    let (mut at, mut depth) = (start, 0_usize);
+    let mut at = start;
+    let mut depth = 0_usize;
     while let Some(&byte) = text.get(at) {
         match byte {
             _ if byte == open => depth += 1,

@@ -1,7 +1,8 @@
 use super::*;
 
 fn read(page: &str, syntax: Syntax) -> Result<Vec<String>, (usize, SyntaxError)> {
-    let (mut page, mut lines) = (Page::new(page.as_bytes(), syntax), Vec::new());
+    let mut page = Page::new(page.as_bytes(), syntax);
+    let mut lines = Vec::new();
     let pairs = |labels: Vec<(String, String)>| {
         labels.iter().map(|(name, value)| format!("{name}={value} ")).collect::<String>()
     };

@@ -45,8 +45,8 @@ pub(super) enum Wrapper {
 
 impl Entry {
     /// Opens the wrapper of a line, if it has one.
-    pub(super) fn of_line(line: &str, zone: Zone, now: Timestamp) -> Entry {
-        let opened = match LineSyntax::of(line.as_bytes()) {
+    pub(super) fn from_line(line: &str, zone: Zone, now: Timestamp) -> Entry {
+        let opened = match LineSyntax::new(line.as_bytes()) {
             LineSyntax::Json => docker(line).or_else(|| journal::entry(line)),
             LineSyntax::Plain => cri(line).or_else(|| syslog(line, zone, now)),
             LineSyntax::Logfmt => None,
@@ -67,11 +67,11 @@ impl Entry {
 
     pub(super) fn write(&self, origin: &Origin, out: &mut RequestBuilder) {
         let text = self.text.trim_end();
-        let is_document = LineSyntax::of(text.as_bytes()) == LineSyntax::Json
+        let is_document = LineSyntax::new(text.as_bytes()) == LineSyntax::Json
             && matches!(self.wrapper, Wrapper::None | Wrapper::Container { .. });
         let document = is_document.then(|| Document::read(text));
         out.resource(|resource| {
-            match (origin.service_of(&self.program), &document) {
+            match (origin.service_for(&self.program), &document) {
                 (None, Some(document)) => document.describe(origin.file_service(), resource),
                 (service, _) => {
                     resource.text(SERVICE_NAME, service.unwrap_or(origin.file_service()));
@@ -93,7 +93,11 @@ impl Entry {
         }
         out.line((self.time, self.priority, text), |attributes| {
             match &self.wrapper {
-                Wrapper::Syslog { fields } => fields.iter().for_each(|(key, value)| attributes.text(key, value)),
+                Wrapper::Syslog { fields } => {
+                    for (key, value) in fields.iter() {
+                        attributes.text(key, value);
+                    }
+                }
                 Wrapper::Journal { object, .. } => journal::write_fields(object, attributes),
                 Wrapper::None | Wrapper::Container { .. } => {}
             }
@@ -105,7 +109,8 @@ impl Entry {
 /// Reads `2026-12-29T10:00:00.1Z stdout F text`.
 fn cri(line: &str) -> Option<Entry> {
     let mut parts = line.splitn(4, ' ');
-    let (time, is_stderr) = (parts.next()?, is_stderr(parts.next()?)?);
+    let time = parts.next()?;
+    let is_stderr = is_stderr(parts.next()?)?;
     let tag = parts.next().filter(|tag| matches!(*tag, "F" | "P"))?;
     Some(Entry {
         time: Some(Timestamp::parse_rfc3339(time)?),
@@ -117,7 +122,10 @@ fn cri(line: &str) -> Option<Entry> {
 
 /// Reads `{"log":"text\n","stream":"stdout","time":"…"}`. Without the line break, the next line continues the text.
 fn docker(line: &str) -> Option<Entry> {
-    let (mut log, mut stream, mut time, mut attributes) = (None, None, None, "");
+    let mut log = None;
+    let mut stream = None;
+    let mut time = None;
+    let mut attributes = "";
     json::members_while(line, &mut |key, value| {
         match key {
             "log" => log = json::string(value),

@@ -34,11 +34,16 @@ const OF_RESOURCE: [&str; 12] = [
 /// Reads a line; `None` if it is not an entry of the journal.
 pub(super) fn entry(object: &str) -> Option<Entry> {
     object.contains(TIME).then_some(())?;
-    let (mut entry, mut is_omitted, mut programs) = (Entry::default(), false, <[String; 3]>::default());
+    let mut entry = Entry::default();
+    let mut is_omitted = false;
+    let mut programs = <[String; 3]>::default();
     let [identifier, unit, command] = &mut programs;
     json::members(object, &mut |key, value| match key {
         TIME => entry.time = text(value).parse::<i64>().ok().map(|micros| Timestamp(micros.saturating_mul(1_000))),
-        "MESSAGE" if value == "null" => (entry.text, is_omitted) = (OMITTED.to_owned(), true),
+        "MESSAGE" if value == "null" => {
+            entry.text = OMITTED.to_owned();
+            is_omitted = true;
+        }
         "MESSAGE" => entry.text = text(value),
         "PRIORITY" => {
             entry.priority = text(value).parse().ok().and_then(|number: usize| SEVERITIES.get(number)).unwrap_or(&"")
@@ -60,9 +65,13 @@ pub(super) fn entry(object: &str) -> Option<Entry> {
 pub(super) fn describe(object: &str, resource: &mut Attributes<'_, '_>) {
     let mut values = [""; OF_RESOURCE.len()];
     json::members(object, &mut |key, value| {
-        OF_RESOURCE.iter().zip(&mut values).filter(|(name, _)| **name == key).for_each(|(_, place)| *place = value);
+        for (_, index) in OF_RESOURCE.iter().zip(&mut values).filter(|(name, _)| **name == key) {
+            *index = value;
+        }
     });
-    OF_RESOURCE.iter().zip(values).for_each(|(name, value)| resource.text(name, &text(value)));
+    for (name, value) in OF_RESOURCE.iter().zip(values) {
+        resource.text(name, &text(value));
+    }
 }
 
 /// Writes the other fields, except the entry's address in the journal.

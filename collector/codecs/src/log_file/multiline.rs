@@ -68,7 +68,7 @@ pub(super) enum Trace {
 
 impl Trace {
     /// The state after the first line of a record.
-    pub(super) fn of_first(line: &str, is_timed: bool) -> Trace {
+    pub(super) fn from_first(line: &str, is_timed: bool) -> Trace {
         match crash::uncaught(line, "") {
             Some(_) if line.starts_with("thread '") && line.ends_with(':') => Trace::RustPanic,
             Some(("panic" | "fatal error", _)) if !line.starts_with("thread '") => Trace::Go,
@@ -78,19 +78,19 @@ impl Trace {
             }
             _ if crash::is_node_location(line) => Trace::NodePreamble { lines_left: NODE_PREAMBLE_LINES },
             _ if crash::is_traceback(line) || crash::is_python_frame(line) => Trace::PythonFrames,
-            _ => Trace::of_untimed_headline(line).unwrap_or(Trace::Outside { is_timed }),
+            _ => Trace::from_untimed_headline(line).unwrap_or(Trace::Outside { is_timed }),
         }
     }
 
     /// The state after a line that names an exception, in a record without a time.
-    fn of_untimed_headline(line: &str) -> Option<Trace> {
+    fn from_untimed_headline(line: &str) -> Option<Trace> {
         let (kind, _) = crash::headline(line)?;
         let is_java = kind.contains('.') && crash::is_named_like_one(kind) && line.contains(':');
         Some(if is_java { Trace::Printed { lines_left: PRINTED_MESSAGE_LINES } } else { Trace::Frames })
     }
 
     /// The state after the line that names Python's exception.
-    fn of_python_headline(line: &str) -> Trace {
+    fn from_python_headline(line: &str) -> Trace {
         match line.split_once(": ").map(|(_, message)| message) {
             Some("") => Trace::Uncaught { lines_left: 1 },
             Some(message) if message.contains(" validation error") => Trace::InvalidFields,
@@ -152,7 +152,7 @@ impl Trace {
                 Trace::Frames
             }
             Trace::Outside { is_timed: true } if crash::headline(line).is_some() => Trace::Message,
-            Trace::Outside { is_timed: false } => Trace::of_untimed_headline(line).unwrap_or(self),
+            Trace::Outside { is_timed: false } => Trace::from_untimed_headline(line).unwrap_or(self),
             Trace::Printed { lines_left } if lines_left > 1 => Trace::Printed { lines_left: lines_left - 1 },
             Trace::NodePreamble { .. } if crash::headline(line).is_some() => {
                 Trace::Uncaught { lines_left: MESSAGE_LINES }
@@ -165,7 +165,7 @@ impl Trace {
             | Trace::NodePreamble { lines_left: 1 }
             | Trace::RustPanic => Trace::Frames,
             Trace::NodePreamble { lines_left } => Trace::NodePreamble { lines_left: lines_left - 1 },
-            Trace::PythonFrames if !is_indented(line) => Trace::of_python_headline(line),
+            Trace::PythonFrames if !is_indented(line) => Trace::from_python_headline(line),
             Trace::Outside { .. }
             | Trace::Message
             | Trace::InvalidFields
@@ -185,7 +185,7 @@ fn is_indented(line: &str) -> bool {
 
 /// True for `shop.rb:7:in 'pay'`.
 fn is_ruby_frame(line: &str) -> bool {
-    line.split(' ').next().is_some_and(|place| place.ends_with(":in"))
+    line.split(' ').next().is_some_and(|index| index.ends_with(":in"))
 }
 
 fn is_go_start(line: &str) -> bool {

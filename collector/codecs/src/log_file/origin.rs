@@ -27,14 +27,16 @@ impl Origin {
         if let Some((namespace, pod, container)) = pod_in(path) {
             let workload = pod_name::workload(pod, None);
             let names = [("k8s.namespace.name", namespace), ("k8s.pod.name", pod), ("k8s.container.name", container)];
-            names.into_iter().chain(workload).for_each(|(key, value)| add(key, value));
+            for (key, value) in names.into_iter().chain(workload) {
+                add(key, value);
+            }
             origin.service.get_or_insert_with(|| workload.map_or(container, |(_, name)| name).to_owned());
         }
         origin
     }
 
     /// The service of a line of this program; `None` if neither the user, the path nor a wrapper names one.
-    pub(super) fn service_of<'a>(&'a self, program: &'a str) -> Option<&'a str> {
+    pub(super) fn service_for<'a>(&'a self, program: &'a str) -> Option<&'a str> {
         self.service.as_deref().or(Some(program).filter(|program| !program.is_empty()))
     }
 
@@ -43,7 +45,9 @@ impl Origin {
     }
 
     pub(super) fn describe(&self, resource: &mut Attributes<'_, '_>) {
-        self.attributes.iter().for_each(|(key, value)| resource.text(key, value));
+        for (key, value) in self.attributes.iter() {
+            resource.text(key, value);
+        }
     }
 }
 

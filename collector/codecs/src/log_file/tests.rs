@@ -5,8 +5,11 @@ use proptest::prelude::*;
 const SEOUL: Zone = Zone::Fixed(9 * 3600);
 
 fn read(path: &str, text: &str, step: usize) -> Vec<String> {
-    let (mut file, mut out) = (LogFile::new(Origin::new(path, None, Vec::new()), SEOUL, None, 0), builder());
-    with_ids(text).as_bytes().chunks(step).for_each(|piece| file.push(piece, &mut out));
+    let mut file = LogFile::new(Origin::new(path, None, Vec::new()), SEOUL, None, 0);
+    let mut out = builder();
+    for piece in with_ids(text).as_bytes().chunks(step) {
+        file.push(piece, &mut out);
+    }
     file.finish(&mut out);
     assert_eq!(file.written_offset(), with_ids(text).len() as u64);
     logs(out).iter().map(|record| record.replace(&format!(" log.file.path={path}"), "")).collect()
@@ -250,7 +253,8 @@ proptest! {
         stop in any::<proptest::sample::Index>(),
     ) {
         let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-        let (mut file, mut out) = (LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, 0), builder());
+        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, 0);
+let mut out = builder();
         file.push(text.as_bytes().get(..stop.index(text.len() + 1)).unwrap(), &mut out);
         let offset = file.written_offset();
         let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, offset);

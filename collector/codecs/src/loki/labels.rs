@@ -83,7 +83,9 @@ impl Labels {
         sorted.sort_by_key(|(name, _)| name);
         out.resource(|resource| {
             resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(value).unwrap_or(""));
-            sorted.iter().for_each(|(name, value)| resource.text(name, value));
+            for (name, value) in sorted.iter() {
+                resource.text(name, value);
+            }
         });
     }
 

@@ -21,7 +21,9 @@ fn protobuf(labels: &str, line: &str, more: &[&[u8]]) -> Vec<u8> {
         MessageWriter::new(&mut entry).bytes(number, value);
     }
     MessageWriter::new(&mut stream).bytes(1, labels.as_bytes());
-    more.iter().copied().chain([&entry[..]]).for_each(|entry| MessageWriter::new(&mut stream).bytes(2, entry));
+    for entry in more.iter().copied().chain([&entry[..]]) {
+        MessageWriter::new(&mut stream).bytes(2, entry);
+    }
     MessageWriter::new(&mut request).bytes(1, &stream);
     request
 }
@@ -73,8 +75,9 @@ fn an_odd_entry_is_kept_and_costs_no_other() {
 
 #[test]
 fn streams_with_equal_labels_share_a_resource() {
-    let stream = |labels: &str| format!(r#"{{"stream":{{{labels}}},"values":[["1","x"]]}}"#);
-    let streams = [r#""a":"1","b":"2""#, r#""a":"3""#, r#""b":"2","a":"1""#].map(stream).join(",");
+    let streams = [r#""a":"1","b":"2""#, r#""a":"3""#, r#""b":"2","a":"1""#]
+        .map(|labels| format!(r#"{{"stream":{{{labels}}},"values":[["1","x"]]}}"#))
+        .join(",");
     let mut out = builder();
     from_json(format!(r#"{{"streams":[{streams}]}}"#).as_bytes(), &mut out).unwrap();
     assert_eq!(stored(Signal::Logs, out).0.stream, [0, 0, 1]);

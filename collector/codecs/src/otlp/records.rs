@@ -25,7 +25,7 @@ mod validate;
 
 pub use decode::decode;
 pub use metric::decode_metrics;
-pub use metric::points_of;
+pub use metric::metric_points;
 pub use validate::validate;
 
 use crate::limits::{LINE_BYTES_MAX, RECORDS_MAX};

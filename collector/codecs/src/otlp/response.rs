@@ -6,7 +6,7 @@
 //! Always true: no text in a response is longer than [`MESSAGE_BYTES_MAX`], so that no response is ever too large.
 
 use crate::limits::{MESSAGE_BYTES_MAX, VIOLATIONS_MAX};
-use crate::protobuf::{Fields, Malformed, MessageWriter, text};
+use crate::protobuf::{Fields, Malformation, MessageWriter, text};
 use model::Telemetry;
 use std::fmt::Write;
 use std::time::Duration;
@@ -33,7 +33,7 @@ impl PartialSuccess {
 }
 
 /// ExportLogsServiceResponse and its siblings: partial_success = 1. Of that: rejected = 1, error_message = 2.
-fn read_partial(response: &[u8]) -> Result<PartialSuccess, Malformed> {
+fn read_partial(response: &[u8]) -> Result<PartialSuccess, Malformation> {
     let mut partial = PartialSuccess::default();
     let mut outer = Fields::new(response);
     while let Some(field) = outer.next()? {
@@ -171,7 +171,7 @@ impl Status {
     }
 
     /// Reads what [`Status::to_protobuf`] writes. Details of other types are skipped.
-    pub fn from_protobuf(message: &[u8]) -> Result<Status, Malformed> {
+    pub fn from_protobuf(message: &[u8]) -> Result<Status, Malformation> {
         let mut status = Status::default();
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -242,7 +242,7 @@ fn push_bad_request(json: &mut String, violations: &[FieldViolation]) {
     json.push_str("]}");
 }
 
-fn read_detail(any: &[u8]) -> Result<Option<Detail>, Malformed> {
+fn read_detail(any: &[u8]) -> Result<Option<Detail>, Malformation> {
     let mut type_url: &[u8] = &[];
     let mut value: &[u8] = &[];
     let mut fields = Fields::new(any);
@@ -262,8 +262,9 @@ fn read_detail(any: &[u8]) -> Result<Option<Detail>, Malformed> {
     Ok(None)
 }
 
-fn read_retry_info(message: &[u8]) -> Result<Duration, Malformed> {
-    let (mut seconds, mut nanos) = (0, 0);
+fn read_retry_info(message: &[u8]) -> Result<Duration, Malformation> {
+    let mut seconds = 0;
+    let mut nanos = 0;
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         if field.number != 1 {
@@ -281,7 +282,7 @@ fn read_retry_info(message: &[u8]) -> Result<Duration, Malformed> {
     Ok(Duration::from_secs(seconds).saturating_add(Duration::from_nanos(u64::from(nanos))))
 }
 
-fn read_bad_request(message: &[u8]) -> Result<Vec<FieldViolation>, Malformed> {
+fn read_bad_request(message: &[u8]) -> Result<Vec<FieldViolation>, Malformation> {
     let mut violations = Vec::new();
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {

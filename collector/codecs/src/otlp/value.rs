@@ -5,7 +5,7 @@
 
 use super::schema::{any_value, key_value, value_list};
 use crate::limits::VALUE_DEPTH_MAX;
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use model::Value;
 
 /// What surveying values has found so far.
@@ -62,7 +62,7 @@ impl Weight {
 
     /// Weighs the value in `message`, which is `depth` levels deep (1 = outermost).
     #[inline(always)]
-    pub(super) fn add_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+    pub(super) fn add_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformation> {
         if depth == 1
             && depth_max > 0
             && let Some(text) = common_string(message)
@@ -74,7 +74,7 @@ impl Weight {
         self.walk_value(message, depth, depth_max)
     }
 
-    fn walk_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+    fn walk_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformation> {
         if depth > depth_max.min(VALUE_DEPTH_MAX) {
             self.is_too_deep = true;
             return Ok(());
@@ -112,7 +112,7 @@ impl Weight {
         Ok(())
     }
 
-    fn add_array(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+    fn add_array(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformation> {
         self.text_bytes += FRAME_TEXT_BYTES;
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -123,7 +123,7 @@ impl Weight {
         Ok(())
     }
 
-    fn add_entries(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+    fn add_entries(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformation> {
         self.text_bytes += FRAME_TEXT_BYTES;
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -135,7 +135,7 @@ impl Weight {
     }
 
     /// Weighs an entry of a map, whose value is `depth` levels deep.
-    pub(super) fn add_entry(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+    pub(super) fn add_entry(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformation> {
         self.nodes += 1;
         self.text_bytes += FRAME_TEXT_BYTES;
         let key = self.add_key_value(message, depth, depth_max)?;
@@ -150,7 +150,7 @@ impl Weight {
         message: &'a [u8],
         depth: u32,
         depth_max: u32,
-    ) -> Result<&'a [u8], Malformed> {
+    ) -> Result<&'a [u8], Malformation> {
         if let Some((key, value)) = common_key_value(message) {
             self.add_value(value, depth, depth_max)?;
             return Ok(key);
@@ -158,7 +158,7 @@ impl Weight {
         self.walk_key_value(message, depth, depth_max)
     }
 
-    fn walk_key_value<'a>(&mut self, message: &'a [u8], depth: u32, depth_max: u32) -> Result<&'a [u8], Malformed> {
+    fn walk_key_value<'a>(&mut self, message: &'a [u8], depth: u32, depth_max: u32) -> Result<&'a [u8], Malformation> {
         let mut key: &[u8] = &[];
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -196,14 +196,14 @@ pub(super) struct KeyValue<'a> {
 
 impl<'a> KeyValue<'a> {
     #[inline]
-    pub(super) fn find(message: &'a [u8]) -> Result<KeyValue<'a>, Malformed> {
+    pub(super) fn find(message: &'a [u8]) -> Result<KeyValue<'a>, Malformation> {
         if let Some((key, value)) = common_key_value(message) {
             return Ok(KeyValue { key, value: Some(value), is_split: false });
         }
         KeyValue::walk(message)
     }
 
-    fn walk(message: &'a [u8]) -> Result<KeyValue<'a>, Malformed> {
+    fn walk(message: &'a [u8]) -> Result<KeyValue<'a>, Malformation> {
         let mut found = KeyValue { key: &[], value: None, is_split: false };
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -265,14 +265,14 @@ pub(crate) enum Scalar<'a> {
 
 /// The value in `message` when it is a scalar; `None` for bytes, arrays and key-value lists.
 #[inline]
-pub(crate) fn find_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
+pub(crate) fn find_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformation> {
     if let Some(text) = common_string(message) {
         return Ok(Some(Scalar::Str(text)));
     }
     walk_scalar(message)
 }
 
-fn walk_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
+fn walk_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformation> {
     let mut found = Scalar::Empty;
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -289,9 +289,9 @@ fn walk_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
 }
 
 /// Reads the value in `message`, which is `depth` levels deep (1 = outermost), into what was read before.
-pub(super) fn merge_value(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformed> {
+pub(super) fn merge_value(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformation> {
     if depth > VALUE_DEPTH_MAX {
-        return Err(Malformed::ValuesTooDeep);
+        return Err(Malformation::ValuesTooDeep);
     }
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -309,7 +309,7 @@ pub(super) fn merge_value(value: &mut Value, message: &[u8], depth: u32) -> Resu
     Ok(())
 }
 
-fn merge_array(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformed> {
+fn merge_array(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformation> {
     let mut values = match std::mem::replace(value, Value::Empty) {
         Value::Array(values) => values,
         _ => Vec::new(),
@@ -326,7 +326,7 @@ fn merge_array(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malf
     Ok(())
 }
 
-fn merge_entries(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformed> {
+fn merge_entries(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformation> {
     let mut entries = match std::mem::replace(value, Value::Empty) {
         Value::Map(entries) => entries,
         _ => Vec::new(),
@@ -342,7 +342,7 @@ fn merge_entries(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Ma
 }
 
 /// Reads a KeyValue whose value is `depth` levels deep.
-pub(super) fn read_key_value(message: &[u8], depth: u32) -> Result<(Box<str>, Value), Malformed> {
+pub(super) fn read_key_value(message: &[u8], depth: u32) -> Result<(Box<str>, Value), Malformation> {
     let mut key: &[u8] = &[];
     let mut value = Value::Empty;
     let mut fields = Fields::new(message);

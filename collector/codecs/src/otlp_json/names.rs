@@ -120,8 +120,10 @@ pub(super) fn warning_about(key: &[u8], signal: Telemetry) -> Option<String> {
         ));
     }
     if let Some((_, held, path)) = SIGNALS.iter().find(|(field, ..)| field.as_bytes() == key) {
-        let own = own_path(signal);
-        return Some(format!("field {shown} was ignored: it contains {held}, which must be sent to {path}, not {own}"));
+        let signal_path = own_path(signal);
+        return Some(format!(
+            "field {shown} was ignored: it contains {held}, which must be sent to {path}, not {signal_path}"
+        ));
     }
     let name = NAMES.iter().find(|name| name.as_bytes() != key && is_same_word(name.as_bytes(), key))?;
     Some(format!("field {shown} was ignored with its contents: OTLP/JSON names are written in lowerCamelCase ({name})"))

@@ -51,13 +51,14 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Where the next value begins.
-    pub(crate) fn place(&self) -> ReaderPosition {
+    pub(crate) fn position(&self) -> ReaderPosition {
         ReaderPosition { at: self.at, replaced_texts: self.replaced_texts }
     }
 
     /// Returns to a position, after a scalar of an unexpected type.
-    pub(crate) fn go_back(&mut self, place: ReaderPosition) {
-        (self.at, self.replaced_texts) = (place.at, place.replaced_texts);
+    pub(crate) fn go_back(&mut self, index: ReaderPosition) {
+        self.at = index.at;
+        self.replaced_texts = index.replaced_texts;
     }
 
     /// The first character of the next value.

@@ -63,7 +63,7 @@ fn check_lost(record_fields: &str, field: &str) {
 
 /// The body is read as this value although it is not written as it should be, and the sender is told.
 #[track_caller]
-fn check_mended(json: &str, want: Value, field: &str) {
+fn check_repaired(json: &str, want: Value, field: &str) {
     let (request, notes) = transcode(&around(&format!("\"body\":{json}"))).unwrap();
     let body = request.resource_logs[0].scope_logs[0].log_records[0].body.clone().unwrap();
     assert_eq!(body.value, Some(want), "{json}");
@@ -165,7 +165,7 @@ fn a_number_that_is_no_integer_of_64_bits_is_a_double() {
         assert_eq!(notes, JsonNotes::default(), "exporters write so, and nothing is lost: {text}");
     }
     assert_eq!(body(r#"{"intValue":9223372036854775807}"#), Some(Value::IntValue(i64::MAX)));
-    check_mended(r#"{"intValue":5.5}"#, Value::DoubleValue(5.5), "intValue");
+    check_repaired(r#"{"intValue":5.5}"#, Value::DoubleValue(5.5), "intValue");
     check_lost(r#""body":{"intValue":""}"#, "intValue");
     check_lost(r#""body":{"intValue":true}"#, "intValue");
     check_lost(&format!("\"body\":{{\"intValue\":{}}}", "1".repeat(10_000)), "intValue");
@@ -205,12 +205,12 @@ fn a_value_that_cannot_be_read_costs_itself_and_none_of_its_neighbours() {
 #[test]
 fn values_written_as_another_type_are_kept_as_they_stand() {
     let text = |text: &str| Value::StringValue(text.to_owned());
-    check_mended(r#""bare text""#, text("bare text"), "body");
-    check_mended("5", Value::IntValue(5), "body");
-    check_mended("true", Value::BoolValue(true), "body");
-    check_mended(r#"{"stringValue":5}"#, text("5"), "stringValue");
-    check_mended(r#"{"stringValue":1.10}"#, text("1.10"), "stringValue");
-    check_mended(r#"{"stringValue":false}"#, text("false"), "stringValue");
+    check_repaired(r#""bare text""#, text("bare text"), "body");
+    check_repaired("5", Value::IntValue(5), "body");
+    check_repaired("true", Value::BoolValue(true), "body");
+    check_repaired(r#"{"stringValue":5}"#, text("5"), "stringValue");
+    check_repaired(r#"{"stringValue":1.10}"#, text("1.10"), "stringValue");
+    check_repaired(r#"{"stringValue":false}"#, text("false"), "stringValue");
     assert_eq!(body(r#"{"boolValue":"true"}"#), Some(Value::BoolValue(true)));
     check_lost(r#""body":{"boolValue":"yes"}"#, "boolValue");
 }

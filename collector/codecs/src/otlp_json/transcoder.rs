@@ -49,7 +49,7 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
         records: 0,
         notes: JsonNotes::default(),
         lost: IssueCount::default(),
-        mended: IssueCount::default(),
+        repaired: IssueCount::default(),
         misspelt: None,
         strange: None,
     };
@@ -68,7 +68,7 @@ struct Transcoder<'a, 'o> {
     /// Values that could not be read.
     lost: IssueCount,
     /// Values that were read although they are not written as their field asks.
-    mended: IssueCount,
+    repaired: IssueCount,
     /// The warning about the first unknown field that is close to a name of OTLP.
     misspelt: Option<String>,
     /// The first unknown field around the records.
@@ -83,7 +83,7 @@ struct EnvelopeNames {
 }
 
 impl EnvelopeNames {
-    fn of(signal: Telemetry) -> EnvelopeNames {
+    fn from_signal(signal: Telemetry) -> EnvelopeNames {
         match signal {
             Telemetry::Logs => {
                 EnvelopeNames { resources: b"resourceLogs", scopes: b"scopeLogs", records: b"logRecords" }
@@ -126,11 +126,11 @@ type Outcome = Result<(), CodecError>;
 impl<'a> Transcoder<'a, '_> {
     fn into_notes(self) -> JsonNotes {
         let signal = self.signal;
-        let strange = self.strange.filter(|_| self.records == 0);
+        let strange = if self.records == 0 { self.strange } else { None };
         let unknown = self.misspelt.or_else(|| strange.as_deref().map(|key| names::nothing_understood(key, signal)));
         let lost = self.lost.warning("invalid values", "they were ignored, and the rest was stored");
-        let mended = self.mended.warning("values of the wrong type", "they were stored unchanged");
-        let warnings = [unknown, lost, mended].into_iter().flatten().collect();
+        let repaired = self.repaired.warning("values of the wrong type", "they were stored unchanged");
+        let warnings = [unknown, lost, repaired].into_iter().flatten().collect();
         JsonNotes { warnings, replaced_texts: self.reader.replaced_texts(), ..self.notes }
     }
 
@@ -145,7 +145,7 @@ impl<'a> Transcoder<'a, '_> {
                 }
             }));
         }
-        let names = EnvelopeNames::of(self.signal);
+        let names = EnvelopeNames::from_signal(self.signal);
         self.object(|this, key| match key {
             _ if key == names.resources => {
                 // A buffer that doubles would take up to three times its length. A text that is no request needs none.
@@ -158,7 +158,7 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     fn resource_records(&mut self) -> Outcome {
-        let names = EnvelopeNames::of(self.signal);
+        let names = EnvelopeNames::from_signal(self.signal);
         self.object(|this, key| match key {
             b"resource" => this.message(resource_records::RESOURCE, Self::resource),
             _ if key == names.scopes => this.list(resource_records::SCOPES, Self::scope_records),
@@ -187,7 +187,7 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     fn scope_records(&mut self) -> Outcome {
-        let names = EnvelopeNames::of(self.signal);
+        let names = EnvelopeNames::from_signal(self.signal);
         self.object(|this, key| match key {
             b"scope" => this.message(scope_records::SCOPE, Self::scope),
             _ if key == names.records => this.list(scope_records::RECORDS, Self::record),
@@ -244,15 +244,15 @@ impl<'a> Transcoder<'a, '_> {
     fn value(&mut self, number: u32, depth: u32) -> Outcome {
         self.message(number, |this| match this.reader.first_character() {
             Some(b'"') => {
-                this.mended.add();
+                this.repaired.add();
                 this.text(any_value::STRING)
             }
             Some(b't' | b'f') => {
-                this.mended.add();
+                this.repaired.add();
                 this.bool()
             }
             Some(b'-' | b'0'..=b'9') => {
-                this.mended.add();
+                this.repaired.add();
                 this.number()
             }
             _ => this.any_value(depth),
@@ -266,7 +266,8 @@ impl<'a> Transcoder<'a, '_> {
         if depth > self.depth_max {
             return self.reader.skip_value();
         }
-        let (mut has_known, mut has_strange) = (false, false);
+        let mut has_known = false;
+        let mut has_strange = false;
         self.object(|this, key| {
             // In a oneof, null is not a value but the absence of one.
             if this.reader.take_null()? {
@@ -319,7 +320,7 @@ impl<'a> Transcoder<'a, '_> {
             Some(Number::Int(number)) => self.out.varint(any_value::INT, number.cast_unsigned()),
             Some(Number::Double(number)) => {
                 if number.fract() != 0.0 {
-                    self.mended.add();
+                    self.repaired.add();
                 }
                 self.out.fixed64(any_value::DOUBLE, number.to_bits());
             }
@@ -352,11 +353,11 @@ impl<'a> Transcoder<'a, '_> {
     /// A number of an enum. OTLP sends enums by number only; a name is understood all the same.
     fn enum_number(&mut self, number: u32, of_name: impl Fn(&[u8]) -> Option<i32>, expected: &'static str) -> Outcome {
         let found = self.read(|reader| {
-            let place = reader.place();
+            let index = reader.position();
             if let Ok(number) = reader.i32() {
                 return Ok(number);
             }
-            reader.go_back(place);
+            reader.go_back(index);
             let name = reader.string()?;
             of_name(&name).ok_or_else(|| reader.error(expected))
         })?;
@@ -404,7 +405,7 @@ impl<'a> Transcoder<'a, '_> {
     fn text(&mut self, number: u32) -> Outcome {
         if matches!(self.reader.first_character(), Some(b'-' | b'0'..=b'9' | b't' | b'f')) {
             if let Some(text) = self.read(JsonReader::unquoted)? {
-                self.mended.add();
+                self.repaired.add();
                 self.out.bytes(number, text);
             }
             return Ok(());
@@ -420,11 +421,11 @@ impl<'a> Transcoder<'a, '_> {
         &mut self,
         read: impl FnOnce(&mut JsonReader<'a>) -> Result<T, CodecError>,
     ) -> Result<Option<T>, CodecError> {
-        let place = self.reader.place();
+        let index = self.reader.position();
         match read(&mut self.reader) {
             Ok(value) => Ok(Some(value)),
             Err(_) => {
-                self.reader.go_back(place);
+                self.reader.go_back(index);
                 self.lose_value().map(|()| None)
             }
         }
@@ -478,7 +479,7 @@ impl<'a> Transcoder<'a, '_> {
             while let Some(key) = self.reader.next_key()? {
                 field(self, &key).map_err(|error| in_field(error, &key))?;
                 self.lost.name(&key);
-                self.mended.name(&key);
+                self.repaired.name(&key);
             }
         }
         Ok(())

@@ -1,10 +1,10 @@
 #![allow(clippy::indexing_slicing)]
 
-use super::{Fields, Malformed, MessageWriter, text};
+use super::{Fields, Malformation, MessageWriter, text};
 use crate::limits::GROUP_DEPTH_MAX;
 
 /// Field numbers of a message, or what is wrong with it.
-fn numbers(message: &[u8]) -> Result<Vec<u32>, Malformed> {
+fn numbers(message: &[u8]) -> Result<Vec<u32>, Malformation> {
     let mut fields = Fields::new(message);
     let mut numbers = Vec::new();
     while let Some(field) = fields.next()? {
@@ -14,7 +14,7 @@ fn numbers(message: &[u8]) -> Result<Vec<u32>, Malformed> {
 }
 
 #[track_caller]
-fn check(message: &[u8], want: Result<&[u32], Malformed>) {
+fn check(message: &[u8], want: Result<&[u32], Malformation>) {
     assert_eq!(numbers(message), want.map(<[u32]>::to_vec), "message: {message:02x?}");
 }
 
@@ -32,48 +32,51 @@ fn numbers_of_up_to_64_bits_are_read_and_longer_ones_refused() {
     assert_eq!(value(b"\x08\x80\x01"), Ok(128));
     assert_eq!(value(b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"), Ok(u64::MAX));
     assert_eq!(value(b"\x08\x81\x80\x80\x80\x80\x00"), Ok(1), "longer than it has to be");
-    assert_eq!(value(b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02"), Err(Malformed::VarintTooLong));
-    assert_eq!(value(b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"), Err(Malformed::VarintTooLong));
-    assert_eq!(value(b"\x08\x80"), Err(Malformed::Truncated));
+    assert_eq!(value(b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02"), Err(Malformation::VarintTooLong));
+    assert_eq!(value(b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"), Err(Malformation::VarintTooLong));
+    assert_eq!(value(b"\x08\x80"), Err(Malformation::Truncated));
 }
 
 #[test]
 fn field_numbers_are_checked() {
-    check(b"\x00\x00", Err(Malformed::BadKey(0)));
-    check(b"\x07\x00", Err(Malformed::BadKey(7)));
+    check(b"\x00\x00", Err(Malformation::BadKey(0)));
+    check(b"\x07\x00", Err(Malformation::BadKey(7)));
     check(b"\xf8\xff\xff\xff\x0f\x00", Ok(&[(1 << 29) - 1]));
-    check(b"\xf8\xff\xff\xff\x1f\x00", Err(Malformed::BadKey(0x1_ffff_fff8)));
-    check(b"\x0e\x00", Err(Malformed::UnknownWireType { field: 1, wire_type: 6 }));
-    check(b"\x0f\x00", Err(Malformed::UnknownWireType { field: 1, wire_type: 7 }));
+    check(b"\xf8\xff\xff\xff\x1f\x00", Err(Malformation::BadKey(0x1_ffff_fff8)));
+    check(b"\x0e\x00", Err(Malformation::UnknownWireType { field: 1, wire_type: 6 }));
+    check(b"\x0f\x00", Err(Malformation::UnknownWireType { field: 1, wire_type: 7 }));
 }
 
 #[test]
 fn values_that_are_cut_off_are_refused() {
-    check(b"\x09ABCDEFG", Err(Malformed::Truncated));
-    check(b"\x0dABC", Err(Malformed::Truncated));
-    check(b"\x0a", Err(Malformed::Truncated));
-    check(b"\x0a\x05abcd", Err(Malformed::LyingLength { length: 5, left: 4 }));
-    check(b"\x0a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01x", Err(Malformed::LyingLength { length: u64::MAX, left: 1 }));
+    check(b"\x09ABCDEFG", Err(Malformation::Truncated));
+    check(b"\x0dABC", Err(Malformation::Truncated));
+    check(b"\x0a", Err(Malformation::Truncated));
+    check(b"\x0a\x05abcd", Err(Malformation::LyingLength { length: 5, left: 4 }));
+    check(
+        b"\x0a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01x",
+        Err(Malformation::LyingLength { length: u64::MAX, left: 1 }),
+    );
 }
 
 #[test]
 fn groups_are_passed_over_within_the_limit() {
     check(b"\x0b\x0c\x10\x01", Ok(&[1, 2]));
     check(b"\x0b\x13\x0b\x0a\x02\x0b\x0b\x0c\x14\x0c\x10\x01", Ok(&[1, 2]));
-    check(b"\x0b\x14", Err(Malformed::UnbalancedGroup));
-    check(b"\x0b\x13\x0c\x14", Err(Malformed::UnbalancedGroup));
-    check(b"\x0b", Err(Malformed::UnbalancedGroup));
-    check(b"\x0c", Err(Malformed::UnbalancedGroup));
+    check(b"\x0b\x14", Err(Malformation::UnbalancedGroup));
+    check(b"\x0b\x13\x0c\x14", Err(Malformation::UnbalancedGroup));
+    check(b"\x0b", Err(Malformation::UnbalancedGroup));
+    check(b"\x0c", Err(Malformation::UnbalancedGroup));
     let nested = |depth: usize| [vec![0x0b; depth], vec![0x0c; depth]].concat();
     check(&nested(GROUP_DEPTH_MAX + 1), Ok(&[1]));
-    check(&nested(GROUP_DEPTH_MAX + 2), Err(Malformed::GroupsTooDeep));
-    check(&nested(1_000_000), Err(Malformed::GroupsTooDeep));
+    check(&nested(GROUP_DEPTH_MAX + 2), Err(Malformation::GroupsTooDeep));
+    check(&nested(1_000_000), Err(Malformation::GroupsTooDeep));
 }
 
 #[test]
 fn a_known_field_of_another_type_is_refused() {
     let field = |message| Fields::new(message).next().unwrap().unwrap();
-    let wrong = Malformed::WrongWireType { field: 1 };
+    let wrong = Malformation::WrongWireType { field: 1 };
     assert_eq!(field(b"\x08\x01").bytes(), Err(wrong));
     assert_eq!(field(b"\x0a\x01x").varint(), Err(wrong));
     assert_eq!(field(b"\x0a\x01x").fixed64(), Err(wrong));
@@ -121,7 +124,9 @@ fn what_is_not_utf_8_is_replaced() {
 fn texts_that_are_checked_together_are_each_checked_on_their_own() {
     let check = |sent: &[&[u8]], want: &[&str]| {
         let mut texts = text::UncheckedTexts::default();
-        sent.iter().for_each(|text| texts.push(text));
+        for text in sent.iter() {
+            texts.push(text);
+        }
         assert_eq!(texts.finish().iter().collect::<Vec<_>>(), want);
     };
     check(&[b"a", b"", "\u{e9}".as_bytes()], &["a", "", "\u{e9}"]);

@@ -84,7 +84,8 @@ impl UncheckedTexts {
     /// The texts, each as [`lossy`] reads it.
     pub(crate) fn finish(self) -> TextColumn {
         TextColumn::from_utf8(self.bytes, self.ends).unwrap_or_else(|(bytes, ends)| {
-            let (mut column, mut start) = (TextColumn::with_capacity(ends.len(), bytes.len()), 0);
+            let mut column = TextColumn::with_capacity(ends.len(), bytes.len());
+            let mut start = 0;
             for end in ends.into_iter().map(|end| end as usize) {
                 column.push(&lossy(bytes.get(std::mem::replace(&mut start, end)..end).unwrap_or_default()));
             }

@@ -5,7 +5,7 @@ use crate::limits::{GROUP_DEPTH_MAX, VALUE_DEPTH_MAX};
 
 /// How bytes break the rules of the protobuf encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Malformed {
+pub enum Malformation {
     /// A number or value is cut off.
     #[error("a value is truncated")]
     Truncated,
@@ -96,7 +96,7 @@ impl<'a> Fields<'a> {
     /// The common forms are read inline: a call and its large result cost more than reading such a field.
     #[inline(always)]
     #[allow(clippy::should_implement_trait, reason = "callers pass errors on with `?`, which an iterator would hinder")]
-    pub fn next(&mut self) -> Result<Option<Field<'a>>, Malformed> {
+    pub fn next(&mut self) -> Result<Option<Field<'a>>, Malformation> {
         if self.rest.is_empty() {
             return Ok(None);
         }
@@ -112,21 +112,21 @@ impl<'a> Fields<'a> {
     }
 
     #[inline(never)]
-    fn any_field(&mut self) -> Result<Field<'a>, Malformed> {
+    fn any_field(&mut self) -> Result<Field<'a>, Malformation> {
         let (number, wire_type) = self.key()?;
         let value = match wire_type {
             WIRE_GROUP_START => {
                 self.pass_group(number)?;
                 Raw::Group
             }
-            WIRE_GROUP_END => return Err(Malformed::UnbalancedGroup),
+            WIRE_GROUP_END => return Err(Malformation::UnbalancedGroup),
             _ => self.value(number, wire_type)?,
         };
         Ok(Field { number, value })
     }
 
     /// The next field that has this number.
-    pub fn next_numbered(&mut self, number: u32) -> Result<Option<Field<'a>>, Malformed> {
+    pub fn next_numbered(&mut self, number: u32) -> Result<Option<Field<'a>>, Malformation> {
         while let Some(field) = self.next()? {
             if field.number == number {
                 return Ok(Some(field));
@@ -136,19 +136,19 @@ impl<'a> Fields<'a> {
     }
 
     #[inline]
-    fn key(&mut self) -> Result<(u32, u8), Malformed> {
+    fn key(&mut self) -> Result<(u32, u8), Malformation> {
         let (key, rest) = split_varint(self.rest)?;
         self.rest = rest;
-        let number = u32::try_from(key).map_err(|_| Malformed::BadKey(key))? >> 3;
+        let number = u32::try_from(key).map_err(|_| Malformation::BadKey(key))? >> 3;
         if number == 0 {
-            return Err(Malformed::BadKey(key));
+            return Err(Malformation::BadKey(key));
         }
         let [low, ..] = key.to_le_bytes();
         Ok((number, low & 7))
     }
 
     #[inline]
-    fn value(&mut self, field: u32, wire_type: u8) -> Result<Raw<'a>, Malformed> {
+    fn value(&mut self, field: u32, wire_type: u8) -> Result<Raw<'a>, Malformation> {
         match wire_type {
             WIRE_VARINT => {
                 let (number, rest) = split_varint(self.rest)?;
@@ -156,45 +156,45 @@ impl<'a> Fields<'a> {
                 Ok(Raw::Varint(number))
             }
             WIRE_FIXED64 => {
-                let (bytes, rest) = self.rest.split_first_chunk::<8>().ok_or(Malformed::Truncated)?;
+                let (bytes, rest) = self.rest.split_first_chunk::<8>().ok_or(Malformation::Truncated)?;
                 self.rest = rest;
                 Ok(Raw::Fixed64(u64::from_le_bytes(*bytes)))
             }
             WIRE_BYTES => {
                 let (length, rest) = split_varint(self.rest)?;
-                let lie = Malformed::LyingLength { length, left: rest.len() };
+                let lie = Malformation::LyingLength { length, left: rest.len() };
                 let length = usize::try_from(length).map_err(|_| lie)?;
                 let (bytes, rest) = rest.split_at_checked(length).ok_or(lie)?;
                 self.rest = rest;
                 Ok(Raw::Bytes(bytes))
             }
             WIRE_FIXED32 => {
-                let (bytes, rest) = self.rest.split_first_chunk::<4>().ok_or(Malformed::Truncated)?;
+                let (bytes, rest) = self.rest.split_first_chunk::<4>().ok_or(Malformation::Truncated)?;
                 self.rest = rest;
                 Ok(Raw::Fixed32(u32::from_le_bytes(*bytes)))
             }
-            _ => Err(Malformed::UnknownWireType { field, wire_type }),
+            _ => Err(Malformation::UnknownWireType { field, wire_type }),
         }
     }
 
     /// Skips the group `number`, whose start was read, including its end.
     #[cold]
-    fn pass_group(&mut self, number: u32) -> Result<(), Malformed> {
+    fn pass_group(&mut self, number: u32) -> Result<(), Malformation> {
         let mut open = [0u32; GROUP_DEPTH_MAX];
         let mut depth = 0;
         let mut innermost = number;
         loop {
             if self.rest.is_empty() {
-                return Err(Malformed::UnbalancedGroup);
+                return Err(Malformation::UnbalancedGroup);
             }
             let (number, wire_type) = self.key()?;
             match wire_type {
                 WIRE_GROUP_START => {
-                    *open.get_mut(depth).ok_or(Malformed::GroupsTooDeep)? = innermost;
+                    *open.get_mut(depth).ok_or(Malformation::GroupsTooDeep)? = innermost;
                     innermost = number;
                     depth += 1;
                 }
-                WIRE_GROUP_END if number != innermost => return Err(Malformed::UnbalancedGroup),
+                WIRE_GROUP_END if number != innermost => return Err(Malformation::UnbalancedGroup),
                 WIRE_GROUP_END if depth == 0 => return Ok(()),
                 WIRE_GROUP_END => {
                     depth -= 1;
@@ -238,7 +238,7 @@ fn split_short_varint(bytes: &[u8]) -> Option<(u16, &[u8])> {
 impl<'a> Field<'a> {
     /// A string, a byte string or a nested message.
     #[inline]
-    pub fn bytes(&self) -> Result<&'a [u8], Malformed> {
+    pub fn bytes(&self) -> Result<&'a [u8], Malformation> {
         match self.value {
             Raw::Bytes(bytes) => Ok(bytes),
             _ => Err(self.wrong_wire_type()),
@@ -247,7 +247,7 @@ impl<'a> Field<'a> {
 
     /// An integer, enum or bool of variable length.
     #[inline]
-    pub fn varint(&self) -> Result<u64, Malformed> {
+    pub fn varint(&self) -> Result<u64, Malformation> {
         match self.value {
             Raw::Varint(number) => Ok(number),
             _ => Err(self.wrong_wire_type()),
@@ -256,14 +256,14 @@ impl<'a> Field<'a> {
 
     /// A `uint32` of variable length: more bits are cut off, as every protobuf implementation does.
     #[inline]
-    pub(crate) fn varint_u32(&self) -> Result<u32, Malformed> {
+    pub(crate) fn varint_u32(&self) -> Result<u32, Malformation> {
         let [a, b, c, d, ..] = self.varint()?.to_le_bytes();
         Ok(u32::from_le_bytes([a, b, c, d]))
     }
 
     /// A `fixed64`, or the bits of a double.
     #[inline]
-    pub fn fixed64(&self) -> Result<u64, Malformed> {
+    pub fn fixed64(&self) -> Result<u64, Malformation> {
         match self.value {
             Raw::Fixed64(bits) => Ok(bits),
             _ => Err(self.wrong_wire_type()),
@@ -271,18 +271,20 @@ impl<'a> Field<'a> {
     }
 
     /// Calls `each` with the numbers of a `repeated fixed64` or `repeated double`, packed or not.
-    pub(crate) fn each_fixed64(&self, mut each: impl FnMut(u64)) -> Result<(), Malformed> {
+    pub(crate) fn each_fixed64(&self, mut each: impl FnMut(u64)) -> Result<(), Malformation> {
         let Raw::Bytes(packed) = self.value else {
             each(self.fixed64()?);
             return Ok(());
         };
         let (numbers, rest) = packed.as_chunks::<8>();
-        numbers.iter().for_each(|number| each(u64::from_le_bytes(*number)));
-        if rest.is_empty() { Ok(()) } else { Err(Malformed::Truncated) }
+        for number in numbers.iter() {
+            each(u64::from_le_bytes(*number));
+        }
+        if rest.is_empty() { Ok(()) } else { Err(Malformation::Truncated) }
     }
 
     /// Calls `each` with the numbers of a `repeated uint64`, packed or not.
-    pub(crate) fn each_varint(&self, mut each: impl FnMut(u64)) -> Result<(), Malformed> {
+    pub(crate) fn each_varint(&self, mut each: impl FnMut(u64)) -> Result<(), Malformation> {
         let Raw::Bytes(mut packed) = self.value else {
             each(self.varint()?);
             return Ok(());
@@ -296,14 +298,14 @@ impl<'a> Field<'a> {
     }
 
     /// A `sint32`, whose last bit is its sign.
-    pub(crate) fn zigzag_i32(&self) -> Result<i32, Malformed> {
+    pub(crate) fn zigzag_i32(&self) -> Result<i32, Malformation> {
         let bits = self.varint_u32()?;
         Ok((bits >> 1).cast_signed() ^ -(bits & 1).cast_signed())
     }
 
     /// A `fixed32`.
     #[inline]
-    pub fn fixed32(&self) -> Result<u32, Malformed> {
+    pub fn fixed32(&self) -> Result<u32, Malformation> {
         match self.value {
             Raw::Fixed32(bits) => Ok(bits),
             _ => Err(self.wrong_wire_type()),
@@ -311,7 +313,7 @@ impl<'a> Field<'a> {
     }
 
     #[inline]
-    fn wrong_wire_type(&self) -> Malformed {
-        Malformed::WrongWireType { field: self.number }
+    fn wrong_wire_type(&self) -> Malformation {
+        Malformation::WrongWireType { field: self.number }
     }
 }

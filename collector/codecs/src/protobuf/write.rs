@@ -77,7 +77,8 @@ impl<'a> MessageWriter<'a> {
     /// Ends a nested message, with the length in as few bytes as it needs: for messages to other programs.
     pub fn end_short(&mut self, open: OpenMessage) {
         // The length is written behind the message first, and then moved to its place.
-        let (length_start, end) = (open.body_start - open.length_bytes, self.out.len());
+        let length_start = open.body_start - open.length_bytes;
+        let end = self.out.len();
         put_varint(self.out, (end - open.body_start) as u64);
         if self.out.len() - end == open.length_bytes {
             self.out.copy_within(end.., length_start);

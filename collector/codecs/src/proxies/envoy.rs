@@ -8,7 +8,7 @@
 //! sidecar: its requests are then counted once in either case.
 
 use super::tags::{Spans, Tags};
-use super::{Owner, workload_of, workload_of_pod};
+use super::{Owner, stream_workload, workload_of_pod};
 use model::{PROXIED_SERVICE_KEY, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, SpanKind, Stream, is_placeholder_service};
 
 /// The body of the response with which the RBAC filter denies a request. It sets no response flag.
@@ -53,7 +53,7 @@ pub(super) struct Sender<'a> {
 }
 
 impl<'a> Sender<'a> {
-    pub(super) fn of(stream: &'a Stream) -> Sender<'a> {
+    pub(super) fn new(stream: &'a Stream) -> Sender<'a> {
         let sdk = stream.resource_text("telemetry.sdk.name");
         Sender {
             stream,
@@ -107,7 +107,7 @@ impl<'a> Sender<'a> {
 
     pub(super) fn owner(&mut self) -> Option<Owner> {
         let sent = own_name(self.stream);
-        (self.has_proxy_records && !self.is_other_proxy()).then(|| self.owner_of(sent.unwrap_or_default()))
+        (self.has_proxy_records && !self.is_other_proxy()).then(|| self.owner_for(sent.unwrap_or_default()))
     }
 
     /// True for a service such as `db-proxy` that shows no sign of being an Envoy. It is not the sidecar of `db`.
@@ -121,13 +121,16 @@ impl<'a> Sender<'a> {
     }
 
     /// The owner of a proxy that calls itself `sent`.
-    fn owner_of(&mut self, sent: &str) -> Owner {
+    fn owner_for(&mut self, sent: &str) -> Owner {
         let is_istio = istio_node_type(self.node_id).is_some() || self.has_istio_clusters || !self.namespace.is_empty();
         let mut owner =
             if is_istio || ends_with_namespace(sent) { self.owner_in_cluster(sent) } else { self.owner_by_name(sent) };
         match self.stream.resource_text(PROXY_ROLE_KEY) {
             Some("gateway") => owner.is_gateway = true,
-            Some("sidecar") => (owner.is_gateway, self.is_surely_sidecar) = (false, true),
+            Some("sidecar") => {
+                owner.is_gateway = false;
+                self.is_surely_sidecar = true;
+            }
             _ => {}
         }
         owner
@@ -143,7 +146,7 @@ impl<'a> Sender<'a> {
             _ => (sent, stated.unwrap_or_default()),
         };
         let name = match (self.canonical_service, name) {
-            ("", "" | "istio-proxy") => workload_of(self.stream).unwrap_or_else(|| workload_of_pod(pod).to_owned()),
+            ("", "" | "istio-proxy") => stream_workload(self.stream).unwrap_or_else(|| workload_of_pod(pod).to_owned()),
             ("", name) | (name, _) => name.to_owned(),
         };
         let is_gateway = match istio_node_type(self.node_id) {
@@ -161,7 +164,7 @@ impl<'a> Sender<'a> {
     fn owner_by_name(&mut self, sent: &str) -> Owner {
         let says_nothing = words(sent).all(|word| word.is_empty() || SIDECAR_WORDS.contains(&word));
         let of_pod = || self.stream.resource_text("k8s.pod.name").map(|pod| workload_of_pod(pod).to_owned());
-        let workload = says_nothing.then(|| workload_of(self.stream).or_else(of_pod)).flatten();
+        let workload = says_nothing.then(|| stream_workload(self.stream).or_else(of_pod)).flatten();
         let name = workload.as_deref().unwrap_or(sent);
         let service = without_sidecar_words(name);
         let is_named_as_sidecar = workload.is_some() || service != name;
@@ -174,7 +177,7 @@ impl<'a> Sender<'a> {
         Owner { name: if is_gateway { name } else { service }.to_owned(), namespace: String::new(), is_gateway }
     }
 
-    pub(super) fn judge(
+    pub(super) fn evaluate(
         &self,
         owner: &Owner,
         spans: &Spans<'_>,
@@ -195,7 +198,7 @@ impl<'a> Sender<'a> {
             }
             None => self.direction(owner, tags),
         };
-        Some((role, refusal_of(role, tags)))
+        Some((role, proxy_refusal(role, tags)))
     }
 
     /// Which way a request goes through a sidecar whose clusters do not say so.
@@ -208,7 +211,7 @@ impl<'a> Sender<'a> {
     }
 }
 
-fn refusal_of(role: ProxyRole, tags: &Tags<'_>) -> Option<ProxyRefusal> {
+fn proxy_refusal(role: ProxyRole, tags: &Tags<'_>) -> Option<ProxyRefusal> {
     if is_attempt(tags) {
         return None;
     }
@@ -218,19 +221,22 @@ fn refusal_of(role: ProxyRole, tags: &Tags<'_>) -> Option<ProxyRefusal> {
     // attempt proves nothing, because Envoy exports as soon as it has five spans.
     let is_denied = DENIED_DETAILS.iter().any(|start| tags.details.starts_with(start))
         || (looks_denied && role == ProxyRole::Inbound && tags.kind == SpanKind::Server);
-    ProxyRefusal::of_flags(tags.flags).or(is_denied.then_some(ProxyRefusal::Unauthorised))
+    ProxyRefusal::from_flags(tags.flags).or(is_denied.then_some(ProxyRefusal::Unauthorised))
 }
 
 /// The owner of a stream with the labels that Envoy's OpenTelemetry access log has by default.
 pub(super) fn owner_of_access_log(stream: &Stream) -> Option<Owner> {
     stream.resource_text("log_name")?;
-    let (node_id, cluster) = (stream.resource_text("node_name")?, stream.resource_text("cluster_name")?);
+    let node_id = stream.resource_text("node_name")?;
+    let cluster = stream.resource_text("cluster_name")?;
     let sent = own_name(stream);
     // Envoy Gateway's cluster is `NAMESPACE/GATEWAY`.
-    if let Some((namespace, name)) = cluster.split_once('/').filter(|_| sent.is_none()) {
+    if let Some((namespace, name)) = cluster.split_once('/')
+        && sent.is_none()
+    {
         return Some(Owner { name: name.to_owned(), namespace: namespace.to_owned(), is_gateway: true });
     }
-    Some(Sender { node_id, ..Sender::of(stream) }.owner_of(sent.unwrap_or(cluster)))
+    Some(Sender { node_id, ..Sender::new(stream) }.owner_for(sent.unwrap_or(cluster)))
 }
 
 /// The role of the proxy in the request that a line of its access log describes.

@@ -4,7 +4,7 @@
 //! client span for each time that it was passed on; both have `direction`. No span has a status or says why it failed.
 
 use super::tags::{Spans, Tags};
-use super::{Owner, workload_of, workload_of_pod};
+use super::{Owner, stream_workload, workload_of_pod};
 use model::{ProxyRefusal, ProxyRole, SpanKind, Stream};
 
 /// The default `service.name`.
@@ -32,7 +32,7 @@ pub(super) struct Sender<'a> {
 }
 
 impl<'a> Sender<'a> {
-    pub(super) fn of(stream: &'a Stream) -> Option<Sender<'a>> {
+    pub(super) fn new(stream: &'a Stream) -> Option<Sender<'a>> {
         let is_named = stream.resource_text("service.name").is_some_and(|name| name.contains(NAME));
         // A collector may give the labels of the pod to the service's own spans too. Those name their SDK.
         let is_labelled = stream.resource.iter().any(|(key, _)| key.starts_with("linkerd.io/"))
@@ -52,7 +52,7 @@ impl<'a> Sender<'a> {
         let name = (chosen.filter(|_| is_chosen))
             .or_else(|| WORKLOAD_KEYS.into_iter().find_map(text))
             .map(str::to_owned)
-            .or_else(|| workload_of(self.stream))
+            .or_else(|| stream_workload(self.stream))
             .or_else(|| {
                 text("app").or_else(|| POD_KEYS.into_iter().find_map(text).map(workload_of_pod)).map(str::to_owned)
             });
@@ -74,7 +74,7 @@ impl<'a> Sender<'a> {
         }
     }
 
-    pub(super) fn judge(&self, spans: &Spans<'_>, tags: &Tags<'_>) -> Option<(ProxyRole, Option<ProxyRefusal>)> {
+    pub(super) fn evaluate(&self, spans: &Spans<'_>, tags: &Tags<'_>) -> Option<(ProxyRole, Option<ProxyRefusal>)> {
         let refusal = match tags.status {
             Some(403) => Some(ProxyRefusal::Unauthorised),
             Some(404) => Some(ProxyRefusal::NoRoute),

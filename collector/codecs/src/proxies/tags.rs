@@ -40,7 +40,7 @@ enum Tag {
     ResponseBytes,
 }
 
-fn tag_of(key: &str) -> Option<Tag> {
+fn tag_from_key(key: &str) -> Option<Tag> {
     Some(match key {
         "component" => Tag::Component,
         "node_id" => Tag::NodeId,
@@ -72,8 +72,8 @@ pub(super) struct Spans<'a> {
 }
 
 impl<'a> Spans<'a> {
-    pub(super) fn of(batch: &'a DecodedRecords) -> Spans<'a> {
-        let tags = batch.attributes.keys.iter().map(|key| tag_of(key)).collect();
+    pub(super) fn from_batch(batch: &'a DecodedRecords) -> Spans<'a> {
+        let tags = batch.attributes.keys.iter().map(|key| tag_from_key(key)).collect();
         Spans { batch, tags, by_id: OnceCell::new(), parent_ids: OnceCell::new(), directions: OnceCell::new() }
     }
 

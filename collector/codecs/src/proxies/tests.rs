@@ -7,11 +7,13 @@ use testkit::allocation::measure;
 
 /// From `key=value key=value`; `+` stands for a space.
 fn attributes(text: &str) -> String {
-    let pair = |pair: &str| {
-        let (key, value) = pair.split_once('=').unwrap();
-        format!(r#"{{"key":"{key}","value":{{"stringValue":"{}"}}}}"#, value.replace('+', " "))
-    };
-    text.split_whitespace().map(pair).collect::<Vec<_>>().join(",")
+    text.split_whitespace()
+        .map(|pair| {
+            let (key, value) = pair.split_once('=').unwrap();
+            format!(r#"{{"key":"{key}","value":{{"stringValue":"{}"}}}}"#, value.replace('+', " "))
+        })
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// From `KIND ID PARENT NAME attributes`.
@@ -19,7 +21,10 @@ fn span(text: &str) -> String {
     let mut pieces = text.splitn(5, ' ');
     let mut next = || pieces.next().unwrap_or_default();
     let kind = if next() == "server" { 2 } else { 3 };
-    let (id, parent, name, attributes) = (next(), next(), next().replace('+', " "), attributes(next()));
+    let id = next();
+    let parent = next();
+    let name = next().replace('+', " ");
+    let attributes = attributes(next());
     format!(
         r#"{{"traceId":"{:032}","spanId":"{id:0>16}","parentSpanId":"{parent:0>16}","name":"{name}","kind":{kind},
         "traceState":"a=b","attributes":[{attributes}]}}"#,
@@ -29,7 +34,8 @@ fn span(text: &str) -> String {
 
 fn request(signal: Signal, resource: &str, records: &[String]) -> String {
     let (kind, list) = if signal == Signal::Spans { ("Spans", "spans") } else { ("Logs", "logRecords") };
-    let (resource, records) = (attributes(resource), records.join(","));
+    let resource = attributes(resource);
+    let records = records.join(",");
     format!(
         r#"{{"resource{kind}":[{{"resource":{{"attributes":[{resource}]}},"scope{kind}":[{{"{list}":[{records}]}}]}}]}}"#
     )
@@ -129,7 +135,8 @@ fn the_tags_of_istio_are_enough() {
     for tags in
         ["istio.canonical_service=web istio.namespace=shop", "istio.canonical_service=web", "istio.namespace=shop"]
     {
-        let (request, call) = (format!("server 1 0 x {tags}"), format!("client 2 1 x {tags}"));
+        let request = format!("server 1 0 x {tags}");
+        let call = format!("client 2 1 x {tags}");
         check("service.name=web.shop", &[(&request, "web/shop inbound"), (&call, "web/shop outbound")]);
         check("service.name=web telemetry.sdk.language=java", &[(&request, "web app")]);
     }
@@ -318,7 +325,8 @@ mod suite_limits {
             assert!(batch.streams.iter().all(|stream| stream.proxy().is_some()));
             start.elapsed().as_secs_f64()
         };
-        let (sidecar, long) = ("service.name=cart-sidecar", "0".repeat(450_000));
+        let sidecar = "service.name=cart-sidecar";
+        let long = "0".repeat(450_000);
         let usual = seconds(sidecar, "");
         for (resource, parent) in [
             (sidecar, format!("http.status_code={long}")),

@@ -7,7 +7,7 @@ use super::WrittenSample;
 use super::schema::{bucket_span, histogram_fields};
 use crate::histogram::{HistogramBuilder, Sign, as_count};
 use crate::otlp::records::RejectReason;
-use crate::protobuf::{Field, Fields, Malformed};
+use crate::protobuf::{Field, Fields, Malformation};
 use histogram_fields as field_of;
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{ResetHint, STALE, is_stale};
@@ -38,7 +38,7 @@ struct Header {
 }
 
 /// The sample, or why it is rejected. The outer error is for bytes that are not protobuf.
-pub(super) fn read_histogram(field: Field<'_>) -> Result<Result<WrittenSample, RejectReason>, Malformed> {
+pub(super) fn read_histogram(field: Field<'_>) -> Result<Result<WrittenSample, RejectReason>, Malformation> {
     let message = field.bytes()?;
     let header = read_header(message)?;
     if is_stale(header.sum) {
@@ -61,13 +61,15 @@ pub(super) fn read_histogram(field: Field<'_>) -> Result<Result<WrittenSample, R
         builder.reject(RejectReason::HistogramCounts);
     }
     Ok(builder.finish().map(|mut histogram| {
-        (histogram.count, histogram.zero_count) = (header.count, header.zero_count);
-        (histogram.sum, histogram.reset_hint) = (header.sum, header.reset_hint);
+        histogram.count = header.count;
+        histogram.zero_count = header.zero_count;
+        histogram.sum = header.sum;
+        histogram.reset_hint = header.reset_hint;
         WrittenSample { histogram: Some(histogram.into()), ..header.sample }
     }))
 }
 
-fn read_header(message: &[u8]) -> Result<Header, Malformed> {
+fn read_header(message: &[u8]) -> Result<Header, Malformation> {
     let mut header = Header { whole_count: Some(0), ..Header::default() };
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -111,13 +113,15 @@ fn read_side(
     (sign, [spans, deltas, counts]): (Sign, [u32; 3]),
     is_whole: bool,
     builder: &mut HistogramBuilder,
-) -> Result<u128, Malformed> {
+) -> Result<u128, Malformation> {
     let mut indexes = Indexes { fields: Fields::new(message), number: spans, next: None, left: 0 };
     let mut push = |count: f64| match indexes.next() {
         Ok(Some(index)) => builder.push(sign, index, count),
         Ok(None) | Err(()) => builder.reject(RejectReason::HistogramBuckets),
     };
-    let (mut fields, mut count, mut total) = (Fields::new(message), 0i128, 0);
+    let mut fields = Fields::new(message);
+    let mut count = 0i128;
+    let mut total = 0;
     while let Some(field) = fields.next_numbered(if is_whole { deltas } else { counts })? {
         if is_whole {
             field.each_varint(|bits| {
@@ -154,15 +158,18 @@ impl Indexes<'_> {
             if self.next.is_some() && offset < 0 {
                 return Err(());
             }
-            (self.next, self.left) = (Some(self.next.unwrap_or(0) + i64::from(offset)), length);
+            self.next = Some(self.next.unwrap_or(0) + i64::from(offset));
+            self.left = length;
         }
         self.left -= 1;
         Ok(self.next.replace(self.next.unwrap_or(0) + 1))
     }
 }
 
-fn read_span(span: Field<'_>) -> Result<(i32, u32), Malformed> {
-    let (mut fields, mut offset, mut length) = (Fields::new(span.bytes()?), 0, 0);
+fn read_span(span: Field<'_>) -> Result<(i32, u32), Malformation> {
+    let mut fields = Fields::new(span.bytes()?);
+    let mut offset = 0;
+    let mut length = 0;
     while let Some(field) = fields.next()? {
         match field.number {
             bucket_span::OFFSET => offset = field.zigzag_i32()?,

@@ -60,7 +60,8 @@ fn samples_are_judged_one_by_one_and_handed_out_bit_for_bit() {
     .concat();
     let (validation, found) = read_all(&body);
     assert_eq!(validation.received, 7);
-    let rejected: Vec<(u32, &str)> = validation.rejected.iter().map(|one| (one.ordinal, one.reason.name())).collect();
+    let rejected: Vec<(u32, &str)> =
+        validation.rejected.iter().map(|rejection| (rejection.ordinal, rejection.reason.name())).collect();
     assert_eq!(rejected, [(1, "too_old"), (3, "nameless"), (4, "bad_labels"), (5, "too_old")]);
     assert_eq!(found.len(), 2);
     assert_eq!(found[0].0, Some(labels.len()), "labels that stand together are the key of the series");
@@ -123,7 +124,9 @@ fn encoded(parts: &[Part]) -> Vec<u8> {
             Part::Text(number, text) => out.bytes(*number, text.as_bytes()),
             Packed(number, values) => {
                 let open = out.begin(*number);
-                values.iter().for_each(|value| out.packed_varint(*value));
+                for value in values.iter() {
+                    out.packed_varint(*value);
+                }
                 out.end_short(open);
             }
             Nested(number, parts) => out.bytes(*number, &encoded(parts)),
@@ -152,7 +155,8 @@ fn lines(body: &[u8]) -> Vec<String> {
         ..LIMITS
     };
     let validation = validate(body, &limits).unwrap();
-    let mut lines: Vec<String> = validation.rejected.iter().map(|one| one.reason.name().to_owned()).collect();
+    let mut lines: Vec<String> =
+        validation.rejected.iter().map(|rejection| rejection.reason.name().to_owned()).collect();
     let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let metadata = read(body, &rejected, &limits, |series, samples, exemplars| {
         let name = series.labels().iter().map(|(_, value)| *value).collect::<Vec<_>>().join("/");
@@ -168,10 +172,15 @@ fn lines(body: &[u8]) -> Vec<String> {
             };
             lines.push(format!("{name} {start_ms}..{time_ms} {value}"));
         }
-        lines.extend(exemplars.iter().map(|one| format!("{name} # {:?} {} {}", one.labels, one.value, one.time_ms)));
+        lines.extend(
+            exemplars
+                .iter()
+                .map(|exemplar| format!("{name} # {:?} {} {}", exemplar.labels, exemplar.value, exemplar.time_ms)),
+        );
     });
-    let described =
-        |one: WrittenMetadata<'_>| format!("{} {} {:?} {:?}", one.name, one.kind.name(), one.help, one.unit);
+    let described = |metadata: WrittenMetadata<'_>| {
+        format!("{} {} {:?} {:?}", metadata.name, metadata.kind.name(), metadata.help, metadata.unit)
+    };
     lines.extend(metadata.unwrap().into_iter().map(described));
     lines
 }
@@ -202,33 +211,39 @@ fn histograms_of_integers_and_of_floats_are_read_as_sent() {
 
 #[test]
 fn a_bad_histogram_is_rejected_for_its_reason() {
-    let one = |more: &[Part]| [&[Whole(1, 1), Signed(12, 1)], more].concat();
-    let custom = |more: &[Part]| [&one(&[Signed(4, -53), Double(16, 1.0)]), more].concat();
+    let single = |more: &[Part]| [&[Whole(1, 1), Signed(12, 1)], more].concat();
+    let custom = |more: &[Part]| [&single(&[Signed(4, -53), Double(16, 1.0)]), more].concat();
     let cases = [
-        (one(&[span(11, 0, 1), Signed(4, -11)]), "histogram_layout"),
-        (one(&[span(11, 0, 1), Double(5, -1.0)]), "histogram_layout"),
+        (single(&[span(11, 0, 1), Signed(4, -11)]), "histogram_layout"),
+        (single(&[span(11, 0, 1), Double(5, -1.0)]), "histogram_layout"),
         (custom(&[span(11, 0, 1), Double(16, 1.0)]), "histogram_layout"),
         (custom(&[span(11, 0, 1), Double(16, f64::INFINITY)]), "histogram_layout"),
         (custom(&[span(11, 0, 1), Double(5, 0.5)]), "histogram_layout"),
         (custom(&[span(11, 2, 1)]), "histogram_buckets"),
         (custom(&[span(11, -1, 1)]), "histogram_buckets"),
-        (one(&[]), "histogram_buckets"),
-        (one(&[span(11, 0, u32::MAX.into())]), "histogram_buckets"),
-        (one(&[span(11, i32::MAX.into(), 0), span(11, i32::MAX.into(), 1)]), "histogram_buckets"),
-        (one(&[span(11, 0, 1), span(11, -1, 1), Signed(12, 0), Whole(1, 2)]), "histogram_buckets"),
-        (one(&[span(11, 0, 1), Whole(1, 2)]), "histogram_counts"),
-        (one(&[span(11, 0, 2), Signed(12, -2), Whole(1, 0)]), "histogram_counts"),
-        (one(&[span(11, 0, 4), Signed(12, i64::MAX), Signed(12, i64::MAX), Signed(12, i64::MAX)]), "histogram_counts"),
+        (single(&[]), "histogram_buckets"),
+        (single(&[span(11, 0, u32::MAX.into())]), "histogram_buckets"),
+        (single(&[span(11, i32::MAX.into(), 0), span(11, i32::MAX.into(), 1)]), "histogram_buckets"),
+        (single(&[span(11, 0, 1), span(11, -1, 1), Signed(12, 0), Whole(1, 2)]), "histogram_buckets"),
+        (single(&[span(11, 0, 1), Whole(1, 2)]), "histogram_counts"),
+        (single(&[span(11, 0, 2), Signed(12, -2), Whole(1, 0)]), "histogram_counts"),
+        (
+            single(&[span(11, 0, 4), Signed(12, i64::MAX), Signed(12, i64::MAX), Signed(12, i64::MAX)]),
+            "histogram_counts",
+        ),
         (vec![Double(2, 1.0), span(11, 0, 1), Double(13, -1.0)], "histogram_counts"),
         (vec![Whole(3, 1)], "unreadable"),
     ];
-    cases.iter().for_each(|(parts, want)| check_histogram(parts, want));
+    for (parts, want) in cases.iter() {
+        check_histogram(parts, want);
+    }
 }
 
 #[test]
 fn a_bad_exemplar_or_metadata_costs_only_itself() {
     let exemplar = |name: &str, value: &str, time| Nested(3, vec![pair(name, value), Double(2, 0.5), Whole(3, time)]);
-    let (up, good) = (pair("__name__", "up"), exemplar("trace_id", "ab", 7));
+    let up = pair("__name__", "up");
+    let good = exemplar("trace_id", "ab", 7);
     let bad = [exemplar("", "ab", 7), exemplar("id", &"x".repeat(511), 7), exemplar("id", "ab", 0), Whole(3, 1)];
     let body = encoded(&[
         Nested(1, [&[up.clone(), Nested(2, vec![Whole(2, 4)])], &bad[..]].concat()),

@@ -14,7 +14,7 @@ use super::schema::{exemplar, label, metadata_fields, time_series, write_request
 use super::{MetricType, NAME_LABEL};
 use crate::CodecError;
 use crate::limits::{EXPANDED_BYTES_MAX, SYMBOLS_MAX};
-use crate::protobuf::{Field, Fields, Malformed, MessageWriter};
+use crate::protobuf::{Field, Fields, Malformation, MessageWriter};
 use std::collections::HashSet;
 
 mod request {
@@ -57,8 +57,9 @@ pub fn working_bytes(body: &[u8]) -> Result<u64, CodecError> {
 /// # Errors
 /// When that is beyond the limit, or the bytes are not protobuf.
 pub fn expanded_bytes(body: &[u8]) -> Result<u64, CodecError> {
-    let symbols = Symbols::of(body)?;
-    let (mut requests, mut bytes) = (Fields::new(body), 0);
+    let symbols = Symbols::from_body(body)?;
+    let mut requests = Fields::new(body);
+    let mut bytes = 0;
     while let Some(message) = requests.next_numbered(request::TIMESERIES)? {
         let message = message.bytes()?;
         let (label_bytes, name) = symbols.measure(message);
@@ -84,8 +85,10 @@ pub fn expanded_bytes(body: &[u8]) -> Result<u64, CodecError> {
 
 /// Appends a request that [`expanded_bytes`] has accepted to `out`, in the form of 1.0.
 pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
-    let (symbols, mut out) = (Symbols::of(body)?, MessageWriter::new(out));
-    let (mut requests, mut described) = (Fields::new(body), HashSet::new());
+    let symbols = Symbols::from_body(body)?;
+    let mut out = MessageWriter::new(out);
+    let mut requests = Fields::new(body);
+    let mut described = HashSet::new();
     while let Some(message) = requests.next_numbered(request::TIMESERIES)? {
         let message = message.bytes()?;
         let open = out.begin(write_request::TIMESERIES);
@@ -94,7 +97,9 @@ pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
             // Validation rejects a series for a label without a name.
             out.bytes(time_series::LABELS, &[]);
         }
-        let (mut fields, mut metadata, mut is_native) = (Fields::new(message), None, false);
+        let mut fields = Fields::new(message);
+        let mut metadata = None;
+        let mut is_native = false;
         while let Some(field) = fields.next()? {
             match field.number {
                 series::SAMPLES => out.bytes(time_series::SAMPLES, field.bytes()?),
@@ -114,7 +119,8 @@ pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
             }
         }
         out.end(open);
-        if let (Ok(name), Some(metadata)) = (name, metadata)
+        if let Ok(name) = name
+            && let Some(metadata) = metadata
             && described.insert((name, metadata))
         {
             symbols.write_metadata(name, metadata, is_native, &mut out);
@@ -126,8 +132,8 @@ pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
 /// A list of references is broken, has an odd length, or points beyond the symbols.
 struct BadReferences;
 
-impl From<Malformed> for BadReferences {
-    fn from(_: Malformed) -> BadReferences {
+impl From<Malformation> for BadReferences {
+    fn from(_: Malformation) -> BadReferences {
         BadReferences
     }
 }
@@ -156,7 +162,7 @@ impl Counts {
 struct Symbols<'a>(Vec<&'a [u8]>);
 
 impl<'a> Symbols<'a> {
-    fn of(body: &'a [u8]) -> Result<Symbols<'a>, CodecError> {
+    fn from_body(body: &'a [u8]) -> Result<Symbols<'a>, CodecError> {
         let mut symbols = Vec::with_capacity(Counts::new(body)?.symbols);
         let mut fields = Fields::new(body);
         while let Some(symbol) = fields.next_numbered(request::SYMBOLS)? {
@@ -173,7 +179,10 @@ impl<'a> Symbols<'a> {
     /// Calls `each` with the labels of a series or an exemplar, up to the first bad one. Returns the reference of the
     /// metric's name, or 0.
     fn each_label(&self, message: &[u8], mut each: impl FnMut(&'a [u8], &'a [u8])) -> Result<u64, BadReferences> {
-        let (mut fields, mut name, mut metric, mut is_bad) = (Fields::new(message), None, 0, false);
+        let mut fields = Fields::new(message);
+        let mut name = None;
+        let mut metric = 0;
+        let mut is_bad = false;
         while let Some(references) = fields.next_numbered(series::LABELS_REFS)? {
             references.each_varint(|reference| match (self.get(reference).filter(|_| !is_bad), name.take()) {
                 (None, _) => is_bad = true,
@@ -238,7 +247,8 @@ impl<'a> Symbols<'a> {
 
 /// The type, and the references of help and unit. `None` when it is broken, or says nothing.
 fn read_metadata(sent: Field<'_>) -> Option<[u64; 3]> {
-    let (mut fields, [mut kind, mut help, mut unit]) = (Fields::new(sent.bytes().ok()?), [0; 3]);
+    let mut fields = Fields::new(sent.bytes().ok()?);
+    let [mut kind, mut help, mut unit] = [0; 3];
     while let Some(field) = fields.next().ok()? {
         match field.number {
             metadata::TYPE => kind = field.varint().ok()?,

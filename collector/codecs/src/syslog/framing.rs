@@ -73,7 +73,7 @@ impl Framer {
 
     /// What the stream begins with. Call it before the first message is taken.
     pub fn opening(&self) -> Opening {
-        opening_of(self.pending())
+        parse_opening(self.pending())
     }
 
     /// The next message that is known to be complete.
@@ -124,14 +124,15 @@ impl Framer {
 
     fn next_start(&self) -> Start {
         match self.counted_rest {
-            0 => start_of(self.pending()),
+            0 => parse_start(self.pending()),
             bytes => Start::Counted { prefix_bytes: 0, bytes },
         }
     }
 
     fn take(&mut self, skipped: usize, length: usize) -> Option<&[u8]> {
         let message = self.buffer.get(self.start + skipped..)?.get(..length)?;
-        (self.start, self.searched) = (self.start + skipped + length, 0);
+        self.start = self.start + skipped + length;
+        self.searched = 0;
         Some(message)
     }
 
@@ -144,7 +145,7 @@ impl Framer {
             if !may_have_lines || window.get(end - 1) == Some(&0) {
                 return Some(end);
             }
-            match start_of(pending.get(end..)?) {
+            match parse_start(pending.get(end..)?) {
                 Start::Counted { .. } | Start::Priority => return Some(end),
                 Start::Other => self.searched = end,
                 Start::Unknown => {
@@ -159,16 +160,16 @@ impl Framer {
 }
 
 /// A few line breaks may come first, with which some senders probe a connection.
-pub(super) fn opening_of(bytes: &[u8]) -> Opening {
+pub(super) fn parse_opening(bytes: &[u8]) -> Opening {
     let blanks = bytes.iter().take(START_BYTES_MAX).take_while(|byte| matches!(byte, b'\n' | b'\r')).count();
-    match start_of(bytes.split_at(blanks).1) {
+    match parse_start(bytes.split_at(blanks).1) {
         Start::Counted { .. } | Start::Priority => Opening::Syslog,
         Start::Other => Opening::Other,
         Start::Unknown => Opening::Unknown,
     }
 }
 
-fn start_of(text: &[u8]) -> Start {
+fn parse_start(text: &[u8]) -> Start {
     let text = text.get(..START_BYTES_MAX).unwrap_or(text);
     let (count, rest) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_digit()).count());
     let priority = match (count, rest) {

@@ -59,7 +59,7 @@ fn only_a_priority_opens_syslog() {
     for start in ["PUT / HTTP/1.1", "PRI * HTTP/2.0", "*1\r\n$4", "SSH-2.0", "\x16\x03\x01", "<html>", "a:1|c", "<1"] {
         assert!(!is_message(start.as_bytes()), "{start}");
     }
-    assert_eq!(framing::opening_of(&[b'\n'; 15]), Opening::Other);
+    assert_eq!(framing::parse_opening(&[b'\n'; 15]), Opening::Other);
 }
 
 #[test]
@@ -135,7 +135,8 @@ fn the_zone_of_a_sender_is_detected_unless_it_is_configured() {
 }
 
 fn framed(stream: &[u8], step: usize) -> Vec<String> {
-    let (mut framer, mut messages) = (Framer::default(), Vec::new());
+    let mut framer = Framer::default();
+    let mut messages = Vec::new();
     for piece in stream.chunks(step) {
         framer.push(piece);
         while let Some(message) = framer.next_message() {
@@ -150,7 +151,9 @@ fn framed(stream: &[u8], step: usize) -> Vec<String> {
 fn the_three_framings_may_be_mixed_and_arrive_in_any_pieces() {
     let stream = b"plain\n<11>a\n  second line\n12 <11>b\n<12>c\n<13>d\ne\0<14>f\n7 days\n<15>last";
     let want = ["plain\n", "<11>a\n  second line\n", "<11>b\n<12>c\n", "<13>d\ne\0", "<14>f\n7 days\n", "<15>last"];
-    (1..=stream.len()).for_each(|step| assert_eq!(framed(stream, step), want, "in steps of {step}"));
+    for step in 1..=stream.len() {
+        assert_eq!(framed(stream, step), want, "in steps of {step}");
+    }
 }
 
 #[test]

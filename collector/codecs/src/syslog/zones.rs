@@ -86,7 +86,7 @@ impl SenderZones {
             }
         }
         zoneless.sort_unstable_by_key(|time| (time.sender, time.index));
-        for burst in zoneless.chunk_by(|one, next| one.sender == next.sender) {
+        for burst in zoneless.chunk_by(|current, next| current.sender == next.sender) {
             let offsets = self.offsets_for(burst, usual.nanos_ahead(now), now);
             for ShownTime { index, shown, .. } in burst {
                 if let Some(time) = times.get_mut(*index) {
@@ -212,7 +212,7 @@ fn moment(shown: Timestamp, offsets: [Option<Offset>; 2], usual: Zone, now: Time
     match past.or(offsets[0]) {
         Some(offset) if offset != usual.nanos_ahead(now) => Timestamp(shown.0.saturating_sub(offset)),
         // The usual zone knows whether its clocks were changed since then.
-        Some(_) | None => usual.moment_of(shown),
+        Some(_) | None => usual.moment(shown),
     }
 }
 
@@ -228,8 +228,8 @@ fn current_offset(shown: Timestamp, now: Timestamp) -> Option<Offset> {
     (Duration::from_nanos(ahead.abs_diff(offset)) <= SYSLOG_SKEW_MAX).then_some(offset)
 }
 
-fn is_far(one: Offset, other: Offset) -> bool {
-    Duration::from_nanos(one.abs_diff(other)) >= SYSLOG_FAR_ZONE_MIN
+fn is_far(offset: Offset, other: Offset) -> bool {
+    Duration::from_nanos(offset.abs_diff(other)) >= SYSLOG_FAR_ZONE_MIN
 }
 
 fn sender_key(peer: IpAddr, host: &str) -> u64 {

@@ -61,7 +61,7 @@ pub(crate) fn request(log_records: Vec<LogRecord>) -> ExportLogsServiceRequest {
 
 /// A record with everything that belongs to it, as read or as expected.
 #[derive(Debug, PartialEq)]
-pub(super) struct Seen {
+pub(super) struct FullRecord {
     stream: Stream,
     times: (u64, u64),
     severity: (u8, String),
@@ -74,9 +74,9 @@ pub(super) struct Seen {
 }
 
 /// The records of a batch.
-pub(super) fn seen(batch: &DecodedRecords) -> Vec<Seen> {
+pub(super) fn seen(batch: &DecodedRecords) -> Vec<FullRecord> {
     (0..batch.len())
-        .map(|row| Seen {
+        .map(|row| FullRecord {
             stream: batch.streams[batch.stream[row] as usize].clone(),
             times: (batch.time_unix_nano[row], batch.observed_time_unix_nano[row]),
             severity: (batch.severity[row], batch.severity_text.get(row).to_owned()),
@@ -99,7 +99,7 @@ pub(super) fn seen(batch: &DecodedRecords) -> Vec<Seen> {
 }
 
 /// The records of a request as prost reads it, with those left out whose ordinal is in `rejected`.
-pub(super) fn expected(request: &ExportLogsServiceRequest, rejected: &[u32]) -> Vec<Seen> {
+pub(super) fn expected(request: &ExportLogsServiceRequest, rejected: &[u32]) -> Vec<FullRecord> {
     let mut records = Vec::new();
     let mut ordinal = 0;
     for resource_logs in &request.resource_logs {
@@ -116,11 +116,11 @@ pub(super) fn expected(request: &ExportLogsServiceRequest, rejected: &[u32]) -> 
     records
 }
 
-fn expected_record(record: &LogRecord, stream: Stream) -> Seen {
+fn expected_record(record: &LogRecord, stream: Stream) -> FullRecord {
     let body = expected_value(record.body.as_ref());
     let mut body_text = String::new();
     body.plain_text(&mut body_text);
-    Seen {
+    FullRecord {
         stream,
         times: (record.time_unix_nano, record.observed_time_unix_nano),
         severity: (

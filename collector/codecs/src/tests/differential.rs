@@ -104,13 +104,13 @@ enum Damage {
 }
 
 fn damage() -> impl Strategy<Value = Damage> {
-    let place = any::<prop::sample::Index>;
+    let index = any::<prop::sample::Index>;
     prop_oneof![
-        (place(), any::<u8>()).prop_map(|(at, byte)| Damage::Set(at, byte)),
-        (place(), any::<u8>()).prop_map(|(at, byte)| Damage::Insert(at, byte)),
-        place().prop_map(Damage::Remove),
-        place().prop_map(Damage::Truncate),
-        (place(), place()).prop_map(|(from, to)| Damage::Repeat(from, to)),
+        (index(), any::<u8>()).prop_map(|(at, byte)| Damage::Set(at, byte)),
+        (index(), any::<u8>()).prop_map(|(at, byte)| Damage::Insert(at, byte)),
+        index().prop_map(Damage::Remove),
+        index().prop_map(Damage::Truncate),
+        (index(), index()).prop_map(|(from, to)| Damage::Repeat(from, to)),
     ]
 }
 
@@ -129,7 +129,8 @@ fn apply(bytes: &mut Vec<u8>, damage: &Damage) {
         }
         Damage::Truncate(at) => bytes.truncate(at.index(bytes.len())),
         Damage::Repeat(from, to) => {
-            let (from, to) = (from.index(bytes.len()), to.index(bytes.len()));
+            let from = from.index(bytes.len());
+            let to = to.index(bytes.len());
             let piece = bytes[from.min(to)..from.max(to)].to_vec();
             bytes.splice(to..to, piece);
         }
@@ -162,7 +163,8 @@ proptest! {
             let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
             let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
             // As text, because damage makes NaNs, which do not equal themselves.
-            let (seen, expected) = (build::seen(&batch), build::expected(&sent, &rejected));
+            let seen = build::seen(&batch);
+let expected = build::expected(&sent, &rejected);
             prop_assert_eq!(format!("{seen:?}"), format!("{expected:?}"));
         }
     }

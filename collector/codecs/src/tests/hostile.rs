@@ -5,7 +5,7 @@ use crate::inflate::{Coding, Inflater};
 use crate::limits::{ENVELOPES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Validation, validate};
 use crate::otlp_json::to_protobuf;
-use crate::{CodecError, Malformed};
+use crate::{CodecError, Malformation};
 use basics::{ErrorClass, Timestamp};
 use model::Telemetry;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, any_value};
@@ -35,7 +35,7 @@ fn check_reason(record: LogRecord, limits: &RecordLimits, want: Option<RejectRea
     assert_eq!(batch.len() + got.len(), 3, "the neighbours are kept");
 }
 
-fn validation_of(body: &[u8]) -> Result<Validation, CodecError> {
+fn run_validation(body: &[u8]) -> Result<Validation, CodecError> {
     validate(body, &build::wide_limits(), RECEIVED)
 }
 
@@ -172,7 +172,7 @@ fn a_broken_record_is_rejected_alone() {
         assert_eq!(validation.rejected, [Rejection { ordinal: 1, reason: RejectReason::Unreadable }]);
         assert_eq!((batch.len(), batch.body.get(0), batch.body.get(1)), (3, "a", "b"));
         crate::fuzz::otlp_logs_protobuf(&body);
-        let error = validation_of(&around(&broken)).unwrap_err();
+        let error = run_validation(&around(&broken)).unwrap_err();
         assert!(matches!(error, CodecError::NoLogs(_)), "nothing of it can be read: {error}");
     }
 }
@@ -181,7 +181,7 @@ fn a_broken_record_is_rejected_alone() {
 fn traces_and_metrics_are_reported_their_path() {
     // ResourceSpans and ResourceMetrics begin as ResourceLogs do, and their spans and metrics with an id and a name.
     for first in [nest(0x0a, &[7; 16]), nest(0x0a, b"requests")] {
-        let error = validation_of(&around(&nest(0x12, &first))).unwrap_err();
+        let error = run_validation(&around(&nest(0x12, &first))).unwrap_err();
         assert_eq!(error.class(), ErrorClass::Invalid);
         let message = error.to_string();
         assert!(message.contains("/v1/traces") && message.contains("/v1/metrics"), "{message}");
@@ -218,7 +218,7 @@ fn lying_lengths_refuse_the_request_wherever_they_stand() {
         let (CodecError::Protobuf(malformed) | CodecError::NoLogs(malformed)) = error else {
             panic!("{first}: {error}")
         };
-        assert!(matches!(malformed, Malformed::LyingLength { .. }), "from {first}: {malformed}");
+        assert!(matches!(malformed, Malformation::LyingLength { .. }), "from {first}: {malformed}");
         assert_eq!(CodecError::NoLogs(malformed).class(), ErrorClass::Invalid);
     }
 }
@@ -289,11 +289,11 @@ fn bodies_in_pieces_merge() {
 
 #[test]
 fn equal_resources_and_scopes_are_one_stream() {
-    let one = build::request(vec![build::record("a")]);
-    let mut request = one.clone();
-    request.resource_logs.extend(one.resource_logs.clone());
+    let single = build::request(vec![build::record("a")]);
+    let mut request = single.clone();
+    request.resource_logs.extend(single.resource_logs.clone());
     request.resource_logs[1].schema_url = "other".to_owned();
-    request.resource_logs.extend(one.resource_logs);
+    request.resource_logs.extend(single.resource_logs);
     let (_, batch) = build::take(&request.encode_to_vec(), &build::wide_limits()).unwrap();
     assert_eq!(batch.streams.len(), 2);
     assert_eq!(batch.stream, [0, 1, 0]);

@@ -47,8 +47,12 @@ fn shown(batch: &DecodedRecords, row: usize) -> String {
     if let Some(time) = batch.time_unix_nano.get(row).filter(|time| **time > 0) {
         write!(out, " {}", Timestamp(time.cast_signed()).to_string().replace("2027-01-15T", "")).unwrap();
     }
-    batch.trace_id.get(row).and_then(|id| TraceId::new(*id)).into_iter().for_each(|id| write!(out, " {id}").unwrap());
-    batch.span_id.get(row).and_then(|id| SpanId::new(*id)).into_iter().for_each(|id| write!(out, " {id}").unwrap());
+    for id in batch.trace_id.get(row).and_then(|id| TraceId::new(*id)) {
+        write!(out, " {id}").unwrap();
+    }
+    for id in batch.span_id.get(row).and_then(|id| SpanId::new(*id)) {
+        write!(out, " {id}").unwrap();
+    }
     let rows = &batch.attributes;
     for entry in rows.entries(row) {
         let key = rows.key.get(entry).and_then(|key| rows.keys.get(*key as usize)).unwrap();
@@ -359,7 +363,7 @@ fn the_structured_lines_of_real_loggers_have_their_own_time() {
     assert!(timed >= 25, "{timed}");
 }
 
-fn of_pod(pod: &str, labels: Vec<KeyValue>) -> AnyValue {
+fn pod_metadata(pod: &str, labels: Vec<KeyValue>) -> AnyValue {
     let texts = [("pod_name", pod), ("namespace_name", "shop"), ("container_name", "app")];
     map(texts
         .into_iter()
@@ -371,7 +375,9 @@ fn of_pod(pod: &str, labels: Vec<KeyValue>) -> AnyValue {
 /// The resource of each record, when they are sent without one.
 fn resources(records: Vec<LogRecord>) -> Vec<String> {
     let mut request = request(records);
-    request.resource_logs.iter_mut().for_each(|logs| logs.resource = None);
+    for logs in request.resource_logs.iter_mut() {
+        logs.resource = None;
+    }
     let batch = filled(&request);
     assert!((0..batch.streams.len()).all(|stream| batch.stream.iter().any(|used| *used as usize == stream)));
     let streams = batch.stream.iter().map(|stream| batch.streams.get(*stream as usize).unwrap());
@@ -384,9 +390,11 @@ fn the_labels_that_fluent_bit_sends_name_a_service_as_istio_does() {
         [("service.istio.io/canonical-name", "canonical"), ("app.kubernetes.io/name", "name"), ("app", "reviews")];
     for (skipped, want) in ["canonical", "name", "reviews", "reviews-v1"].into_iter().enumerate() {
         let labels = labels.iter().skip(skipped).map(|(key, value)| attribute(key, string(value))).collect();
-        let attributes = vec![attribute("kubernetes", of_pod("reviews-v1-7d9f8b6c5-x2x4z", labels))];
+        let attributes = vec![attribute("kubernetes", pod_metadata("reviews-v1-7d9f8b6c5-x2x4z", labels))];
         let mut request = request(vec![LogRecord { attributes, ..line("hello") }]);
-        request.resource_logs.iter_mut().for_each(|logs| logs.resource = None);
+        for logs in request.resource_logs.iter_mut() {
+            logs.resource = None;
+        }
         assert_eq!(filled(&request).streams.first().unwrap().service(), Some(want));
     }
 }
@@ -394,8 +402,10 @@ fn the_labels_that_fluent_bit_sends_name_a_service_as_istio_does() {
 #[test]
 fn the_metadata_of_fluent_bit_becomes_the_resource() {
     let label = vec![attribute("app.kubernetes.io/name", string("basket"))];
-    let body =
-        map(vec![attribute("log", string("hello\n")), attribute("kubernetes", of_pod("cart-7d9f8b6c5-x2x4z", label))]);
+    let body = map(vec![
+        attribute("log", string("hello\n")),
+        attribute("kubernetes", pod_metadata("cart-7d9f8b6c5-x2x4z", label)),
+    ]);
     assert_eq!(
         resources(vec![LogRecord { body: Some(body), ..LogRecord::default() }]),
         [concat!(
@@ -408,7 +418,7 @@ fn the_metadata_of_fluent_bit_becomes_the_resource() {
         ("node-agent-x2x4z", r#"k8s.daemonset.name="node-agent" "#),
         ("debug-shell", r#"k8s.container.name="app" "#),
     ] {
-        let attributes = vec![attribute("kubernetes", of_pod(pod, Vec::new()))];
+        let attributes = vec![attribute("kubernetes", pod_metadata(pod, Vec::new()))];
         let found = resources(vec![LogRecord { severity_number: 9, attributes, ..line("hello") }]).concat();
         assert!(found.ends_with(want), "{found}");
     }
@@ -432,7 +442,8 @@ fn only_an_ecs_line_replaces_the_service_that_kubernetes_implies() {
         resource.attributes = vec![attribute(key, string(name))];
         filled(&request).streams.first().unwrap().service().unwrap().to_owned()
     };
-    let (ecs, pod) = (r#","ecs":{"version":"8.11"}"#, r#","kubernetes":{"pod_name":"operator-0"}"#);
+    let ecs = r#","ecs":{"version":"8.11"}"#;
+    let pod = r#","kubernetes":{"pod_name":"operator-0"}"#;
     assert_eq!(service("k8s.deployment.name", "operator", ""), "operator");
     assert_eq!(service("k8s.deployment.name", "operator", ecs), "dns");
     assert_eq!(service("host.name", "a", pod), "operator");

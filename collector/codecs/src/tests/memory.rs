@@ -5,10 +5,10 @@ use super::hostile::{around, nest};
 use crate::otlp::records::{decode, validate};
 use model::Signal;
 use model::limits::RECORD_CHARGE_BYTES;
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Memory that a walk may use besides its results: the keys that it remembers are on the stack.
 const WALK_BYTES_MAX: u64 = 1024;
@@ -79,11 +79,12 @@ fn one_resource_under_many_scopes_takes_what_it_is_priced_at() {
     let attributes: Vec<u8> = (0..40)
         .flat_map(|key: usize| nest(0x0a, &[nest(0x0a, key.to_string().as_bytes()), nest(0x12, &value(key))].concat()))
         .collect();
-    let different = |number: u32| {
-        let scope = nest(0x0a, &nest(0x0a, number.to_string().as_bytes()));
-        nest(0x12, &[scope, vec![0x12, 0x00]].concat())
-    };
-    let scopes: Vec<u8> = (0..200).flat_map(different).collect();
+    let scopes: Vec<u8> = (0..200)
+        .flat_map(|number| {
+            let scope = nest(0x0a, &nest(0x0a, number.to_string().as_bytes()));
+            nest(0x12, &[scope, vec![0x12, 0x00]].concat())
+        })
+        .collect();
     check_memory(&nest(0x0a, &[nest(0x0a, &attributes), scopes].concat()));
 }
 

@@ -99,12 +99,15 @@ fn all_kinds_of_points_are_read() {
     let PointValue::Histogram(wait) = &batch.value[1] else { panic!("{:?}", batch.value[1]) };
     assert_eq!((wait.count, wait.sum, &*wait.bounds, &*wait.counts), (6, Some(4.5), &[0.5, 1.0][..], &[1, 2, 3][..]));
     let PointValue::Exponential(size) = &batch.value[2] else { panic!("{:?}", batch.value[2]) };
-    assert_eq!((scale_of(size), size.zero_count, pairs(&size.positive)), (-1, 1.0, vec![(-6, 2.0), (-5, 300.0)]));
+    assert_eq!(
+        (histogram_scale(size), size.zero_count, pairs(&size.positive)),
+        (-1, 1.0, vec![(-6, 2.0), (-5, 300.0)])
+    );
     let PointValue::Summary(old) = &batch.value[3] else { panic!("{:?}", batch.value[3]) };
     assert_eq!((old.count, old.sum, &*old.quantiles), (2, 6.0, &[(0.5, 3.0)][..]));
 }
 
-fn scale_of(histogram: &NativeHistogram) -> i8 {
+fn histogram_scale(histogram: &NativeHistogram) -> i8 {
     let BucketLayout::Exponential { scale, .. } = histogram.layout else { panic!("{histogram:?}") };
     scale
 }
@@ -141,7 +144,7 @@ fn an_exponential_histogram_keeps_its_scale_its_zero_bucket_and_both_signs() {
         ..exponential(20, 0, &[1, 0, 2])
     };
     let found = read_exponential(point).unwrap();
-    assert_eq!((found.count, found.sum, scale_of(&found)), (10.0, 2.5, 20));
+    assert_eq!((found.count, found.sum, histogram_scale(&found)), (10.0, 2.5, 20));
     let step = (-20f64).exp2();
     let ranges: Vec<_> = found.ranges().map(|range| (range.upper, range.count)).collect();
     let want = [(-(-step).exp2(), 4.0), (0.25, 3.0), (step.exp2(), 1.0), ((3.0 * step).exp2(), 2.0)];
@@ -167,11 +170,11 @@ fn the_scale_is_lowered_only_for_too_many_buckets_or_beyond_the_highest() {
     for (buckets, scale) in [(HISTOGRAM_BUCKETS_MAX, 12), (HISTOGRAM_BUCKETS_MAX + 1, 11), (100_000, 7)] {
         let found = read_exponential(exponential(12, 0, &vec![1; buckets])).unwrap();
         let total: f64 = found.positive.iter().map(|bucket| bucket.count).sum();
-        assert_eq!((scale_of(&found), total, found.count), (scale, buckets as f64, buckets as f64));
+        assert_eq!((histogram_scale(&found), total, found.count), (scale, buckets as f64, buckets as f64));
     }
     let found = read_exponential(exponential(22, 3, &[1, 1, 1])).unwrap();
-    assert_eq!((scale_of(&found), pairs(&found.positive)), (20, vec![(1, 1.0), (2, 2.0)]));
-    assert_eq!(scale_of(&read_exponential(exponential(0, 0, &[])).unwrap()), 20, "it coarsens no sum");
+    assert_eq!((histogram_scale(&found), pairs(&found.positive)), (20, vec![(1, 1.0), (2, 2.0)]));
+    assert_eq!(histogram_scale(&read_exponential(exponential(0, 0, &[])).unwrap()), 20, "it coarsens no sum");
 }
 
 #[test]
@@ -263,7 +266,7 @@ fn json_means_the_same() {
     let buckets = "{\"scale\":-2,\"count\":1,\"positive\":{\"offset\":-3,\"bucketCounts\":[1]}}";
     let batch = read_json(&with_points("exponentialHistogram", buckets));
     let PointValue::Exponential(found) = &batch.value[0] else { panic!("{:?}", batch.value[0]) };
-    assert_eq!((scale_of(found), pairs(&found.positive)), (-2, vec![(-2, 1.0)]));
+    assert_eq!((histogram_scale(found), pairs(&found.positive)), (-2, vec![(-2, 1.0)]));
 }
 
 /// The JavaScript exporter writes what JSON has no word for as `null`, and whole doubles of any size as integers.

@@ -16,9 +16,9 @@ use std::borrow::Cow;
 #[derive(Debug, Default)]
 pub(crate) struct Document<'t> {
     object: &'t str,
-    time: Ranked<'t>,
-    service: Ranked<'t>,
-    host: Ranked<'t>,
+    time: RankedValue<'t>,
+    service: RankedValue<'t>,
+    host: RankedValue<'t>,
     message: Option<&'t str>,
     priority: &'t str,
     is_envelope: bool,
@@ -29,12 +29,14 @@ pub(crate) struct Document<'t> {
 
 /// The value of the most preferred key so far.
 #[derive(Debug, Default)]
-struct Ranked<'t>(Option<(u8, &'t str)>);
+struct RankedValue<'t>(Option<(u8, &'t str)>);
 
-impl<'t> Ranked<'t> {
+impl<'t> RankedValue<'t> {
     fn offer(&mut self, rank: u8, value: Option<&'t str>) {
         let value = value.filter(|value| (1..=LINE_NAME_BYTES_MAX).contains(&value.len()));
-        if let Some(value) = value.filter(|_| self.0.is_none_or(|(best, _)| rank < best)) {
+        if let Some(value) = value
+            && self.0.is_none_or(|(best, _)| rank < best)
+        {
             self.0 = Some((rank, value));
         }
     }
@@ -65,7 +67,7 @@ impl<'t> Document<'t> {
 
     /// Its time, given the zone of times that name none.
     pub(crate) fn time(&self, zone: Zone) -> Option<Timestamp> {
-        time::of_text(self.time.0?.1, Window::any(zone)).and_then(Timestamp::from_unsigned_nanos)
+        time::from_text(self.time.0?.1, Window::any(zone)).and_then(Timestamp::from_unsigned_nanos)
     }
 
     /// Writes its service and host. `otherwise` is the service if it names none.

@@ -2,7 +2,7 @@
 
 use super::{Endpoint, Span, Text};
 use crate::CodecError;
-use crate::protobuf::{Fields, Malformed};
+use crate::protobuf::{Fields, Malformation};
 use crate::remote_write::read_label;
 use crate::translation::RequestBuilder;
 use core::net::{Ipv4Addr, Ipv6Addr};
@@ -30,7 +30,8 @@ pub fn from_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecE
 }
 
 fn span<'a>(message: &'a [u8], out: &mut RequestBuilder) -> Result<Span<'a>, CodecError> {
-    let (mut fields, mut span) = (Fields::new(message), Span::default());
+    let mut fields = Fields::new(message);
+    let mut span = Span::default();
     while let Some(field) = fields.next()? {
         match field.number {
             1 => span.trace_id = field.bytes()?.into(),
@@ -56,8 +57,9 @@ fn span<'a>(message: &'a [u8], out: &mut RequestBuilder) -> Result<Span<'a>, Cod
     Ok(span)
 }
 
-fn endpoint(message: &[u8]) -> Result<Endpoint<'_>, Malformed> {
-    let (mut fields, mut endpoint) = (Fields::new(message), Endpoint::default());
+fn endpoint(message: &[u8]) -> Result<Endpoint<'_>, Malformation> {
+    let mut fields = Fields::new(message);
+    let mut endpoint = Endpoint::default();
     while let Some(field) = fields.next()? {
         match field.number {
             1 => endpoint.service = field.bytes()?.into(),
@@ -74,8 +76,9 @@ fn address(bytes: &[u8]) -> Option<String> {
     four.or_else(|| <[u8; 16]>::try_from(bytes).ok().map(|bytes| Ipv6Addr::from(bytes).to_string()))
 }
 
-fn annotation(message: &[u8]) -> Result<(u64, Text<'_>), Malformed> {
-    let (mut fields, mut annotation) = (Fields::new(message), (0, Text::default()));
+fn annotation(message: &[u8]) -> Result<(u64, Text<'_>), Malformation> {
+    let mut fields = Fields::new(message);
+    let mut annotation = (0, Text::default());
     while let Some(field) = fields.next()? {
         match field.number {
             1 => annotation.0 = field.fixed64()?,

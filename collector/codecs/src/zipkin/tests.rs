@@ -10,7 +10,7 @@ fn spans(out: RequestBuilder) -> (Vec<String>, usize) {
     (columns.map(span).collect(), rejected)
 }
 
-fn of_json(list: &str) -> (Vec<String>, usize) {
+fn translate_json(list: &str) -> (Vec<String>, usize) {
     let mut out = builder();
     from_json(with_ids(list).as_bytes(), &mut out).unwrap();
     spans(out)
@@ -18,7 +18,7 @@ fn of_json(list: &str) -> (Vec<String>, usize) {
 
 #[test]
 fn a_failed_call_keeps_its_callee_and_its_error() {
-    let (spans, _) = of_json(
+    let (spans, _) = translate_json(
         r#"[{"traceId":"SPAN","id":"f067aa0ba902b7","parentId":"1","kind":"CLIENT","name":"get","timestamp":1799999940000001,
         "duration":1500,"localEndpoint":{"serviceName":"cart"},"remoteEndpoint":{"serviceName":"bank","ipv4":"10.0.0.7","port":80},
         "tags":{"http.status_code":"503","error":"no card"},"annotations":[{"timestamp":1799999940000002,"value":"ws"}]}]"#,
@@ -37,14 +37,14 @@ fn an_event_of_opentelemetry_gets_its_attributes_back() {
     for value in [r#"{"exception": {"exception.type": "KeyError"}}"#, r#""exception":{"exception.type":"KeyError"}"#] {
         let span =
             format!(r#"[{{"traceId":"TRACE","id":"SPAN","annotations":[{{"timestamp":1,"value":{value:?}}}]}}]"#);
-        let shown = of_json(&span).0.concat();
+        let shown = translate_json(&span).0.concat();
         assert!(shown.contains(r#""exception""#) && shown.contains("KeyError") && !shown.contains('\\'), "{shown}");
     }
 }
 
 #[test]
 fn a_bad_field_costs_itself_and_a_bad_span_no_other() {
-    let (spans, rejected) = of_json(
+    let (spans, rejected) = translate_json(
         r#"[7,{"traceId":"TRACE","id":"SPAN","name":"a","timestamp":"x","tags":{"n":1,"error":"false"},"kind":[]}]"#,
     );
     assert_eq!((spans.len(), rejected), (1, 1));
@@ -69,8 +69,8 @@ fn protobuf_gives_the_same_span_as_json() {
     from_protobuf(&list, &mut out).unwrap();
     let json = r#"[{"traceId":"0707070707070707","id":"0909090909090909","kind":"SERVER","name":"get","timestamp":1799999940000000,
         "duration":12,"localEndpoint":{"serviceName":"cart","ipv4":"10.0.0.7"},"tags":{"error":""}}]"#;
-    assert_eq!(spans(out), of_json(json));
-    assert!(of_json(json).0.concat().starts_with("kind 2 status 2 12000 "));
+    assert_eq!(spans(out), translate_json(json));
+    assert!(translate_json(json).0.concat().starts_with("kind 2 status 2 12000 "));
 }
 
 #[test]

@@ -24,7 +24,7 @@ pub struct WriterStats {
 }
 
 /// The collector stops while ClickHouse fails. What is left stays in the log.
-pub(crate) struct Stopped;
+pub(crate) struct WriterStopped;
 
 /// The failures of one step.
 pub(crate) struct Attempts<'a> {
@@ -63,7 +63,7 @@ impl<'a> Attempts<'a> {
     }
 
     /// Pauses until all shards answer again. While one is down, each attempt would leave unused rows on the others.
-    pub(crate) async fn wait_after(&mut self, error: WriterError) -> Result<(), Stopped> {
+    pub(crate) async fn wait_after(&mut self, error: WriterError) -> Result<(), WriterStopped> {
         // If the check fails too, its error is logged instead, since it names the cause. On a single server, the check
         // also creates the tables again if they were dropped.
         let mut error = self.check().await.err().unwrap_or(error);
@@ -74,7 +74,7 @@ impl<'a> Attempts<'a> {
         }
     }
 
-    pub(crate) async fn publish(&mut self, commit: &Commit) -> Result<(), Stopped> {
+    pub(crate) async fn publish(&mut self, commit: &Commit) -> Result<(), WriterStopped> {
         while let Err(error) = commit.publish(self.client).await {
             self.wait_after(error.into()).await?;
         }
@@ -84,15 +84,16 @@ impl<'a> Attempts<'a> {
         Ok(())
     }
 
-    pub(crate) async fn pause_after(&mut self, error: &WriterError) -> Result<(), Stopped> {
+    pub(crate) async fn pause_after(&mut self, error: &WriterError) -> Result<(), WriterStopped> {
         self.stats.failures.fetch_add(1, Relaxed);
         if self.logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL) {
             self.logged = Some(Instant::now());
-            let (signal, error) = (self.stats.signal.name(), error_chain(error));
+            let signal = self.stats.signal.name();
+            let error = error_chain(error);
             tracing::warn!(signal, error, "cannot store data in ClickHouse; it waits in the write-ahead log");
         }
         let pause = self.backoff.next_pause();
-        timeout_at(Instant::now() + pause, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))
+        timeout_at(Instant::now() + pause, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(WriterStopped))
     }
 
     async fn check(&self) -> Result<(), WriterError> {

@@ -46,7 +46,8 @@ async fn run(turns: Turns, store: ClickHouseStore, sources: MetricSources, shutd
 }
 
 fn take_turn(turns: &Turns, tenant: TenantId) -> bool {
-    let (now, mut turns) = (Instant::now(), turns.lock());
+    let now = Instant::now();
+    let mut turns = turns.lock();
     let is_due = turns.get(&tenant).is_none_or(|due| *due <= now);
     if is_due {
         // This keeps the other tasks away for as long as the lookups may take. The caller sets the real time

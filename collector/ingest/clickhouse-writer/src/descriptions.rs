@@ -12,13 +12,13 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 /// The descriptions of metrics by their tenants and names.
-type Known = BTreeMap<TenantName, BTreeMap<Box<str>, FamilyView>>;
+type KnownDescriptions = BTreeMap<TenantName, BTreeMap<Box<str>, FamilyView>>;
 
 /// The descriptions of all collectors. Clones share them.
 #[derive(Clone)]
 pub struct Descriptions {
     tenants: Arc<TenantDirectory>,
-    known: Arc<RwLock<Known>>,
+    known: Arc<RwLock<KnownDescriptions>>,
 }
 
 impl Descriptions {
@@ -29,23 +29,27 @@ impl Descriptions {
 
     /// Exchanges them with ClickHouse every few seconds, until it is dropped. What fails is repeated.
     pub async fn run(&self, client: &Client, sources: &MetricSources) {
-        let (mut published, mut read_at, mut began) = (HashSet::new(), None::<Instant>, Instant::now());
+        let mut published = HashSet::new();
+        let mut read_at = None::<Instant>;
+        let mut began = Instant::now();
         loop {
             // Publishing everything again keeps the descriptions that are in use from expiring. Reading everything
             // again drops those that have expired.
             if began.elapsed() >= DESCRIPTIONS_INTERVAL {
-                (published, read_at, began) = (HashSet::new(), None, Instant::now());
+                published = HashSet::new();
+                read_at = None;
+                began = Instant::now();
             }
             let new = tokio::task::block_in_place(|| {
-                self.own(sources).filter(|own| !published.contains(own)).collect::<Vec<_>>()
+                self.own(sources).filter(|description| !published.contains(description)).collect::<Vec<_>>()
             });
             if MetricDescription::publish(client, &new).await.is_ok() {
                 published.extend(new);
             }
             // A full read covers the day for which ClickHouse keeps descriptions. Later reads overlap their
             // predecessor, so that they include a row whose insert was still running.
-            let (now, age_max) =
-                (Instant::now(), read_at.map_or(24 * DESCRIPTIONS_INTERVAL, |at| at.elapsed() + OVERDUE));
+            let now = Instant::now();
+            let age_max = read_at.map_or(24 * DESCRIPTIONS_INTERVAL, |at| at.elapsed() + OVERDUE);
             if let Ok(recent) = MetricDescription::read_recent(client, age_max).await {
                 self.learn(recent, read_at.replace(now).is_none());
             }
@@ -55,16 +59,15 @@ impl Descriptions {
 
     fn own(&self, sources: &MetricSources) -> impl Iterator<Item = MetricDescription> {
         let named =
-            sources.fleet.own_families().into_iter().filter_map(|(id, all)| Some((self.tenants.name_of(id)?, all)));
+            sources.fleet.own_families().into_iter().filter_map(|(id, all)| Some((self.tenants.name_for(id)?, all)));
         named.flat_map(|(tenant, all)| {
-            let described = move |FamilyView { name, kind, unit, help }| MetricDescription {
+            all.into_iter().map(move |FamilyView { name, kind, unit, help }| MetricDescription {
                 tenant: tenant.clone(),
                 name,
                 kind: kind.into(),
                 unit,
                 help,
-            };
-            all.into_iter().map(described)
+            })
         })
     }
 
@@ -79,7 +82,8 @@ impl Descriptions {
 
 impl RemoteFamilies for Descriptions {
     fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
-        let (name, known) = (self.tenants.name_of(tenant), self.known.read());
+        let name = self.tenants.name_for(tenant);
+        let known = self.known.read();
         let all = name.and_then(|name| known.get(&name)).into_iter().flat_map(BTreeMap::values);
         all.filter(|family| is_wanted(&family.name)).cloned().collect()
     }

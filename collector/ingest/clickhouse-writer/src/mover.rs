@@ -55,9 +55,9 @@ pub struct MoveProgress {
 }
 
 /// A move has no deadline, and takes the memory that it needs.
-struct Unlimited;
+struct UnlimitedWatch;
 
-impl QueryWatch for Unlimited {
+impl QueryWatch for UnlimitedWatch {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -81,17 +81,22 @@ fn file_name(signal: Telemetry) -> String {
 impl Mover<'_> {
     /// Moves all log records or spans of a store that are in parts.
     pub fn move_records(&self, store: &RecordStore, rules: &RetentionRules) -> Result<(), WriterError> {
-        let (lifecycle, client) = (store.parts().lifecycle(), self.resources.client);
-        let (mut progress, mut streams) = (self.begin(store.signal().into(), lifecycle)?, KnownStreams::default());
+        let lifecycle = store.parts().lifecycle();
+        let client = self.resources.client;
+        let mut progress = self.begin(store.signal().into(), lifecycle)?;
+        let mut streams = KnownStreams::default();
         for (name, tenant) in self.tenants.all() {
-            let (snapshot, retention) = (store.parts().snapshot(tenant), rules.of_name(Some(&name)));
+            let snapshot = store.parts().snapshot(tenant);
+            let retention = rules.for_name(Some(&name));
             let mut parts = snapshot.parts().iter().peekable();
             while parts.peek().is_some() {
                 // Each step has a run of its own. If the step is interrupted before its commit is saved, its rows never
                 // become visible, and the next move reads the same parts again.
-                let (mut insert, run) = (Insert::new(store.signal(), self.collector), Run::random());
+                let mut insert = Insert::new(store.signal(), self.collector);
+                let run = Run::random();
                 insert.outlasted = self.now;
-                let (mut moved, step_end) = (Vec::new(), progress.done + MOVE_STEP_RECORDS);
+                let mut moved = Vec::new();
+                let step_end = progress.done + MOVE_STEP_RECORDS;
                 while let Some(part) = parts.next_if(|_| progress.done < step_end) {
                     for group in part.part().groups().map_err(|error| WriterError::Part(error_chain(&error)))? {
                         let batch = group.open();
@@ -101,7 +106,8 @@ impl Mover<'_> {
                             (0..batch.len()).filter(|row| !snapshot.hidden().hides(batch.sequences()[*row])),
                         );
                         for rows in kept.chunks(MOVE_SLICE_RECORDS) {
-                            let records = Vec::from_iter(rows.iter().map(|row| RecordColumns::of(&batch).record(*row)));
+                            let records =
+                                Vec::from_iter(rows.iter().map(|row| RecordColumns::from_batch(&batch).record(*row)));
                             insert.add_stored(&name, &records, &retention, &mut streams);
                             if insert.is_full() {
                                 self.runtime.block_on(insert.send(client, run))?;
@@ -129,20 +135,23 @@ impl Mover<'_> {
     /// Moves all samples of a store that are in parts, one day of one tenant at a time.
     pub fn move_samples(&self, store: &MetricStore, rules: &RetentionRules) -> Result<(), WriterError> {
         let mut progress = self.begin(Telemetry::Metrics, store.lifecycle())?;
-        let (manifest, mut days) = (store.lifecycle().manifest(), BTreeMap::<_, Vec<&PartEntry>>::new());
+        let manifest = store.lifecycle().manifest();
+        let mut days = BTreeMap::<_, Vec<&PartEntry>>::new();
         for part in manifest.parts().filter(|part| manifest.is_live(part.id)) {
             days.entry((part.tenant, part.time_min.0.div_euclid(DAY_MS * 1_000_000))).or_default().push(part);
         }
         for ((tenant, day), parts) in days {
             let name: TenantName =
-                self.tenants.name_of(tenant).ok_or_else(|| WriterError::Part("its tenant is unknown".to_owned()))?;
-            let (mut insert, run, mut known) =
-                (SampleInsert::new(self.collector, SAMPLE_SEQUENCE), Run::random(), KnownSeries::default());
-            let (keep, mut sent) = (rules.of_name(Some(&name)).longest(), Ok(()));
+                self.tenants.name_for(tenant).ok_or_else(|| WriterError::Part("its tenant is unknown".to_owned()))?;
+            let mut insert = SampleInsert::new(self.collector, SAMPLE_SEQUENCE);
+            let run = Run::random();
+            let mut known = KnownSeries::default();
+            let keep = rules.for_name(Some(&name)).longest();
+            let mut sent = Ok(());
             let done = progress.done + parts.iter().map(|part| part.records).sum::<u64>();
             let read = store.snapshot(tenant).each_stored(
                 (day * DAY_MS, (day + 1) * DAY_MS - 1),
-                &Unlimited,
+                &UnlimitedWatch,
                 &mut |labels, samples| {
                     insert.add((&name, keep), labels, samples, &mut known);
                     progress.done += samples.samples.times_ms.len() as u64;
@@ -194,7 +203,8 @@ impl Mover<'_> {
         commit: &Commit,
         parts: &[PartId],
     ) -> Result<(), WriterError> {
-        let (mut file, disk) = (self.file(signal)?, self.resources.disk);
+        let mut file = self.file(signal)?;
+        let disk = self.resources.disk;
         let saved = parts.iter().flat_map(|part| part.0.to_le_bytes()).chain(commit.0.iter().copied());
         // From the publication until the parts are removed, the data is visible twice. The file is written before that
         // and removed afterwards. While it exists, no collector starts, and the next move finishes this step instead of

@@ -4,7 +4,7 @@ use crate::attempts::WriterStats;
 use crate::limits::{HEARTBEAT_INTERVAL, OVERDUE, REFRESH_INTERVAL};
 use basics::{TenantName, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseError, ClickHouseStore, Client, Heartbeat};
-use engine::{Missing, MissingData};
+use engine::{DataGap, MissingData};
 use model::CollectorId;
 use parking_lot::Mutex;
 use pipeline::Ingest;
@@ -39,13 +39,15 @@ impl Presence {
     pub async fn refresh(&self) -> Result<(), ClickHouseError> {
         let tenants = self.ingest.tenants();
         // A tenant may have sent data only to other collectors. It needs a local id before it can be queried here.
-        let id_of = |name: &TenantName| {
-            let added = || tokio::task::block_in_place(|| tenants.ensure(name));
-            let id = tenants.find(name).map_or_else(added, Ok);
-            id.inspect_err(|error| tracing::error!(tenant = %name, error = error_chain(error), "cannot add a tenant"))
+        self.store
+            .refresh(&|name: &TenantName| {
+                let id = tenants.find(name).map_or_else(|| tokio::task::block_in_place(|| tenants.ensure(name)), Ok);
+                id.inspect_err(
+                    |error| tracing::error!(tenant = %name, error = error_chain(error), "cannot add a tenant"),
+                )
                 .ok()
-        };
-        self.store.refresh(&id_of).await
+            })
+            .await
     }
 
     /// Says once how far this collector has come.
@@ -57,7 +59,8 @@ impl Presence {
     pub async fn catch_up(&self) {
         // The deadline is for a collector that has restarted and reports no progress. Any other collector either passes
         // the present time or becomes overdue before then.
-        let (now, end) = (self.ingest.now(), Instant::now() + OVERDUE + HEARTBEAT_INTERVAL);
+        let now = self.ingest.now();
+        let end = Instant::now() + OVERDUE + HEARTBEAT_INTERVAL;
         // A collector that has just restarted does not know yet how far it has come.
         let is_awaited = |other: &Heartbeat| {
             other.complete_until == Timestamp::MIN || (other.complete_until < now && !self.is_overdue(other))
@@ -110,7 +113,9 @@ impl Presence {
         loop {
             tokio::time::sleep(REFRESH_INTERVAL).await;
             let refreshed = self.refresh().await;
-            if let (false, Err(error)) = (std::mem::replace(&mut was_failing, refreshed.is_err()), refreshed) {
+            if !std::mem::replace(&mut was_failing, refreshed.is_err())
+                && let Err(error) = refreshed
+            {
                 let error = error_chain(&error);
                 tracing::warn!(
                     error,
@@ -143,7 +148,9 @@ impl Presence {
             let mut known = self.known.lock();
             // A collector that an operator has removed from the table must not stay listed as missing.
             let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
-            gone.for_each(|old| self.missing.clear(&old.name));
+            for old in gone {
+                self.missing.clear(&old.name);
+            }
             *known = all;
         }
     }
@@ -153,11 +160,11 @@ impl Presence {
         // This collector's entry comes from its writers. The stored one is older, and cannot be updated in an outage.
         known.retain(|other| other.collector != self.collector);
         known.push(self.heartbeat());
-        for one in &*known {
-            let since = Some(one.complete_until).filter(|time| *time > Timestamp::MIN);
-            match self.is_overdue(one) {
-                true => self.missing.set(Missing { collector: one.name.as_str().into(), since }),
-                false => self.missing.clear(&one.name),
+        for heartbeat in &*known {
+            let since = Some(heartbeat.complete_until).filter(|time| *time > Timestamp::MIN);
+            match self.is_overdue(heartbeat) {
+                true => self.missing.set(DataGap { collector: heartbeat.name.as_str().into(), since }),
+                false => self.missing.clear(&heartbeat.name),
             }
         }
     }

@@ -3,7 +3,7 @@
 //! Samples are not read from the write-ahead log, because many belong to no request: totals of spans and deltas, results of rules. The
 //! position that is saved with a commit tells a replay which of them to drop.
 
-use crate::attempts::{Attempts, Stopped, WriterStats};
+use crate::attempts::{Attempts, WriterStats, WriterStopped};
 use crate::error::WriterError;
 use crate::limits::{INSERT_INTERVAL, SHOWN_WITHIN};
 use crate::position_file::PositionFile;
@@ -50,7 +50,7 @@ pub struct SampleWriter {
 }
 
 /// What a writer has sent since its last failure.
-struct Sent {
+struct SentState {
     run: Run,
     series: KnownSeries,
 }
@@ -63,7 +63,8 @@ impl SampleWriter {
         sources: MetricSources,
     ) -> Result<SampleWriter, WriterError> {
         let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, Telemetry::Metrics.name())?;
-        let (mut stored, mut inherited) = (StoredSamples::default(), Commit::default());
+        let mut stored = StoredSamples::default();
+        let mut inherited = Commit::default();
         if let Some((position, Commit(bytes))) = file.read()? {
             // The commit is preceded by the position and the time at which the totals were last recorded. A replay
             // records them again at that point, to reach the same state. The minimum time stands for "never".
@@ -98,17 +99,19 @@ impl SampleWriter {
         }
     }
 
-    async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), Stopped> {
+    async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), WriterStopped> {
         // The previous process may have ended between saving its commit and publishing it. The replay drops those
         // samples, so only this commit can make them visible.
         Attempts::new(&self.client, &self.stats, shutdown).publish(&self.inherited).await?;
         let MetricSources { ingest, fleet, history, clock, .. } = self.sources.clone();
-        let mut sent = Sent { run: Run::random(), series: KnownSeries::default() };
+        let mut sent = SentState { run: Run::random(), series: KnownSeries::default() };
         // The first is the next time to report as complete, with the end of the log at that time. The second lists the
         // stored batches that are still in memory, each with the time at which it was stored.
-        let (mut awaited, mut unshown) = (None, VecDeque::<(u64, Duration)>::new());
+        let mut awaited = None;
+        let mut unshown = VecDeque::<(u64, Duration)>::new();
         loop {
-            let (began, is_stopping) = (Instant::now(), shutdown.is_requested());
+            let began = Instant::now();
+            let is_stopping = shutdown.is_requested();
             // A time is complete once the store writer has handled the log up to its end at that time, and the next
             // batch is stored. So the test precedes taking the batch. The target stays fixed until it is reached,
             // because under steady load the store writer may never reach the current end.
@@ -154,7 +157,12 @@ impl SampleWriter {
         }
     }
 
-    async fn store(&mut self, batch: &SampleBatch, sent: &mut Sent, shutdown: &Shutdown) -> Result<(), Stopped> {
+    async fn store(
+        &mut self,
+        batch: &SampleBatch,
+        sent: &mut SentState,
+        shutdown: &Shutdown,
+    ) -> Result<(), WriterStopped> {
         let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
         let commit = loop {
             match send(&self.client, &self.sources, batch, sent).await {
@@ -162,7 +170,7 @@ impl SampleWriter {
                 Err(error) => {
                     // Rows of the failed attempt may still arrive, so its run is never committed further. The series
                     // that it marked as stored may not have arrived, so their labels are sent again.
-                    *sent = Sent { run: Run::random(), series: KnownSeries::default() };
+                    *sent = SentState { run: Run::random(), series: KnownSeries::default() };
                     attempts.wait_after(error.into()).await?;
                 }
             }
@@ -184,13 +192,14 @@ async fn send(
     client: &Client,
     sources: &MetricSources,
     batch: &SampleBatch,
-    sent: &mut Sent,
+    sent: &mut SentState,
 ) -> Result<Commit, ClickHouseError> {
-    let (mut insert, mut next) = (SampleInsert::new(sources.collector, batch.sequence), Some(0));
+    let mut insert = SampleInsert::new(sources.collector, batch.sequence);
+    let mut next = Some(0);
     let mut tenants: BTreeMap<TenantId, (TenantName, Duration)> = BTreeMap::new();
     let retention_of = |id: TenantId| {
-        let name = sources.ingest.tenants().name_of(id).expect("a tenant is saved before its first sample");
-        let keep = sources.ingest.retention().of_name(Some(&name)).longest();
+        let name = sources.ingest.tenants().name_for(id).expect("a tenant is saved before its first sample");
+        let keep = sources.ingest.retention().for_name(Some(&name)).longest();
         (name, keep)
     };
     // A large batch is sent in several inserts of one run. The single commit makes them visible together.

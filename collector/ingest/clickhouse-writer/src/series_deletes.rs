@@ -36,7 +36,8 @@ pub async fn apply_series_deletes(presence: &Presence, fleet: &LiveSeries) {
 }
 
 async fn apply(delete: &CommittedDelete, presence: &Presence, fleet: &LiveSeries) -> Result<(), ClickHouseError> {
-    let (is_deleted, tenant) = (presence.store.deleted_series(delete).await?, delete.tenant);
+    let is_deleted = presence.store.deleted_series(delete).await?;
+    let tenant = delete.tenant;
     let ended = block_in_place(|| fleet.forget_own(tenant, &delete.range_ms, &is_deleted, presence.ingest.now()));
     if ended.is_empty() {
         return Ok(());

@@ -1,6 +1,6 @@
 //! The loop of one signal: gather requests, insert them, save the commit, publish it, and release the log.
 
-use crate::attempts::{Attempts, Stopped, WriterStats};
+use crate::attempts::{Attempts, WriterStats, WriterStopped};
 use crate::error::WriterError;
 use crate::limits::{INSERT_INTERVAL, INSERT_SHARE_OF_BUDGET};
 use crate::position_file::PositionFile;
@@ -46,7 +46,7 @@ pub struct Writer {
 }
 
 /// The requests of one insert.
-struct Gathered {
+struct InsertBatch {
     insert: Insert,
     records: u64,
     /// With this insert, all requests that were received before this time are stored.
@@ -66,7 +66,9 @@ impl Writer {
         ingest: Arc<Ingest>,
         store: &RecordStore,
     ) -> Result<Writer, WriterError> {
-        let (signal, collector, client) = (store.signal(), store.collector(), resources.client.clone());
+        let signal = store.signal();
+        let collector = store.collector();
+        let client = resources.client.clone();
         let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, signal.name())?;
         // The saved position takes precedence. It is written before its commit is published, so it may be ahead of
         // ClickHouse.
@@ -113,8 +115,8 @@ impl Writer {
 
     /// Fails if ClickHouse has later records of this collector, whose ids new ones would repeat.
     pub async fn check_position(&self) -> Result<(), WriterError> {
-        let (committed, log_next) =
-            (committed_position(&self.client, self.collector, self.signal).await?, self.position());
+        let committed = committed_position(&self.client, self.collector, self.signal).await?;
+        let log_next = self.position();
         if committed > log_next { Err(WriterError::LogBehind { committed, log_next }) } else { Ok(()) }
     }
 
@@ -133,7 +135,7 @@ impl Writer {
         }
     }
 
-    async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), Stopped> {
+    async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), WriterStopped> {
         let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
         // Nothing is inserted until ClickHouse has confirmed the position. A data directory that was restored from a
         // backup would otherwise reuse the sequences of committed records.
@@ -145,33 +147,40 @@ impl Writer {
         attempts.publish(&self.inherited).await?;
         loop {
             // The shutdown is checked before the log is read, so the last pass sees every acknowledged request.
-            let (began, is_stopping) = (Instant::now(), shutdown.is_requested());
+            let began = Instant::now();
+            let is_stopping = shutdown.is_requested();
             let mut gathered = block_in_place(|| self.gather());
             self.store(&mut gathered.insert, shutdown).await?;
             self.stats.records.fetch_add(gathered.records, Relaxed);
             self.stats.complete_until.fetch_max(gathered.complete_until.0, Relaxed);
             // The memory of the insert is released before the pause.
-            let Gathered { is_last, is_full, .. } = gathered;
+            let InsertBatch { is_last, is_full, .. } = gathered;
             drop(gathered);
             match (is_stopping, is_full) {
                 // A backlog is stored without pauses, even during a shutdown.
                 (_, true) => {}
-                (true, false) => return if is_last { Ok(()) } else { Err(Stopped) },
+                (true, false) => return if is_last { Ok(()) } else { Err(WriterStopped) },
                 (false, false) => _ = timeout_at(began + INSERT_INTERVAL, shutdown.requested()).await,
             }
         }
     }
 
-    fn gather(&mut self) -> Gathered {
-        let (signal, budget) = (self.signal, self.ingest.budget());
-        let (mut insert, mut memory) = (Insert::new(signal, self.collector), budget.try_reserve(0));
+    fn gather(&mut self) -> InsertBatch {
+        let signal = self.signal;
+        let budget = self.ingest.budget();
+        let mut insert = Insert::new(signal, self.collector);
+        let mut memory = budget.try_reserve(0);
         insert.deleted = self.deleted.clone();
-        let (mut records, mut complete_until, mut is_last, mut is_full) = (0, Timestamp::MIN, false, false);
+        let mut records = 0;
+        let mut complete_until = Timestamp::MIN;
+        let mut is_last = false;
+        let mut is_full = false;
         while !is_full {
             // The time and the replay state are taken before the read. If the log then has no further request,
             // everything that was acknowledged before that time has been read.
-            let (now, was_replaying, position) =
-                (self.ingest.now(), self.ingest.is_replaying(), self.reader.position());
+            let now = self.ingest.now();
+            let was_replaying = self.ingest.is_replaying();
+            let position = self.reader.position();
             let ReadRequest { records: new, hash } = match self.reader.read() {
                 Ok(Some(new)) => new,
                 // The reader has only skipped entries of other signals, and requests of this one are still ahead.
@@ -193,17 +202,19 @@ impl Writer {
                     break;
                 }
             };
-            let tenant = self.ingest.tenants().name_of(new.tenant).expect("a tenant is saved before its first request");
+            let tenant =
+                self.ingest.tenants().name_for(new.tenant).expect("a tenant is saved before its first request");
             complete_until = new.received;
             // The process's own telemetry is never sent to another collector, so it needs no claim.
-            let hash = hash.filter(|_| new.tenant != TenantId::SELF);
+            let hash = if new.tenant != TenantId::SELF { hash } else { None };
             let (resolved, _decoded) = new.resolve(signal);
             let count = resolved.records.len() as u64;
-            insert.add(&tenant, resolved, &self.ingest.retention().of_name(Some(&tenant)), &mut self.streams);
+            insert.add(&tenant, resolved, &self.ingest.retention().for_name(Some(&tenant)), &mut self.streams);
             // A collector with other limits may have rejected some records of the same request. The record count is
             // part of the hash, so that such a partial copy does not replace this one.
-            hash.into_iter()
-                .for_each(|hash| insert.identify_request(&tenant, hash ^ u128::from(count), complete_until));
+            for hash in hash {
+                insert.identify_request(&tenant, hash ^ u128::from(count), complete_until);
+            }
             records += count;
             // The request has already left the reader, so it stays in the insert even if the budget refuses its memory.
             // The insert then ends here.
@@ -212,10 +223,10 @@ impl Writer {
                 || !is_reserved
                 || insert.memory_bytes() >= budget.limit_bytes() / INSERT_SHARE_OF_BUDGET;
         }
-        Gathered { insert, records, complete_until, is_last, is_full, _memory: memory }
+        InsertBatch { insert, records, complete_until, is_last, is_full, _memory: memory }
     }
 
-    async fn store(&mut self, insert: &mut Insert, shutdown: &Shutdown) -> Result<(), Stopped> {
+    async fn store(&mut self, insert: &mut Insert, shutdown: &Shutdown) -> Result<(), WriterStopped> {
         // Even without records, the position is saved when that can free a segment. Otherwise an idle signal would keep
         // the shared log from being trimmed.
         let is_release_due = self.reader.is_release_due();
@@ -240,7 +251,8 @@ impl Writer {
         // Step 2: save the position together with the commit. After a crash before this write, the records are inserted
         // again in a new run. After a later crash, the next start publishes the saved commit. Publishing first would
         // let a crash store visible records twice.
-        let (position, commit) = (self.reader.position(), insert.commit(self.run, self.reader.position()));
+        let position = self.reader.position();
+        let commit = insert.commit(self.run, self.reader.position());
         while let Err(error) = block_in_place(|| self.file.write(position, &commit)) {
             attempts.pause_after(&error.into()).await?;
         }

@@ -31,10 +31,10 @@ impl ForwardApi {
     }
 
     /// Answers a request to a path that begins with [`FORWARD_PATH`].
-    pub fn answer(&self, request: &Request<Body>) -> Response<ResponseBody> {
+    pub fn respond(&self, request: &Request<Body>) -> Response<ResponseBody> {
         let rest = request.uri().path().strip_prefix(FORWARD_PATH).unwrap_or_default();
         match (request.method(), rest) {
-            (&Method::GET, "") => answer(
+            (&Method::GET, "") => respond(
                 StatusCode::OK,
                 &ForwardStatus { routes: self.routes.iter().map(|route| shown(route)).collect() },
             ),
@@ -62,12 +62,13 @@ impl ForwardApi {
             route.is_retry_wanted.store(true, Ordering::Release);
         }
         let requests: usize = chosen.iter().map(|route| route.kept().len()).sum();
-        answer(StatusCode::ACCEPTED, &RetriedRequests { retried: requests })
+        respond(StatusCode::ACCEPTED, &RetriedRequests { retried: requests })
     }
 }
 
 fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
-    let (kept, stats) = (route.kept(), route.stats());
+    let kept = route.kept();
+    let stats = route.stats();
     let count = |count: &std::sync::atomic::AtomicU64| count.load(Ordering::Relaxed);
     // Newest first, since they show the current problem.
     let refused = kept.iter().rev().take(SHOWN_MAX).map(|kept| KeptRequest {
@@ -92,10 +93,10 @@ fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
 }
 
 fn error(status: StatusCode, class: ErrorClass, message: &str) -> Response<ResponseBody> {
-    answer(status, &json!(service::ApiError::new(class, message).into_body()))
+    respond(status, &json!(service::ApiError::new(class, message).into_body()))
 }
 
-fn answer(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {
+fn respond(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {
     let mut response = Response::new(full(json!(body).to_string()));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

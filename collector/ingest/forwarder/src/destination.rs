@@ -66,7 +66,7 @@ impl Destination {
 
     /// Sends a request exactly as it was received.
     pub(crate) async fn send(&self, signal: Telemetry, request: &SentRequest) -> Outcome {
-        let path = path_of(request.format, signal);
+        let path = endpoint_path(request.format, signal);
         let mut builder =
             Request::post(format!("{}{path}", self.url)).header(CONTENT_TYPE, content_type(request.format));
         if request.format == Format::RemoteWrite2 {
@@ -129,7 +129,7 @@ impl Destination {
 }
 
 /// The path for a format and signal.
-pub(crate) fn path_of(format: Format, signal: Telemetry) -> &'static str {
+pub(crate) fn endpoint_path(format: Format, signal: Telemetry) -> &'static str {
     match (format, signal) {
         (Format::RemoteWrite | Format::RemoteWrite2, _) => "/api/v1/write",
         (Format::Protobuf | Format::Json, Telemetry::Logs) => "/v1/logs",
@@ -194,8 +194,9 @@ fn partial_success(response: &[u8]) -> PartialSuccess {
     let response: serde_json::Value = serde_json::from_slice(response).unwrap_or_default();
     let partial = &response["partialSuccess"];
     // The protocol encodes counts as strings, but not every server does.
-    let count = |name: &str| partial[name].as_u64().or_else(|| partial[name].as_str()?.parse().ok());
-    let rejected = ["rejectedLogRecords", "rejectedSpans", "rejectedDataPoints"].into_iter().find_map(count);
+    let rejected = ["rejectedLogRecords", "rejectedSpans", "rejectedDataPoints"]
+        .into_iter()
+        .find_map(|name| partial[name].as_u64().or_else(|| partial[name].as_str()?.parse().ok()));
     PartialSuccess {
         rejected: rejected.unwrap_or_default(),
         message: partial["errorMessage"].as_str().unwrap_or_default().to_owned(),

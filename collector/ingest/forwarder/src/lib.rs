@@ -116,7 +116,7 @@ pub struct Forwarder {
 }
 
 /// The final outcome of a request, after all retries.
-enum Settled {
+enum FinalOutcome {
     Taken,
     /// Refused permanently, with the reason.
     Refused(String),
@@ -204,15 +204,15 @@ impl Forwarder {
     /// Forwards the next request of the log; false if the collector stops first, or the request was trimmed from the
     /// log.
     async fn forward(&mut self, request: SentRequest, shutdown: &Shutdown) -> bool {
-        let tenant = self.ingest.tenants().name_of(request.tenant);
+        let tenant = self.ingest.tenants().name_for(request.tenant);
         let is_meant = self.tenants.is_empty() || tenant.as_ref().is_some_and(|tenant| self.tenants.contains(tenant));
         if request.is_empty() {
             self.note_skipped(1, "its entry in the log cannot be read");
         } else if is_meant {
             match self.send(&request, shutdown).await {
-                Settled::Taken => {}
-                Settled::Left => return false,
-                Settled::Refused(reason) => {
+                FinalOutcome::Taken => {}
+                FinalOutcome::Left => return false,
+                FinalOutcome::Refused(reason) => {
                     let tenant = tenant.map_or_else(String::new, |tenant| tenant.to_string());
                     if !self.keep(&request, tenant, reason, shutdown).await {
                         return false;
@@ -225,15 +225,16 @@ impl Forwarder {
     }
 
     /// Sends a request until it is accepted or permanently refused.
-    async fn send(&self, request: &SentRequest, shutdown: &Shutdown) -> Settled {
-        let (signal, stats) = (self.ingest.signal(), &self.route.stats);
+    async fn send(&self, request: &SentRequest, shutdown: &Shutdown) -> FinalOutcome {
+        let signal = self.ingest.signal();
+        let stats = &self.route.stats;
         let mut backoff = Backoff::new(PAUSE.0, PAUSE.1);
         let mut failures = 0;
         let mut is_probed = false;
         loop {
             let outcome = tokio::select! {
                 // It is unknown whether the request arrived, so it will be sent again.
-                () = shutdown.requested() => return Settled::Left,
+                () = shutdown.requested() => return FinalOutcome::Left,
                 outcome = self.destination.send(signal, request) => outcome,
             };
             self.note_outcome(&outcome);
@@ -241,13 +242,13 @@ impl Forwarder {
             let hint = match outcome {
                 Outcome::Taken => {
                     stats.sent.fetch_add(1, Ordering::Relaxed);
-                    return Settled::Taken;
+                    return FinalOutcome::Taken;
                 }
-                Outcome::TakenInPart(reason) | Outcome::Refused(reason) => return Settled::Refused(reason),
+                Outcome::TakenInPart(reason) | Outcome::Refused(reason) => return FinalOutcome::Refused(reason),
                 Outcome::Later(_, hint) => hint,
                 // A request that crashes the destination every time must not block all later ones.
                 Outcome::Failed(reason) if is_healthy => {
-                    return Settled::Refused(format!(
+                    return FinalOutcome::Refused(format!(
                         "{failures} attempts failed although an empty request is accepted: {reason}"
                     ));
                 }
@@ -255,7 +256,7 @@ impl Forwarder {
                     failures += 1;
                     if failures >= ATTEMPTS_BEFORE_PROBE {
                         is_probed = tokio::select! {
-                            () = shutdown.requested() => return Settled::Left,
+                            () = shutdown.requested() => return FinalOutcome::Left,
                             is_taken = self.destination.accepts_empty_request(signal, request.format) => is_taken,
                         };
                     }
@@ -272,7 +273,7 @@ impl Forwarder {
             wait(hint.unwrap_or(pause), shutdown).await;
             // The wait may last for hours, so check again whether the log still holds the request.
             if shutdown.is_requested() || !(self.is_refused_before(request) || self.reader.is_kept(request.position)) {
-                return Settled::Left;
+                return FinalOutcome::Left;
             }
         }
     }
@@ -284,8 +285,11 @@ impl Forwarder {
             Outcome::Taken | Outcome::TakenInPart(_) | Outcome::Refused(_) => None,
         };
         let before = std::mem::replace(&mut *self.route.waiting_for(), reason.cloned());
-        if let (None, Some(reason)) = (before, reason) {
-            let (destination, signal) = (self.destination.name(), self.ingest.signal().name());
+        if before.is_none()
+            && let Some(reason) = reason
+        {
+            let destination = self.destination.name();
+            let signal = self.ingest.signal().name();
             tracing::warn!(destination, signal, reason, "requests are queued for a destination");
         }
     }
@@ -352,14 +356,14 @@ impl Forwarder {
             }
         };
         match self.send(&request, shutdown).await {
-            Settled::Taken => {
+            FinalOutcome::Taken => {
                 tokio::task::block_in_place(|| self.refused.forget(position));
                 self.note_kept();
             }
-            Settled::Refused(reason) => {
+            FinalOutcome::Refused(reason) => {
                 self.keep(&request, tenant, reason, shutdown).await;
             }
-            Settled::Left => {}
+            FinalOutcome::Left => {}
         }
         true
     }

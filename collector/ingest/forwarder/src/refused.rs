@@ -10,7 +10,7 @@
 //!
 //! Start at [`RefusedStore::keep`].
 
-use crate::destination::{content_type, path_of};
+use crate::destination::{content_type, endpoint_path};
 use crate::limits::{KEPT_BYTES_MAX, KEPT_FOR, KEPT_REQUESTS_MAX, REASON_CHARACTERS_MAX};
 use basics::{Disk, OpenMode, TenantId, Timestamp, ignore_error};
 use bytes::Bytes;
@@ -80,7 +80,7 @@ impl RefusedStore {
     pub(crate) fn keep(&mut self, request: &SentRequest, kept: KeptMetadata) -> io::Result<()> {
         let mut headers = format!(
             "POST {} HTTP/1.1\r\ncontent-type: {}\r\ncontent-length: {}\r\n",
-            path_of(request.format, self.signal),
+            endpoint_path(request.format, self.signal),
             content_type(request.format),
             request.body.len(),
         );
@@ -105,14 +105,17 @@ impl RefusedStore {
 
     fn write(&self, position: u64, headers: &[u8], body: &[u8]) -> io::Result<()> {
         self.disk.create_dir_all(&self.dir)?;
-        let (path, new_path) = (self.path(position), self.dir.join("new"));
+        let path = self.path(position);
+        let new_path = self.dir.join("new");
         ignore_error(self.disk.remove_file(&new_path), "usually there is none; one that stays cannot be created below");
         let file = self.disk.open(&new_path, OpenMode::CreateNew)?;
         file.write_all_at(&mut [headers, END_OF_HEADERS, body].map(IoSlice::new), 0)?;
         file.sync_data()?;
         self.disk.rename(&new_path, &path)?;
         // The directory itself may be new.
-        if let Some(parent) = self.dir.parent().filter(|_| self.kept.is_empty()) {
+        if let Some(parent) = self.dir.parent()
+            && self.kept.is_empty()
+        {
             self.disk.sync_dir(parent)?;
         }
         self.disk.sync_dir(&self.dir)

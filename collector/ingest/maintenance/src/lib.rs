@@ -6,14 +6,14 @@
 //! - all due heads are frozen before any seal starts, so a store that waits for its turn already slows its senders;
 //! - the thread runs one seal at a time, which bounds the memory for seals (docs/decisions/0015).
 //!
-//! Start at [`Maintenance::run_round`]; [`Sealing::is_due`] decides when to seal.
+//! Start at [`Maintenance::run_round`]; [`SealPolicy::is_due`] decides when to seal.
 
 mod merger;
 mod sealing;
 mod stores;
 
 pub use merger::Merger;
-pub use sealing::Sealing;
+pub use sealing::SealPolicy;
 pub use stores::{MaintainedMetrics, MaintainedStore};
 
 use basics::{Clock, error_chain};
@@ -42,7 +42,7 @@ pub struct StorePlan {
     /// Its position in the write-ahead log.
     pub log: LogConsumer,
     /// When its head is sealed.
-    pub sealing: Sealing,
+    pub sealing: SealPolicy,
     /// When its parts expire.
     pub retention: RetentionSettings,
 }
@@ -93,7 +93,9 @@ impl Maintenance {
                 return;
             }
             self.stores[turn].tidy();
-            self.stores.iter_mut().for_each(StoreSchedule::freeze_if_due);
+            for store in self.stores.iter_mut() {
+                store.freeze_if_due();
+            }
             self.stores[turn].seal_if_frozen();
         }
     }
@@ -181,9 +183,9 @@ impl StoreSchedule {
             self.head = HeadHistory::default();
             return;
         };
-        let figures = self.head.observe(memory_bytes, self.clock.monotonic(), sealing);
+        let stats = self.head.observe(memory_bytes, self.clock.monotonic(), sealing);
         let seal_bytes = memory_bytes + store.seal_overhead_bytes();
-        if sealing.is_due(&figures, log.is_holding_back(seal_bytes)) && store.freeze() {
+        if sealing.is_due(&stats, log.is_holding_back(seal_bytes)) && store.freeze() {
             self.head = HeadHistory::default();
         }
     }
@@ -195,7 +197,8 @@ impl StoreSchedule {
     }
 
     fn seal(&mut self) {
-        let (signal, begun) = (self.plan.store.name(), self.clock.monotonic());
+        let signal = self.plan.store.name();
+        let begun = self.clock.monotonic();
         match self.plan.store.lifecycle().seal() {
             Ok(None) => {}
             Ok(Some(SealReport { records, parts, file_bytes, sealed, is_only_own })) => {
@@ -225,12 +228,14 @@ impl StoreSchedule {
     }
 
     fn release(&mut self) {
-        let (sealed, is_replaying) = (self.plan.store.lifecycle().sealed(), self.plan.store.is_replaying());
+        let sealed = self.plan.store.lifecycle().sealed();
+        let is_replaying = self.plan.store.is_replaying();
         match self.plan.log.release(Position(sealed)) {
             Ok(()) => self.released = (!is_replaying).then_some(sealed),
             Err(error) => {
                 self.release_at = self.clock.monotonic() + RETRY_INTERVAL;
-                let (signal, causes) = (self.plan.store.name(), error_chain(&error));
+                let signal = self.plan.store.name();
+                let causes = error_chain(&error);
                 tracing::warn!(signal, error = causes.as_str(), "the write-ahead log could not be trimmed");
             }
         }

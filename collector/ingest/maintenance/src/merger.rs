@@ -80,10 +80,12 @@ impl MergeSchedule {
     }
 
     fn prefetch_if_quiet(&mut self, stop: &StopFlag) {
-        let (parts, now) = (self.plan.store.lifecycle(), self.clock.monotonic());
+        let parts = self.plan.store.lifecycle();
+        let now = self.clock.monotonic();
         let newest_part = parts.newest_part();
         if newest_part != self.newest_part {
-            (self.newest_part, self.prefetch_at) = (newest_part, Some(now + QUIET));
+            self.newest_part = newest_part;
+            self.prefetch_at = Some(now + QUIET);
         } else if self.prefetch_at.take_if(|at| now >= *at).is_some() {
             parts.prefetch(&|| stop.is_set());
         }

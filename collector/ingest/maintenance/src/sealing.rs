@@ -19,7 +19,7 @@ const RATE_WINDOW: Duration = Duration::from_millis(50);
 
 /// When a head is sealed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Sealing {
+pub struct SealPolicy {
     /// False: never.
     pub is_on: bool,
     /// The limit for its memory.
@@ -32,7 +32,7 @@ pub struct Sealing {
 
 /// The state of a head that is not empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct HeadFigures {
+pub(super) struct HeadStats {
     pub(super) memory_bytes: u64,
     pub(super) age: Duration,
     /// The time since it last grew noticeably.
@@ -53,25 +53,29 @@ pub(super) struct HeadHistory {
     pub(super) full_in: Option<Duration>,
 }
 
-impl Default for Sealing {
+impl Default for SealPolicy {
     fn default() -> Self {
-        Sealing { is_on: true, head_bytes: 88 * MIB, head_age: Duration::from_secs(600), seals_at_rest: true }
+        SealPolicy { is_on: true, head_bytes: 88 * MIB, head_age: Duration::from_secs(600), seals_at_rest: true }
     }
 }
 
-impl Sealing {
+impl SealPolicy {
     /// The rule for metrics. Scrapes make their head grow slowly and steadily, which must not count as rest.
-    pub fn of_metrics(memory_limit_bytes: u64) -> Sealing {
-        Sealing { head_bytes: memory_limit_bytes / SAMPLES_SHARE_OF_BUDGET, seals_at_rest: false, ..Sealing::default() }
+    pub fn for_metrics(memory_limit_bytes: u64) -> SealPolicy {
+        SealPolicy {
+            head_bytes: memory_limit_bytes / SAMPLES_SHARE_OF_BUDGET,
+            seals_at_rest: false,
+            ..SealPolicy::default()
+        }
     }
 
     /// Lowers the limit of a head of records to what the memory budget allows.
-    pub fn fit_into(self, memory_limit_bytes: u64) -> Sealing {
-        Sealing { head_bytes: self.head_bytes.min(memory_limit_bytes / RECORDS_SHARE_OF_BUDGET), ..self }
+    pub fn fit_into(self, memory_limit_bytes: u64) -> SealPolicy {
+        SealPolicy { head_bytes: self.head_bytes.min(memory_limit_bytes / RECORDS_SHARE_OF_BUDGET), ..self }
     }
 
     /// True when the head should be sealed now.
-    pub(super) fn is_due(&self, head: &HeadFigures, is_holding_back_log: bool) -> bool {
+    pub(super) fn is_due(&self, head: &HeadStats, is_holding_back_log: bool) -> bool {
         let is_at_limit = head.memory_bytes >= self.head_bytes || head.age >= self.head_age;
         let is_at_rest = head.memory_bytes >= self.head_bytes / REST_SHARE_OF_HEAD && head.at_rest >= REST;
         self.is_on && (is_at_limit || is_holding_back_log || (self.seals_at_rest && is_at_rest))
@@ -80,7 +84,7 @@ impl Sealing {
 
 impl HeadHistory {
     /// Notes the present size of the head.
-    pub(super) fn observe(&mut self, memory_bytes: u64, now: Duration, sealing: &Sealing) -> HeadFigures {
+    pub(super) fn observe(&mut self, memory_bytes: u64, now: Duration, sealing: &SealPolicy) -> HeadStats {
         if let Some((bytes, then)) = self.window.take_if(|(_, then)| now.saturating_sub(*then) >= RATE_WINDOW) {
             self.bytes_per_second = memory_bytes.saturating_sub(bytes) as f64 / now.saturating_sub(then).as_secs_f64();
         }
@@ -91,6 +95,6 @@ impl HeadHistory {
         let first_seen = *self.first_seen.get_or_insert(now);
         self.grown.take_if(|(bytes, _)| memory_bytes.abs_diff(*bytes) >= sealing.head_bytes / GROWTH_SHARE_OF_HEAD);
         let (_, grown_at) = *self.grown.get_or_insert((memory_bytes, now));
-        HeadFigures { memory_bytes, age: now.saturating_sub(first_seen), at_rest: now.saturating_sub(grown_at) }
+        HeadStats { memory_bytes, age: now.saturating_sub(first_seen), at_rest: now.saturating_sub(grown_at) }
     }
 }

@@ -146,15 +146,22 @@ impl MaintainedStore for MaintainedMetrics {
     }
 
     fn run_own_tasks(&self) {
-        let (mut tasks, now) = (self.tasks.lock(), self.clock.monotonic());
+        let mut tasks = self.tasks.lock();
+        let now = self.clock.monotonic();
         // A replay continues series that look idle until it gets to them.
         if now >= tasks.evict_at && !self.is_replaying() {
             tasks.evict_at = now + EVICT_INTERVAL;
-            self.fleet.new_two_writers().iter().for_each(log_two_writers);
+            for new_two_writer in self.fleet.new_two_writers().iter() {
+                log_two_writers(new_two_writer);
+            }
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
             tasks.newest_series = self.fleet.stats().series;
-            self.fleet.find_overflows(self.clock.now()).iter().for_each(log_overflow);
-            self.fleet.new_late_services().iter().for_each(log_late_service);
+            for find_overflow in self.fleet.find_overflows(self.clock.now()).iter() {
+                log_overflow(find_overflow);
+            }
+            for new_late_service in self.fleet.new_late_services().iter() {
+                log_late_service(new_late_service);
+            }
             let panics = self.fleet.new_counting_panics();
             if panics > 0 {
                 tracing::error!(

@@ -1,4 +1,4 @@
-use super::sealing::{HeadFigures, REST};
+use super::sealing::{HeadStats, REST};
 use super::*;
 use basics::{MIB, TenantId, Timestamp};
 use engine::{BytesRead, Lifecycle};
@@ -7,35 +7,36 @@ use pipeline::{Telemetry, TelemetryLog};
 use record_store::{NewRecords, RecordStore};
 use std::path::Path;
 use std::sync::Mutex;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::{Fault, FaultyDisk};
 use wal::WalSettings;
 
-const FIGURES: HeadFigures = HeadFigures { memory_bytes: 10, age: Duration::from_secs(1), at_rest: Duration::ZERO };
+const STATS: HeadStats = HeadStats { memory_bytes: 10, age: Duration::from_secs(1), at_rest: Duration::ZERO };
 
 #[track_caller]
-fn check(sealing: Sealing, figures: HeadFigures, want: bool) {
-    assert_eq!(sealing.is_due(&figures, false), want, "{sealing:?} {figures:?}");
+fn check(sealing: SealPolicy, stats: HeadStats, want: bool) {
+    assert_eq!(sealing.is_due(&stats, false), want, "{sealing:?} {stats:?}");
 }
 
 #[test]
 fn a_head_is_sealed_when_it_is_large_or_old_or_at_rest_or_holds_back_the_log() {
-    let sealing = Sealing { head_bytes: 1_000, head_age: Duration::from_secs(60), ..Sealing::default() };
-    check(sealing, FIGURES, false);
-    check(sealing, HeadFigures { memory_bytes: 1_000, ..FIGURES }, true);
-    check(sealing, HeadFigures { age: Duration::from_secs(60), ..FIGURES }, true);
-    assert!(sealing.is_due(&FIGURES, true));
-    check(sealing, HeadFigures { memory_bytes: 125, at_rest: REST, ..FIGURES }, true);
-    check(sealing, HeadFigures { memory_bytes: 124, at_rest: REST, ..FIGURES }, false);
-    check(sealing, HeadFigures { memory_bytes: 999, at_rest: REST - Duration::from_millis(1), ..FIGURES }, false);
-    check(Sealing::of_metrics(16_000), HeadFigures { memory_bytes: 999, at_rest: REST, ..FIGURES }, false);
-    check(Sealing::of_metrics(16_000), HeadFigures { memory_bytes: 1_000, ..FIGURES }, true);
-    check(Sealing { is_on: false, ..sealing }, HeadFigures { memory_bytes: u64::MAX, ..FIGURES }, false);
+    let sealing = SealPolicy { head_bytes: 1_000, head_age: Duration::from_secs(60), ..SealPolicy::default() };
+    check(sealing, STATS, false);
+    check(sealing, HeadStats { memory_bytes: 1_000, ..STATS }, true);
+    check(sealing, HeadStats { age: Duration::from_secs(60), ..STATS }, true);
+    assert!(sealing.is_due(&STATS, true));
+    check(sealing, HeadStats { memory_bytes: 125, at_rest: REST, ..STATS }, true);
+    check(sealing, HeadStats { memory_bytes: 124, at_rest: REST, ..STATS }, false);
+    check(sealing, HeadStats { memory_bytes: 999, at_rest: REST - Duration::from_millis(1), ..STATS }, false);
+    check(SealPolicy::for_metrics(16_000), HeadStats { memory_bytes: 999, at_rest: REST, ..STATS }, false);
+    check(SealPolicy::for_metrics(16_000), HeadStats { memory_bytes: 1_000, ..STATS }, true);
+    check(SealPolicy { is_on: false, ..sealing }, HeadStats { memory_bytes: u64::MAX, ..STATS }, false);
 }
 
 #[test]
 fn a_growing_head_is_expected_to_be_full_at_its_rate() {
-    let (sealing, mut head) = (Sealing { head_bytes: 1_000, ..Sealing::default() }, HeadHistory::default());
+    let sealing = SealPolicy { head_bytes: 1_000, ..SealPolicy::default() };
+    let mut head = HeadHistory::default();
     let mut full_in = |bytes, second| {
         head.observe(bytes, Duration::from_secs(second), &sealing);
         head.full_in
@@ -50,7 +51,9 @@ fn a_small_head_is_not_cheap_to_seal_when_it_has_many_tenants_or_series() {
     let (disk, records, clock) = store_and_clock();
     append_one(&records, 1, 9 * DAY);
     assert!(records.seal_overhead_bytes() < MIB);
-    (1..100).for_each(|tenant| append_for(&records, TenantId(tenant), u64::from(tenant) + 1, 9 * DAY));
+    for tenant in 1..100 {
+        append_for(&records, TenantId(tenant), u64::from(tenant) + 1, 9 * DAY);
+    }
     assert!(records.seal_overhead_bytes() > 16 * MIB);
 
     let budget = basics::MemoryBudget::new(1_024 * MIB);
@@ -58,11 +61,13 @@ fn a_small_head_is_not_cheap_to_seal_when_it_has_many_tenants_or_series() {
     let history =
         Arc::new(metric_store::MetricStore::open(disk, Path::new("/data/metrics"), settings, &budget).unwrap());
     let fleet = Arc::new(live_series::LiveSeries::new(live_series::LiveSeriesSettings::default(), budget, 1));
-    let metrics = MaintainedMetrics::new(fleet, history.clone(), plan_of(records, &clock, EAGER).log, clock);
+    let metrics = MaintainedMetrics::new(fleet, history.clone(), store_plan(records, &clock, EAGER).log, clock);
     let add_series = |tenant, count: u32| {
         let labels = |number: u32| model::LabelSet::new(vec![(model::NAME_LABEL.into(), format!("m{number}").into())]);
         history.write(TenantId(tenant), |sink| {
-            (0..count).for_each(|number| assert!(sink.series(&labels(number)).is_some()))
+            for number in 0..count {
+                assert!(sink.series(&labels(number)).is_some());
+            }
         });
         metrics.seal_overhead_bytes()
     };
@@ -73,8 +78,8 @@ fn a_small_head_is_not_cheap_to_seal_when_it_has_many_tenants_or_series() {
 
 #[test]
 fn heads_fit_into_small_budgets() {
-    assert_eq!(Sealing::default().fit_into(64 * MIB).head_bytes, 8 * MIB);
-    assert_eq!(Sealing::default().fit_into(4096 * MIB).head_bytes, 88 * MIB);
+    assert_eq!(SealPolicy::default().fit_into(64 * MIB).head_bytes, 8 * MIB);
+    assert_eq!(SealPolicy::default().fit_into(4096 * MIB).head_bytes, 88 * MIB);
 }
 
 /// A clock that is set by hand.
@@ -106,7 +111,7 @@ fn store_and_clock() -> (Arc<FaultyDisk>, Arc<RecordStore>, Arc<HeldClock>) {
 }
 
 /// The plan for a store beside an empty log.
-fn plan_of(store: Arc<dyn MaintainedStore>, clock: &Arc<HeldClock>, sealing: Sealing) -> StorePlan {
+fn store_plan(store: Arc<dyn MaintainedStore>, clock: &Arc<HeldClock>, sealing: SealPolicy) -> StorePlan {
     let settings = WalSettings { segment_bytes: MIB, budget_bytes: 16 * MIB, ..WalSettings::new("/data/wal") };
     let wal = wal::open(Arc::new(FaultyDisk::new(1)), settings, 7).unwrap().wal;
     let log = LogConsumer::new(Arc::new(TelemetryLog::new(wal, clock.clone())), Telemetry::Logs);
@@ -114,13 +119,13 @@ fn plan_of(store: Arc<dyn MaintainedStore>, clock: &Arc<HeldClock>, sealing: Sea
     StorePlan { store, log, sealing, retention }
 }
 
-fn threads_of(plans: &[StorePlan], clock: &Arc<HeldClock>) -> (Maintenance, Merger) {
+fn start_threads(plans: &[StorePlan], clock: &Arc<HeldClock>) -> (Maintenance, Merger) {
     let clock: Arc<dyn Clock> = clock.clone();
     (Maintenance::new(plans, &clock), Merger::new(plans, &clock))
 }
 
 /// Seals every head that has a record.
-const EAGER: Sealing = Sealing { is_on: true, head_bytes: 1, head_age: Duration::ZERO, seals_at_rest: false };
+const EAGER: SealPolicy = SealPolicy { is_on: true, head_bytes: 1, head_age: Duration::ZERO, seals_at_rest: false };
 
 /// Adds one record of this time.
 fn append_one(store: &RecordStore, position: u64, time: i64) {
@@ -147,7 +152,7 @@ fn append_for(store: &RecordStore, tenant: TenantId, position: u64, time: i64) {
         tenant,
         position,
         received: Timestamp(time),
-        batch: log_batch_of(&[record]),
+        batch: to_log_batch(&[record]),
         ordinals: None,
         reservation: None,
     }]);
@@ -165,15 +170,17 @@ fn a_head_is_at_rest_from_when_it_last_grew_by_much() {
     let (_, store, clock) = store_and_clock();
     append_one(&store, 1, 9 * DAY);
     // Of this size one record takes an eighth already, and a hundred are no small growth.
-    let sealing = Sealing { head_bytes: store.stats().memory_bytes * 8, ..Sealing::default() };
-    let (mut maintenance, _) = threads_of(&[plan_of(store.clone(), &clock, sealing)], &clock);
+    let sealing = SealPolicy { head_bytes: store.stats().memory_bytes * 8, ..SealPolicy::default() };
+    let (mut maintenance, _) = start_threads(&[store_plan(store.clone(), &clock, sealing)], &clock);
     let mut parts_at = |seconds| {
         *clock.monotonic.lock().unwrap() = Duration::from_secs(seconds);
         maintenance.run_round(&StopFlag::default());
         store.part_stats().parts
     };
     assert_eq!([100, 129].map(&mut parts_at), [0, 0]);
-    (2..100).for_each(|position| append_one(&store, position, 9 * DAY));
+    for position in 2..100 {
+        append_one(&store, position, 9 * DAY);
+    }
     assert_eq!([130, 159].map(&mut parts_at), [0, 0], "it has grown");
     assert_eq!(parts_at(160), 1);
     append_one(&store, 100, 9 * DAY);
@@ -187,7 +194,7 @@ fn old_parts_expire_every_minute() {
     let (_, store, clock) = store_and_clock();
     seal_one(&store, 1, 5);
     seal_one(&store, 2, 9 * DAY);
-    let (mut maintenance, _) = threads_of(&[plan_of(store.clone(), &clock, Sealing::default())], &clock);
+    let (mut maintenance, _) = start_threads(&[store_plan(store.clone(), &clock, SealPolicy::default())], &clock);
     maintenance.run_round(&StopFlag::default());
     assert_eq!(store.part_stats().parts, 1, "the older one is gone");
     seal_one(&store, 3, 7);
@@ -205,7 +212,7 @@ fn parts_are_merged_unless_a_replay_or_a_stop_is_under_way() {
     for position in 1..14 {
         seal_one(&store, position, i64::try_from(position).unwrap());
     }
-    let (_, mut merger) = threads_of(&[plan_of(store.clone(), &clock, Sealing::default())], &clock);
+    let (_, mut merger) = start_threads(&[store_plan(store.clone(), &clock, SealPolicy::default())], &clock);
     let stop = StopFlag::default();
     store.set_replaying(true);
     assert!(!merger.run_round(&stop));
@@ -225,13 +232,13 @@ fn parts_are_merged_unless_a_replay_or_a_stop_is_under_way() {
 fn indexes_are_prefetched_when_no_part_has_come_for_a_while() {
     let (_, store, clock) = store_and_clock();
     seal_one(&store, 1, 5);
-    let (_, mut merger) = threads_of(&[plan_of(store.clone(), &clock, Sealing::default())], &clock);
+    let (_, mut merger) = start_threads(&[store_plan(store.clone(), &clock, SealPolicy::default())], &clock);
     let stop = StopFlag::default();
     let mut read_in_round_at = |seconds| {
         *clock.monotonic.lock().unwrap() = Duration::from_secs(seconds);
-        let before = BytesRead::of_this_thread();
+        let before = BytesRead::for_this_thread();
         merger.run_round(&stop);
-        BytesRead::of_this_thread().since(before).index
+        BytesRead::for_this_thread().since(before).index
     };
     assert_eq!([1, 2, 3].map(&mut read_in_round_at), [0, 0, 0]);
     assert!(read_in_round_at(4) > 0);
@@ -280,10 +287,11 @@ impl MaintainedStore for FloodedStore {
 
 #[test]
 fn flooded_stores_take_turns_and_are_frozen_while_they_wait() {
-    let ((_, first, clock), (_, second, _)) = (store_and_clock(), store_and_clock());
+    let (_, first, clock) = store_and_clock();
+    let (_, second, _) = store_and_clock();
     append_one(&second, 1, 9 * DAY);
     let stores = [first, second].map(|store| Arc::new(FloodedStore { store, was_frozen: Mutex::default() }));
-    let (mut maintenance, _) = threads_of(&stores.clone().map(|store| plan_of(store, &clock, EAGER)), &clock);
+    let (mut maintenance, _) = start_threads(&stores.clone().map(|store| store_plan(store, &clock, EAGER)), &clock);
     for round in 1..=3 {
         maintenance.run_round(&StopFlag::default());
         assert_eq!(stores.each_ref().map(|flooded| flooded.store.part_stats().parts), [round; 2]);
@@ -293,16 +301,19 @@ fn flooded_stores_take_turns_and_are_frozen_while_they_wait() {
 
 #[test]
 fn a_store_whose_disk_fails_is_retried_and_stops_no_other() {
-    let ((disk, failing, clock), (_, healthy, _)) = (store_and_clock(), store_and_clock());
+    let (disk, failing, clock) = store_and_clock();
+    let (_, healthy, _) = store_and_clock();
     let stores = [failing, healthy];
-    let (mut maintenance, _) = threads_of(&stores.clone().map(|store| plan_of(store, &clock, EAGER)), &clock);
+    let (mut maintenance, _) = start_threads(&stores.clone().map(|store| store_plan(store, &clock, EAGER)), &clock);
     let mut parts_at = |seconds| {
         *clock.monotonic.lock().unwrap() = Duration::from_secs(seconds);
         maintenance.run_round(&StopFlag::default());
         stores.each_ref().map(|store| store.part_stats().parts)
     };
     assert_eq!(parts_at(0), [0, 0], "an empty head is never sealed");
-    stores.iter().for_each(|store| append_one(store, 1, 9 * DAY));
+    for store in stores.iter() {
+        append_one(store, 1, 9 * DAY);
+    }
     disk.fail_from(disk.call_count(), Fault::Eio);
     assert_eq!(parts_at(1), [0, 1]);
     disk.fail_no_more();
@@ -311,12 +322,15 @@ fn a_store_whose_disk_fails_is_retried_and_stops_no_other() {
 
 #[test]
 fn each_store_gets_one_merge_in_a_round() {
-    let ((_, first, clock), (_, second, _)) = (store_and_clock(), store_and_clock());
+    let (_, first, clock) = store_and_clock();
+    let (_, second, _) = store_and_clock();
     let stores = [first, second];
     for store in &stores {
-        (1..=20).for_each(|position| seal_one(store, position, 5));
+        for position in 1..=20 {
+            seal_one(store, position, 5);
+        }
     }
-    let (_, mut merger) = threads_of(&stores.clone().map(|store| plan_of(store, &clock, EAGER)), &clock);
+    let (_, mut merger) = start_threads(&stores.clone().map(|store| store_plan(store, &clock, EAGER)), &clock);
     assert!(merger.run_round(&StopFlag::default()));
     assert_eq!(stores.each_ref().map(|store| store.part_stats().parts), [11, 11]);
 }

@@ -16,11 +16,11 @@ use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
 use crate::request::{Format, IngestRequest, Receipt, Submission};
-use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
+use crate::retries::{Completion, KnownRequest, RequestKey, RetryStatus, Waiter};
 use crate::series_limit::SeriesCapacity;
 use crate::series_verdict::SeriesVerdict;
 use crate::settings::IngestSettings;
-use crate::store_queue::{Doubt, OnVerdict, Pending};
+use crate::store_queue::{DuplicateCheck, OnVerdict, PendingRequest};
 use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
@@ -31,7 +31,7 @@ use codecs::otlp::records::{RecordLimits, Validation};
 use codecs::remote_write::v2;
 use live_series::LiveSeries;
 use log_parser::Bounds;
-use masking::{Applied, ValidatedRequest};
+use masking::{MaskOutcome, ValidatedRequest};
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
@@ -168,7 +168,7 @@ impl Ingest {
 
     /// How long a request of `bytes` waits before it is submitted, so that all senders share the wait for the disk.
     /// `None` for a small request of a low-volume tenant, which does not wait even while the store is behind.
-    pub fn turn_of(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
+    pub fn turn(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
         let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Some(Duration::ZERO) };
         // Head sizes are far below 2^53, so the conversion is exact.
         let counted = |bytes: u64| bytes as f64;
@@ -191,7 +191,7 @@ impl Ingest {
     /// Admits a request. `done` is called exactly once: immediately with an error or the response to a retry, or from the
     /// log's writer thread when the request is durable or the write has failed. It must be quick.
     pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
-        self.admit_as(Submission::of(request.format), request, Box::new(done));
+        self.admit_as(Submission::from_format(request.format), request, Box::new(done));
     }
 
     /// Like [`Ingest::admit`], for a request that was translated from another protocol.
@@ -204,7 +204,7 @@ impl Ingest {
         let tenant = request.tenant;
         let bytes = request.plain.len() as u64;
         let received_at = self.log.clock.now();
-        let key = RequestKey::of(tenant, self.signal, &request.plain);
+        let key = RequestKey::new(tenant, self.signal, &request.plain);
         let status = self.log.retries.look_up(key, received_at, Waiter { done, bytes });
         let Some((done, _)) = self.first(tenant, bytes, status) else { return };
         let mut prepared = match self.prepare(request, submission.protocol, received_at) {
@@ -224,20 +224,20 @@ impl Ingest {
         }
         let earlier = match prepared.masked_key {
             Some(masked_key) => self.log.retries.look_up(masked_key, received_at, Waiter { done, bytes }),
-            None => RetryStatus::First { done, is_doubtful: false },
+            None => RetryStatus::First { done, may_be_duplicate: false },
         };
         let status = match earlier {
-            RetryStatus::First { done, is_doubtful } => {
+            RetryStatus::First { done, may_be_duplicate } => {
                 // The replay may find the masked form and end between the two look-ups.
-                prepared.entry.is_doubtful = is_doubtful;
+                prepared.entry.may_be_duplicate = may_be_duplicate;
                 self.log.retries.begin(key, received_at, Waiter { done, bytes })
             }
             // The previous run took it, and only its masked form is known.
             known => known,
         };
         match self.first(tenant, bytes, status) {
-            Some((done, is_doubtful)) => {
-                prepared.entry.is_doubtful |= is_doubtful;
+            Some((done, may_be_duplicate)) => {
+                prepared.entry.may_be_duplicate |= may_be_duplicate;
                 self.append(prepared, Some(key), done);
             }
             // An identical request overtook this one.
@@ -247,12 +247,12 @@ impl Ingest {
 
     /// Returns `done`, and whether it is in doubt, if the request is not a retry. Otherwise arranges for the retry to
     /// be answered.
-    fn first(&self, tenant: TenantId, bytes: u64, status: RetryStatus) -> Option<(Done, bool)> {
+    fn first(&self, tenant: TenantId, bytes: u64, status: RetryStatus) -> Option<(Completion, bool)> {
         match status {
-            RetryStatus::First { done, is_doubtful } => return Some((done, is_doubtful)),
+            RetryStatus::First { done, may_be_duplicate } => return Some((done, may_be_duplicate)),
             RetryStatus::Answered { done, receipt, position } => {
                 self.ledger.retry(tenant, self.signal);
-                self.log.when_safe(tenant, position, move |is_safe| done(outcome_of(&receipt, is_safe)));
+                self.log.when_safe(tenant, position, move |is_safe| done(receipt_outcome(&receipt, is_safe)));
             }
             RetryStatus::Waits => {}
             RetryStatus::Crowded { done } => {
@@ -285,14 +285,21 @@ impl Ingest {
         let Some(mut prepared) = self.prepare_blank() else { return };
         let sides = Bytes::from(sides);
         prepared.entry.series = Some(SeriesNote::RemoteSides(tenant, sides.clone()));
-        (prepared.pending.remote_sides, prepared.pending.reservation) = (Some((tenant, sides)), Some(memory));
+        prepared.pending.remote_sides = Some((tenant, sides));
+        prepared.pending.reservation = Some(memory);
         self.append(prepared, None, Box::new(drop));
     }
 
     fn prepare_blank(&self) -> Option<PreparedRequest> {
-        let reservation = self.budget.try_reserve(0).filter(|_| self.signal == Telemetry::Metrics)?;
-        let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
-        let (format, coding, raw) = (Format::Protobuf, Coding::Identity, vec![plain.clone()]);
+        let reservation = self.budget.try_reserve(0)?;
+        if self.signal != Telemetry::Metrics {
+            return None;
+        }
+        let tenant = TenantId::SELF;
+        let plain = Bytes::from_static(BLANK_REQUEST);
+        let format = Format::Protobuf;
+        let coding = Coding::Identity;
+        let raw = vec![plain.clone()];
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
         let mut prepared = self.prepare(request, Protocol::Otlp, self.log.clock.now()).ok()?;
         prepared.entry.has_untimed = true;
@@ -393,12 +400,14 @@ impl Ingest {
                 && separated.len() as u64 <= self.request_bytes_max()
             {
                 validation = Validation { notes: validation.notes, ..again };
-                (format, coding, raw, message) =
-                    (Format::Protobuf, Coding::Identity, vec![separated.clone()], separated);
+                format = Format::Protobuf;
+                coding = Coding::Identity;
+                raw = vec![separated.clone()];
+                message = separated;
             }
             reservation.shrink_to(held + separated_bytes);
         }
-        let rules = self.rules_of(tenant);
+        let rules = self.rules(tenant);
         if rules.is_none() {
             let held = reservation.bytes();
             self.grow(&mut reservation, held + validation.decoding_bytes)?;
@@ -413,14 +422,14 @@ impl Ingest {
             None => (request, None, RuleCounts::default()),
             Some(rules) => {
                 let applied = rules.apply(request, protocol, received_at, &mut reservation);
-                let (masked, Applied { left_out, counts }) =
+                let (masked, MaskOutcome { left_out, counts }) =
                     applied.inspect_err(|_| self.quotas.give_back(tenant, cost))?;
                 (masked, Some(left_out), counts)
             }
         };
         let masked_key = match left_out {
-            Some(_) => Some(RequestKey::of_masked(tenant, self.signal, &message)),
-            None => is_separated.then(|| RequestKey::of(tenant, self.signal, &message)),
+            Some(_) => Some(RequestKey::from_masked(tenant, self.signal, &message)),
+            None => is_separated.then(|| RequestKey::new(tenant, self.signal, &message)),
         };
         let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let mut entry = IngestEntry {
@@ -433,13 +442,14 @@ impl Ingest {
             rejections: validation.rejected,
             message: for_sender,
             has_untimed: validation.has_untimed,
-            is_doubtful: false,
+            may_be_duplicate: false,
             written: validation.written,
             left_out,
             series: None,
         };
-        let (receipt, sums) = (entry.receipt(), RequestSums { by_rule, ..entry.sums() });
-        let mut pending = Pending {
+        let receipt = entry.receipt();
+        let sums = RequestSums { by_rule, ..entry.sums() };
+        let mut pending = PendingRequest {
             signal: self.signal,
             position: 0,
             entry_bytes: 0,
@@ -451,7 +461,7 @@ impl Ingest {
             rejected,
             head_bytes: validation.head_bytes,
             reservation: Some(reservation),
-            doubt: None,
+            duplicate_check: None,
             claim: None,
             on_verdict: None,
             remote_sides: None,
@@ -487,16 +497,18 @@ impl Ingest {
 
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
     /// that was called.
-    fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Done) {
+    fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Completion) {
         let PreparedRequest { sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
         pending.entry_bytes = slices.iter().map(|slice| slice.len() as u64).sum();
-        let (tenant, bytes) = (pending.tenant, pending.message.len() as u64);
-        let booking = match key.filter(|_| entry.is_doubtful) {
+        let tenant = pending.tenant;
+        let bytes = pending.message.len() as u64;
+        let booking = match key.filter(|_| entry.may_be_duplicate) {
             Some(key) => {
-                pending.doubt = Some(Doubt { key: masked_key.unwrap_or(key), received: receipt.received, sums });
+                pending.duplicate_check =
+                    Some(DuplicateCheck { key: masked_key.unwrap_or(key), received: receipt.received, sums });
                 None
             }
             None => Some(sums),
@@ -504,7 +516,9 @@ impl Ingest {
         // Without a store, or during a replay, the request would not be stored soon.
         let is_replaying = self.log.retries.is_replaying();
         let is_fed = self.is_fed && !is_replaying;
-        pending.claim.iter_mut().for_each(|claim| claim.is_behind_replay = is_replaying);
+        for claim in pending.claim.iter_mut() {
+            claim.is_behind_replay = is_replaying;
+        }
         let in_flight = InFlightRequest {
             signal: self.signal,
             ledger: self.ledger.clone(),
@@ -530,7 +544,7 @@ impl Ingest {
                     }
                     match &booking {
                         Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
-                        None => in_flight.ledger.doubt(tenant, in_flight.signal, receipt.received),
+                        None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
                     }
                     let received_at = pending.received_at;
                     // The request is remembered before it can be sealed, because a seal saves the remembered requests.
@@ -547,14 +561,14 @@ impl Ingest {
                         let receipt = in_flight.amend(receipt, verdict);
                         let waiters = waiters.unwrap_or_else(|| in_flight.end(None));
                         in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
-                            done(outcome_of(&receipt, is_safe));
-                            in_flight.answer(waiters, &receipt, is_safe);
+                            done(receipt_outcome(&receipt, is_safe));
+                            in_flight.respond(waiters, &receipt, is_safe);
                         });
                     };
-                    let pending = Pending { position: position.0, ..pending };
+                    let pending = PendingRequest { position: position.0, ..pending };
                     let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
                     if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
-                        log.queue.push(Pending { on_verdict: Some(Box::new(on_verdict)), ..pending });
+                        log.queue.push(PendingRequest { on_verdict: Some(Box::new(on_verdict)), ..pending });
                     } else {
                         log.queue.push(pending);
                         on_verdict(None);
@@ -590,7 +604,7 @@ impl Ingest {
             attributes_max: ATTRIBUTES_MAX,
             depth_max: DEPTH_MAX,
             // Service and level are not known before a record is decoded.
-            oldest: received_at.saturating_sub(self.retention.of_tenant(tenant).longest()),
+            oldest: received_at.saturating_sub(self.retention.for_tenant(tenant).longest()),
             newest: received_at.saturating_add(self.settings.ahead_max),
         }
     }
@@ -605,8 +619,13 @@ impl Ingest {
         }
         let spared = to_bytes.min((limit_bytes - to_bytes) / SPARED_SHARE_OF_BUDGET);
         let is_small = to_bytes <= Reservation::SMALL_BYTES.min(limit_bytes / SMALL_SHARE_OF_BUDGET);
-        let leaves_room = is_small || to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
-        if leaves_room && reservation.try_grow_to(to_bytes) { Ok(()) } else { Err(IngestError::Memory { limit_bytes }) }
+        let leaves_capacity =
+            is_small || to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
+        if leaves_capacity && reservation.try_grow_to(to_bytes) {
+            Ok(())
+        } else {
+            Err(IngestError::Memory { limit_bytes })
+        }
     }
 }
 
@@ -618,7 +637,7 @@ struct PreparedRequest {
     entry: IngestEntry,
     /// The body of the entry.
     raw: Vec<Bytes>,
-    pending: Pending,
+    pending: PendingRequest,
     /// What it was charged for.
     cost: Cost,
     receipt: Receipt,
@@ -657,20 +676,22 @@ impl InFlightRequest {
     fn amend(&self, mut receipt: Receipt, verdict: Option<&SeriesVerdict>) -> Receipt {
         if let Some(verdict) = verdict {
             verdict.amend(&mut receipt);
-            self.key.into_iter().for_each(|key| self.log.retries.amend(key, &receipt));
+            for key in self.key {
+                self.log.retries.amend(key, &receipt);
+            }
         }
         receipt
     }
 
-    fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {
+    fn respond(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {
         for waiter in waiters {
             self.ledger.retry(self.tenant, self.signal);
-            (waiter.done)(outcome_of(receipt, is_safe));
+            (waiter.done)(receipt_outcome(receipt, is_safe));
         }
     }
 
     /// Refuses the request and the retries that wait for its response.
-    fn refuse(&self, done: Done, error: IngestError) {
+    fn refuse(&self, done: Completion, error: IngestError) {
         let reason = error.refuse_reason();
         let waiters = self.end(None);
         done(Err(refused(&self.ledger, (self.tenant, self.signal), self.bytes, error)));
@@ -681,7 +702,7 @@ impl InFlightRequest {
 }
 
 /// The response to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
-fn outcome_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
+fn receipt_outcome(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
     if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
 }
 

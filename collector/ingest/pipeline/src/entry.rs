@@ -24,7 +24,7 @@ pub fn entry_kind(signal: Telemetry) -> u8 {
 }
 
 /// The signal of an entry of this kind.
-pub(crate) fn signal_of(kind: u8) -> Option<Telemetry> {
+pub(crate) fn signal_from_kind(kind: u8) -> Option<Telemetry> {
     Telemetry::ALL.into_iter().find(|signal| entry_kind(*signal) == kind)
 }
 
@@ -39,7 +39,7 @@ const LENGTH_BYTES: usize = 4;
 /// A record has no time of its own.
 const FLAG_UNTIMED: u8 = 1;
 /// The request may be a retry of an earlier one.
-const FLAG_DOUBTFUL: u8 = 2;
+const FLAG_MAYBE_DUPLICATE: u8 = 2;
 /// The counts of histograms and exemplars follow the message.
 const FLAG_WRITTEN: u8 = 4;
 /// The memory budget for series follows.
@@ -75,11 +75,11 @@ pub struct IngestEntry {
     /// A record has no time of its own, so the request is never treated as a retry.
     pub has_untimed: bool,
     /// It was admitted during a replay, so it may repeat an earlier entry.
-    pub is_doubtful: bool,
+    pub may_be_duplicate: bool,
     /// What was accepted of a remote write request besides floats.
     pub written: WrittenCounts,
     /// Set when the entry holds a masked request.
-    pub left_out: Option<LeftOut>,
+    pub left_out: Option<OmittedRecords>,
     /// Only in entries of metrics.
     pub series: Option<SeriesNote>,
 }
@@ -102,7 +102,7 @@ pub enum SeriesNote {
 
 /// The records that were received and are not in the masked request.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct LeftOut {
+pub struct OmittedRecords {
     /// Those that were reported to the sender as rejected, by reason.
     pub rejected: BTreeMap<RejectReason, u32>,
     /// Those that rules dropped.
@@ -138,10 +138,10 @@ impl IngestEntry {
     /// What the ledger counts of the records that are not stored.
     pub(crate) fn sums(&self) -> RequestSums {
         let mut sums: RequestSums = self.rejections.iter().map(|rejection| rejection.reason.name()).collect();
-        if let Some(LeftOut { rejected, dropped }) = &self.left_out {
-            rejected
-                .iter()
-                .for_each(|(reason, count)| *sums.rejected.entry(reason.name()).or_default() += u64::from(*count));
+        if let Some(OmittedRecords { rejected, dropped }) = &self.left_out {
+            for (reason, count) in rejected.iter() {
+                *sums.rejected.entry(reason.name()).or_default() += u64::from(*count);
+            }
             sums.dropped = u64::from(*dropped);
         }
         sums
@@ -155,7 +155,7 @@ impl IngestEntry {
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let has_written = self.written != WrittenCounts::default();
         let flags = flag(self.has_untimed, FLAG_UNTIMED)
-            | flag(self.is_doubtful, FLAG_DOUBTFUL)
+            | flag(self.may_be_duplicate, FLAG_MAYBE_DUPLICATE)
             | flag(has_written, FLAG_WRITTEN)
             | match self.series {
                 None => 0,
@@ -182,7 +182,7 @@ impl IngestEntry {
         if has_written {
             bytes.extend([self.written.histograms, self.written.exemplars].map(u32::to_le_bytes).as_flattened());
         }
-        if let Some(LeftOut { rejected, dropped }) = &self.left_out {
+        if let Some(OmittedRecords { rejected, dropped }) = &self.left_out {
             bytes.extend_from_slice(&dropped.to_le_bytes());
             bytes.push(u8::try_from(rejected.len()).expect("there are few reasons"));
             for (reason, count) in rejected {
@@ -216,8 +216,8 @@ impl IngestEntry {
         if version != VERSION && version != MASKED_VERSION {
             return Err(EntryError::TooNew(version));
         }
-        let format = format_of(header.byte()).ok_or(EntryError::Malformed("unknown format"))?;
-        let coding = coding_of(header.byte()).ok_or(EntryError::Malformed("unknown coding"))?;
+        let format = format_from_code(header.byte()).ok_or(EntryError::Malformed("unknown format"))?;
+        let coding = coding_from_code(header.byte()).ok_or(EntryError::Malformed("unknown coding"))?;
         let flags = header.byte();
         let tenant = TenantId(u32::from_le_bytes(header.take()));
         let received_at = Timestamp(i64::from_le_bytes(header.take()));
@@ -252,7 +252,7 @@ impl IngestEntry {
             rejections,
             message: message.to_owned(),
             has_untimed: flags & FLAG_UNTIMED != 0,
-            is_doubtful: flags & FLAG_DOUBTFUL != 0,
+            may_be_duplicate: flags & FLAG_MAYBE_DUPLICATE != 0,
             written,
             left_out,
             series,
@@ -265,7 +265,7 @@ fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
     let mut rejections: Vec<Rejection> = Vec::with_capacity(bytes.len() / REJECTION_BYTES);
     for chunk in bytes.chunks_exact(REJECTION_BYTES) {
         let mut chunk = EntryCursor(chunk);
-        let reason = reason_of(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
+        let reason = reason_from_code(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
         let ordinal = u32::from_le_bytes(chunk.take());
         if rejections.last().is_some_and(|last| last.ordinal >= ordinal) {
             return Err(EntryError::Malformed("rejections out of order"));
@@ -281,18 +281,21 @@ fn decode_written(rest: &mut &[u8]) -> Result<WrittenCounts, EntryError> {
 
 fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, EntryError> {
     if flags & FLAG_BUDGET != 0 {
-        let (budget_bytes, awaits_verdict) = (u64::from_le_bytes(take(rest)?), flags & FLAG_AWAITS_VERDICT != 0);
+        let budget_bytes = u64::from_le_bytes(take(rest)?);
+        let awaits_verdict = flags & FLAG_AWAITS_VERDICT != 0;
         return Ok(Some(SeriesNote::Request { budget_bytes, awaits_verdict }));
     }
     if flags & FLAG_REMOTE != 0 {
-        let (tenant, length) = (TenantId(u32::from_le_bytes(take(rest)?)), u32::from_le_bytes(take(rest)?));
+        let tenant = TenantId(u32::from_le_bytes(take(rest)?));
+        let length = u32::from_le_bytes(take(rest)?);
         let sides = rest.split_off(..length as usize).ok_or(EntryError::Malformed("truncated"))?;
         return Ok(Some(SeriesNote::RemoteSides(tenant, Bytes::copy_from_slice(sides))));
     }
     if flags & FLAG_VERDICT == 0 {
         return Ok(None);
     }
-    let (position, unwritten) = (u64::from_le_bytes(take(rest)?), decode_written(rest)?);
+    let position = u64::from_le_bytes(take(rest)?);
+    let unwritten = decode_written(rest)?;
     let count = u32::from_le_bytes(take(rest)?);
     let ordinals = (0..count).map(|_| take(rest).map(u32::from_le_bytes)).collect::<Result<_, _>>()?;
     Ok(Some(SeriesNote::Verdict(SeriesVerdict { position, ordinals, unwritten })))
@@ -304,16 +307,16 @@ fn take<const COUNT: usize>(rest: &mut &[u8]) -> Result<[u8; COUNT], EntryError>
     Ok(*taken)
 }
 
-fn decode_left_out(rest: &mut &[u8]) -> Result<LeftOut, EntryError> {
+fn decode_left_out(rest: &mut &[u8]) -> Result<OmittedRecords, EntryError> {
     let cut_short = EntryError::Malformed("truncated");
     let (&[dropped @ .., reasons], after) = rest.split_first_chunk::<5>().ok_or(cut_short.clone())?;
     let (counts, after) = after.split_at_checked(usize::from(reasons) * REJECTION_BYTES).ok_or(cut_short)?;
     *rest = after;
     let rejected = counts.chunks_exact(REJECTION_BYTES).map(EntryCursor).map(|mut chunk| {
-        let reason = reason_of(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
+        let reason = reason_from_code(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
         Ok((reason, u32::from_le_bytes(chunk.take())))
     });
-    Ok(LeftOut { rejected: rejected.collect::<Result<_, _>>()?, dropped: u32::from_le_bytes(dropped) })
+    Ok(OmittedRecords { rejected: rejected.collect::<Result<_, _>>()?, dropped: u32::from_le_bytes(dropped) })
 }
 
 /// Reads from bytes whose length was checked.
@@ -340,7 +343,7 @@ fn format_code(format: Format) -> u8 {
     }
 }
 
-fn format_of(code: u8) -> Option<Format> {
+fn format_from_code(code: u8) -> Option<Format> {
     [Format::Protobuf, Format::Json, Format::RemoteWrite, Format::RemoteWrite2]
         .into_iter()
         .find(|format| format_code(*format) == code)
@@ -355,7 +358,7 @@ fn coding_code(coding: Coding) -> u8 {
     }
 }
 
-fn coding_of(code: u8) -> Option<Coding> {
+fn coding_from_code(code: u8) -> Option<Coding> {
     [Coding::Identity, Coding::Gzip, Coding::Zstd, Coding::Snappy]
         .into_iter()
         .find(|coding| coding_code(*coding) == code)
@@ -380,7 +383,7 @@ fn reason_code(reason: RejectReason) -> u8 {
     }
 }
 
-fn reason_of(code: u8) -> Option<RejectReason> {
+fn reason_from_code(code: u8) -> Option<RejectReason> {
     RejectReason::ALL.into_iter().find(|reason| reason_code(*reason) == code)
 }
 

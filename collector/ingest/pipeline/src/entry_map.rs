@@ -41,7 +41,7 @@ pub(crate) struct EntryMap {
 }
 
 /// The place of a signal in an array with one value for each signal.
-pub(crate) fn index_of(signal: Telemetry) -> usize {
+pub(crate) fn signal_index(signal: Telemetry) -> usize {
     match signal {
         Telemetry::Logs => 0,
         Telemetry::Spans => 1,
@@ -54,7 +54,8 @@ impl EntryMap {
     pub(crate) fn add(&mut self, position: u64, bytes: u64) {
         let first = position - position % BLOCK_POSITIONS;
         if self.blocks.back().is_none_or(|last| last.first != first) {
-            let (entries_before, bytes_before) = (self.entries, self.bytes);
+            let entries_before = self.entries;
+            let bytes_before = self.bytes;
             self.blocks.push_back(Block { first, bits: 0, bytes: 0, entries_before, bytes_before });
         }
         let block = self.blocks.back_mut().expect("a block was just added");
@@ -91,7 +92,8 @@ impl EntryMap {
     /// The disk space of the entries at or after `position`. Within the first block, entries count as equally long.
     pub(crate) fn bytes_from(&self, position: u64) -> u64 {
         self.block_from(position).map_or(0, |block| {
-            let (later, all) = (block.bits_from(position).count_ones(), block.bits.count_ones());
+            let later = block.bits_from(position).count_ones();
+            let all = block.bits.count_ones();
             self.bytes - block.bytes_before - block.bytes + block.bytes * u64::from(later) / u64::from(all)
         })
     }

@@ -102,7 +102,7 @@ impl IngestError {
             IngestError::Memory { .. } => RefuseReason::Memory,
             IngestError::Quota(_) => RefuseReason::Quota,
             IngestError::StoreBusy => RefuseReason::StoreBusy,
-            IngestError::Log(error) => refuse_reason_of(error),
+            IngestError::Log(error) => to_refuse_reason(error),
             IngestError::FirstRefused(reason) => *reason,
             IngestError::RetriesWait | IngestError::Unpublished => RefuseReason::LogBusy,
             IngestError::Stopping => RefuseReason::Stopping,
@@ -136,7 +136,7 @@ fn reason_for_sender(error: &WalError) -> String {
 const DISK_FULL: &str = "the disk of the write-ahead log is full; try again, and free some space if this persists";
 
 /// Decided by the error rather than its class: a full disk and a broken one share a class, but need different remedies.
-fn refuse_reason_of(error: &WalError) -> RefuseReason {
+fn to_refuse_reason(error: &WalError) -> RefuseReason {
     match error {
         WalError::EntryTooLarge { .. } => RefuseReason::TooLarge,
         WalError::Full { .. } | WalError::DiskFull => RefuseReason::LogFull,

@@ -121,7 +121,7 @@ impl RefuseReason {
 
 /// Requests refused as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Refused {
+pub struct RefusalCounts {
     /// How many requests.
     pub requests: u64,
     /// Their bytes as far as they were read.
@@ -142,11 +142,11 @@ pub struct AccountView {
     /// Records acknowledged and durable, on their way to the store.
     pub in_flight: u64,
     /// Requests refused as a whole, by reason; outside the equation.
-    pub refused: BTreeMap<&'static str, Refused>,
+    pub refused: BTreeMap<&'static str, RefusalCounts>,
     /// Retries, which got the response of the original request; outside the equation.
     pub retries: u64,
     /// Records acknowledged during a replay. They join the equation once it is known whether their request was a retry.
-    pub doubtful: u64,
+    pub maybe_duplicate: u64,
     /// What each rule did since the process started; outside the equation.
     pub by_rule: RuleCounts,
     /// The records that were received since the process started, by the way they came.
@@ -186,7 +186,9 @@ impl AccountView {
 }
 
 fn add_all<K: Ord + Clone>(sums: &mut BTreeMap<K, u64>, more: &BTreeMap<K, u64>) {
-    more.iter().for_each(|(key, count)| *sums.entry(key.clone()).or_default() += count);
+    for (key, count) in more.iter() {
+        *sums.entry(key.clone()).or_default() += count;
+    }
 }
 
 /// The records of one request that are not stored, summed by reason. Summing takes a step per record, so it is done in advance:
@@ -244,8 +246,8 @@ impl Ledger {
     }
 
     /// Counts an acknowledged request that may still turn out to be a retry; [`Ledger::decide`] follows.
-    pub(crate) fn doubt(&self, tenant: TenantId, signal: Telemetry, received: u32) {
-        self.lock().entry((tenant, signal)).or_default().doubtful += u64::from(received);
+    pub(crate) fn duplicate_check(&self, tenant: TenantId, signal: Telemetry, received: u32) {
+        self.lock().entry((tenant, signal)).or_default().maybe_duplicate += u64::from(received);
     }
 
     /// Counts such a request as a retry, or else as [`Ledger::acknowledge`] does.
@@ -259,7 +261,7 @@ impl Ledger {
     ) {
         let mut accounts = self.lock();
         let account = accounts.entry((tenant, signal)).or_default();
-        account.doubtful = account.doubtful.saturating_sub(u64::from(received));
+        account.maybe_duplicate = account.maybe_duplicate.saturating_sub(u64::from(received));
         if is_retry {
             account.retries += 1;
         } else {

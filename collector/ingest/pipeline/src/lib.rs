@@ -58,9 +58,9 @@ pub use backup::{
     RecordBackupSource, WAL_DIR, seal_metrics,
 };
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
-pub use entry::{EntryError, IngestEntry, LeftOut, SeriesNote, entry_kind};
+pub use entry::{EntryError, IngestEntry, OmittedRecords, SeriesNote, entry_kind};
 pub use error::IngestError;
-pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefuseReason, Refused, RuleCounts};
+pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefusalCounts, RefuseReason, RuleCounts};
 pub use log_consumer::LogConsumer;
 pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;

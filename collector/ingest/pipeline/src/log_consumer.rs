@@ -1,6 +1,6 @@
 //! A store's position in the write-ahead log: the store releases what it has sealed, and learns when it should seal early.
 
-use crate::entry_map::index_of;
+use crate::entry_map::signal_index;
 use crate::error::IngestError;
 use crate::limits::{
     PINNED_FOR, PINNED_OVER_SEAL, PINNED_OVER_UNSEALED, SEAL_SHARE_OF_LOG, UNSEALED_METRICS_BYTES_MAX,
@@ -34,9 +34,9 @@ impl LogConsumer {
     /// When the disk refuses the trim. The position is noted anyway, and the next call trims again.
     pub fn release(&self, up_to: Position) -> Result<(), IngestError> {
         let mut positions = self.log.positions();
-        let own = &mut positions.signals[index_of(self.signal)];
-        own.sealed = own.sealed.max(up_to.0);
-        own.pinning_since = None;
+        let signal_positions = &mut positions.signals[signal_index(self.signal)];
+        signal_positions.sealed = signal_positions.sealed.max(up_to.0);
+        signal_positions.pinning_since = None;
         drop(positions);
         Ok(self.log.trim()?)
     }
@@ -47,17 +47,19 @@ impl LogConsumer {
     /// other signals on disk: for a while, or at once if a seal costs far less. A seal costs about as much as writing
     /// `seal_bytes` of records. Counts that were replayed are sealed at once.
     pub fn is_holding_back(&self, seal_bytes: u64) -> bool {
-        let (wal, now) = (&self.log.wal, self.log.clock.monotonic());
+        let wal = &self.log.wal;
+        let now = self.log.clock.monotonic();
         let mut positions = self.log.positions();
-        let own = &mut positions.signals[index_of(self.signal)];
-        let Some(oldest) = own.oldest_unsealed() else { return false };
+        let signal_positions = &mut positions.signals[signal_index(self.signal)];
+        let Some(oldest) = signal_positions.oldest_unsealed() else { return false };
         // Otherwise a process that keeps crashing would count an ever longer log at each start.
-        let has_replayed_counts = own.oldest_counted().is_some_and(|oldest| oldest < self.log.replay.end);
-        let (pinned_bytes, unsealed_bytes) = (wal.bytes_from(Position(oldest)), own.unsealed_bytes());
+        let has_replayed_counts = signal_positions.oldest_counted().is_some_and(|oldest| oldest < self.log.replay.end);
+        let pinned_bytes = wal.bytes_from(Position(oldest));
+        let unsealed_bytes = signal_positions.unsealed_bytes();
         let all_unsealed_bytes: u64 = positions.signals.iter().map(|signal| signal.unsealed_bytes()).sum();
         // The oldest segment is shared with older entries, so up to one segment is pinned whatever is sealed.
         let wasted_bytes = pinned_bytes.saturating_sub(all_unsealed_bytes + wal.segment_bytes());
-        let since = &mut positions.signals[index_of(self.signal)].pinning_since;
+        let since = &mut positions.signals[signal_index(self.signal)].pinning_since;
         *since = (wasted_bytes > unsealed_bytes * PINNED_OVER_UNSEALED).then(|| since.unwrap_or(now));
 
         let is_cheap = wasted_bytes > seal_bytes.saturating_mul(PINNED_OVER_SEAL).max(wal.segment_bytes());

@@ -5,7 +5,7 @@
 //! Start at [`LogReader::read`].
 
 use crate::entry::{IngestEntry, entry_kind};
-use crate::entry_map::index_of;
+use crate::entry_map::signal_index;
 use crate::request::Format;
 use crate::telemetry_log::TelemetryLog;
 use basics::TenantId;
@@ -89,7 +89,7 @@ impl LogReader {
     /// Requests that wait.
     pub fn lag(&self) -> u64 {
         let positions = self.log.positions();
-        let entries = &positions.signals[index_of(self.signal)].entries;
+        let entries = &positions.signals[signal_index(self.signal)].entries;
         entries.entries() - entries.entries_before(self.position)
     }
 
@@ -106,7 +106,7 @@ impl LogReader {
     pub fn read(&mut self, count_max: usize, bytes_max: usize) -> Result<ReadRequests, WalError> {
         let ReadRequests { requests, skipped } = self.read_entries(count_max, bytes_max)?;
         Ok(ReadRequests {
-            requests: requests.into_iter().map(|(position, entry)| request_of(position, entry)).collect(),
+            requests: requests.into_iter().map(|(position, entry)| read_request(position, entry)).collect(),
             skipped,
         })
     }
@@ -124,11 +124,13 @@ impl LogReader {
             // A trim came in between; the next call counts what it took.
             return Ok(read);
         }
-        let (mut next, mut bytes) = (start, 0);
+        let mut next = start;
+        let mut bytes = 0;
         while next < end && read.requests.len() < count_max && bytes < bytes_max {
             match reader.next() {
                 Ok(Some(entry)) => {
-                    (next, bytes) = (entry.position.0 + 1, bytes + entry.body.len());
+                    next = entry.position.0 + 1;
+                    bytes = bytes + entry.body.len();
                     if entry.kind == entry_kind(self.signal) {
                         read.requests.push((entry.position.0, entry.body.into()));
                         if !self.has_next_in_segment(next) {
@@ -176,7 +178,9 @@ impl LogReader {
 
     /// Moves to the oldest entry that the log still has, and returns how many requests that passes over.
     pub fn skip_trimmed(&mut self) -> u64 {
-        let (first, from, entries_before) = (self.log.kept().start, self.position, self.entries_before);
+        let first = self.log.kept().start;
+        let from = self.position;
+        let entries_before = self.entries_before;
         if from >= first {
             self.move_to(from);
             return 0;
@@ -191,10 +195,11 @@ impl LogReader {
     fn waiting(&mut self) -> Option<Range<u64>> {
         let positions = self.log.positions();
         let stored = positions.stored;
-        let own = positions.signals[index_of(self.signal)].entries.first_from(self.position);
+        let signal_positions = positions.signals[signal_index(self.signal)].entries.first_from(self.position);
         drop(positions);
         // Entries that a replay found damaged belong to no signal, so its stretch of the log is read whole.
-        let start = if self.position < self.log.replay.end { self.position } else { own.unwrap_or(stored) };
+        let start =
+            if self.position < self.log.replay.end { self.position } else { signal_positions.unwrap_or(stored) };
         self.position = self.position.max(start);
         (self.position < stored).then_some(self.position..stored)
     }
@@ -203,7 +208,7 @@ impl LogReader {
     fn entries_lost(&self, lost: Range<u64>) -> u64 {
         let positions = self.log.positions();
         let others = Telemetry::ALL.into_iter().filter(|other| *other != self.signal).map(|other| {
-            let entries = &positions.signals[index_of(other)].entries;
+            let entries = &positions.signals[signal_index(other)].entries;
             entries.entries_before(lost.end) - entries.entries_before(lost.start)
         });
         lost.end - lost.start - others.sum::<u64>()
@@ -211,19 +216,20 @@ impl LogReader {
 
     /// Whether reading on from `position` reaches another request of the signal within the same segment.
     fn has_next_in_segment(&self, position: u64) -> bool {
-        let own = self.log.positions().signals[index_of(self.signal)].entries.first_from(position);
-        own.is_some_and(|own| own == position || self.log.wal.is_same_segment(Position(position), Position(own)))
+        let first = self.log.positions().signals[signal_index(self.signal)].entries.first_from(position);
+        first
+            .is_some_and(|first| first == position || self.log.wal.is_same_segment(Position(position), Position(first)))
     }
 
     fn move_to(&mut self, position: u64) {
         let positions = self.log.positions();
-        let entries = &positions.signals[index_of(self.signal)].entries;
+        let entries = &positions.signals[signal_index(self.signal)].entries;
         self.position = position;
         self.entries_before = (position <= positions.stored).then(|| entries.entries_before(position));
     }
 }
 
-fn request_of(position: u64, entry: Bytes) -> SentRequest {
+fn read_request(position: u64, entry: Bytes) -> SentRequest {
     match IngestEntry::decode(&entry) {
         Ok((IngestEntry { tenant, format, coding, .. }, request)) => {
             SentRequest { position, tenant, format, coding, body: entry.slice_ref(request) }

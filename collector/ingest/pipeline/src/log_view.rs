@@ -29,7 +29,7 @@ impl LogView {
         self.condition == "ok"
     }
 
-    pub(crate) fn of(stats: WalStats) -> LogView {
+    pub(crate) fn from_stats(stats: WalStats) -> LogView {
         let condition = match stats.state {
             WalState::Ok => "ok",
             WalState::Refusing { reason: RefusalReason::DiskFull } => "disk_full",

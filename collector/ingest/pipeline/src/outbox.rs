@@ -146,11 +146,14 @@ impl Outbox {
 
     fn read_log(&self, ready: &Range<u64>, bytes_max: u64) -> Result<OutboxEntries, WalError> {
         let mut reader = self.log.wal.reader(Position(ready.start));
-        let (mut entries, mut next, mut bytes) = (Vec::new(), ready.start, 0);
+        let mut entries = Vec::new();
+        let mut next = ready.start;
+        let mut bytes = 0;
         while next < ready.end && bytes < bytes_max {
             match reader.next() {
                 Ok(Some(entry)) if entry.position.0 < ready.end => {
-                    (next, bytes) = (entry.position.0 + 1, bytes + entry.body.len() as u64 + ENTRY_OVERHEAD_BYTES);
+                    next = entry.position.0 + 1;
+                    bytes = bytes + entry.body.len() as u64 + ENTRY_OVERHEAD_BYTES;
                     entries.push((entry.position.0, NewEntry { kind: entry.kind, slices: vec![entry.body.into()] }));
                 }
                 Ok(Some(_) | None) => next = ready.end,
@@ -167,15 +170,18 @@ impl Outbox {
     pub fn confirm(&self, next: u64) {
         let mut queues = self.shared.lock();
         let before = queues.published;
-        (queues.published, queues.is_stalled) = (before.max(next), false);
+        queues.published = before.max(next);
+        queues.is_stalled = false;
         while let Some((_, entry)) = queues.recent.pop_front_if(|(position, _)| *position < next) {
-            let kept_bytes = queues.recent_memory.bytes().saturating_sub(memory_of(&entry));
+            let kept_bytes = queues.recent_memory.bytes().saturating_sub(entry_memory(&entry));
             queues.recent_memory.shrink_to(kept_bytes);
         }
         let (answered, waiting): (VecDeque<_>, _) = queues.waiters.drain(..).partition(|waiter| waiter.0 < next);
         queues.waiters = waiting;
         drop(queues);
-        answered.into_iter().for_each(|(_, _, response)| response(true));
+        for (_, _, response) in answered {
+            response(true);
+        }
         let released = self.released();
         if before < released && (next >= released || !self.log.wal.is_same_segment(Position(before), Position(next))) {
             ignore_error(self.log.trim(), "the next seal trims again, and reports the error");
@@ -184,12 +190,15 @@ impl Outbox {
 
     /// Refuses the senders whose deadline has passed. Call it regularly.
     pub fn expire_waiters(&self) {
-        let (now, mut queues) = (self.log.clock.monotonic(), self.shared.lock());
+        let now = self.log.clock.monotonic();
+        let mut queues = self.shared.lock();
         let count = queues.waiters.iter().take_while(|(_, deadline, _)| *deadline <= now).count();
         let expired: Vec<_> = queues.waiters.drain(..count).collect();
         queues.is_stalled |= count > 0;
         drop(queues);
-        expired.into_iter().for_each(|(_, _, response)| response(false));
+        for (_, _, response) in expired {
+            response(false);
+        }
     }
 
     /// True while requests are refused because senders have waited in vain.
@@ -204,7 +213,9 @@ impl Outbox {
         queues.is_closed = true;
         let waiters = std::mem::take(&mut queues.waiters);
         drop(queues);
-        waiters.into_iter().for_each(|(_, _, response)| response(false));
+        for (_, _, response) in waiters {
+            response(false);
+        }
     }
 }
 
@@ -225,7 +236,7 @@ impl OutboxState {
             queues.sent_end = position + 1;
         }
         let memory = &mut queues.recent_memory;
-        if memory.grow_if_free_to(memory.bytes() + memory_of(&entry)) {
+        if memory.grow_if_free_to(memory.bytes() + entry_memory(&entry)) {
             queues.recent.push_back((position, entry));
         } else {
             memory.shrink_to(0);
@@ -247,12 +258,13 @@ impl OutboxState {
 
     /// The first of `ready`, if they are in memory.
     fn recent(&self, ready: &Range<u64>, bytes_max: u64) -> Option<OutboxEntries> {
-        let (mut taken, mut bytes) = (Vec::new(), 0);
+        let mut taken = Vec::new();
+        let mut bytes = 0;
         for ((position, entry), wanted) in self.lock().recent.iter().zip(ready.clone()) {
             if *position != wanted || bytes >= bytes_max {
                 break;
             }
-            bytes += memory_of(entry);
+            bytes += entry_memory(entry);
             taken.push((wanted, entry.clone()));
         }
         let positions = ready.start..ready.start + taken.len() as u64;
@@ -295,7 +307,7 @@ pub fn blank_entry(received_at: Timestamp) -> NewEntry {
         rejections: Vec::new(),
         message: String::new(),
         has_untimed: true,
-        is_doubtful: false,
+        may_be_duplicate: false,
         written: codecs::remote_write::WrittenCounts::default(),
         left_out: None,
         series: None,
@@ -304,6 +316,6 @@ pub fn blank_entry(received_at: Timestamp) -> NewEntry {
     NewEntry { kind: entry_kind(Telemetry::Metrics), slices }
 }
 
-fn memory_of(entry: &NewEntry) -> u64 {
+fn entry_memory(entry: &NewEntry) -> u64 {
     entry.slices.iter().map(|slice| slice.len() as u64).sum::<u64>() + ENTRY_OVERHEAD_BYTES
 }

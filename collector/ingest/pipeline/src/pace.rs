@@ -91,11 +91,14 @@ impl Pacer {
         if exempt.second < now.as_secs() {
             *exempt = ExemptBytes { second: now.as_secs(), ..ExemptBytes::default() };
         }
-        let own = exempt.by_tenant.entry(tenant).or_default();
-        if bytes > small || *own + bytes > small * EXEMPT_PER_TENANT || exempt.of_all + bytes > small * EXEMPT_OF_ALL {
+        let tenant_usage = exempt.by_tenant.entry(tenant).or_default();
+        if bytes > small
+            || *tenant_usage + bytes > small * EXEMPT_PER_TENANT
+            || exempt.of_all + bytes > small * EXEMPT_OF_ALL
+        {
             return false;
         }
-        *own += bytes;
+        *tenant_usage += bytes;
         exempt.of_all += bytes;
         true
     }

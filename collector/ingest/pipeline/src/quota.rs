@@ -54,7 +54,7 @@ impl OverQuota {
 
 impl QuotaSettings {
     /// The quota of a tenant; a tenant without a name gets `each_tenant`.
-    fn of(&self, name: Option<&TenantName>) -> Quota {
+    fn for_tenant(&self, name: Option<&TenantName>) -> Quota {
         name.and_then(|name| self.tenants.get(name)).copied().unwrap_or(self.each_tenant)
     }
 
@@ -94,8 +94,8 @@ impl Quotas {
             return buckets.take(cost, now);
         }
         // Done outside the lock, so that two locks are never held at once.
-        let name = self.tenants.name_of(tenant);
-        let full = Buckets::full(self.settings.of(name.as_ref()), now);
+        let name = self.tenants.name_for(tenant);
+        let full = Buckets::full(self.settings.for_tenant(name.as_ref()), now);
         self.lock().entry(tenant).or_insert(full).take(cost, now)
     }
 

@@ -67,7 +67,7 @@ impl RefusedRequests {
             quietest.and_then(|name| all.remove(&name));
         }
         let lines = all.entry(tenant.clone()).or_default();
-        let before = lines.iter().position(|line| line.request == request).map(|place| lines.remove(place));
+        let before = lines.iter().position(|line| line.request == request).map(|index| lines.remove(index));
         if before.is_none() && lines.len() >= PER_TENANT_MAX {
             lines.remove(0);
         }

@@ -53,7 +53,7 @@ pub struct Submission {
 
 impl Submission {
     /// The only attempt with a request that came in this format.
-    pub fn of(format: Format) -> Submission {
+    pub fn from_format(format: Format) -> Submission {
         let protocol = if format.is_remote_write() { Protocol::RemoteWrite } else { Protocol::Otlp };
         Submission { protocol, is_last_attempt: true }
     }

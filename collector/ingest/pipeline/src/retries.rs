@@ -36,7 +36,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
 const FORGOTTEN_AT_ONCE: usize = 8;
 
 /// The callback for the response to a request.
-pub(crate) type Done = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
+pub(crate) type Completion = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
 
 /// Identifies a request by its tenant, its signal and its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,22 +47,22 @@ pub(crate) struct RequestKey {
 
 impl RequestKey {
     /// Hashes the decompressed body. The compressed bytes of a retry may differ, because gzip includes a timestamp.
-    pub(crate) fn of(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
+    pub(crate) fn new(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
         RequestKey { hash: xxh3_128_with_seed(plain, entry_kind(signal).into()), tenant }
     }
 
     /// Hashes a masked request. The tags of its markers are skipped, since they change with each start.
-    pub(crate) fn of_masked(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
+    pub(crate) fn from_masked(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
         let mut hasher = Xxh3::with_seed(entry_kind(signal).into());
         mask::without_tags(plain, |piece| hasher.update(piece));
         RequestKey { hash: hasher.digest128(), tenant }
     }
 
     /// The key of an entry's request, which is given decompressed.
-    pub(crate) fn of_entry(header: &IngestEntry, signal: Telemetry, plain: &[u8]) -> RequestKey {
+    pub(crate) fn from_entry(header: &IngestEntry, signal: Telemetry, plain: &[u8]) -> RequestKey {
         match header.left_out {
-            Some(_) => RequestKey::of_masked(header.tenant, signal, plain),
-            None => RequestKey::of(header.tenant, signal, plain),
+            Some(_) => RequestKey::from_masked(header.tenant, signal, plain),
+            None => RequestKey::new(header.tenant, signal, plain),
         }
     }
 
@@ -84,7 +84,7 @@ pub(crate) struct KnownRequest {
 
 impl KnownRequest {
     /// The request of an entry.
-    pub(crate) fn of_entry(header: &IngestEntry, position: u64) -> KnownRequest {
+    pub(crate) fn from_entry(header: &IngestEntry, position: u64) -> KnownRequest {
         KnownRequest { position, received_at: header.received_at, receipt: header.receipt(), masked_key: None }
     }
 
@@ -95,20 +95,20 @@ impl KnownRequest {
 
 /// A retry that arrived while the original request was still being written.
 pub(crate) struct Waiter {
-    pub(crate) done: Done,
+    pub(crate) done: Completion,
     pub(crate) bytes: u64,
 }
 
 /// Whether a request is new or a retry.
 pub(crate) enum RetryStatus {
     /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
-    First { done: Done, is_doubtful: bool },
+    First { done: Completion, may_be_duplicate: bool },
     /// It is a retry, and this was the original answer. `position` is that of the original.
-    Answered { done: Done, receipt: Receipt, position: u64 },
+    Answered { done: Completion, receipt: Receipt, position: u64 },
     /// The original is being written; `done` will be called with its response.
     Waits,
     /// The original is being written, and too many retries are already waiting.
-    Crowded { done: Done },
+    Crowded { done: Completion },
 }
 
 #[derive(Default)]
@@ -172,10 +172,10 @@ impl Retries {
 
     /// Replaces the response to a request that is remembered.
     pub(crate) fn amend(&self, key: RequestKey, receipt: &Receipt) {
-        let own = &mut self.lock().own;
-        let Some(known) = own.known.get(&key).cloned() else { return };
-        own.remove(key);
-        own.remember(key, KnownRequest { receipt: receipt.clone(), ..known });
+        let local = &mut self.lock().own;
+        let Some(known) = local.known.get(&key).cloned() else { return };
+        local.remove(key);
+        local.remember(key, KnownRequest { receipt: receipt.clone(), ..known });
     }
 
     /// Remembers a request of the previous run.
@@ -238,7 +238,9 @@ impl Retries {
 
     fn restore(&self, requests: Vec<(RequestKey, KnownRequest)>, repeats: Vec<u64>) {
         let mut state = self.lock();
-        requests.into_iter().for_each(|(key, known)| state.remember(key, known));
+        for (key, known) in requests {
+            state.remember(key, known);
+        }
         state.repeats.extend(repeats);
     }
 
@@ -259,7 +261,7 @@ impl RetryState {
         let position = self.own.known.get(&key).map_or(0, |known| known.position);
         match self.own.receipt(key, now) {
             Some(receipt) => RetryStatus::Answered { done: waiter.done, receipt: receipt.clone(), position },
-            None => RetryStatus::First { done: waiter.done, is_doubtful: self.is_replaying },
+            None => RetryStatus::First { done: waiter.done, may_be_duplicate: self.is_replaying },
         }
     }
 

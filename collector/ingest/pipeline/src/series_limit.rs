@@ -11,7 +11,7 @@
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::limits::{NEW_SERIES_BYTES, NEW_SERIES_BYTES_PER_OTLP_BYTE};
 use crate::series_verdict::SeriesVerdict;
-use crate::store_queue::Pending;
+use crate::store_queue::PendingRequest;
 use basics::ErrorClass;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
@@ -30,7 +30,7 @@ pub(crate) struct SeriesCapacity {
 
 /// What a request takes if all of its series are new. It is released on drop.
 pub(crate) struct SeriesClaim {
-    room: Arc<SeriesCapacity>,
+    capacity: Arc<SeriesCapacity>,
     series: u64,
     bytes: u64,
     /// The request and those before it may not all fit.
@@ -45,7 +45,7 @@ impl SeriesCapacity {
     }
 
     /// Claims room for a request until it is stored.
-    pub(crate) fn claim(self: &Arc<Self>, pending: &Pending) -> SeriesClaim {
+    pub(crate) fn claim(self: &Arc<Self>, pending: &PendingRequest) -> SeriesClaim {
         let points = u64::from(pending.records);
         // The series of remote write are only in the history.
         let (series, otlp_bytes) =
@@ -54,16 +54,16 @@ impl SeriesCapacity {
         let all_series = self.claimed_series.fetch_add(series, Ordering::AcqRel) + series;
         let all_bytes = self.claimed_bytes.fetch_add(bytes, Ordering::AcqRel) + bytes;
         let may_fill_fleet =
-            series > 0 && (all_series > self.fleet.room_series() || all_bytes > self.fleet.room_bytes());
-        let may_reach_limit = may_fill_fleet || (points > 0 && all_bytes > self.history.room_bytes());
-        SeriesClaim { room: self.clone(), series, bytes, may_reach_limit, is_behind_replay: false }
+            series > 0 && (all_series > self.fleet.available_series() || all_bytes > self.fleet.available_bytes());
+        let may_reach_limit = may_fill_fleet || (points > 0 && all_bytes > self.history.available_bytes());
+        SeriesClaim { capacity: self.clone(), series, bytes, may_reach_limit, is_behind_replay: false }
     }
 }
 
 impl Drop for SeriesClaim {
     fn drop(&mut self) {
-        self.room.claimed_series.fetch_sub(self.series, Ordering::AcqRel);
-        self.room.claimed_bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+        self.capacity.claimed_series.fetch_sub(self.series, Ordering::AcqRel);
+        self.capacity.claimed_bytes.fetch_sub(self.bytes, Ordering::AcqRel);
     }
 }
 

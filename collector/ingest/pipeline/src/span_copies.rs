@@ -30,14 +30,15 @@ impl SpanCopies {
         let second = u32::try_from(received.0 / 1_000_000_000).unwrap_or(0);
         // Hashing all spans first lets the processor overlap the cache misses of the look-ups.
         let fingerprints = fingerprints(tenant, batch);
-        let is_copy = |row: &usize| batch.span_id[*row] != [0; 8] && self.is_known(fingerprints[*row], second);
-        (0..batch.len()).filter(is_copy).collect()
+        (0..batch.len())
+            .filter(|row| batch.span_id[*row] != [0; 8] && self.is_known(fingerprints[*row], second))
+            .collect()
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "the halves of a hash, and of a word")]
     fn is_known(&mut self, fingerprint: u128, second: u32) -> bool {
-        let place = (((fingerprint >> 64) * self.buckets.len() as u128) >> 64) as usize;
-        let (known, times) = self.buckets[place].split_at_mut(WAYS);
+        let index = (((fingerprint >> 64) * self.buckets.len() as u128) >> 64) as usize;
+        let (known, times) = self.buckets[index].split_at_mut(WAYS);
         let mut seconds: [u32; WAYS + 1] = std::array::from_fn(|way| (times[way / 2] >> (way % 2 * 32)) as u32);
         let is_recent = |way: usize| u64::from(second.abs_diff(seconds[way])) <= SPAN_COPIES_WINDOW.as_secs();
         if (0..WAYS).any(|way| known[way] == fingerprint as u64 && is_recent(way)) {
@@ -45,17 +46,18 @@ impl SpanCopies {
         }
         known.rotate_right(1);
         seconds.rotate_right(1);
-        (known[0], seconds[0]) = (fingerprint as u64, second);
-        times
-            .iter_mut()
-            .zip(seconds.chunks(2))
-            .for_each(|(word, two)| *word = u64::from(two[1]) << 32 | u64::from(two[0]));
+        known[0] = fingerprint as u64;
+        seconds[0] = second;
+        for (word, two) in times.iter_mut().zip(seconds.chunks(2)) {
+            *word = u64::from(two[1]) << 32 | u64::from(two[0]);
+        }
         false
     }
 }
 
 fn fingerprints(tenant: TenantId, batch: &DecodedRecords) -> Vec<u128> {
-    let (spans, attributes) = (&batch.spans, &batch.attributes);
+    let spans = &batch.spans;
+    let attributes = &batch.attributes;
     let streams: Vec<u64> = batch.streams.iter().map(|stream| stream_hash(tenant, stream)).collect();
     let keys: Vec<u64> = attributes.keys.iter().map(|key| xxh3_64(key.as_bytes())).collect();
     let mut form = Vec::new();

@@ -4,7 +4,7 @@
 //! bounds it, and the senders of a signal are slowed while its backlog is large. Replayed entries do not pass through
 //! here.
 
-use crate::entry_map::index_of;
+use crate::entry_map::signal_index;
 use crate::ledger::RequestSums;
 use crate::limits::{SEARCHABLE_FIRST_BYTES, SEARCHABLE_FIRST_QUEUE_BYTES, WRITER_STEP_BYTES};
 use crate::retries::RequestKey;
@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// One acknowledged request.
-pub(crate) struct Pending {
+pub(crate) struct PendingRequest {
     pub(crate) signal: Telemetry,
     pub(crate) position: u64,
     /// The length of its entry in the log.
@@ -39,7 +39,7 @@ pub(crate) struct Pending {
     /// `None` when a replay could not reserve the memory.
     pub(crate) reservation: Option<Reservation>,
     /// Set until it is known whether the request repeats an entry of the previous run.
-    pub(crate) doubt: Option<Doubt>,
+    pub(crate) duplicate_check: Option<DuplicateCheck>,
     /// For metrics: the room that its series may need.
     pub(crate) claim: Option<SeriesClaim>,
     /// Set when the sender waits until its records are stored.
@@ -52,7 +52,7 @@ pub(crate) struct Pending {
 pub(crate) type OnVerdict = Box<dyn FnOnce(Option<&SeriesVerdict>) + Send>;
 
 /// What is needed to decide whether a request is a retry, and to count it then.
-pub(crate) struct Doubt {
+pub(crate) struct DuplicateCheck {
     pub(crate) key: RequestKey,
     pub(crate) received: u32,
     pub(crate) sums: RequestSums,
@@ -70,13 +70,13 @@ pub(crate) struct StoreQueue {
 
 #[derive(Default)]
 struct QueueState {
-    pending: VecDeque<Pending>,
+    pending: VecDeque<PendingRequest>,
     /// The memory that they hold.
     reserved_bytes: u64,
     is_closed: bool,
 }
 
-impl Pending {
+impl PendingRequest {
     /// Takes the dropped points out of a replayed request.
     pub(crate) fn apply_verdict(&mut self, verdict: &SeriesVerdict) {
         self.records = self.records.saturating_sub(verdict.count());
@@ -95,11 +95,11 @@ impl StoreQueue {
         self.state.lock().reserved_bytes
     }
 
-    pub(crate) fn push(&self, pending: Pending) {
+    pub(crate) fn push(&self, pending: PendingRequest) {
         let mut state = self.state.lock();
         let bytes = pending.message.len() as u64;
-        self.bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
-        self.unstored_bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
+        self.bytes[signal_index(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
+        self.unstored_bytes[signal_index(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
         state.reserved_bytes += pending.reserved_bytes();
         state.pending.push_back(pending);
         // One reader sleeps at most, and only when the queue was empty.
@@ -109,14 +109,14 @@ impl StoreQueue {
     }
 
     /// Waits for requests and takes a step's worth of them; `None` when the queue is closed and empty.
-    pub(crate) fn take(&self) -> Option<Vec<Pending>> {
+    pub(crate) fn take(&self) -> Option<Vec<PendingRequest>> {
         let mut state = self.state.lock();
         loop {
             if !state.pending.is_empty() {
                 let step = take_step(&mut state.pending);
                 for pending in &step {
                     state.reserved_bytes -= pending.reserved_bytes();
-                    self.bytes[index_of(pending.signal)].fetch_sub(pending.message.len() as u64, Ordering::Relaxed);
+                    self.bytes[signal_index(pending.signal)].fetch_sub(pending.message.len() as u64, Ordering::Relaxed);
                 }
                 return Some(step);
             }
@@ -136,9 +136,9 @@ impl StoreQueue {
     }
 
     /// True when a request is small and would be stored at once, so that its sender can wait until it is searchable.
-    pub(crate) fn stores_at_once(&self, pending: &Pending) -> bool {
+    pub(crate) fn stores_at_once(&self, pending: &PendingRequest) -> bool {
         let unstored = self.unstored_bytes.each_ref().map(|bytes| bytes.load(Ordering::Relaxed));
-        unstored[index_of(pending.signal)] + pending.message.len() as u64 <= SEARCHABLE_FIRST_BYTES
+        unstored[signal_index(pending.signal)] + pending.message.len() as u64 <= SEARCHABLE_FIRST_BYTES
             && unstored.iter().sum::<u64>() <= SEARCHABLE_FIRST_QUEUE_BYTES
     }
 
@@ -163,12 +163,12 @@ impl StoreQueue {
 
     /// Bytes of the bodies of a signal that wait.
     pub(crate) fn bytes(&self, signal: Telemetry) -> u64 {
-        self.bytes[index_of(signal)].load(Ordering::Relaxed)
+        self.bytes[signal_index(signal)].load(Ordering::Relaxed)
     }
 }
 
 /// At least one request, and more while their bodies stay under the step's limit.
-fn take_step(pending: &mut VecDeque<Pending>) -> Vec<Pending> {
+fn take_step(pending: &mut VecDeque<PendingRequest>) -> Vec<PendingRequest> {
     let mut bytes = 0u64;
     let count = pending
         .iter()

@@ -12,7 +12,7 @@
 //!
 //! docs/decisions/0012-one-write-ahead-log.md has the alternatives. Start at [`TelemetryLog::trim`].
 
-use crate::entry_map::{EntryMap, index_of};
+use crate::entry_map::{EntryMap, signal_index};
 use crate::limits::{LAST_SHARE_OF_LOG, READERS_EIGHTHS_OF_LOG};
 use crate::log_view::LogView;
 use crate::outbox::OutboxState;
@@ -158,7 +158,7 @@ impl TelemetryLog {
 
     /// Figures of the log.
     pub fn view(&self) -> LogView {
-        LogView::of(self.wal.stats())
+        LogView::from_stats(self.wal.stats())
     }
 
     /// True until the entries of the previous run are stored again.
@@ -168,7 +168,8 @@ impl TelemetryLog {
 
     /// How far the replay has come.
     pub fn replay_progress(&self) -> ReplayProgress {
-        let (is_replaying, Range { start, end }) = (self.is_replaying(), self.replay.clone());
+        let is_replaying = self.is_replaying();
+        let Range { start, end } = self.replay.clone();
         ReplayProgress { is_replaying, replayed_entries: self.stored().min(end) - start, entries: end - start }
     }
 
@@ -206,20 +207,22 @@ impl TelemetryLog {
     pub(crate) fn note_stored(&self, entries: &[HandledEntry], next: u64) {
         let mut positions = self.positions();
         for entry in entries {
-            let signal = &mut positions.signals[index_of(entry.signal)];
+            let signal = &mut positions.signals[signal_index(entry.signal)];
             // An entry that is synced alone takes whole pages.
             signal.entries.add(entry.position, entry.bytes.next_multiple_of(PAGE_BYTES));
             if entry.is_appended {
                 signal.appended = entry.position + 1;
             }
             if entry.is_counted {
-                let SignalPositions { counted, sealed, .. } = &mut positions.signals[index_of(Telemetry::Metrics)];
+                let SignalPositions { counted, sealed, .. } = &mut positions.signals[signal_index(Telemetry::Metrics)];
                 *counted = if counted.end > *sealed { counted.start } else { entry.position }..entry.position + 1;
             }
         }
         positions.stored = positions.stored.max(next);
         drop(positions);
-        self.outbox.get().into_iter().for_each(|outbox| outbox.note_stored());
+        for outbox in self.outbox.get() {
+            outbox.note_stored();
+        }
     }
 
     /// Keeps the last part of a nearly full log for the other signals: refuses the signal whose store prevents the trim.
@@ -229,7 +232,8 @@ impl TelemetryLog {
             return Ok(());
         }
         let oldest = self.positions().signals.each_ref().map(SignalPositions::oldest_own);
-        let is_oldest = oldest[index_of(signal)].is_some_and(|own| oldest.iter().flatten().all(|other| own <= *other));
+        let is_oldest = oldest[signal_index(signal)]
+            .is_some_and(|position| oldest.iter().flatten().all(|other| position <= *other));
         if is_oldest { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
     }
 
@@ -249,7 +253,9 @@ impl TelemetryLog {
         let read = slowest_reader.map_or(u64::MAX, |slowest| slowest.max(self.wal.first_within(readers_bytes).0));
         let before = released.min(read);
         self.wal.trim(Position(before))?;
-        self.positions().signals.iter_mut().for_each(|signal| signal.entries.forget_before(before));
+        for signal in self.positions().signals.iter_mut() {
+            signal.entries.forget_before(before);
+        }
         Ok(())
     }
 

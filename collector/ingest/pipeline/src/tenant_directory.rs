@@ -114,7 +114,7 @@ impl TenantDirectory {
     }
 
     /// The name of an id, if it has one.
-    pub fn name_of(&self, tenant: TenantId) -> Option<TenantName> {
+    pub fn name_for(&self, tenant: TenantId) -> Option<TenantName> {
         self.lock().by_number.get(&tenant).cloned()
     }
 

@@ -207,21 +207,21 @@ impl Shop {
     fn check_ledger(&self) {
         for ((tenant, _), account) in self.ingest.ledger().view() {
             assert!(account.is_balanced(), "{tenant}: {account:?}");
-            assert_eq!(account.stored, self.stored_of(tenant).len() as u64, "{tenant}");
+            assert_eq!(account.stored, self.stored_for(tenant).len() as u64, "{tenant}");
         }
     }
 
     /// Sequence and body of each record in the store, in the order of sequences.
     pub(crate) fn stored(&self) -> Vec<(u64, String)> {
-        self.stored_of(TENANT)
+        self.stored_for(TENANT)
     }
 
-    fn stored_of(&self, tenant: TenantId) -> Vec<(u64, String)> {
+    fn stored_for(&self, tenant: TenantId) -> Vec<(u64, String)> {
         let snapshot = self.store.snapshot(tenant);
         let mut all: Vec<(u64, String)> = snapshot
             .batches()
             .iter()
-            .flat_map(|batch| (0..batch.len()).map(|row| RecordColumns::of(batch).record(row)))
+            .flat_map(|batch| (0..batch.len()).map(|row| RecordColumns::from_batch(batch).record(row)))
             .map(|record| (record.position.sequence, plain(&record.body)))
             .collect();
         all.sort();

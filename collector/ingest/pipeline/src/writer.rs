@@ -10,14 +10,14 @@ pub use records::{ReadRequest, RecordReader};
 
 use crate::admission::Ingest;
 use crate::decoding::kept_ordinals;
-use crate::entry::{IngestEntry, SeriesNote, signal_of};
+use crate::entry::{IngestEntry, SeriesNote, signal_from_kind};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{OVERDRAFT_SHARE_OF_BUDGET, REPLAY_READ_TIMEOUT, WRITER_STEP_BYTES};
 use crate::retries::{KnownRequest, RequestKey};
 use crate::series_limit::VerdictReader;
 use crate::series_verdict::SeriesVerdict;
 use crate::span_copies::SpanCopies;
-use crate::store_queue::Pending;
+use crate::store_queue::PendingRequest;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::{DroppedPoints, WrittenSeriesCache};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, contain_panic, error_chain};
@@ -31,7 +31,7 @@ use spill::Spill;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use unpack::{message_of, pending_of, plain_of};
+use unpack::{decompress_request, pending_request, unpack_message};
 use wal::{Position, ReadEntry, WalError};
 
 /// How often a replay that waits for memory tries again. Only searches wait for the replay, and their responses say so.
@@ -128,7 +128,8 @@ impl StoreWriter {
     }
 
     fn replay_entries(&self) -> Result<ReplayReport, WalError> {
-        let (first, next) = (Position(self.log.replay.start), Position(self.log.replay.end));
+        let first = Position(self.log.replay.start);
+        let next = Position(self.log.replay.end);
         let mut reader = self.log.wal.replay(first);
         let mut replay = Replay {
             writer: self,
@@ -205,9 +206,9 @@ impl StoreWriter {
     }
 
     /// Stores requests that were taken from the queue, and answers the senders that wait for that.
-    pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
-        let callback_of = |pending: &mut Pending| Some((pending.position, pending.on_verdict.take()?));
-        let responses: Vec<_> = requests.iter_mut().filter_map(callback_of).collect();
+    pub(crate) fn store_queued(&self, mut requests: Vec<PendingRequest>) {
+        let responses: Vec<_> =
+            requests.iter_mut().filter_map(|pending| Some((pending.position, pending.on_verdict.take()?))).collect();
         let is_behind_replay = requests.iter().flat_map(|pending| &pending.claim).any(|claim| claim.is_behind_replay);
         let mut spill = if is_behind_replay { self.routes.iter().find_map(SignalRoute::spill) } else { None };
         let step = WriteStep { requests, handled: Vec::new() };
@@ -245,10 +246,11 @@ impl StoreWriter {
                 store.append(std::mem::take(&mut taken[number].new));
             }
             if let Some(spill) = &mut spill {
-                spill.make_room(&self.log.queue);
+                spill.free_capacity(&self.log.queue);
             }
         }
-        let (mut stored, mut all_verdicts) = (0, BTreeMap::new());
+        let mut stored = 0;
+        let mut all_verdicts = BTreeMap::new();
         for (route, TakenRequests { booked, verdicts, .. }) in self.routes.iter().zip(taken) {
             all_verdicts.extend(verdicts.into_iter().map(|verdict| (verdict.position, verdict)));
             for (tenant, records) in booked {
@@ -264,20 +266,26 @@ impl StoreWriter {
     fn take_request(
         &self,
         route: &SignalRoute,
-        mut pending: Pending,
+        mut pending: PendingRequest,
         origin: Origin,
         taken: &mut TakenRequests,
     ) -> HandledEntry {
-        let (ledger, signal) = (route.ingest.ledger(), pending.signal);
-        let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
+        let ledger = route.ingest.ledger();
+        let signal = pending.signal;
+        let tenant = pending.tenant;
+        let position = pending.position;
+        let records = u64::from(pending.records);
         #[cfg(test)]
         tests::panic_at_poison(position);
         let mut entry =
             HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
-        self.counter.iter().filter(|_| origin == Origin::Replay).for_each(|counter| counter.reach(position));
+        for counter in self.counter.iter().filter(|_| origin == Origin::Replay) {
+            counter.reach(position);
+        }
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
-        let copies = self.span_copies.as_ref().filter(|_| signal == Telemetry::Spans);
-        if let (Destination::Records(store), Some(counter)) = (&route.destination, counter)
+        let copies = if signal == Telemetry::Spans { self.span_copies.as_ref() } else { None };
+        if let Destination::Records(store) = &route.destination
+            && let Some(counter) = counter
             && origin == Origin::Replay
             && position < store.sealed()
         {
@@ -293,14 +301,15 @@ impl StoreWriter {
                 Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
                 Ok(verdict) => {
                     let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
-                    let new = taken.new.last().filter(|_| copies.is_some());
+                    let new = if copies.is_some() { taken.new.last() } else { None };
                     let duplicates = new.map_or(0, |new| records - new.batch.len() as u64);
                     if duplicates > 0 {
                         ledger.drop_records(tenant, signal, duplicates, DropReason::Duplicate);
                     }
                     taken.booked.push((tenant, records.saturating_sub(dropped + duplicates)));
                     taken.verdicts.extend(verdict);
-                    (entry.is_appended, entry.is_counted) = (true, counter.is_some());
+                    entry.is_appended = true;
+                    entry.is_counted = counter.is_some();
                 }
             }
         }
@@ -308,10 +317,10 @@ impl StoreWriter {
     }
 
     /// Decides whether a request admitted during the replay, which has now finished, is a retry.
-    fn is_repeat(&self, ledger: &Ledger, pending: &mut Pending) -> bool {
-        let Some(doubt) = pending.doubt.take() else { return false };
-        let is_repeat = self.log.retries.is_repeat(doubt.key, pending.position, pending.received_at);
-        ledger.decide(pending.tenant, pending.signal, doubt.received, &doubt.sums, is_repeat);
+    fn is_repeat(&self, ledger: &Ledger, pending: &mut PendingRequest) -> bool {
+        let Some(duplicate_check) = pending.duplicate_check.take() else { return false };
+        let is_repeat = self.log.retries.is_repeat(duplicate_check.key, pending.position, pending.received_at);
+        ledger.decide(pending.tenant, pending.signal, duplicate_check.received, &duplicate_check.sums, is_repeat);
         is_repeat
     }
 }
@@ -319,7 +328,7 @@ impl StoreWriter {
 /// Consecutive entries of the log that are stored together.
 #[derive(Default)]
 struct WriteStep {
-    requests: Vec<Pending>,
+    requests: Vec<PendingRequest>,
     /// The entries among them that add nothing to a store.
     handled: Vec<HandledEntry>,
 }
@@ -363,8 +372,10 @@ impl Destination {
     }
 
     /// Stores nothing of a request, but advances the store's position past it.
-    fn pass_over(&self, pending: &Pending, new: &mut Vec<NewRecords>) {
-        let (tenant, position, received) = (pending.tenant, pending.position, pending.received_at);
+    fn pass_over(&self, pending: &PendingRequest, new: &mut Vec<NewRecords>) {
+        let tenant = pending.tenant;
+        let position = pending.position;
+        let received = pending.received_at;
         match self {
             Destination::Records(_) => {
                 let batch = DecodedRecords::default();
@@ -379,7 +390,7 @@ impl Destination {
     fn take(
         &self,
         ingest: &Ingest,
-        mut pending: Pending,
+        mut pending: PendingRequest,
         origin: Origin,
         (counter, copies): (Option<&RecordCounter>, Option<&Mutex<SpanCopies>>),
         new: &mut Vec<NewRecords>,
@@ -401,7 +412,8 @@ impl Destination {
                 return Ok(None);
             }
             Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
-                let (tenant, received_at) = (pending.tenant, pending.received_at);
+                let tenant = pending.tenant;
+                let received_at = pending.received_at;
                 let limits = ingest.limits(tenant, received_at);
                 // A replayed request is validated before anything is stored, so that it is stored entirely or not at
                 // all.
@@ -417,7 +429,7 @@ impl Destination {
             Destination::Metrics { fleet, history, .. } => {
                 let batch = codecs::otlp::records::decode_metrics(&pending.message, &pending.rejected)?;
                 check_count(batch.len(), &pending)?;
-                let Pending { tenant, position, received_at, .. } = pending;
+                let PendingRequest { tenant, position, received_at, .. } = pending;
                 let take = || history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)));
                 DroppedPoints { rows: fleet.advance(position, take), ..DroppedPoints::default() }
             }
@@ -447,19 +459,22 @@ struct Replay<'a> {
 }
 
 /// The queue was closed while a replay ran.
-struct Closed;
+struct QueueClosed;
 
 impl Replay<'_> {
     /// Adds an entry to the step, and stores the step when it is full.
-    fn take(&mut self, entry: ReadEntry) -> Result<(), Closed> {
+    fn take(&mut self, entry: ReadEntry) -> Result<(), QueueClosed> {
         self.report.entries += 1;
-        let (position, bytes, writer) = (entry.position.0, entry.body.len() as u64, self.writer);
-        let Some(route) = writer.routes.iter().find(|route| signal_of(entry.kind) == Some(route.ingest.signal()))
+        let position = entry.position.0;
+        let bytes = entry.body.len() as u64;
+        let writer = self.writer;
+        let Some(route) =
+            writer.routes.iter().find(|route| signal_from_kind(entry.kind) == Some(route.ingest.signal()))
         else {
             tracing::error!(position, kind = entry.kind, "skipped a write-ahead log entry of an unknown kind");
             return Ok(());
         };
-        match self.request_of(route, &entry)? {
+        match self.request(route, &entry)? {
             Some(pending) => {
                 self.step_bytes += if pending.remote_sides.is_some() { bytes } else { pending.message.len() as u64 };
                 self.step.requests.push(pending);
@@ -473,15 +488,16 @@ impl Replay<'_> {
         if self.step_bytes >= self.step_bytes_max {
             self.store();
             if writer.log.queue.pause(Duration::ZERO) {
-                return Err(Closed);
+                return Err(QueueClosed);
             }
         }
         Ok(())
     }
 
     /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to any store.
-    fn request_of(&mut self, route: &SignalRoute, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
-        let (position, signal) = (entry.position.0, route.ingest.signal());
+    fn request(&mut self, route: &SignalRoute, entry: &ReadEntry) -> Result<Option<PendingRequest>, QueueClosed> {
+        let position = entry.position.0;
+        let signal = route.ingest.signal();
         let (header, request) = match IngestEntry::decode(&entry.body) {
             Ok(parts) => parts,
             Err(error) => {
@@ -500,7 +516,7 @@ impl Replay<'_> {
         }
         let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
         self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
-        let plain = plain_of(&header, request, &mut |more| self.reserve(&mut memory, more))?;
+        let plain = decompress_request(&header, request, &mut |more| self.reserve(&mut memory, more))?;
         let verdict = self.series_verdict(&header, position);
         if self.is_repeat(&header, (signal, position), plain.as_deref(), verdict.as_ref()) || is_done {
             return Ok(None);
@@ -511,7 +527,7 @@ impl Replay<'_> {
         }
         let records = header.records();
         let message = match plain {
-            Ok(plain) => message_of(&header, signal, plain, &mut |more| self.reserve(&mut memory, more))?,
+            Ok(plain) => unpack_message(&header, signal, plain, &mut |more| self.reserve(&mut memory, more))?,
             Err(error) => Err(error),
         };
         let message = match message {
@@ -523,12 +539,12 @@ impl Replay<'_> {
                 return Ok(None);
             }
         };
-        let mut pending = pending_of(&header, (signal, position), message.into_owned().into());
+        let mut pending = pending_request(&header, (signal, position), message.into_owned().into());
         if let Some(verdict) = &verdict {
             pending.apply_verdict(&verdict);
             drop_points(ledger, header.tenant, verdict);
         }
-        Ok(Some(Pending { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
+        Ok(Some(PendingRequest { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
     }
 
     /// Allows the series that an entry's run could hold, and returns the points that its sender was told are dropped.
@@ -556,14 +572,19 @@ impl Replay<'_> {
         plain: Result<&[u8], &DecodeError>,
         verdict: Option<&SeriesVerdict>,
     ) -> bool {
-        let Some(plain) = plain.ok().filter(|_| !header.has_untimed) else { return false };
+        let Some(plain) = plain.ok() else { return false };
+        if header.has_untimed {
+            return false;
+        }
         let retries = &self.writer.log.retries;
-        let key = RequestKey::of_entry(header, signal, plain);
-        if header.is_doubtful && retries.is_repeat(key, position, header.received_at) {
+        let key = RequestKey::from_entry(header, signal, plain);
+        if header.may_be_duplicate && retries.is_repeat(key, position, header.received_at) {
             return true;
         }
-        let mut known = KnownRequest::of_entry(header, position);
-        verdict.into_iter().for_each(|verdict| verdict.amend(&mut known.receipt));
+        let mut known = KnownRequest::from_entry(header, position);
+        for verdict in verdict {
+            verdict.amend(&mut known.receipt);
+        }
         retries.remember(key, known);
         false
     }
@@ -575,7 +596,7 @@ impl Replay<'_> {
     /// may have fitted before the restart only because their estimate was too low. So after one wait has timed out the
     /// replay continues, and its memory beyond the budget shows as uncharged. It does so up to a share of the budget;
     /// beyond that it waits, because a process that is killed for memory would only repeat the replay.
-    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, more_bytes: u64) -> Result<(), Closed> {
+    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, more_bytes: u64) -> Result<(), QueueClosed> {
         let budget: &MemoryBudget = memory.ingest.budget();
         memory.bytes += more_bytes;
         let mut waited = Duration::ZERO;
@@ -605,7 +626,7 @@ impl Replay<'_> {
                 );
             }
             if self.writer.log.queue.pause(MEMORY_PAUSE) {
-                return Err(Closed);
+                return Err(QueueClosed);
             }
             waited += MEMORY_PAUSE;
         }
@@ -641,7 +662,7 @@ enum DecodeError {
     Count { found: usize, acknowledged: u32 },
 }
 
-fn decode_records(ingest: &Ingest, signal: Signal, pending: &Pending) -> Result<DecodedRecords, DecodeError> {
+fn decode_records(ingest: &Ingest, signal: Signal, pending: &PendingRequest) -> Result<DecodedRecords, DecodeError> {
     let mut batch = codecs::otlp::records::decode(signal, &pending.message, &pending.rejected)?;
     check_count(batch.len(), pending)?;
     ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
@@ -652,7 +673,7 @@ fn decode_records(ingest: &Ingest, signal: Signal, pending: &Pending) -> Result<
 fn decode_new_records(
     ingest: &Ingest,
     signal: Signal,
-    pending: &mut Pending,
+    pending: &mut PendingRequest,
     copies: Option<&Mutex<SpanCopies>>,
 ) -> Result<DecodedRecords, DecodeError> {
     let batch = decode_records(ingest, signal, pending)?;
@@ -668,14 +689,15 @@ fn decode_new_records(
     decode_records(ingest, signal, pending)
 }
 
-fn check_count(found: usize, pending: &Pending) -> Result<(), DecodeError> {
+fn check_count(found: usize, pending: &PendingRequest) -> Result<(), DecodeError> {
     let acknowledged = pending.records;
     if found == acknowledged as usize { Ok(()) } else { Err(DecodeError::Count { found, acknowledged }) }
 }
 
-fn new_records(pending: Pending, batch: DecodedRecords) -> NewRecords {
-    let Pending { position, tenant, received_at, rejected, records, head_bytes, mut reservation, message, .. } =
-        pending;
+fn new_records(pending: PendingRequest, batch: DecodedRecords) -> NewRecords {
+    let PendingRequest {
+        position, tenant, received_at, rejected, records, head_bytes, mut reservation, message, ..
+    } = pending;
     // The body is not needed any more; what stays charged is the decoded form.
     drop(message);
     if let Some(reservation) = &mut reservation {

@@ -2,7 +2,7 @@
 //!
 //! A sender repeats the same labels with each sample, so they are parsed once and then recognised by their hash.
 
-use crate::store_queue::Pending;
+use crate::store_queue::PendingRequest;
 use codecs::otlp::records::RecordLimits;
 use codecs::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
 use model::{Exemplar, LabelSet, SeriesNumber, SeriesSink};
@@ -21,18 +21,18 @@ pub(crate) struct WrittenSeriesCache {
     /// Gives each tenant an unpredictable seed, so that a sender cannot choose labels that collide with another
     /// tenant's series.
     seeds: RandomState,
-    places: Mutex<Places>,
+    positions: Mutex<SeriesOrder>,
 }
 
 /// Senders repeat their series in the same order. The next entry of the list is tried first, which saves a cache miss.
 #[derive(Debug, Default)]
-struct Places {
+struct SeriesOrder {
     list: Vec<(u128, SeriesNumber)>,
     indexes: HashMap<u128, usize>,
     next: usize,
 }
 
-impl Places {
+impl SeriesOrder {
     fn get(&mut self, key: u128) -> Option<SeriesNumber> {
         let is_next = self.list.get(self.next).is_some_and(|(known, _)| *known == key);
         let index = if is_next { self.next } else { *self.indexes.get(&key)? };
@@ -60,29 +60,30 @@ pub(crate) struct DroppedPoints {
 impl WrittenSeriesCache {
     /// Frees the memory of the cache, once the history has evicted all series.
     pub(crate) fn clear(&self) {
-        *self.places.lock() = Places::default();
+        *self.positions.lock() = SeriesOrder::default();
     }
 
     /// Passes all accepted samples and exemplars of a request to `sink`. Returns its metadata, and what `sink` refused.
     pub(crate) fn take<'a>(
         &self,
-        pending: &'a Pending,
+        pending: &'a PendingRequest,
         limits: &RecordLimits,
         sink: &mut dyn SeriesSink,
     ) -> (Vec<WrittenMetadata<'a>>, DroppedPoints) {
-        let mut places = self.places.lock();
-        if places.list.len() > CACHED_SERIES_MAX {
-            *places = Places::default();
+        let mut positions = self.positions.lock();
+        if positions.list.len() > CACHED_SERIES_MAX {
+            *positions = SeriesOrder::default();
         }
         let seed = self.seeds.hash_one(pending.tenant.0);
-        let (mut dropped, mut row) = (DroppedPoints::default(), 0);
+        let mut dropped = DroppedPoints::default();
+        let mut row = 0;
         let read =
             codecs::remote_write::read(&pending.message, &pending.rejected, limits, |series, samples, exemplars| {
-                if !take_series(&mut places, seed, series, (samples, exemplars), sink) {
+                if !take_series(&mut positions, seed, series, (samples, exemplars), sink) {
                     dropped.rows.extend(row..row + samples.len());
-                    samples
-                        .iter()
-                        .for_each(|sample| dropped.unwritten.histograms += u32::from(sample.histogram.is_some()));
+                    for sample in samples.iter() {
+                        dropped.unwritten.histograms += u32::from(sample.histogram.is_some());
+                    }
                     dropped.unwritten.exemplars += u32::try_from(exemplars.len()).unwrap_or(0);
                 }
                 row += samples.len();
@@ -94,7 +95,7 @@ impl WrittenSeriesCache {
 
 /// Returns false if `sink` refused the series.
 fn take_series(
-    places: &mut Places,
+    positions: &mut SeriesOrder,
     seed: u64,
     series: &WrittenSeries<'_>,
     (mut samples, mut exemplars): (&[WrittenSample], &[Exemplar]),
@@ -111,14 +112,14 @@ fn take_series(
         samples.is_empty() && exemplars.is_empty()
     };
     let key = series.key.map(|key| xxh3_128_with_seed(key, seed));
-    if key.and_then(|key| places.get(key)).is_some_and(|known| append(known, sink)) {
+    if key.and_then(|key| positions.get(key)).is_some_and(|known| append(known, sink)) {
         return true;
     }
     let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
     let Some(number) = sink.series(&LabelSet::new(labels.collect())) else { return false };
     append(number, sink);
     if let Some(key) = key {
-        places.insert(key, number);
+        positions.insert(key, number);
     }
     true
 }

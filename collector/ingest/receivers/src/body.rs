@@ -175,20 +175,20 @@ where
         _ => return Err(BodyError::Malformed("the gRPC message has an unknown compression flag")),
     };
     let mut reservation = limits.reserve(0).await?;
-    let message = Prefixed { first: Some(start.freeze()), rest: body, left_bytes: declared_bytes };
+    let message = PrefixedMessage { first: Some(start.freeze()), rest: body, left_bytes: declared_bytes };
     let raw = message.collect(&mut reservation, limits).await?;
     reservation.shrink_to(raw.len() as u64);
     Ok((inflate(raw, coding, allowance, allowance.take_over(reservation)?).await?, coding))
 }
 
 /// A gRPC message of which some bytes were read along with its prefix.
-struct Prefixed<B> {
+struct PrefixedMessage<B> {
     first: Option<Bytes>,
     rest: B,
     left_bytes: u64,
 }
 
-impl<B> Prefixed<B>
+impl<B> PrefixedMessage<B>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -227,17 +227,18 @@ async fn inflate(
     if coding == Coding::Identity {
         return Ok(ReservedBody { raw: vec![raw.clone()], plain: raw, reservation });
     }
-    let (limits, raw_bytes) = (&allowance.body, raw.len() as u64);
+    let limits = &allowance.body;
+    let raw_bytes = raw.len() as u64;
     if coding == Coding::Snappy {
         let bytes = snappy_bytes(&raw, limits.bytes_max)?;
         limits.grow(&mut reservation, raw_bytes + bytes as u64).await?;
         let plain = off_the_loop(bytes, || unsnap(&raw, limits.bytes_max))?;
         return Ok(ReservedBody { raw: vec![raw], plain: plain.into(), reservation });
     }
-    let mut work = Inflating {
+    let mut work = Decompression {
         inflater: Inflater::new(coding, limits.bytes_max),
         coding,
-        plain: Inflated::in_pieces_of(PIECE_BYTES),
+        plain: InflatedPieces::in_pieces_of(PIECE_BYTES),
         raw: &raw,
         input: &raw,
         is_measured: false,
@@ -264,7 +265,7 @@ async fn inflate(
             }
         }
     }
-    let Inflating { inflater, mut plain, .. } = work;
+    let Decompression { inflater, mut plain, .. } = work;
     inflater.finish(plain.space())?;
     // Joining copies the pieces, so both copies may exist for a moment.
     limits.grow(&mut reservation, raw_bytes + plain.bytes_to_join()).await?;
@@ -274,10 +275,10 @@ async fn inflate(
 }
 
 /// A decompression under way.
-struct Inflating<'a> {
+struct Decompression<'a> {
     inflater: Inflater,
     coding: Coding,
-    plain: Inflated,
+    plain: InflatedPieces,
     raw: &'a [u8],
     input: &'a [u8],
     is_measured: bool,
@@ -296,7 +297,7 @@ enum InflatePause {
     Swelling,
 }
 
-impl Inflating<'_> {
+impl Decompression<'_> {
     /// Decompresses until there is a reason to pause. The memory that a step may need is reserved before the step.
     fn run(&mut self, reservation: &mut Reservation) -> Result<InflatePause, CodecError> {
         let was_long = self.is_long();
@@ -327,7 +328,7 @@ impl Inflating<'_> {
     /// Restarts at the first byte, with one buffer of `plain_bytes`.
     fn begin_again(&mut self, inflater: Inflater, plain_bytes: usize) {
         self.inflater = inflater;
-        self.plain = Inflated::in_pieces_of(plain_bytes + 2 * STEP_BYTES);
+        self.plain = InflatedPieces::in_pieces_of(plain_bytes + 2 * STEP_BYTES);
         self.input = self.raw;
         self.is_measured = true;
     }
@@ -353,16 +354,16 @@ fn measure(raw: &[u8], coding: Coding, bytes_max: u64) -> Result<usize, CodecErr
 /// the freed buffers add up to several times its length before the allocator returns them. A few requests refused for
 /// their size would then cost far more memory than one that is accepted.
 #[derive(Default)]
-struct Inflated {
+struct InflatedPieces {
     piece_bytes: usize,
     full: Vec<Vec<u8>>,
     full_bytes: usize,
     last: Vec<u8>,
 }
 
-impl Inflated {
-    fn in_pieces_of(piece_bytes: usize) -> Inflated {
-        Inflated { piece_bytes, ..Inflated::default() }
+impl InflatedPieces {
+    fn in_pieces_of(piece_bytes: usize) -> InflatedPieces {
+        InflatedPieces { piece_bytes, ..InflatedPieces::default() }
     }
 
     fn len(&self) -> usize {
@@ -386,7 +387,8 @@ impl Inflated {
     /// Memory held after the next step. A full piece is followed by a new one; a piece too small for the step is copied
     /// into one of at most twice its length.
     fn bytes_after_step(&self) -> u64 {
-        let (held, needed) = (self.last.capacity(), self.last.len() + STEP_BYTES);
+        let held = self.last.capacity();
+        let needed = self.last.len() + STEP_BYTES;
         let grown = if self.is_last_full() {
             self.piece_bytes
         } else if needed > held {

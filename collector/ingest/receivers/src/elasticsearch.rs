@@ -5,11 +5,11 @@
 
 mod handshake;
 
-use crate::headers::coding_of;
+use crate::headers::coding_from_headers;
 use crate::limits::BULK_REASONS_MAX;
 use crate::reply::{ReplyBody, with_message};
 use crate::state::ReceiverState;
-use crate::translated::{Admitted, TranslationResult, is_all_rejected, refused, reply, with_rejections};
+use crate::translated::{AdmittedRequest, TranslationResult, is_all_rejected, refused, reply, with_rejections};
 use basics::Reservation;
 use bytes::Bytes;
 use codecs::elasticsearch::{self, Item};
@@ -48,7 +48,7 @@ pub(crate) fn has_prefix(path: &str) -> bool {
 
 /// True for a path to which documents are sent.
 pub(crate) fn is_of_documents(path: &str) -> bool {
-    target_of(path).is_some()
+    target_from_path(path).is_some()
 }
 
 /// True for a request of an Elasticsearch client. A person who opens the root in a browser is not one.
@@ -68,21 +68,29 @@ where
     let uri = request.uri().clone();
     let path = uri.path().strip_prefix(PREFIX).filter(|_| has_prefix(uri.path())).unwrap_or(uri.path());
     let is_write = matches!(*request.method(), Method::POST | Method::PUT);
-    let coding = coding_of(request.headers());
+    let coding = coding_from_headers(request.headers());
     let decoded = |index| percent_decode_str(index).decode_utf8_lossy();
-    let answered = match target_of(path).filter(|_| is_write) {
-        None => return handshake::answer(request.method(), path),
+    let answered = match target_from_path(path).filter(|_| is_write) {
+        None => return handshake::respond(request.method(), path),
         Some(Target::Bulk { index }) => {
-            let translate = |body: &[u8], out: &mut _| elasticsearch::from_bulk(body, &decoded(index), out);
-            let outcome = shared.receive(request, WAY_IN, coding, translate).await;
-            outcome.map(|Admitted { result, receipt, response_memory }| {
+            let outcome = shared
+                .receive(request, WAY_IN, coding, |body: &[u8], out: &mut _| {
+                    elasticsearch::from_bulk(body, &decoded(index), out)
+                })
+                .await;
+            outcome.map(|AdmittedRequest { result, receipt, response_memory }| {
                 with_rejections(bulk_reply(&result, &receipt, response_memory), &receipt)
             })
         }
         Some(Target::Document { index }) => {
-            let translate = |body: &[u8], out: &mut _| elasticsearch::from_document(body, &decoded(index), out);
-            let outcome = shared.receive(request, WAY_IN, coding, translate).await;
-            outcome.map(|Admitted { receipt, .. }| with_rejections(document_reply(&decoded(index), &receipt), &receipt))
+            let outcome = shared
+                .receive(request, WAY_IN, coding, |body: &[u8], out: &mut _| {
+                    elasticsearch::from_document(body, &decoded(index), out)
+                })
+                .await;
+            outcome.map(|AdmittedRequest { receipt, .. }| {
+                with_rejections(document_reply(&decoded(index), &receipt), &receipt)
+            })
         }
     };
     answered.unwrap_or_else(|error| refused(shared, &error, failure))
@@ -101,7 +109,7 @@ pub(crate) fn failure(status: StatusCode, message: &str) -> Response<ReplyBody> 
     with_message(json_reply(status, body.to_string()), message)
 }
 
-fn target_of(path: &str) -> Option<Target<'_>> {
+fn target_from_path(path: &str) -> Option<Target<'_>> {
     let names: Vec<&str> = path.trim_matches('/').splitn(4, '/').collect();
     match names[..] {
         ["_bulk"] => Some(Target::Bulk { index: "" }),
@@ -118,8 +126,8 @@ fn bulk_reply(items: &[Item], receipt: &Receipt, memory: Reservation) -> Respons
         |reason: &str| json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } });
     let is_rejected = is_all_rejected(receipt);
     let of_record = if is_rejected { failed(&receipt.message).to_string() } else { r#"{"status":201}"#.to_owned() };
-    let (of_other, has_errors) =
-        (failed(NO_DOCUMENT).to_string(), is_rejected || items.iter().any(|item| !item.is_record));
+    let of_other = failed(NO_DOCUMENT).to_string();
+    let has_errors = is_rejected || items.iter().any(|item| !item.is_record);
     let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
     // The reasons of the first failures have a fixed limit, and are not charged.
     let reason_bytes =

@@ -99,7 +99,7 @@ impl ReceiveError {
     /// The name of the reason; the ledger's name, if it has one.
     pub(crate) fn reason(&self) -> &'static str {
         match self {
-            ReceiveError::Body(error) => reason_of(error).name(),
+            ReceiveError::Body(error) => to_refuse_reason(error).name(),
             ReceiveError::Ingest(error) => error.refuse_reason().name(),
             ReceiveError::Coding => RefuseReason::Unsupported.name(),
             ReceiveError::NotAllowed => RefuseReason::Forbidden.name(),
@@ -112,7 +112,7 @@ impl ReceiveError {
 }
 
 /// The ledger's reason for a body that was not read to its end.
-pub(crate) fn reason_of(error: &BodyError) -> RefuseReason {
+pub(crate) fn to_refuse_reason(error: &BodyError) -> RefuseReason {
     match error {
         BodyError::Collect(CollectError::TooLarge { .. }) => RefuseReason::TooLarge,
         BodyError::Collect(CollectError::Memory { .. }) => RefuseReason::Memory,

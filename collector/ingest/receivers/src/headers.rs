@@ -14,7 +14,7 @@ pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
 }
 
 /// The content coding of the body; `None` if it is unknown or there are several.
-pub(crate) fn coding_of(headers: &HeaderMap) -> Option<Coding> {
+pub(crate) fn coding_from_headers(headers: &HeaderMap) -> Option<Coding> {
     let mut values = headers.get_all(CONTENT_ENCODING).iter();
     let coding = match values.next() {
         None => Coding::Identity,

@@ -2,7 +2,7 @@
 //!
 //! A body has one content coding. For protobuf it is Snappy's block format, unless a header names another.
 
-use crate::headers::coding_of;
+use crate::headers::coding_from_headers;
 use crate::reply::ReplyBody;
 use crate::state::ReceiverState;
 use crate::translated::{media_type, only_post, text_outcome};
@@ -35,11 +35,12 @@ where
         matches!(media_type(headers).as_str(), "" | "application/x-protobuf" | "application/octet-stream");
     let is_snappy =
         headers.get(CONTENT_ENCODING).filter(|name| *name != "identity").map_or(is_protobuf, |name| name == "snappy");
-    let coding = if is_snappy { Some(Coding::Snappy) } else { coding_of(headers) };
-    let translate = |body: &[u8], out: &mut _| match is_protobuf {
-        true => loki::from_protobuf(body, out),
-        false => loki::from_json(body, out),
-    };
-    let outcome = shared.receive(request, (Telemetry::Logs, Protocol::Loki), coding, translate).await;
+    let coding = if is_snappy { Some(Coding::Snappy) } else { coding_from_headers(headers) };
+    let outcome = shared
+        .receive(request, (Telemetry::Logs, Protocol::Loki), coding, |body: &[u8], out: &mut _| match is_protobuf {
+            true => loki::from_protobuf(body, out),
+            false => loki::from_json(body, out),
+        })
+        .await;
     text_outcome(shared, outcome, StatusCode::NO_CONTENT)
 }

@@ -53,7 +53,7 @@ where
         return reply;
     }
     let caller = request.extensions_mut().remove::<Caller>();
-    let (caller, tenant) = match shared.sender_of(Telemetry::Logs, caller).await {
+    let (caller, tenant) = match shared.sender(Telemetry::Logs, caller).await {
         Ok(sender) => sender,
         Err(refusal) => return refused(shared, &refusal),
     };

@@ -30,7 +30,7 @@ impl NewTenants {
     }
 
     /// Returns the id of the caller's tenant, which had none a moment ago.
-    pub(crate) async fn number_of(&self, tenants: &TenantDirectory, caller: &Caller) -> Result<TenantId, ReceiveError> {
+    pub(crate) async fn number(&self, tenants: &TenantDirectory, caller: &Caller) -> Result<TenantId, ReceiveError> {
         let Ok(Ok(turn)) = timeout(NEW_TENANT_WAIT, self.turn.acquire()).await else {
             return Err(ReceiveError::NewTenantsWait);
         };
@@ -87,7 +87,11 @@ impl NewTenants {
     /// Marks the credential as having reached its limit.
     pub(crate) fn use_up(&self, credential: &Arc<str>) {
         let now = Instant::now();
-        self.with_assigned(|assigned| (0..NEW_TENANTS_PER_HOUR_MAX).for_each(|_| assigned.note(credential, now)));
+        self.with_assigned(|assigned| {
+            for _ in 0..NEW_TENANTS_PER_HOUR_MAX {
+                assigned.note(credential, now);
+            }
+        });
     }
 }
 

@@ -53,7 +53,7 @@ pub(crate) enum Code {
 
 /// Which code a class of error gets, and whether it carries a retry hint. INTERNAL, never DATA_LOSS, for our own
 /// faults: senders retry DATA_LOSS.
-fn code_of(class: ErrorClass) -> Code {
+fn code_for_class(class: ErrorClass) -> Code {
     match class {
         ErrorClass::Invalid => Code::InvalidArgument,
         ErrorClass::TooLarge | ErrorClass::Quota => Code::ResourceExhausted,
@@ -109,8 +109,8 @@ where
     B::Error: Display,
 {
     let caller = request.extensions_mut().remove::<Caller>();
-    let (caller, tenant) = shared.sender_of(signal, caller).await.map_err(CallError::Refused)?;
-    let coding = match encoding_of(request.headers()) {
+    let (caller, tenant) = shared.sender(signal, caller).await.map_err(CallError::Refused)?;
+    let coding = match encoding_from_headers(request.headers()) {
         Ok(coding) => coding,
         Err(error) => {
             shared.refuse(signal, tenant, RefuseReason::Unsupported);
@@ -128,7 +128,7 @@ where
     shared.admit(signal, (&caller, tenant), Format::Protobuf, coding, body).await.map_err(CallError::Refused)
 }
 
-fn encoding_of(headers: &HeaderMap) -> Result<Option<Coding>, CallError> {
+fn encoding_from_headers(headers: &HeaderMap) -> Result<Option<Coding>, CallError> {
     let Some(value) = headers.get(GRPC_ENCODING) else { return Ok(None) };
     let name = String::from_utf8_lossy(value.as_bytes());
     Coding::parse(&name).map(Some).ok_or_else(|| CallError::UnknownEncoding(name.into_owned()))
@@ -171,7 +171,7 @@ fn refused(shared: &ReceiverState, error: &CallError) -> Response<ReplyBody> {
     }
     let hint =
         class.is_retryable().then(|| Detail::RetryInfo(Duration::from_secs(refusal.retry_seconds(&shared.hints))));
-    status(code_of(class), &message, hint)
+    status(code_for_class(class), &message, hint)
 }
 
 /// A refusal by the server itself. gRPC has separate codes for missing credentials and missing permissions.
@@ -179,7 +179,7 @@ pub(crate) fn refused_by_server(refusal: &service::Refusal) -> Response<ReplyBod
     let code = match refusal.status() {
         StatusCode::UNAUTHORIZED => Code::Unauthenticated,
         StatusCode::FORBIDDEN => Code::PermissionDenied,
-        _ => code_of(refusal.class()),
+        _ => code_for_class(refusal.class()),
     };
     status(code, &refusal.to_string(), None)
 }

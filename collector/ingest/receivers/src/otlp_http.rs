@@ -5,7 +5,7 @@
 
 use crate::body::{self, BodyError, CountedBody};
 use crate::error::ReceiveError;
-use crate::headers::{coding_of, content_length};
+use crate::headers::{coding_from_headers, content_length};
 use crate::reply::{ReplyBody, with_message, with_reason};
 use crate::state::ReceiverState;
 use basics::ErrorClass;
@@ -32,7 +32,7 @@ enum Target {
 }
 
 /// The three paths of the specification, and the aliases under which other products are configured.
-fn target_of(path: &str) -> Option<Target> {
+fn target_from_path(path: &str) -> Option<Target> {
     match path {
         "/v1/logs" | "/otlp/v1/logs" => Some(Target::Taken(Telemetry::Logs)),
         "/v1/traces" | "/otlp/v1/traces" => Some(Target::Taken(Telemetry::Spans)),
@@ -44,11 +44,11 @@ fn target_of(path: &str) -> Option<Target> {
 }
 
 pub(crate) fn is_path(path: &str) -> bool {
-    target_of(path).is_some()
+    target_from_path(path).is_some()
 }
 
 /// Which status a class of error gets. Retry-After goes with every retryable class and with no other.
-fn status_of(class: ErrorClass) -> StatusCode {
+fn status_for_class(class: ErrorClass) -> StatusCode {
     match class {
         ErrorClass::Invalid => StatusCode::BAD_REQUEST,
         ErrorClass::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
@@ -61,7 +61,7 @@ fn status_of(class: ErrorClass) -> StatusCode {
 }
 
 /// The `google.rpc.Code` that goes into the body beside an HTTP status.
-fn rpc_code_of(status: StatusCode) -> i32 {
+fn rpc_code_for_status(status: StatusCode) -> i32 {
     match status.as_u16() {
         400 | 405 | 415 | 431 => 3,
         401 => 16,
@@ -79,9 +79,9 @@ where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
 {
-    let format = format_of(request.headers());
+    let format = format_from_headers(request.headers());
     let reply_format = format.unwrap_or(Format::Json);
-    let signal = match target_of(request.uri().path()) {
+    let signal = match target_from_path(request.uri().path()) {
         None => {
             if let Some(reply) = crate::zipkin::refuse_version_1(request.uri().path()) {
                 return reply;
@@ -108,7 +108,7 @@ where
         return reply;
     }
     let caller = request.extensions_mut().remove::<Caller>();
-    let (caller, tenant) = match shared.sender_of(signal, caller).await {
+    let (caller, tenant) = match shared.sender(signal, caller).await {
         Ok(sender) => sender,
         Err(refusal) => return refused(shared, reply_format, &refusal),
     };
@@ -117,7 +117,7 @@ where
         let message = format!("the content type must be {PROTOBUF} or {JSON}; with curl: -H 'content-type: {JSON}'");
         return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, reply_format, &message, None);
     };
-    let Some(coding) = coding_of(request.headers()) else {
+    let Some(coding) = coding_from_headers(request.headers()) else {
         shared.refuse(signal, tenant, RefuseReason::Unsupported);
         let message = "the content encoding must be none, gzip or zstd";
         return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, reply_format, message, None);
@@ -142,7 +142,7 @@ where
 
 /// A refusal by the server itself, with the status that it chose.
 pub(crate) fn refused_by_server(refusal: &service::Refusal, headers: &HeaderMap) -> Response<ReplyBody> {
-    let format = format_of(headers).unwrap_or(Format::Json);
+    let format = format_from_headers(headers).unwrap_or(Format::Json);
     let mut reply = failure(refusal.status(), format, &refusal.to_string(), None);
     if refusal.status() == StatusCode::UNAUTHORIZED {
         reply.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
@@ -150,7 +150,7 @@ pub(crate) fn refused_by_server(refusal: &service::Refusal, headers: &HeaderMap)
     reply
 }
 
-fn format_of(headers: &HeaderMap) -> Option<Format> {
+fn format_from_headers(headers: &HeaderMap) -> Option<Format> {
     let value = headers.get(CONTENT_TYPE)?.to_str().ok()?;
     let essence = value.split(';').next()?.trim();
     if essence.eq_ignore_ascii_case(PROTOBUF) {
@@ -181,7 +181,7 @@ fn refusal_reply(shared: &ReceiverState, format: Format, refusal: &ReceiveError)
     let status = match refusal {
         // HTTP has a separate status for this, which allows the same request to be repeated.
         ReceiveError::Body(BodyError::Collect(CollectError::Incomplete(_))) => StatusCode::REQUEST_TIMEOUT,
-        _ => status_of(class),
+        _ => status_for_class(class),
     };
     if class.is_retryable() {
         let seconds = refusal.retry_seconds(&shared.hints);
@@ -197,7 +197,7 @@ fn refusal_reply(shared: &ReceiverState, format: Format, refusal: &ReceiveError)
 /// A response that carries a `google.rpc.Status`.
 fn failure(status: StatusCode, format: Format, message: &str, detail: Option<Detail>) -> Response<ReplyBody> {
     let details = detail.into_iter().collect();
-    let rpc_status = Status { code: rpc_code_of(status), message: message.to_owned(), details };
+    let rpc_status = Status { code: rpc_code_for_status(status), message: message.to_owned(), details };
     let body = match format {
         Format::Protobuf | Format::RemoteWrite | Format::RemoteWrite2 => rpc_status.to_protobuf(),
         Format::Json => rpc_status.to_json().into_bytes(),

@@ -37,7 +37,7 @@ impl Receiver {
 
     /// Answers one request. It never fails, since each protocol has a response for every failure.
     ///
-    /// The request carries a [`Caller`] in its extensions, put there by `service`.
+    /// The request carries a [`service::Caller`] in its extensions, put there by `service`.
     pub async fn handle<B>(&self, request: Request<B>) -> Response<ReplyBody>
     where
         B: Body<Data = Bytes> + Unpin + Send,
@@ -45,7 +45,7 @@ impl Receiver {
     {
         let is_grpc = is_grpc(request.headers());
         let target = (request.method(), request.uri());
-        let sender = Sender::of(target, request.headers(), request.extensions(), is_grpc);
+        let sender = Sender::new(target, request.headers(), request.extensions(), is_grpc);
         let mut reply = match request.uri().path() {
             marks::PATH if !is_grpc => marks::handle(&self.shared, request).await,
             remote_write::PATH if !is_grpc => remote_write::handle(&self.shared, request).await,

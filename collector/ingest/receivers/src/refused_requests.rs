@@ -24,7 +24,7 @@ pub(crate) struct Sender {
 }
 
 impl Sender {
-    pub(crate) fn of(
+    pub(crate) fn new(
         (method, uri): (&Method, &Uri),
         headers: &HeaderMap,
         extensions: &Extensions,
@@ -54,7 +54,7 @@ impl Receiver {
     /// Builds the response to a request that the server itself refused, and records the request.
     pub fn refuse(&self, refusal: &service::Refusal, request: &Parts) -> Response<service::ResponseBody> {
         let is_grpc = crate::headers::is_grpc(&request.headers);
-        let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
+        let sender = Sender::new((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, refusal.name(), refusal.to_string());
         crate::receiver::refuse(refusal, request)
     }
@@ -62,7 +62,7 @@ impl Receiver {
     /// Records an OTLP request that was sent to the wrong port; `message` is what its sender was told.
     pub fn note_wrong_port(&self, request: &Parts, message: &str) {
         let is_grpc = crate::headers::is_grpc(&request.headers);
-        let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
+        let sender = Sender::new((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, "wrong_port", message.to_owned());
     }
 

@@ -28,11 +28,13 @@ where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
 {
-    let (format, mut receipt) = (format_of(request.headers()), Receipt::default());
+    let format = format_from_headers(request.headers());
+    let mut receipt = Receipt::default();
     let mut reply = receive(shared, request, &mut receipt).await;
     // Senders of 2.0 need these in every response. Some of 1.0 log false errors when they get them.
     if format == Ok(Format::RemoteWrite2) {
-        let (accepted, written) = (receipt.received.saturating_sub(receipt.rejected), receipt.written);
+        let accepted = receipt.received.saturating_sub(receipt.rejected);
+        let written = receipt.written;
         for (name, count) in [
             ("x-prometheus-remote-write-samples-written", accepted.saturating_sub(written.histograms)),
             ("x-prometheus-remote-write-histograms-written", written.histograms),
@@ -56,18 +58,19 @@ where
         return reply;
     }
     let caller = request.extensions_mut().remove::<Caller>();
-    let (caller, tenant) = match shared.sender_of(SIGNAL, caller).await {
+    let (caller, tenant) = match shared.sender(SIGNAL, caller).await {
         Ok(sender) => sender,
         Err(refusal) => return refused(shared, &refusal, text_failure),
     };
     let headers = request.headers();
-    let (format, coding) = match format_of(headers).and_then(|format| Ok((format, coding_of(headers)?))) {
-        Ok(form) => form,
-        Err(message) => {
-            shared.refuse(SIGNAL, tenant, RefuseReason::Unsupported);
-            return text_failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
-        }
-    };
+    let (format, coding) =
+        match format_from_headers(headers).and_then(|format| Ok((format, coding_from_headers(headers)?))) {
+            Ok(form) => form,
+            Err(message) => {
+                shared.refuse(SIGNAL, tenant, RefuseReason::Unsupported);
+                return text_failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
+            }
+        };
     let claimed_bytes = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
     let mut unread = CountedBody::new(request.into_body());
     let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
@@ -95,7 +98,7 @@ fn header(headers: &HeaderMap, name: HeaderName) -> &str {
 }
 
 /// The version that the content type names. Some senders omit headers whose value is always the same.
-fn format_of(headers: &HeaderMap) -> Result<Format, &'static str> {
+fn format_from_headers(headers: &HeaderMap) -> Result<Format, &'static str> {
     let mut parts = header(headers, CONTENT_TYPE).split(';').map(str::trim);
     let is_protobuf =
         parts.next().is_some_and(|name| name.is_empty() || name.eq_ignore_ascii_case("application/x-protobuf"));
@@ -109,7 +112,7 @@ fn format_of(headers: &HeaderMap) -> Result<Format, &'static str> {
     }
 }
 
-fn coding_of(headers: &HeaderMap) -> Result<Coding, &'static str> {
+fn coding_from_headers(headers: &HeaderMap) -> Result<Coding, &'static str> {
     match header(headers, CONTENT_ENCODING).trim() {
         "" => Ok(Coding::Snappy),
         name if name.eq_ignore_ascii_case("snappy") => Ok(Coding::Snappy),

@@ -2,7 +2,7 @@
 
 use crate::error::ReceiveError;
 use crate::receiver::Receiver;
-use crate::translated::Translated;
+use crate::translated::TranslatedRequest;
 use basics::{MemoryBudget, Reservation};
 use bytes::Bytes;
 use pipeline::{Protocol, Receipt, Telemetry};
@@ -32,8 +32,9 @@ impl Receiver {
         within: Duration,
     ) -> Result<Receipt, SubmitError> {
         let (caller, tenant) =
-            self.shared.sender_of(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
-        let request = Translated { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
+            self.shared.sender(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
+        let request =
+            TranslatedRequest { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
         self.shared.admit_within(&request, (&caller, tenant), within).await.map_err(SubmitError)
     }
 }

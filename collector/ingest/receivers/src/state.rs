@@ -3,7 +3,7 @@
 //! Start at [`ReceiverState::admit`].
 
 use crate::body::{BodyAllowance, BodyError, ReservedBody};
-use crate::error::{ReceiveError, reason_of};
+use crate::error::{ReceiveError, to_refuse_reason};
 use crate::limits::{ARRIVING_SHARE_OF_BUDGET, STORE_POLL_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::retry_hint::RetryHints;
@@ -44,7 +44,7 @@ impl ArrivingBodies {
         Arc::new(ArrivingBodies { share, by_tenant: Mutex::default() })
     }
 
-    fn share_of(&self, tenant: TenantId) -> MemoryBudget {
+    fn share(&self, tenant: TenantId) -> MemoryBudget {
         self.by_tenant.lock().entry(tenant).or_insert_with(|| self.share.fair_share()).clone()
     }
 }
@@ -70,9 +70,13 @@ impl ReceiverState {
 
     /// The resources for one tenant's bodies, limited so that its unfinished bodies leave memory for other tenants.
     pub(crate) fn allowance(&self, tenant: TenantId) -> BodyAllowance {
-        let new = || BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
-        let mut allowance = self.allowances.lock().entry(tenant).or_insert_with(new).clone();
-        allowance.arriving = self.arriving.share_of(tenant);
+        let mut allowance = self
+            .allowances
+            .lock()
+            .entry(tenant)
+            .or_insert_with(|| BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max()))
+            .clone();
+        allowance.arriving = self.arriving.share(tenant);
         allowance
     }
 
@@ -96,7 +100,7 @@ impl ReceiverState {
     }
 
     /// The caller, and the tenant it sends for.
-    pub(crate) async fn sender_of(
+    pub(crate) async fn sender(
         &self,
         signal: Telemetry,
         caller: Option<Caller>,
@@ -112,7 +116,7 @@ impl ReceiverState {
         }
         let tenant = match tenants.find(&caller.tenant) {
             Some(tenant) => tenant,
-            None => self.new_tenants.number_of(tenants, &caller).await?,
+            None => self.new_tenants.number(tenants, &caller).await?,
         };
         Ok((caller, tenant))
     }
@@ -121,7 +125,7 @@ impl ReceiverState {
     /// while it is still writing sees a broken connection instead of the response.
     async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), Elapsed> {
         let ingest = self.ingest(signal);
-        let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
+        let Some(turn) = ingest.turn(tenant, bytes) else { return Ok(()) };
         if !turn.is_zero() {
             tokio::time::sleep(turn.min(STORE_WAIT)).await;
         }
@@ -146,7 +150,7 @@ impl ReceiverState {
         coding: Coding,
         body: ReservedBody,
     ) -> Result<Receipt, ReceiveError> {
-        self.admit_as(Submission::of(format), signal, sender, (format, coding), body).await
+        self.admit_as(Submission::from_format(format), signal, sender, (format, coding), body).await
     }
 
     /// Like [`ReceiverState::admit`], for another protocol than the body's.
@@ -190,6 +194,6 @@ impl ReceiverState {
 
     /// Counts a body that was not read to its end, with the bytes read so far. `pipeline` counts its own refusals.
     pub(crate) fn count_unread(&self, signal: Telemetry, tenant: TenantId, read_bytes: u64, error: &BodyError) {
-        self.logs.ledger().refuse(tenant, signal, read_bytes, reason_of(error));
+        self.logs.ledger().refuse(tenant, signal, read_bytes, to_refuse_reason(error));
     }
 }

@@ -19,7 +19,7 @@ use crate::limits::{
     ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SYSLOG_BATCH_BYTES, SYSLOG_LINGER, SYSLOG_SHARE_OF_BUDGET, UDP_BUFFER_BYTES,
 };
 use crate::receiver::Receiver;
-use crate::translated::{Translated, translate_within};
+use crate::translated::{TranslatedRequest, translate_within};
 use basics::{MemoryBudget, Reservation, TenantId, TenantName, Timestamp};
 use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
 use codecs::translation::RequestBuilder;
@@ -110,7 +110,7 @@ impl SyslogListener {
     /// # Errors
     /// When the port cannot be bound.
     pub fn bind(settings: SyslogSettings, process: &ProcessContext) -> Result<SyslogListener, BindError> {
-        let tls = process.tls.clone().filter(|_| settings.transport == SyslogTransport::Tls);
+        let tls = if settings.transport == SyslogTransport::Tls { process.tls.clone() } else { None };
         // Other machines are admitted only by `allowed` or by a certificate.
         let request = BindRequest { key: &settings.key, address: &settings.address, has_credentials: true, tls };
         let (address, socket) = if settings.transport == SyslogTransport::Udp {
@@ -177,7 +177,8 @@ impl Context {
     }
 
     fn note_refused(&self, peer: IpAddr, reason: &'static str, message: String) {
-        let (path, address) = (self.name.clone(), peer.to_canonical().to_string());
+        let path = self.name.clone();
+        let address = peer.to_canonical().to_string();
         let request = RefusedRequest { protocol: "syslog", path, address, agent: String::new(), reason, message };
         self.receiver.shared.note_refused(&self.settings.tenant, request);
     }
@@ -233,10 +234,12 @@ impl Context {
     }
 
     /// The id of a caller's tenant; `None` if the caller may not send.
-    async fn tenant_of(&self, caller: &Caller) -> Option<TenantId> {
-        let found = self.persist(|| self.receiver.shared.sender_of(Telemetry::Logs, Some(caller.clone()))).await;
-        let refused = |error: &ReceiveError| self.note_refused(caller.peer.ip(), error.reason(), error.message());
-        found.inspect_err(refused).ok().map(|(_, tenant)| tenant)
+    async fn tenant(&self, caller: &Caller) -> Option<TenantId> {
+        let found = self.persist(|| self.receiver.shared.sender(Telemetry::Logs, Some(caller.clone()))).await;
+        found
+            .inspect_err(|error| self.note_refused(caller.peer.ip(), error.reason(), error.message()))
+            .ok()
+            .map(|(_, tenant)| tenant)
     }
 
     /// Admits a batch, however long that takes. Its memory stays reserved, which limits what a listener has on its way.
@@ -254,19 +257,24 @@ impl Context {
         }
     }
 
-    async fn translate(&self, batch: &Batch, tenant: TenantId) -> Result<Translated, ReceiveError> {
+    async fn translate(&self, batch: &Batch, tenant: TenantId) -> Result<TranslatedRequest, ReceiveError> {
         let limits = self.receiver.shared.allowance(tenant).body;
         let mut reservation = limits.reserve(0).await.map_err(|error| ReceiveError::Body(error.into()))?;
         let translated = translate_within(
             &limits,
             &mut reservation,
             batch.messages.translated_bytes(),
-            || RequestBuilder::of_stream(batch.received_at),
+            || RequestBuilder::from_stream(batch.received_at),
             |out| batch.messages.translate(&self.zones, out),
         );
         let ((), message) = translated.await.map_err(ReceiveError::Body)?;
         reservation.shrink_to(message.capacity() as u64);
-        Ok(Translated { signal: Telemetry::Logs, protocol: Protocol::Syslog, message: message.into(), reservation })
+        Ok(TranslatedRequest {
+            signal: Telemetry::Logs,
+            protocol: Protocol::Syslog,
+            message: message.into(),
+            reservation,
+        })
     }
 
     fn count_dropped(&self, tenant: TenantId, dropped: usize, reason: &str) {

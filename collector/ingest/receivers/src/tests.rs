@@ -7,7 +7,7 @@ use codecs::otlp::response::{Detail, Status};
 use http::{HeaderMap, Request};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
-use pipeline::{Ingest, IngestSettings, Ledger, Refused, Telemetry, TelemetryLog, TenantDirectory};
+use pipeline::{Ingest, IngestSettings, Ledger, RefusalCounts, Telemetry, TelemetryLog, TenantDirectory};
 use service::{Caller, Proof};
 use std::collections::VecDeque;
 use std::io;
@@ -40,7 +40,7 @@ struct Fixture {
     ingest: Arc<Ingest>,
     disk: FaultyDisk,
     // The log takes entries as long as its workers live; nothing here is stored.
-    _log: Mutex<wal::Opened>,
+    _log: Mutex<wal::OpenedLog>,
 }
 
 impl Fixture {
@@ -91,7 +91,7 @@ impl Fixture {
         self.ask(caller, EXPORT, &[("content-type", "application/grpc")], body).await
     }
 
-    fn refused(&self, reason: &str) -> Refused {
+    fn refused(&self, reason: &str) -> RefusalCounts {
         let account = self.ingest.ledger().view().remove(&(TenantId::DEFAULT, Telemetry::Logs)).unwrap();
         account.refused[reason]
     }
@@ -140,7 +140,7 @@ fn caller() -> Caller {
     Caller::local(([127, 0, 0, 1], 4_000).into())
 }
 
-fn caller_of(tenant: &str) -> Caller {
+fn tenant_caller(tenant: &str) -> Caller {
     Caller { tenant: tenant.parse().unwrap(), name: "gateway".into(), proof: Proof::Token, ..caller() }
 }
 
@@ -152,13 +152,13 @@ async fn a_length_that_is_only_claimed_is_refused_each_time_and_counts_no_bytes(
         let response = fixture.json(caller(), &claim, whole("{}")).await;
         assert_eq!(response.status, 413);
     }
-    assert_eq!(fixture.refused("too_large"), Refused { requests: 3, bytes: 0 });
+    assert_eq!(fixture.refused("too_large"), RefusalCounts { requests: 3, bytes: 0 });
     let claim = grpc_claim(u32::MAX);
     for _ in 0..3 {
         let response = fixture.grpc(caller(), Frames([Ok(Frame::data(claim.clone()))].into())).await;
         assert_eq!(response.header("grpc-status"), "8");
     }
-    assert_eq!(fixture.refused("too_large"), Refused { requests: 6, bytes: 3 * 5 }, "as far as they were read");
+    assert_eq!(fixture.refused("too_large"), RefusalCounts { requests: 6, bytes: 3 * 5 }, "as far as they were read");
 }
 
 fn grpc_claim(bytes: u32) -> Bytes {
@@ -183,7 +183,7 @@ async fn a_body_that_comes_too_slowly_or_breaks_off_may_be_sent_again() {
     let details = grpc.grpc_details().details;
     assert!(matches!(&details[..], [Detail::RetryInfo(after)] if after.as_secs() >= 1), "{details:?}");
 
-    assert_eq!(fixture.refused("incomplete"), Refused { requests: 3, bytes: 10 + 1 + 6 });
+    assert_eq!(fixture.refused("incomplete"), RefusalCounts { requests: 3, bytes: 10 + 1 + 6 });
     assert_eq!(fixture.ingest.budget().used_bytes(), 0);
 }
 
@@ -192,19 +192,19 @@ async fn a_new_tenant_on_a_bad_or_full_disk_is_told_to_come_back_and_is_taken_th
     for fault in [Fault::Eio, Fault::Enospc] {
         let fixture = Fixture::open();
         fixture.disk.fail_from(fixture.disk.call_count(), fault);
-        let http = fixture.json(caller_of("shop"), &[], whole("{}")).await;
+        let http = fixture.json(tenant_caller("shop"), &[], whole("{}")).await;
         assert_eq!(http.status, 503, "{fault:?}");
         assert!((1..=5).contains(&http.header("retry-after").parse::<u64>().unwrap()));
         let text = String::from_utf8_lossy(&http.body);
         assert!(text.contains("cannot write the id") && !text.contains("/data"), "{text}");
-        let grpc = fixture.grpc(caller_of("shop"), Frames([Ok(Frame::data(grpc_claim(0)))].into())).await;
+        let grpc = fixture.grpc(tenant_caller("shop"), Frames([Ok(Frame::data(grpc_claim(0)))].into())).await;
         assert_eq!(grpc.header("grpc-status"), "14");
         assert!(matches!(&grpc.grpc_details().details[..], [Detail::RetryInfo(_)]));
         let known = fixture.json(caller(), &[], whole("{}")).await;
         assert_eq!(known.status, 200, "who has a number does not need the disk for it");
 
         fixture.disk.fail_no_more();
-        assert_eq!(fixture.json(caller_of("shop"), &[], whole("{}")).await.status, 200);
+        assert_eq!(fixture.json(tenant_caller("shop"), &[], whole("{}")).await.status, 200);
         assert_eq!(fixture.ingest.tenants().find(&"shop".parse().unwrap()), Some(TenantId::FIRST_FREE));
     }
 }
@@ -267,7 +267,7 @@ async fn everybody_else_is_served_while_the_number_of_a_new_tenant_is_written() 
     disk.is_slow.store(true, Ordering::Release);
     let new = Handle::current().spawn({
         let fixture = fixture.clone();
-        async move { fixture.json(caller_of("shop"), &[], whole("{}")).await.status }
+        async move { fixture.json(tenant_caller("shop"), &[], whole("{}")).await.status }
     });
     let known = Handle::current().spawn({
         let fixture = fixture.clone();
@@ -283,12 +283,16 @@ async fn everybody_else_is_served_while_the_number_of_a_new_tenant_is_written() 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_credential_brings_no_more_new_tenants_than_it_may() {
     let fixture = Fixture::open();
-    assert_eq!(fixture.json(caller_of("first"), &[], whole("{}")).await.status, 200);
-    fixture.receiver.shared.new_tenants.use_up(&caller_of("any").name);
-    let refused = fixture.json(caller_of("second"), &[], whole("{}")).await;
+    assert_eq!(fixture.json(tenant_caller("first"), &[], whole("{}")).await.status, 200);
+    fixture.receiver.shared.new_tenants.use_up(&tenant_caller("any").name);
+    let refused = fixture.json(tenant_caller("second"), &[], whole("{}")).await;
     assert_eq!((refused.status, refused.header("retry-after")), (429, "60"));
     assert_eq!(fixture.ingest.tenants().find(&"second".parse().unwrap()), None);
-    assert_eq!(fixture.json(caller_of("first"), &[], whole("{}")).await.status, 200, "a known tenant is no new one");
-    let other = Caller { name: "other".into(), ..caller_of("second") };
+    assert_eq!(
+        fixture.json(tenant_caller("first"), &[], whole("{}")).await.status,
+        200,
+        "a known tenant is no new one"
+    );
+    let other = Caller { name: "other".into(), ..tenant_caller("second") };
     assert_eq!(fixture.json(other, &[], whole("{}")).await.status, 200);
 }

@@ -40,7 +40,7 @@ const REJECTED: &str = "rejected";
 pub(crate) type Failure = fn(StatusCode, &str) -> Response<ReplyBody>;
 
 /// A request in OTLP or remote write, made by a translation or a scrape.
-pub(crate) struct Translated {
+pub(crate) struct TranslatedRequest {
     pub(crate) signal: Telemetry,
     pub(crate) protocol: Protocol,
     pub(crate) message: Bytes,
@@ -61,7 +61,7 @@ impl TranslationResult for () {
 }
 
 /// A request that was translated and admitted.
-pub(crate) struct Admitted<T> {
+pub(crate) struct AdmittedRequest<T> {
     pub(crate) result: T,
     pub(crate) receipt: Receipt,
     /// Covers [`TranslationResult::response_bytes`].
@@ -76,12 +76,12 @@ impl ReceiverState {
         (signal, protocol): (Telemetry, Protocol),
         coding: Option<Coding>,
         translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
-    ) -> Result<Admitted<T>, ReceiveError>
+    ) -> Result<AdmittedRequest<T>, ReceiveError>
     where
         B: Body<Data = Bytes> + Unpin,
         B::Error: Display,
     {
-        let (caller, tenant) = self.sender_of(signal, request.extensions_mut().remove::<Caller>()).await?;
+        let (caller, tenant) = self.sender(signal, request.extensions_mut().remove::<Caller>()).await?;
         let Some(coding) = coding else {
             self.refuse(signal, tenant, RefuseReason::Unsupported);
             return Err(ReceiveError::Coding);
@@ -108,20 +108,20 @@ impl ReceiverState {
             reservation.shrink_to(kept_bytes);
             limits.grow(&mut reservation, kept_bytes).await?;
             let response_memory = reservation.split_off(result.response_bytes());
-            Ok((result, response_memory, Translated { signal, protocol, message: message.into(), reservation }))
+            Ok((result, response_memory, TranslatedRequest { signal, protocol, message: message.into(), reservation }))
         };
         let (result, response_memory, request) = read.await.map_err(|error| {
             self.count_unread(signal, tenant, unread.read_bytes(), &error);
             ReceiveError::Body(error)
         })?;
         let receipt = self.admit_within(&request, (&caller, tenant), SENDER_WAIT).await?;
-        Ok(Admitted { result, receipt, response_memory })
+        Ok(AdmittedRequest { result, receipt, response_memory })
     }
 
     /// Admits a request, and repeats that after retryable errors for up to `within`.
     pub(crate) async fn admit_within(
         &self,
-        request: &Translated,
+        request: &TranslatedRequest,
         sender: (&Caller, TenantId),
         within: Duration,
     ) -> Result<Receipt, ReceiveError> {
@@ -150,7 +150,7 @@ impl ReceiverState {
     /// Admits a request once. Only the last attempt counts a retryable error as a refusal.
     pub(crate) async fn attempt(
         &self,
-        Translated { signal, protocol, message, reservation }: &Translated,
+        TranslatedRequest { signal, protocol, message, reservation }: &TranslatedRequest,
         (caller, tenant): (&Caller, TenantId),
         is_last_attempt: bool,
     ) -> Result<Receipt, ReceiveError> {
@@ -213,14 +213,14 @@ pub(crate) fn is_all_rejected(receipt: &Receipt) -> bool {
 /// Answers in plain text, as Loki and Zipkin do.
 pub(crate) fn text_outcome(
     shared: &ReceiverState,
-    outcome: Result<Admitted<()>, ReceiveError>,
+    outcome: Result<AdmittedRequest<()>, ReceiveError>,
     success: StatusCode,
 ) -> Response<ReplyBody> {
     match outcome {
-        Ok(Admitted { receipt, .. }) if is_all_rejected(&receipt) => {
+        Ok(AdmittedRequest { receipt, .. }) if is_all_rejected(&receipt) => {
             with_rejections(text_failure(StatusCode::BAD_REQUEST, &receipt.message), &receipt)
         }
-        Ok(Admitted { receipt, .. }) => with_rejections(empty_reply(success), &receipt),
+        Ok(AdmittedRequest { receipt, .. }) => with_rejections(empty_reply(success), &receipt),
         Err(error) => refused(shared, &error, text_failure),
     }
 }

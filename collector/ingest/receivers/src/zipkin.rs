@@ -1,6 +1,6 @@
 //! Zipkin's API for reporters: `POST /api/v2/spans`, answered with 202.
 
-use crate::headers::coding_of;
+use crate::headers::coding_from_headers;
 use crate::reply::ReplyBody;
 use crate::state::ReceiverState;
 use crate::translated::{media_type, only_post, text_failure, text_outcome};
@@ -34,11 +34,13 @@ where
     if request.method() != Method::POST {
         return only_post("Zipkin's reporters must use POST; to read traces, use the APIs of Jaeger or Tempo");
     }
-    let (is_protobuf, coding) = (media_type(request.headers()).ends_with("protobuf"), coding_of(request.headers()));
-    let translate = |body: &[u8], out: &mut _| match is_protobuf {
-        true => zipkin::from_protobuf(body, out),
-        false => zipkin::from_json(body, out),
-    };
-    let outcome = shared.receive(request, (Telemetry::Spans, Protocol::Zipkin), coding, translate).await;
+    let is_protobuf = media_type(request.headers()).ends_with("protobuf");
+    let coding = coding_from_headers(request.headers());
+    let outcome = shared
+        .receive(request, (Telemetry::Spans, Protocol::Zipkin), coding, |body: &[u8], out: &mut _| match is_protobuf {
+            true => zipkin::from_protobuf(body, out),
+            false => zipkin::from_json(body, out),
+        })
+        .await;
     text_outcome(shared, outcome, StatusCode::ACCEPTED)
 }

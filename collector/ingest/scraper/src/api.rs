@@ -82,12 +82,12 @@ pub fn operation() -> Operation {
 
 impl Targets {
     /// No targets yet, whose samples will belong to this tenant.
-    pub fn of(tenant: TenantName) -> Targets {
+    pub fn from_tenant(tenant: TenantName) -> Targets {
         Targets { tenant, current: Arc::default() }
     }
 
     /// Answers a request to [`TARGETS_PATH`].
-    pub fn answer(&self, request: &Parts) -> Response<ResponseBody> {
+    pub fn respond(&self, request: &Parts) -> Response<ResponseBody> {
         let may_see = |caller: &Caller| caller.tenant == self.tenant || caller.scopes.has(Scope::Admin);
         let current =
             if request.extensions.get().is_some_and(may_see) { self.current.lock().clone() } else { Arc::default() };
@@ -116,7 +116,7 @@ fn shown(target: &Target) -> ActiveTarget<'_> {
         labels: &target.labels,
         discovered_labels: &target.discovered,
         health: last.as_ref().map_or("unknown", |last| if last.is_up { "up" } else { "down" }),
-        last_scrape: last.as_ref().map(|last| Time::of(last.time)),
+        last_scrape: last.as_ref().map(|last| Time::new(last.time)),
         last_scrape_duration: last.as_ref().map_or(0.0, |last| last.duration.as_secs_f64()),
         last_samples_scraped: last.as_ref().map_or(0, |last| last.samples),
         last_error: last.map(|last| last.error).unwrap_or_default(),

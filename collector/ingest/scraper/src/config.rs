@@ -95,6 +95,7 @@ pub(crate) struct JobSettings {
 
 impl JobSettings {
     /// A job without rules or limits.
+    #[cfg(any(test, feature = "fuzz"))]
     pub(crate) fn plain() -> JobSettings {
         let node = parse("job_name: plain").expect("it is valid YAML");
         settings(&node, None, Path::new("")).expect("all other keys have defaults")
@@ -128,7 +129,8 @@ pub struct ConfigError {
 
 /// Reads configuration files. Paths in a file are relative to its folder.
 pub fn load(files: &[PathBuf]) -> Result<Jobs, ConfigError> {
-    let (mut all, mut errors) = (Jobs::default(), Vec::new());
+    let mut all = Jobs::default();
+    let mut errors = Vec::new();
     for path in files {
         match read(path).and_then(|root| included_by(&root, path).map_err(|error| shown(path, &error))) {
             Err(error) => errors.push(error),
@@ -173,9 +175,9 @@ pub(crate) fn matching(pattern: &Path) -> Vec<PathBuf> {
 
 impl Jobs {
     fn add(&mut self, root: &Node, global: Option<&Node>, path: &Path, errors: &mut Vec<String>) {
-        let nodes = root.allow_keys(&SECTIONS).and_then(|()| root.list_of("scrape_configs"));
+        let nodes = root.allow_keys(&SECTIONS).and_then(|()| root.list_for("scrape_configs"));
         for node in nodes.inspect_err(|error| errors.push(shown(path, error))).unwrap_or_default() {
-            match job(node, global, folder_of(path)) {
+            match job(node, global, parent_folder(path)) {
                 Ok(job) if self.jobs.iter().any(|other| other.settings.name == job.settings.name) => {
                     errors.push(shown(
                         path,
@@ -214,11 +216,11 @@ fn parse(text: &str) -> Result<Node, LocatedError> {
 fn included_by(root: &Node, path: &Path) -> Result<(Node, Vec<PathBuf>), LocatedError> {
     Ok((
         root.clone(),
-        texts(root.list_of("scrape_config_files")?)?.iter().map(|file| folder_of(path).join(file)).collect(),
+        texts(root.list_for("scrape_config_files")?)?.iter().map(|file| parent_folder(path).join(file)).collect(),
     ))
 }
 
-fn folder_of(path: &Path) -> &Path {
+fn parent_folder(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new(""))
 }
 
@@ -229,11 +231,11 @@ fn shown(path: &Path, error: &LocatedError) -> String {
 fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, LocatedError> {
     check_keys(node)?;
     let mut files = Vec::new();
-    for discovery in node.list_of("file_sd_configs")? {
+    for discovery in node.list_for("file_sd_configs")? {
         discovery.allow_keys(&["files", "refresh_interval"])?;
-        files.extend(texts(discovery.list_of("files")?)?.iter().map(|file| folder.join(file)));
+        files.extend(texts(discovery.list_for("files")?)?.iter().map(|file| folder.join(file)));
     }
-    let groups = node.list_of("static_configs")?.iter().map(group).collect::<Result<Vec<_>, _>>()?;
+    let groups = node.list_for("static_configs")?.iter().map(group).collect::<Result<Vec<_>, _>>()?;
     let settings = settings(node, global, folder)?;
     // Rules may turn anything into an address, as they do for the blackbox exporter.
     let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
@@ -267,13 +269,13 @@ fn check_keys(job: &Node) -> Result<(), LocatedError> {
 fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSettings, LocatedError> {
     let inherited = |key: &str| node.get(key).or_else(|| global?.get(key));
     let duration = |key: &str| {
-        inherited(key).map(|node| duration_of(node.text()?).map_err(|problem| node.error(problem))).transpose()
+        inherited(key).map(|node| parse_duration(node.text()?).map_err(|problem| node.error(problem))).transpose()
     };
     let count = |key: &str| {
         let count = inherited(key).map(|node| node.text()?.parse().map_err(|_| node.error("expected a whole number")));
         Ok(count.transpose()?.filter(|count| *count > 0).unwrap_or(usize::MAX))
     };
-    let rules = |key: &str| node.list_of(key)?.iter().map(Rule::parse).collect::<Result<Vec<_>, _>>();
+    let rules = |key: &str| node.list_for(key)?.iter().map(Rule::parse).collect::<Result<Vec<_>, _>>();
     let text_or = |key: &str, default: &str| node.get(key).map_or(Ok(default), Node::text).map(str::to_owned);
 
     let name = Some(text_or("job_name", "")?)
@@ -281,11 +283,14 @@ fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSett
         .ok_or_else(|| node.error("the job has no job_name"))?;
     let interval = duration("scrape_interval")?.unwrap_or(Duration::from_secs(60));
     let timeout = duration("scrape_timeout")?.unwrap_or(Duration::from_secs(10));
-    if let Some(own) = node.get("scrape_timeout").filter(|_| timeout > interval) {
-        return Err(own.error("scrape_timeout must not be longer than scrape_interval"));
+    if let Some(timeout_node) = node.get("scrape_timeout")
+        && timeout > interval
+    {
+        return Err(timeout_node.error("scrape_timeout must not be longer than scrape_interval"));
     }
     let scheme = Some(text_or("scheme", "http")?).filter(|scheme| matches!(scheme.as_str(), "http" | "https"));
-    let params = node.map_of("params")?.into_iter().map(|(name, values)| Ok((name.to_owned(), texts(values.list()?)?)));
+    let params =
+        node.map_for("params")?.into_iter().map(|(name, values)| Ok((name.to_owned(), texts(values.list()?)?)));
     Ok(JobSettings {
         name,
         interval,
@@ -299,7 +304,7 @@ fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSett
         metric_rules: rules("metric_relabel_configs")?,
         limits: PageLimits {
             bytes: inherited("body_size_limit")
-                .map(bytes_of)
+                .map(parse_size)
                 .transpose()?
                 .filter(|bytes| *bytes > 0)
                 .unwrap_or(u64::MAX)
@@ -316,12 +321,12 @@ fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSett
 fn group(node: &Node) -> Result<Group, LocatedError> {
     node.allow_keys(&["targets", "labels"])?;
     let labels =
-        node.map_of("labels")?.into_iter().map(|(name, value)| Ok((name.to_owned(), value.text()?.to_owned())));
-    Ok(Group { addresses: texts(node.list_of("targets")?)?, labels: labels.collect::<Result<_, _>>()? })
+        node.map_for("labels")?.into_iter().map(|(name, value)| Ok((name.to_owned(), value.text()?.to_owned())));
+    Ok(Group { addresses: texts(node.list_for("targets")?)?, labels: labels.collect::<Result<_, _>>()? })
 }
 
 /// Reads an interval or a timeout.
-pub(crate) fn duration_of(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let duration = quantity::parse_strict_duration(text).ok().filter(|duration| *duration >= INTERVAL_MIN);
     duration.ok_or_else(|| {
         format!("{:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m", shown_value(text))
@@ -329,7 +334,7 @@ pub(crate) fn duration_of(text: &str) -> Result<Duration, String> {
 }
 
 /// In Prometheus, `MB` is 1,048,576 bytes too.
-fn bytes_of(node: &Node) -> Result<u64, LocatedError> {
+fn parse_size(node: &Node) -> Result<u64, LocatedError> {
     let text = node.text()?;
     let (number, unit) = text.split_at(text.find(|next: char| !next.is_ascii_digit()).unwrap_or(text.len()));
     let power = ["", "K", "M", "G"].iter().position(|name| *name == unit.trim_end_matches('B').trim_end_matches('i'));

@@ -27,7 +27,7 @@ pub(crate) struct Connections {
     slow: Semaphore,
     budget: MemoryBudget,
     slow_budget: MemoryBudget,
-    has_room_for_all: AtomicBool,
+    has_capacity_for_all: AtomicBool,
 }
 
 /// The right to one connection.
@@ -50,13 +50,13 @@ impl Connections {
             slow: Semaphore::new(count_max - count_max.div_ceil(PROMPT_SHARE_OF_CONNECTIONS)),
             budget: budget.clone(),
             slow_budget: budget.share(budget.limit_bytes() / SLOW_SHARE_OF_BUDGET),
-            has_room_for_all: AtomicBool::new(true),
+            has_capacity_for_all: AtomicBool::new(true),
         }
     }
 
     /// With more targets than connections, each is closed after its scrape, since an idle one holds a file too.
     pub(crate) fn set_target_count(&self, count: usize) {
-        self.has_room_for_all.store(count <= self.count_max, Ordering::Relaxed);
+        self.has_capacity_for_all.store(count <= self.count_max, Ordering::Relaxed);
     }
 
     /// Waits in the order of arrival. No turn lasts longer than the timeout of its scrape.
@@ -69,7 +69,7 @@ impl Connections {
         let any = self.all.acquire().await.ok();
         Turn {
             budget: budget.fair_share(),
-            keeps_connection: self.has_room_for_all.load(Ordering::Relaxed),
+            keeps_connection: self.has_capacity_for_all.load(Ordering::Relaxed),
             _permits: [slow, any],
         }
     }

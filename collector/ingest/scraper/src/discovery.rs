@@ -26,7 +26,7 @@ pub(crate) struct Discovery {
 type Stamp = (PathBuf, Option<(u64, SystemTime)>);
 
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct DiscoveredTargets {
     pub(crate) targets: Vec<Target>,
     pub(crate) errors: Vec<String>,
 }
@@ -37,13 +37,13 @@ impl Discovery {
     }
 
     /// All targets, if a file has changed since the last call.
-    pub(crate) fn changes(&mut self) -> Option<Found> {
+    pub(crate) fn changes(&mut self) -> Option<DiscoveredTargets> {
         // Taken first, so that a file that changes while it is read is read again.
         let stamps = Some(self.stamps());
         if std::mem::replace(&mut self.stamps, stamps) == self.stamps {
             return None;
         }
-        let mut found = Found::default();
+        let mut found = DiscoveredTargets::default();
         match config::load(&self.files) {
             Ok(jobs) => self.jobs = jobs,
             Err(config::ConfigError { problems: errors }) => found.errors = errors,
@@ -59,7 +59,7 @@ impl Discovery {
         Some(found)
     }
 
-    fn add_targets(&self, found: &mut Found) {
+    fn add_targets(&self, found: &mut DiscoveredTargets) {
         let mut known = BTreeSet::new();
         let mut hidden_counts = BTreeMap::new();
         for job in &self.jobs.jobs {
@@ -95,11 +95,12 @@ impl Discovery {
     fn stamps(&self) -> Vec<Stamp> {
         let patterns = self.jobs.included.iter().chain(self.jobs.jobs.iter().flat_map(|job| &job.files));
         let paths = self.files.iter().cloned().chain(patterns.flat_map(|pattern| config::matching(pattern)));
-        let stamp = |path: PathBuf| {
-            let state = std::fs::metadata(&path).and_then(|file| Ok((file.len(), file.modified()?)));
-            (path, state.ok())
-        };
-        paths.map(stamp).collect()
+        paths
+            .map(|path| {
+                let state = std::fs::metadata(&path).and_then(|file| Ok((file.len(), file.modified()?)));
+                (path, state.ok())
+            })
+            .collect()
     }
 }
 

@@ -29,7 +29,7 @@ const TYPES: &str = "application/openmetrics-text;version=1.0.0,application/open
 const AGENT: &str = concat!("Outrigger/", env!("CARGO_PKG_VERSION"));
 
 /// A page, with the memory that it takes.
-pub(crate) struct Fetched {
+pub(crate) struct FetchedPage {
     pub(crate) body: Bytes,
     pub(crate) syntax: Syntax,
     /// When the head of the response arrived.
@@ -42,7 +42,7 @@ pub(crate) struct Fetched {
 pub(crate) struct Clients(Vec<((TlsSettings, bool), HttpClient)>);
 
 impl Clients {
-    pub(crate) fn of(&mut self, job: &JobSettings) -> HttpClient {
+    pub(crate) fn get(&mut self, job: &JobSettings) -> HttpClient {
         let key = (job.http.tls.clone(), job.http.uses_proxy);
         if let Some((_, client)) = self.0.iter().find(|(known, _)| *known == key) {
             return client.clone();
@@ -65,7 +65,7 @@ pub(crate) fn tls_config(settings: &TlsSettings) -> Result<ClientConfig, TlsErro
 }
 
 /// Gets and decompresses a page. The error is for the operator.
-pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>) -> Result<Fetched, String> {
+pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>) -> Result<FetchedPage, String> {
     let limits = BodyLimits { budget: turn.budget.clone(), bytes_max: target.job.limits.bytes };
     let _connection = limits.reserve(CONNECTION_BYTES).await.map_err(explain)?;
     let (head, body) = final_response(target, client, turn).await?.into_parts();
@@ -93,7 +93,7 @@ pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>)
         body = plain.into();
         charge.shrink_to(held_bytes);
     }
-    Ok(Fetched { body, syntax, answered, _charge: charge })
+    Ok(FetchedPage { body, syntax, answered, _charge: charge })
 }
 
 fn explain(error: CollectError) -> String {
@@ -107,7 +107,8 @@ fn explain(error: CollectError) -> String {
 }
 
 async fn final_response(target: &Target, client: &HttpClient, turn: &Turn<'_>) -> Result<Response<Incoming>, String> {
-    let (mut url, http) = (target.url.clone(), &target.job.http);
+    let mut url = target.url.clone();
+    let http = &target.job.http;
     for _ in 0..=REDIRECTS_MAX {
         let mut request = Request::get(url.as_str())
             .header(ACCEPT, TYPES)
@@ -135,12 +136,15 @@ async fn final_response(target: &Target, client: &HttpClient, turn: &Turn<'_>) -
 }
 
 fn secret_headers(http: &HttpSettings) -> Result<HeaderMap, String> {
-    let basic = |(user, password): &(Credential, Credential)| {
-        Ok(format!("Basic {}", STANDARD.encode(format!("{}:{}", user.read()?, password.read()?))))
-    };
     let other = |(scheme, credential): &(String, Credential)| Ok(format!("{scheme} {}", credential.read()?));
-    let authorization =
-        http.basic.iter().map(basic).chain(http.authorization.iter().map(other)).map(|value| (AUTHORIZATION, value));
+    let authorization = http
+        .basic
+        .iter()
+        .map(|(user, password)| {
+            Ok(format!("Basic {}", STANDARD.encode(format!("{}:{}", user.read()?, password.read()?))))
+        })
+        .chain(http.authorization.iter().map(other))
+        .map(|value| (AUTHORIZATION, value));
     let mut headers = HeaderMap::new();
     for (name, value) in authorization.chain(http.headers.iter().map(|(name, value)| (name.clone(), value.read()))) {
         let mut value =

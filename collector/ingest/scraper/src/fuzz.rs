@@ -6,7 +6,7 @@ use crate::fetch::inflate;
 use crate::limits::{CONNECTION_BYTES, PAGE_BYTES_MAX};
 use crate::memory::Charge;
 use crate::requests::{Report, Requests};
-use crate::series::{Scraped, SeriesCache};
+use crate::series::{ScrapeResult, SeriesCache};
 use basics::MemoryBudget;
 use codecs::exposition::Syntax;
 
@@ -52,7 +52,7 @@ fn decode_for(job: &JobSettings, target: &Labels, page: &[u8], limit_bytes: usiz
     let half = &half[..half.iter().rposition(|byte| *byte == b'\n').unwrap_or(0)];
     let rounds = [(page, Syntax::OpenMetrics), (page, Syntax::Text), (half, Syntax::Text), (&[], Syntax::Text)];
     for (round, time_ms) in rounds.into_iter().zip(TIME_MS..) {
-        let mut scraped = Scraped::default();
+        let mut scraped = ScrapeResult::default();
         basics::ignore_error(
             cache.read(round, time_ms, (job, target), &mut scraped),
             "most pages of a fuzzer are broken",

@@ -93,7 +93,7 @@ impl Scraper {
             clock: process.clock.clone(),
             seed: process.salt_seed,
         };
-        Scraper { files, context: Arc::new(context), targets: Targets::of(tenant) }
+        Scraper { files, context: Arc::new(context), targets: Targets::from_tenant(tenant) }
     }
 
     /// The state of its targets, for the API.
@@ -106,8 +106,10 @@ impl Scraper {
         if self.files.is_empty() {
             return;
         }
-        let (mut discovery, mut clients) = (Discovery::new(self.files.clone()), Clients::default());
-        let (mut loops, mut running) = (JoinSet::new(), Vec::<(Arc<Target>, Shutdown)>::new());
+        let mut discovery = Discovery::new(self.files.clone());
+        let mut clients = Clients::default();
+        let mut loops = JoinSet::new();
+        let mut running = Vec::<(Arc<Target>, Shutdown)>::new();
         loop {
             if let Some(found) = tokio::task::block_in_place(|| discovery.changes()) {
                 self.context.connections.set_target_count(found.targets.len());
@@ -117,16 +119,23 @@ impl Scraper {
                         Some(entry) if entry.0.job == target.job => (Some(entry), None),
                         other => (None, other),
                     };
-                    changed.iter().for_each(|(_, removal)| removal.request());
+                    for (_, removal) in changed.iter() {
+                        removal.request();
+                    }
                     running.push(kept.unwrap_or_else(|| {
-                        let (target, removal) = (Arc::new(target), Shutdown::new());
-                        let client = tokio::task::block_in_place(|| clients.of(&target.job));
+                        let target = Arc::new(target);
+                        let removal = Shutdown::new();
+                        let client = tokio::task::block_in_place(|| clients.get(&target.job));
                         loops.spawn(scrape::run(target.clone(), client, self.context.clone(), removal.clone()));
                         (target, removal)
                     }));
                 }
-                old.values().for_each(|(_, removal)| removal.request());
-                found.errors.iter().for_each(|error| tracing::error!(error, "invalid scrape configuration"));
+                for (_, removal) in old.values() {
+                    removal.request();
+                }
+                for error in found.errors.iter() {
+                    tracing::error!(error, "invalid scrape configuration");
+                }
                 self.targets.set(running.iter().map(|(target, _)| target.clone()).collect(), found.errors);
                 clients = Clients::default();
             }

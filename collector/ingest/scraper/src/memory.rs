@@ -31,6 +31,7 @@ impl Charge {
     }
 
     /// The most that was charged at once.
+    #[cfg(any(test, feature = "fuzz"))]
     pub(crate) fn peak_bytes(&self) -> u64 {
         self.peak_bytes
     }

@@ -94,7 +94,7 @@ impl Rule {
         Ok(Rule {
             action,
             sources: node
-                .list_of("source_labels")?
+                .list_for("source_labels")?
                 .iter()
                 .map(|name| name.text().map(str::to_owned))
                 .collect::<Result<_, _>>()?,
@@ -123,17 +123,22 @@ impl Rule {
             Action::DropEqual => return value != value_of(&self.target),
             Action::Replace => {
                 let expanded = self.expanded(&value, &self.target).zip(self.expanded(&value, &self.replacement));
-                expanded.into_iter().for_each(|(name, value)| set(labels, name, value));
+                for (name, value) in expanded {
+                    set(labels, name, value);
+                }
             }
             Action::HashMod => {
                 let hash = Md5::digest(&value).iter().skip(8).fold(0, |hash: u64, byte| hash << 8 | u64::from(*byte));
                 set(labels, self.target.clone(), (hash % self.modulus).to_string());
             }
             Action::LabelMap => {
-                let renamed =
-                    |(name, value): (&String, &String)| Some((self.expanded(name, &self.replacement)?, value.clone()));
-                let copies: Vec<_> = labels.iter().filter_map(renamed).collect();
-                copies.into_iter().for_each(|(name, value)| set(labels, name, value));
+                let copies: Vec<_> = labels
+                    .iter()
+                    .filter_map(|(name, value)| Some((self.expanded(name, &self.replacement)?, value.clone())))
+                    .collect();
+                for (name, value) in copies {
+                    set(labels, name, value);
+                }
             }
             Action::LabelDrop => labels.retain(|name, _| !regex.is_match(name)),
             Action::LabelKeep => labels.retain(|name, _| regex.is_match(name)),
@@ -145,9 +150,11 @@ impl Rule {
 
     /// The most memory that [`Rule::apply`] adds to these labels, with its temporary values.
     fn growth_bytes_max(&self, labels: &Labels) -> usize {
-        let source_bytes =
-            |name: &String| labels.get(name).map_or(0, String::len) + self.separator.len() + size_of::<&str>();
-        let value_bytes: usize = self.sources.iter().map(source_bytes).sum();
+        let value_bytes: usize = self
+            .sources
+            .iter()
+            .map(|name| labels.get(name).map_or(0, String::len) + self.separator.len() + size_of::<&str>())
+            .sum();
         // Each `$` of a template may stand for the whole text.
         let expanded = |template: &str, bytes: usize| template.len() + template.matches('$').count() * bytes;
         let new_bytes = match self.action {
@@ -164,12 +171,10 @@ impl Rule {
             Action::HashMod | Action::Lowercase | Action::Uppercase => {
                 LABEL_BYTES + self.target.len() + 3 * value_bytes
             }
-            Action::LabelMap => {
-                let copy = |(name, value): (&String, &String)| {
-                    LABEL_BYTES + expanded(&self.replacement, name.len()) + value.len()
-                };
-                labels.iter().map(copy).sum()
-            }
+            Action::LabelMap => labels
+                .iter()
+                .map(|(name, value)| LABEL_BYTES + expanded(&self.replacement, name.len()) + value.len())
+                .sum(),
         };
         // A new text grows by doubling, and is copied once more when the labels are encoded.
         value_bytes + 3 * new_bytes
@@ -206,7 +211,7 @@ pub(crate) fn relabel_within<E>(
 }
 
 /// The most memory that a copy of these labels takes.
-pub(crate) fn bytes_of(labels: &Labels) -> usize {
+pub(crate) fn label_set_bytes(labels: &Labels) -> usize {
     MAP_BYTES + labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>()
 }
 

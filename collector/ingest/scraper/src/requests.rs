@@ -4,7 +4,7 @@
 //! last, so that `up` can tell of a refusal.
 
 use crate::limits::REQUEST_BYTES;
-use crate::series::{Scraped, SeriesCache};
+use crate::series::{ScrapeResult, SeriesCache};
 use codecs::remote_write::write::{SampleExemplar, push_sample};
 use model::STALE;
 use std::ops::Range;
@@ -25,7 +25,7 @@ pub(crate) struct Report<'a> {
 /// All that one scrape stores, as a list of entries: markers, samples, metadata and the report.
 pub(crate) struct Requests<'a> {
     pub(crate) cache: &'a SeriesCache,
-    pub(crate) scraped: &'a Scraped,
+    pub(crate) scraped: &'a ScrapeResult,
     pub(crate) report: Report<'a>,
 }
 

@@ -9,7 +9,7 @@ use crate::limits::{
 };
 use crate::metadata::Metadata;
 use crate::requests::{Report, RequestPlan, Requests};
-use crate::series::{Scraped, SeriesCache};
+use crate::series::{ScrapeResult, SeriesCache};
 use crate::target::{Outcome, Target};
 use basics::Timestamp;
 use codecs::remote_write::write::push_labels;
@@ -55,7 +55,8 @@ enum StoreError {
 /// Scrapes a target until its `removal`, and then marks its series stale.
 pub(crate) async fn run(target: Arc<Target>, client: HttpClient, context: Arc<Context>, removal: Shutdown) {
     let report = REPORT.map(|name| {
-        let (mut labels, mut written) = (target.labels.clone(), Vec::new());
+        let mut labels = target.labels.clone();
+        let mut written = Vec::new();
         labels.insert(NAME_LABEL.to_owned(), name.to_owned());
         push_labels(labels.iter().map(|(name, value)| (&**name, &**value)), &mut written);
         written
@@ -74,8 +75,9 @@ pub(crate) async fn run(target: Arc<Target>, client: HttpClient, context: Arc<Co
 impl Scrapes {
     async fn repeat(&mut self) {
         // Each target has its own place in the interval, so that the scrapes are spread over it.
-        let (interval, place) = (self.target.interval, xxh3_64(self.target.identity().as_bytes()));
-        let within = |span: Duration| span.mul_f64(f64::from(u32::try_from(place % 1_000).unwrap_or(0)) / 1_000.0);
+        let interval = self.target.interval;
+        let index = xxh3_64(self.target.identity().as_bytes());
+        let within = |span: Duration| span.mul_f64(f64::from(u32::try_from(index % 1_000).unwrap_or(0)) / 1_000.0);
         // The stale markers of a predecessor must be older than the first samples.
         sleep(2 * SCHEDULE_TOLERANCE + within(FIRST_SCRAPE_WITHIN.min(interval))).await;
         let mut due = self.context.clock.now();
@@ -94,7 +96,7 @@ impl Scrapes {
         let end = Instant::now() + MARKERS_KEPT_FOR;
         loop {
             self.cache.skip_round();
-            let stored = self.store(Scraped::default(), time, [STALE; REPORT.len()]).await;
+            let stored = self.store(ScrapeResult::default(), time, [STALE; REPORT.len()]).await;
             if !matches!(stored, Err(StoreError::Refused(_))) || Instant::now() >= end {
                 return;
             }
@@ -104,12 +106,14 @@ impl Scrapes {
 
     /// Scrapes once, and returns when that began.
     async fn scrape(&mut self, due: Timestamp) -> Timestamp {
-        let (target, context) = (self.target.clone(), self.context.clone());
+        let target = self.target.clone();
+        let context = self.context.clone();
         let turn = context.connections.turn(self.pace).await;
         // The clock is read after every wait that comes before the request.
         let now = context.clock.now();
         let start = if u128::from(now.0.abs_diff(due.0)) <= SCHEDULE_TOLERANCE.as_nanos() { due } else { now };
-        let (begun, mut scraped) = (Instant::now(), Scraped::default());
+        let begun = Instant::now();
+        let mut scraped = ScrapeResult::default();
         let fetched = timeout(target.timeout, fetch(&target, &self.client, &turn)).await;
         drop(turn);
         self.pace = if begun.elapsed() < target.timeout / 2 { Pace::Prompt } else { Pace::Slow };
@@ -145,7 +149,9 @@ impl Scrapes {
                 Err(error)
             }
         };
-        let (duration, is_up, samples) = (begun.elapsed(), read.is_ok(), scraped.scraped);
+        let duration = begun.elapsed();
+        let is_up = read.is_ok();
+        let samples = scraped.scraped;
         let left_out = match scraped.out_of_bounds {
             0 => Ok(()),
             count => {
@@ -174,7 +180,7 @@ impl Scrapes {
     /// Admits the stale markers, the samples and the report of a round.
     async fn store(
         &mut self,
-        mut scraped: Scraped,
+        mut scraped: ScrapeResult,
         time: Timestamp,
         mut values: [f64; REPORT.len()],
     ) -> Result<(), StoreError> {

@@ -14,7 +14,7 @@ use crate::config::JobSettings;
 use crate::limits::{AHEAD_MAX, BEHIND_MAX, MARKERS_KEPT_FOR};
 use crate::memory::{Charge, NoMemory};
 use crate::metadata::{Family, Metadata};
-use crate::relabel::{bytes_of, relabel_within};
+use crate::relabel::{label_set_bytes, relabel_within};
 use crate::requests::LABEL_FRAME_BYTES_MAX;
 use basics::{Reservation, millis};
 use codecs::exposition::{self, Line, Page, Syntax};
@@ -41,7 +41,7 @@ pub(crate) struct SeriesCache {
     by_labels: HashMap<u64, usize>,
     /// The list and the tables have room for this many series.
     slots: usize,
-    /// Also covers the [`Scraped`] of the current round.
+    /// Also covers the [`ScrapeResult`] of the current round.
     charge: Charge,
 }
 
@@ -75,7 +75,7 @@ pub(crate) struct Sample {
 
 /// What a page held.
 #[derive(Debug, Default)]
-pub(crate) struct Scraped {
+pub(crate) struct ScrapeResult {
     pub(crate) samples: Vec<Sample>,
     pub(crate) metadata: Metadata,
     /// The samples of the page, those that relabelling has kept, and the new series among them.
@@ -100,6 +100,7 @@ impl SeriesCache {
         }
     }
 
+    #[cfg(any(test, feature = "fuzz"))]
     pub(crate) fn charge(&self) -> &Charge {
         &self.charge
     }
@@ -140,7 +141,7 @@ impl SeriesCache {
         (body, syntax): (&[u8], Syntax),
         time_ms: i64,
         (job, target): (&JobSettings, &Labels),
-        out: &mut Scraped,
+        out: &mut ScrapeResult,
     ) -> Result<(), String> {
         self.round += 1;
         let mut page = Page::new(body, syntax);
@@ -182,7 +183,7 @@ impl SeriesCache {
     }
 
     /// Frees what a round has read, and the series that were not on its page and need no marker.
-    pub(crate) fn forget_ended(&mut self, scraped: Scraped) {
+    pub(crate) fn forget_ended(&mut self, scraped: ScrapeResult) {
         drop(scraped);
         let round = self.round;
         let count = self.series.len();
@@ -229,11 +230,12 @@ impl SeriesCache {
         page: &mut Page<'_>,
         time_ms: i64,
         rules: (&JobSettings, &Labels),
-        out: &mut Scraped,
+        out: &mut ScrapeResult,
     ) -> Result<(), String> {
         let [behind_ms, ahead_ms] = [BEHIND_MAX, AHEAD_MAX].map(millis);
         self.charge.reserve(&mut out.samples, self.series.len())?;
-        let (mut next, mut family) = (0, Family::default());
+        let mut next = 0;
+        let mut family = Family::default();
         while let Some(line) = page.next_line().map_err(|error| error.to_string())? {
             let sample = match line {
                 Line::Sample(sample) => sample,
@@ -267,10 +269,10 @@ impl SeriesCache {
             if series.labels.is_empty() || std::mem::replace(&mut series.sampled, self.round) == self.round {
                 continue;
             }
-            let own_time_ms = sample.time_ms.filter(|_| rules.0.honors_timestamps);
-            if own_time_ms.is_some_and(|own| !(time_ms - behind_ms..=time_ms + ahead_ms).contains(&own)) {
+            let own_time_ms = if rules.0.honors_timestamps { sample.time_ms } else { None };
+            if own_time_ms.is_some_and(|sample_ms| !(time_ms - behind_ms..=time_ms + ahead_ms).contains(&sample_ms)) {
                 out.out_of_bounds += 1;
-            } else if own_time_ms.is_none_or(|own| own > series.own_time_ms) {
+            } else if own_time_ms.is_none_or(|sample_ms| sample_ms > series.own_time_ms) {
                 let time_ms = own_time_ms.unwrap_or(time_ms);
                 let is_new = std::mem::replace(&mut series.exemplar_hash, exemplar_hash) != exemplar_hash;
                 let has_exemplar = is_new && !sample.exemplar.is_empty();
@@ -304,7 +306,7 @@ impl SeriesCache {
         added: &mut usize,
     ) -> Result<usize, String> {
         // The labels of the page and of the target are copied into a map, and from there into their encoded form.
-        let mut scratch_bytes = 2 * (exposition::decoding_bytes_max(text) + bytes_of(target));
+        let mut scratch_bytes = 2 * (exposition::decoding_bytes_max(text) + label_set_bytes(target));
         self.charge.need_scratch(scratch_bytes)?;
         let exposed = exposition::labels(text).map_err(|error| error.to_string())?;
         let kept =
@@ -323,7 +325,8 @@ impl SeriesCache {
             self.grow()?;
         }
         self.charge.add(labels.len())?;
-        let (index, labels) = (self.series.len(), Box::from(labels.as_slice()));
+        let index = self.series.len();
+        let labels = Box::from(labels.as_slice());
         self.series.push(Series {
             text_hash,
             labels,
@@ -361,7 +364,7 @@ fn with_target(exposed: Vec<(String, String)>, target: &Labels, honors_labels: b
         if honors_labels {
             labels.entry(name.clone()).or_insert_with(|| value.clone());
         } else {
-            displaced.extend(labels.insert(name.clone(), value.clone()).map(|own| (name.clone(), own)));
+            displaced.extend(labels.insert(name.clone(), value.clone()).map(|replaced| (name.clone(), replaced)));
         }
     }
     displaced.sort_by_key(|(name, _)| name.len());

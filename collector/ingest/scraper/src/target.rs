@@ -1,7 +1,7 @@
 //! A target: its URL and its labels, which relabelling makes of what was discovered, and the outcome of its last scrape.
 
 use crate::Labels;
-use crate::config::{JobSettings, duration_of};
+use crate::config::{JobSettings, parse_duration};
 use crate::relabel::relabel;
 use crate::secrets::{HIDDEN, Hide, hide_in_address, hide_in_labels, is_secret_name};
 use basics::Timestamp;
@@ -61,9 +61,10 @@ impl Target {
             discovered.entry(name).or_insert_with(|| value.clone());
         }
         let Some(mut labels) = relabel(discovered.clone(), &job.target_rules) else { return Ok(None) };
-        let url = url_of(&labels, &job)?;
-        let duration = |name: &str, default| labels.get(name).map_or(Ok(default), |text| duration_of(text));
-        let (interval, timeout) = (duration(INTERVAL, job.interval)?, duration(TIMEOUT, job.timeout)?);
+        let url = scrape_url(&labels, &job)?;
+        let duration = |name: &str, default| labels.get(name).map_or(Ok(default), |text| parse_duration(text));
+        let interval = duration(INTERVAL, job.interval)?;
+        let timeout = duration(TIMEOUT, job.timeout)?;
         let address = labels.get("__address__").cloned().unwrap_or_default();
         labels.entry("instance".to_owned()).or_insert(address);
         labels.retain(|name, _| !name.starts_with("__"));
@@ -122,9 +123,10 @@ fn shown_labels(mut discovered: Labels, hidden: &[&str]) -> Labels {
     discovered
 }
 
-fn url_of(labels: &Labels, job: &JobSettings) -> Result<Url, String> {
+fn scrape_url(labels: &Labels, job: &JobSettings) -> Result<Url, String> {
     let label = |name: &str| labels.get(name).map_or("", String::as_str);
-    let (scheme, address) = (label("__scheme__"), label("__address__"));
+    let scheme = label("__scheme__");
+    let address = label("__address__");
     let url = Url::parse(&format!("{scheme}://{address}")).ok();
     let url = url.filter(|_| matches!(scheme, "http" | "https") && !address.contains(['/', '@', '?', '#']));
     let mut url = url.ok_or("the address must be HOST:PORT, and the scheme http or https")?;

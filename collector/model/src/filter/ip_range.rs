@@ -23,7 +23,8 @@ impl IpRange {
     /// The addresses from `first` to `last`, both included. `None` when they are of two families or `last` comes before
     /// `first`.
     pub fn new(first: IpAddr, last: IpAddr) -> Option<IpRange> {
-        let (first, last) = (first.to_canonical(), last.to_canonical());
+        let first = first.to_canonical();
+        let last = last.to_canonical();
         (first.is_ipv4() == last.is_ipv4() && first <= last).then_some(IpRange { first, last })
     }
 

@@ -20,9 +20,9 @@ pub fn values_at<'v>(value: &'v Value, path: &str) -> Vec<&'v Value> {
         Value::Map(entries) => at_key_or_path(entries, path),
         Value::Array(values) => {
             let (first, rest) = path.split_once('.').map_or((path, None), |(first, rest)| (first, Some(rest)));
-            match (place(first), rest) {
-                (Some(place), None) => values.get(place).into_iter().collect(),
-                (Some(place), Some(rest)) => values.get(place).map(|value| values_at(value, rest)).unwrap_or_default(),
+            match (position(first), rest) {
+                (Some(index), None) => values.get(index).into_iter().collect(),
+                (Some(index), Some(rest)) => values.get(index).map(|value| values_at(value, rest)).unwrap_or_default(),
                 (None, _) => values.iter().flat_map(|value| values_at(value, path)).collect(),
             }
         }
@@ -61,7 +61,7 @@ pub fn halves(path: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// A whole number without leading zeros.
-fn place(name: &str) -> Option<usize> {
+fn position(name: &str) -> Option<usize> {
     let is_number = name.bytes().all(|byte| byte.is_ascii_digit()) && (name == "0" || !name.starts_with('0'));
     if is_number { name.parse().ok() } else { None }
 }

@@ -51,8 +51,9 @@ impl NativeHistogram {
             return Ok((Cow::Borrowed(other), BoundsMatch::Kept));
         }
         match (&self.layout, &other.layout) {
-            (BucketLayout::Exponential { scale: own, .. }, BucketLayout::Exponential { scale: theirs, .. }) => {
-                let (scale, mut other) = (*own.min(theirs), other.clone());
+            (BucketLayout::Exponential { scale: ours, .. }, BucketLayout::Exponential { scale: theirs, .. }) => {
+                let scale = *ours.min(theirs);
+                let mut other = other.clone();
                 // Each round moves a threshold to the end of a bucket that it then absorbs, so the rounds end.
                 while self.layout.zero_threshold() < other.layout.zero_threshold()
                     || other.layout.zero_threshold() < self.layout.zero_threshold()
@@ -64,9 +65,12 @@ impl NativeHistogram {
                 other.reduce_scale(scale);
                 Ok((Cow::Owned(other), BoundsMatch::Kept))
             }
-            (BucketLayout::Custom(own), BucketLayout::Custom(theirs)) => {
-                let is_shared = |bound: &f64| theirs.get(theirs.partition_point(|other| other < bound)) == Some(bound);
-                let shared: Arc<[f64]> = own.iter().copied().filter(is_shared).collect();
+            (BucketLayout::Custom(ours), BucketLayout::Custom(theirs)) => {
+                let shared: Arc<[f64]> = ours
+                    .iter()
+                    .copied()
+                    .filter(|bound| theirs.get(theirs.partition_point(|other| other < bound)) == Some(bound))
+                    .collect();
                 let mut other = other.clone();
                 self.keep_bounds(&shared);
                 other.keep_bounds(&shared);
@@ -94,11 +98,11 @@ impl NativeHistogram {
 
     /// Whether any bucket has less than that of another histogram with the same layout.
     fn has_less_than(&self, other: &NativeHistogram) -> bool {
-        let has_less = |own: &[Bucket], other: &[Bucket]| {
-            let mut own = own.iter().peekable();
+        let has_less = |buckets: &[Bucket], other: &[Bucket]| {
+            let mut buckets = buckets.iter().peekable();
             other.iter().any(|other| {
-                while own.next_if(|own| own.index < other.index).is_some() {}
-                own.next_if(|own| own.index == other.index).map_or(0.0, |own| own.count) < other.count
+                while buckets.next_if(|bucket| bucket.index < other.index).is_some() {}
+                buckets.next_if(|bucket| bucket.index == other.index).map_or(0.0, |bucket| bucket.count) < other.count
             })
         };
         self.zero_count < other.zero_count
@@ -114,8 +118,8 @@ impl NativeHistogram {
         }
         *zero_threshold = threshold;
         for buckets in [&mut self.positive, &mut self.negative] {
-            let begins_below = |bucket: &Bucket| exponential_bound(bucket.index.saturating_sub(1), *scale) < threshold;
-            let absorbed = buckets.partition_point(begins_below);
+            let absorbed =
+                buckets.partition_point(|bucket| exponential_bound(bucket.index.saturating_sub(1), *scale) < threshold);
             for bucket in buckets.drain(..absorbed) {
                 self.zero_count += bucket.count;
                 *zero_threshold = zero_threshold.max(exponential_bound(bucket.index, *scale));
@@ -134,40 +138,45 @@ impl NativeHistogram {
     }
 }
 
-fn add_buckets(own: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
+fn add_buckets(buckets: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
     // The samples of one series mostly fill the same buckets.
-    if own.len() == other.len() && own.iter().zip(other).all(|(own, other)| own.index == other.index) {
-        own.iter_mut().zip(other).for_each(|(own, other)| own.count += other.count * factor);
-        own.retain(|bucket| bucket.count != 0.0);
+    if buckets.len() == other.len() && buckets.iter().zip(other).all(|(bucket, other)| bucket.index == other.index) {
+        for (bucket, other) in buckets.iter_mut().zip(other) {
+            bucket.count += other.count * factor;
+        }
+        buckets.retain(|bucket| bucket.count != 0.0);
         return;
     }
-    if other.len() <= IN_PLACE_BUCKETS_MAX && other.len() < own.len() {
-        return other.iter().for_each(|bucket| add_in_place(own, bucket.index, bucket.count * factor));
+    if other.len() <= IN_PLACE_BUCKETS_MAX && other.len() < buckets.len() {
+        for bucket in other.iter() {
+            add_in_place(buckets, bucket.index, bucket.count * factor);
+        }
+        return;
     }
-    let mut merged = Vec::with_capacity(own.len().max(other.len()));
-    let mut rest = own.iter().copied().peekable();
+    let mut merged = Vec::with_capacity(buckets.len().max(other.len()));
+    let mut rest = buckets.iter().copied().peekable();
     for bucket in other {
-        merged.extend(std::iter::from_fn(|| rest.next_if(|own| own.index < bucket.index)));
-        let before = rest.next_if(|own| own.index == bucket.index).map_or(0.0, |own| own.count);
+        merged.extend(std::iter::from_fn(|| rest.next_if(|existing| existing.index < bucket.index)));
+        let before = rest.next_if(|existing| existing.index == bucket.index).map_or(0.0, |existing| existing.count);
         let count = before + bucket.count * factor;
         if count != 0.0 {
             merged.push(Bucket { index: bucket.index, count });
         }
     }
     merged.extend(rest);
-    *own = merged;
+    *buckets = merged;
 }
 
 /// Up to this many buckets are searched one by one, which costs less than copying all of a larger histogram.
 const IN_PLACE_BUCKETS_MAX: usize = 16;
 
-fn add_in_place(own: &mut Vec<Bucket>, index: i32, count: f64) {
-    match own.binary_search_by_key(&index, |bucket| bucket.index) {
-        Ok(place) if own[place].count + count == 0.0 => {
-            own.remove(place);
+fn add_in_place(buckets: &mut Vec<Bucket>, index: i32, count: f64) {
+    match buckets.binary_search_by_key(&index, |bucket| bucket.index) {
+        Ok(index) if buckets[index].count + count == 0.0 => {
+            buckets.remove(index);
         }
-        Ok(place) => own[place].count += count,
+        Ok(index) => buckets[index].count += count,
         Err(_) if count == 0.0 => {}
-        Err(place) => own.insert(place, Bucket { index, count }),
+        Err(position) => buckets.insert(position, Bucket { index, count }),
     }
 }

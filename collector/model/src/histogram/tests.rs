@@ -23,7 +23,8 @@ fn a_value_is_within_the_bounds_of_its_bucket_at_every_scale() {
     for scale in HISTOGRAM_SCALES {
         for value in [1e-300, 0.001, 0.09, 0.5, 1.0, 1.000_000_1, 2.0, 1024.0, 1e300] {
             let index = exponential_index(value, scale);
-            let (lower, upper) = (exponential_bound(index - 1, scale), exponential_bound(index, scale));
+            let lower = exponential_bound(index - 1, scale);
+            let upper = exponential_bound(index, scale);
             assert!(lower < value && value <= upper, "{value} at scale {scale}: {lower} to {upper}");
         }
     }

@@ -40,7 +40,8 @@ fn a_costly_search_reports_in_small_pieces_and_ends_when_it_is_reported() {
     let text = format!("é{}", "ab".repeat(500_000));
     // By the DFA, and by the NFA.
     for expression in ["(a)[ab]{3000}c", r"(a)[ab]{3000}\bc"] {
-        let (regex, reports) = (compiled(expression), Cell::new(0));
+        let regex = compiled(expression);
+        let reports = Cell::new(0);
         let spend = |work| {
             assert!(work * STEPS_PER_WORK <= REGEX_STEPS_MAX);
             if reports.replace(reports.get() + 1) < 3 { Ok(()) } else { Err(()) }

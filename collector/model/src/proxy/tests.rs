@@ -1,7 +1,9 @@
 use super::*;
 
 fn facts(attributes: &[(&str, &str)]) -> ProxyFacts {
-    ProxyFacts::of(&PROXY_KEYS.map(|key| attributes.iter().find(|(name, _)| *name == key).map_or("", |found| found.1)))
+    ProxyFacts::from_values(
+        &PROXY_KEYS.map(|key| attributes.iter().find(|(name, _)| *name == key).map_or("", |found| found.1)),
+    )
 }
 
 #[test]

@@ -22,8 +22,8 @@ fn check_labels(senders: &[&str], want: &[&str]) {
     let labels: Vec<Box<str>> = ids.iter().map(|id| names.label(id)).collect();
     assert_eq!(labels.iter().map(|label| &**label).collect::<Vec<_>>(), want);
     for label in labels.iter().filter(|label| label.contains('.')) {
-        for (id, own) in ids.iter().zip(&labels) {
-            assert_eq!(id.has_qualified_name(label), own == label, "{label} and {id:?}");
+        for (id, own_label) in ids.iter().zip(&labels) {
+            assert_eq!(id.has_qualified_name(label), own_label == label, "{label} and {id:?}");
         }
     }
 }

@@ -7,7 +7,7 @@ fn time(text: &str) -> Timestamp {
 #[track_caller]
 fn check(zone: &str, days: u64, moment: &str, want: (&str, &str)) {
     let step = TimeStep { width: DAY * u32::try_from(days).unwrap(), zone: Zone::parse(zone).unwrap() };
-    let start = step.start_of(time(moment));
+    let start = step.start(time(moment));
     assert_eq!((start.to_string(), step.next(start).to_string()), (want.0.to_owned(), want.1.to_owned()), "{zone}");
 }
 
@@ -39,9 +39,9 @@ fn weeks_begin_on_mondays() {
 #[test]
 fn shorter_steps_follow_the_clocks_of_the_zone() {
     let step = TimeStep { width: Duration::from_secs(3_600), zone: Zone::parse("Asia/Kolkata").unwrap() };
-    assert_eq!(step.start_of(time("2026-11-24T10:40:00Z")), time("2026-11-24T10:30:00Z"));
+    assert_eq!(step.start(time("2026-11-24T10:40:00Z")), time("2026-11-24T10:30:00Z"));
     let halves = TimeStep { width: Duration::from_secs(12 * 3_600), zone: Zone::parse("Europe/Berlin").unwrap() };
-    let mut start = halves.start_of(time("2026-10-24T23:30:00Z"));
+    let mut start = halves.start(time("2026-10-24T23:30:00Z"));
     let mut starts = Vec::new();
     for _ in 0..3 {
         starts.push(start.to_string());
@@ -58,9 +58,9 @@ fn every_moment_lies_in_its_step() {
             let step = TimeStep { width: Duration::from_secs(seconds), zone };
             for hour in 0..3_000 {
                 let moment = time("2026-01-01T00:00:00Z").saturating_add(Duration::from_secs(hour * 3 * 3_600 + 17));
-                let start = step.start_of(moment);
+                let start = step.start(moment);
                 assert!(start <= moment && moment < step.next(start), "{zone} {seconds} {moment} {start}");
-                assert_eq!(step.start_of(start), start, "{zone} {seconds} {moment}");
+                assert_eq!(step.start(start), start, "{zone} {seconds} {moment}");
             }
         }
     }
@@ -72,7 +72,7 @@ fn the_ends_of_nameable_time_are_survived() {
         for seconds in [1, 86_400, 7 * 86_400, u64::MAX / 2] {
             let step = TimeStep { width: Duration::from_secs(seconds), zone };
             for moment in [Timestamp::MIN, Timestamp(0), Timestamp::MAX] {
-                assert!(step.start_of(moment) <= moment, "{zone} {seconds} {moment:?}");
+                assert!(step.start(moment) <= moment, "{zone} {seconds} {moment:?}");
                 step.next(moment);
             }
         }

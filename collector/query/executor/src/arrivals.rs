@@ -5,7 +5,7 @@
 //!
 //! Start at [`ArrivalCursor`].
 
-use crate::scan::{Accumulator, Held, Matches, Scan};
+use crate::scan::{Accumulator, HeldMemory, Matches, Scan};
 use crate::sequences::{Sequences, may_exceed};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
@@ -57,7 +57,7 @@ impl ArrivalCursor {
     }
 
     /// A snapshot of the batches and parts that may hold new records.
-    pub fn news_in(&self, snapshot: &Snapshot, guard: &QueryGuard) -> Result<Snapshot, Stop> {
+    pub fn arrivals_in(&self, snapshot: &Snapshot, guard: &QueryGuard) -> Result<Snapshot, Stop> {
         let (bounds, stop) = self.bounds(snapshot, guard);
         stop.map_or(Ok(()), Err)?;
         let is_new = |collector, sequences| may_exceed(&bounds, collector, &sequences).unwrap_or(true);
@@ -73,7 +73,8 @@ impl ArrivalCursor {
     /// The sequence after which the records of each collector are new. All records of an absent one are. Where that
     /// could not be found out, none is, and the second value says why.
     pub(crate) fn bounds(&self, snapshot: &Snapshot, guard: &QueryGuard) -> (Sequences, Option<Stop>) {
-        let (mut bounds, mut stop) = (self.after.clone(), None);
+        let mut bounds = self.after.clone();
+        let mut stop = None;
         let Some(since) = self.since else { return (bounds, None) };
         for view in snapshot.collectors().iter().filter(|view| !self.after.contains_key(&view.id)) {
             let first = if self.waits_for(view) { Ok(None) } else { first_since(snapshot, view, since, guard) };
@@ -118,7 +119,7 @@ fn first_since(
 struct LowestSequence(Option<u64>);
 
 impl Accumulator for LowestSequence {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let sequences = matches.columns().sequences()?;
         self.0 = matches.rows().map(|row| sequences[row]).chain(self.0).min();
         Ok(())

@@ -5,7 +5,7 @@
 
 use crate::SearchRequest;
 use crate::pipeline::{ContextCollector, Row, Sides};
-use crate::scan::{Held, Scan};
+use crate::scan::{HeldMemory, Scan};
 use crate::search::search;
 use crate::work::Work;
 use basics::Reservation;
@@ -83,7 +83,8 @@ fn widen(
 ) -> Result<(), Stop> {
     let whole = snapshot.times();
     let time = record.position.time;
-    let (mut back, mut forth) = (FIRST_SPAN, FIRST_SPAN);
+    let mut back = FIRST_SPAN;
+    let mut forth = FIRST_SPAN;
     loop {
         let range = TimeRange {
             start: time.saturating_sub(back),
@@ -93,7 +94,7 @@ fn widen(
         let sources = &scan.sources;
         let sides = Sides { before: request.before, after: request.after };
         let hit = Row { position: Some(record.position), record: Some(record.clone()), made: Vec::new(), bytes: 0 };
-        let around = Held::new(sources, guard).and_then(|mut held| {
+        let around = HeldMemory::new(sources, guard).and_then(|mut held| {
             let rows = ContextCollector::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
             Ok((rows, held.settle()))
         });

@@ -5,7 +5,7 @@
 
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::pipeline::{Cell, View, load_field};
-use crate::scan::{Accumulator, FoundRecord, Held, Matches, Scan, Sources, Window};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, Scan, Sources, Window};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use record_store::{RecordColumns, Snapshot};
@@ -65,8 +65,12 @@ pub fn export(
     guard: &QueryGuard,
     take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
 ) -> Result<ExportResult, QueryError> {
-    let scan =
-        Scan::new(snapshot, &request.filter, Window { before: request.before, ..Window::of(request.range) }, guard)?;
+    let scan = Scan::new(
+        snapshot,
+        &request.filter,
+        Window { before: request.before, ..Window::from_range(request.range) },
+        guard,
+    )?;
     let mut exporter = Exporter {
         sources: &scan.sources,
         columns: request.columns.as_deref(),
@@ -102,9 +106,10 @@ struct Exporter<'a> {
 
 impl Accumulator for Exporter<'_> {
     /// Adds all matches or none: after a failure the slice counts as unread.
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let positions = matches.positions()?;
-        let (length, capacity) = (self.pending.len(), self.pending.capacity());
+        let length = self.pending.len();
+        let capacity = self.pending.capacity();
         if length + matches.count() > capacity {
             let more = FOUND_PER_RESERVATION.max(length).max(matches.count());
             held.take(((length + more - capacity) * size_of::<FoundRecord>()) as u64)?;
@@ -147,7 +152,7 @@ impl Exporter<'_> {
     /// `None` when its part is damaged.
     fn row(&self, found: FoundRecord, guard: &QueryGuard) -> Result<Option<ExportRow>, Stop> {
         let batch = self.sources.batch(found.source, guard)?;
-        let columns = RecordColumns::of(&batch);
+        let columns = RecordColumns::from_batch(&batch);
         let row = match self.columns {
             None => {
                 let bytes = crate::result::bytes_at_most(&columns, found.row);

@@ -10,7 +10,7 @@
 use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
 use crate::newest::Newest;
 use crate::pipeline::{Base, Cell, Parse, View};
-use crate::scan::{FoundRecord, Held, Scan, Sources, Window};
+use crate::scan::{FoundRecord, HeldMemory, Scan, Sources, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
 use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};
@@ -88,9 +88,10 @@ fn own_fields(signal: Signal) -> &'static [Field] {
 ///
 /// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsResult, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
+    let scan = Scan::new(snapshot, &request.filter, Window::from_range(request.range), guard)?;
     let mut result = FieldsResult::default();
-    let (fields, mut table) = (RecordFields::new()?, Table::default());
+    let fields = RecordFields::new()?;
+    let mut table = Table::default();
     let stop = count(&scan, request.records_max, &fields, &mut table, &mut result, guard).err();
     result.is_sample |= stop.is_some();
     result.cut_short = scan.cut_short(stop)?;
@@ -113,7 +114,7 @@ fn count(
     progress.result()?;
     result.is_sample = newest.has_left_out() || progress.is_unfinished;
     let sources = &scan.sources;
-    let mut held = Held::new(sources, guard)?;
+    let mut held = HeldMemory::new(sources, guard)?;
     let (mut found, _found_memory) = newest.into_sorted(None);
     // Each source is opened once.
     found.sort_unstable_by_key(|found| (found.source, found.row));
@@ -156,7 +157,7 @@ impl RecordFields {
     /// Calls `each` for the record's own fields, its attributes, and the paths into these and into its body. A field may
     /// come twice; it then has its first value.
     pub fn for_each(&self, record: &Record, guard: &QueryGuard, each: EachField<'_>) -> Result<(), Stop> {
-        let view = view_of(record);
+        let view = record_view(record);
         let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
         for field in own_fields(signal) {
             let value = view.values(field, guard)?.into_iter().next();
@@ -192,14 +193,16 @@ impl RecordFields {
 
     /// The names of what `parse` would make of the body.
     fn body_fields(&self, record: &Record, guard: &QueryGuard) -> Result<Vec<BodyPath>, Stop> {
-        let mut view = view_of(record);
+        let mut view = record_view(record);
         self.json.run(&mut view, guard)?;
         if view.made.is_empty() {
             self.logfmt.run(&mut view, guard)?;
         }
         let mut paths = Vec::new();
         for (field, cell) in &view.made {
-            if let (Field::Attribute(name), Cell::Value(value)) = (&**field, cell) {
+            if let Field::Attribute(name) = &**field
+                && let Cell::Value(value) = cell
+            {
                 paths.push(name.to_string());
                 paths_into(value, name, &mut paths);
             }
@@ -211,7 +214,7 @@ impl RecordFields {
 /// Fields and how often they were seen.
 #[derive(Default)]
 struct Table {
-    places: HashMap<Field, usize>,
+    positions: HashMap<Field, usize>,
     found: Vec<Entry>,
     /// Records of the source that is being read.
     pending_records: u64,
@@ -234,13 +237,13 @@ impl Table {
         fields: &RecordFields,
         sources: &Sources,
         found: &[FoundRecord],
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         for found in found {
             let batch = sources.batch(found.source, guard)?;
             held.read_from(found.source);
-            let record = RecordColumns::of(&batch).record(found.row);
+            let record = RecordColumns::from_batch(&batch).record(found.row);
             self.record += 1;
             fields.for_each(&record, guard, &mut |field, value| self.note(field, value, held))?;
             self.pending_records += 1;
@@ -248,9 +251,9 @@ impl Table {
         Ok(())
     }
 
-    fn note(&mut self, field: Field, value: &Value, held: &mut Held<'_>) -> Result<(), Stop> {
-        let place = match self.places.get(&field) {
-            Some(place) => *place,
+    fn note(&mut self, field: Field, value: &Value, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let index = match self.positions.get(&field) {
+            Some(index) => *index,
             None => {
                 let name = match &field {
                     Field::Attribute(key) => key.len(),
@@ -258,12 +261,12 @@ impl Table {
                     _ => 0,
                 };
                 held.take(ENTRY_BYTES + (2 * size_of::<Entry>() + 3 * name) as u64)?;
-                self.places.insert(field.clone(), self.found.len());
+                self.positions.insert(field.clone(), self.found.len());
                 self.found.push(Entry { field, kinds: [0; KINDS], pending: [0; KINDS], record: 0 });
                 self.found.len() - 1
             }
         };
-        let entry = &mut self.found[place];
+        let entry = &mut self.found[index];
         if entry.record != self.record {
             entry.record = self.record;
             entry.pending[value.kind() as usize] += 1;
@@ -281,7 +284,9 @@ impl Table {
     }
 
     fn forget_pending(&mut self) {
-        self.found.iter_mut().for_each(|entry| entry.pending = [0; KINDS]);
+        for entry in self.found.iter_mut() {
+            entry.pending = [0; KINDS];
+        }
         self.pending_records = 0;
     }
 
@@ -315,21 +320,25 @@ fn paths_into(value: &Value, before: &str, out: &mut Vec<String>) {
                 }
             }
         }
-        Value::Array(values) => values.iter().for_each(|value| paths_into(value, before, out)),
+        Value::Array(values) => {
+            for value in values.iter() {
+                paths_into(value, before, out);
+            }
+        }
         Value::Empty | Value::Str(_) | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
     }
 }
 
 /// The value of a field, as a condition on it would find it.
 pub fn first_value(record: &Record, field: &Field, guard: &QueryGuard) -> Result<Option<Value>, Stop> {
-    Ok(match view_of(record).value(field, guard)? {
+    Ok(match record_view(record).value(field, guard)? {
         Cell::Value(value) => Some(value),
-        Cell::Duration(nanos) => Some(Value::Str(Amount::of_nanos(nanos).to_string().into())),
+        Cell::Duration(nanos) => Some(Value::Str(Amount::from_nanos(nanos).to_string().into())),
         Cell::Missing | Cell::Time(_) => None,
     })
 }
 
-fn view_of(record: &Record) -> View<'_> {
+fn record_view(record: &Record) -> View<'_> {
     View { base: Base::Record(record), position: Some(record.position), made: Vec::new(), hidden: Vec::new() }
 }
 

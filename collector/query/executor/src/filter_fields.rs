@@ -28,7 +28,11 @@ impl FilterFields {
     fn collect(&mut self, filter: &Filter) {
         match filter {
             Filter::All => {}
-            Filter::And(parts) | Filter::Or(parts) => parts.iter().for_each(|part| self.collect(part)),
+            Filter::And(parts) | Filter::Or(parts) => {
+                for part in parts.iter() {
+                    self.collect(part);
+                }
+            }
             Filter::Not(inner) => self.collect(inner),
             Filter::Text { target, .. }
             | Filter::Exact { target, .. }

@@ -3,7 +3,7 @@
 //! They are the newest, so they are in few row groups, some thousands of records apart. Only these records are read
 //! from a row group, all at once.
 
-use crate::scan::{FoundRecord, Picked, Sources};
+use crate::scan::{FoundRecord, PickedRecords, Sources};
 use engine::Batch;
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{QueryGuard, Stop};
@@ -17,7 +17,7 @@ pub(crate) struct FoundRows<'s> {
     /// For each source, the records found in it, ascending.
     rows: HashMap<usize, Vec<usize>>,
     /// The open sources, the most recently used last.
-    picked: Vec<(usize, Picked)>,
+    picked: Vec<(usize, PickedRecords)>,
 }
 
 impl<'s> FoundRows<'s> {
@@ -36,10 +36,10 @@ impl<'s> FoundRows<'s> {
     /// The batch with a found record, and the record's number in it.
     pub(crate) fn open(&mut self, found: &FoundRecord, guard: &QueryGuard) -> Result<(Arc<Batch>, usize), Stop> {
         let rows = &self.rows[&found.source];
-        let place = self.picked.iter().position(|(source, _)| *source == found.source);
-        match place {
-            Some(place) => {
-                let last = self.picked.remove(place);
+        let index = self.picked.iter().position(|(source, _)| *source == found.source);
+        match index {
+            Some(index) => {
+                let last = self.picked.remove(index);
                 self.picked.push(last);
             }
             None => {
@@ -54,8 +54,8 @@ impl<'s> FoundRows<'s> {
             }
         }
         let (_, picked) = self.picked.last().expect("one was pushed");
-        let place = rows.binary_search(&found.row).expect("it was noted when it was found");
-        Ok((picked.batch.clone(), picked.row(found.row, place)))
+        let index = rows.binary_search(&found.row).expect("it was noted when it was found");
+        Ok((picked.batch.clone(), picked.row(found.row, index)))
     }
 
     /// Closes all sources except the most recently used.

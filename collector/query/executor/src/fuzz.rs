@@ -83,7 +83,8 @@ impl Dataset {
         for position in 1..=2 {
             let here: Vec<Record> = (0..BODIES.len()).map(|number| dataset_record(position, number)).collect();
             let batch = batch_of(&here);
-            let (ordinals, reservation) = (None, None);
+            let ordinals = None;
+            let reservation = None;
             store.append(vec![NewRecords { tenant: TENANT, position, received: NOW, batch, ordinals, reservation }]);
             if position == 1 {
                 store.freeze();

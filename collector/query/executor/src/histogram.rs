@@ -1,7 +1,7 @@
 //! How many records match, by time and level.
 
 use crate::rollups::{self, CountedGroups};
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::limits::BUCKETS_MAX;
@@ -65,7 +65,7 @@ pub fn histogram(
     request: &HistogramRequest,
     guard: &QueryGuard,
 ) -> Result<HistogramResult, QueryError> {
-    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::from_range(request.range), guard)?;
     let grid = Grid::new(request.range, request.bucket)?;
     let mut total = BucketCounts::new(&grid);
     let mut scanned = 0;
@@ -75,7 +75,9 @@ pub fn histogram(
     });
     let (outputs, progress) = scan.in_any_order(guard, || Ok(BucketCounts::new(&grid)))?;
     scan.sources.close_all();
-    outputs.into_iter().for_each(|counts| total.absorb(counts));
+    for counts in outputs {
+        total.absorb(counts);
+    }
     // A result without matches has buckets too.
     let allocated = total.allocate(guard);
     Ok(HistogramResult {
@@ -105,8 +107,8 @@ impl HistogramResult {
 
 /// Removes from the scan the row groups whose rollups answer the filter and fit the buckets.
 fn take_rollups(scan: &mut Scan, step: TimeStep, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
-    let is_one = |times: TimeRange| grid.index_of(times.start.0) == grid.index_of(times.end.0.saturating_sub(1));
-    rollups::take(scan, &[Field::Level], (&TimeSlots::of_steps(&[step]), is_one), guard)
+    let is_one = |times: TimeRange| grid.index(times.start.0) == grid.index(times.end.0.saturating_sub(1));
+    rollups::take(scan, &[Field::Level], (&TimeSlots::from_steps(&[step]), is_one), guard)
 }
 
 /// The counts of one worker.
@@ -120,13 +122,14 @@ struct BucketCounts<'g> {
 
 impl<'g> BucketCounts<'g> {
     fn new(grid: &'g Grid) -> BucketCounts<'g> {
-        BucketCounts { grid, levels: level_places(), buckets: Vec::new(), memory: None }
+        BucketCounts { grid, levels: level_positions(), buckets: Vec::new(), memory: None }
     }
 
     fn allocate(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
         if self.memory.is_none() {
             let (buckets, memory) = self.grid.empty_buckets(guard)?;
-            (self.buckets, self.memory) = (buckets, Some(memory));
+            self.buckets = buckets;
+            self.memory = Some(memory);
         }
         Ok(())
     }
@@ -139,7 +142,7 @@ impl<'g> BucketCounts<'g> {
         let mut scanned = 0;
         for slot in part.slots() {
             scanned += slot.records();
-            let index = self.grid.index_of(slot.times.start.0);
+            let index = self.grid.index(slot.times.start.0);
             let Some(bucket) = index.and_then(|index| self.buckets.get_mut(index)) else { continue };
             for (row, count) in slot.matches(&rows) {
                 bucket.count += count;
@@ -154,9 +157,11 @@ impl<'g> BucketCounts<'g> {
             *self = other;
             return;
         }
-        for (own, other) in self.buckets.iter_mut().zip(other.buckets) {
-            own.count += other.count;
-            own.by_level.iter_mut().zip(other.by_level).for_each(|(own, other)| *own += other);
+        for (bucket, other) in self.buckets.iter_mut().zip(other.buckets) {
+            bucket.count += other.count;
+            for (total, other) in bucket.by_level.iter_mut().zip(other.by_level) {
+                *total += other;
+            }
         }
     }
 }
@@ -170,18 +175,20 @@ impl ParallelAccumulator for BucketCounts<'_> {
 }
 
 impl Accumulator for BucketCounts<'_> {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let times = &matches.columns().times()?[matches.slice.rows()];
         let severities = &matches.columns().severity()?[matches.slice.rows()];
         self.allocate(guard)?;
-        let (grid, levels, buckets) = (self.grid, &self.levels, &mut self.buckets[..]);
+        let grid = self.grid;
+        let levels = &self.levels;
+        let buckets = &mut self.buckets[..];
         // Records of one stream follow each other in time, so most are in the bucket of the one before.
         let mut last = (1, 0, 0);
         matches.mask.for_each_row(|row| {
             let time = times[row];
             if time < last.0 || time >= last.1 {
                 // A time outside all buckets comes from a damaged part whose stated time range is wrong.
-                let Some(index) = grid.index_of(time).filter(|index| *index < buckets.len()) else { return };
+                let Some(index) = grid.index(time).filter(|index| *index < buckets.len()) else { return };
                 let end = buckets.get(index + 1).map_or(time.saturating_add(1), |next| next.start.0);
                 last = (buckets[index].start.0, end, index);
             }
@@ -195,12 +202,12 @@ impl Accumulator for BucketCounts<'_> {
 }
 
 /// For each severity, the index of its level.
-fn level_places() -> [usize; 25] {
+fn level_positions() -> [usize; 25] {
     let mut severity = 0;
     std::array::from_fn(|_| {
         let level = Severity(severity).level();
         severity += 1;
-        Level::ALL.into_iter().position(|known| Some(known) == level).map_or(0, |place| place + 1)
+        Level::ALL.into_iter().position(|known| Some(known) == level).map_or(0, |index| index + 1)
     })
 }
 
@@ -237,7 +244,7 @@ impl Grid {
             return Ok(Grid::Even { width, first, count });
         }
         let mut starts = Vec::with_capacity(count + 2);
-        let mut start = step.start_of(range.start);
+        let mut start = step.start(range.start);
         while start < range.end {
             starts.push(start.0);
             let next = step.next(start);
@@ -263,7 +270,7 @@ impl Grid {
     }
 
     /// The bucket of a time; `None` for a time before or far after all of them.
-    pub(crate) fn index_of(&self, time: i64) -> Option<usize> {
+    pub(crate) fn index(&self, time: i64) -> Option<usize> {
         let (width, first) = match self {
             Grid::Even { width, first, .. } => (*width, *first),
             Grid::Listed { starts } => return starts.partition_point(|start| *start <= time).checked_sub(1),

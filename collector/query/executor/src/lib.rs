@@ -74,17 +74,18 @@ pub use work::Work;
 pub mod scanning {
     pub use crate::fields::{RecordFields, first_value};
     pub use crate::limits::ENTRY_BYTES;
-    pub use crate::matching::matches_of;
+    pub use crate::matching::collect_matches;
     pub use crate::newest::Newest;
     pub use crate::patterns::{
         CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns,
     };
     pub use crate::sample::scrambled;
     pub use crate::scan::{
-        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Window, prefetching, scan_all,
+        Accumulator, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Window, prefetching,
+        scan_all,
     };
     pub use crate::summaries::{SummarizedPiece, SummaryTable, scan_with_summaries};
-    pub use crate::traces::of_id;
+    pub use crate::traces::trace_id_filter;
     pub use filter::Stop;
 }
 

@@ -20,11 +20,11 @@ pub use windows::Windows;
 use crate::limits::{FORWARD_SHARES, RESPONSE_COPIES};
 use crate::newest::Newest;
 use crate::result::bytes_at_most;
-use crate::scan::{Accumulator, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::search::{SearchResult, materialise};
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, RowFilter, RowValues, Stop};
-use label_columns::{LabelColumns, Selected};
+use label_columns::{LabelColumns, SelectedMatches};
 use logql::{Change, Entry, Grouping, LabelSteps, Plan, Step};
 use model::{Field, Record, RecordPosition, TimeRange, Value};
 use record_store::Snapshot;
@@ -48,7 +48,7 @@ pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard
     if request.is_forward {
         return oldest_lines(snapshot, request, guard);
     }
-    let scan = Scan::new(snapshot, &request.plan.filter, Window::of(request.range), guard)?;
+    let scan = Scan::new(snapshot, &request.plan.filter, Window::from_range(request.range), guard)?;
     let mut newest = NewestLines {
         steps: LineSteps::new(request.plan)?,
         columns: label_columns(request.plan, None)?,
@@ -56,7 +56,7 @@ pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard
     };
     let progress = scan.newest_first(&mut newest, guard);
     let (found, _memory) = newest.newest.into_sorted(progress.stopped_at());
-    result_of(&scan, &found, progress.scanned, progress.stop, guard)
+    build_result(&scan, &found, progress.scanned, progress.stop, guard)
 }
 
 /// A scan cannot read oldest first. So growing shares of the range are read in any order, until one holds enough lines.
@@ -69,29 +69,28 @@ fn oldest_lines(
     let mut scanned = 0;
     for share in FORWARD_SHARES {
         let range = TimeRange { start, end: start.saturating_add(end.since(start) / share) };
-        let scan = Scan::new(snapshot, &request.plan.filter, Window::of(range), guard)?;
-        let make = || {
+        let scan = Scan::new(snapshot, &request.plan.filter, Window::from_range(range), guard)?;
+        let (outputs, progress) = scan.in_any_order(guard, || {
             Ok(OldestLines {
                 steps: LineSteps::new(request.plan)?,
                 columns: label_columns(request.plan, None)?,
                 limit: request.limit,
                 found: BinaryHeap::new(),
             })
-        };
-        let (outputs, progress) = scan.in_any_order(guard, make)?;
+        })?;
         scanned += progress.scanned;
         let mut found: Vec<FoundRecord> = outputs.into_iter().flatten().collect();
         if progress.stop.is_some() || found.len() >= request.limit || share == 1 {
             found.sort_unstable();
             // After a stop, an older line may be missing before any of them.
             found.truncate(if progress.stop.is_some() { 0 } else { request.limit });
-            return result_of(&scan, &found, scanned, progress.stop, guard);
+            return build_result(&scan, &found, scanned, progress.stop, guard);
         }
     }
     unreachable!("the last share is the whole range")
 }
 
-fn result_of(
+fn build_result(
     scan: &Scan,
     found: &[FoundRecord],
     scanned: u64,
@@ -101,7 +100,8 @@ fn result_of(
     let mut result = SearchResult::default();
     let built = materialise(&scan.sources, found, &mut result, &guard.later(crate::limits::PIPES_GRACE));
     result.cut_short = scan.cut_short(stop.or(built.err()))?;
-    (result.scanned, result.work) = (scanned, scan.sources.work());
+    result.scanned = scanned;
+    result.work = scan.sources.work();
     Ok(result)
 }
 
@@ -133,7 +133,7 @@ impl LineSteps {
 
     /// The entry of a record after all steps; `None` if one of them rejects it.
     pub fn entry<'r>(&self, record: &'r Record, guard: &QueryGuard) -> Result<Option<Entry<'r>>, Stop> {
-        let mut entry = Entry::of(record);
+        let mut entry = Entry::from_record(record);
         entry.now = *self.now.get_or_init(|| guard.now());
         for step in &self.steps {
             match step {
@@ -156,7 +156,7 @@ impl LineSteps {
         &mut self,
         matches: &Matches<'_>,
         row: usize,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<Record, Stop> {
         let bytes = matches.columns().read(|columns| bytes_at_most(&columns, row))?;
@@ -172,7 +172,7 @@ impl LineSteps {
         &mut self,
         matches: &Matches<'_>,
         row: usize,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<bool, Stop> {
         if !self.steps.iter().any(|step| matches!(step, LineStep::Filter(_))) {
@@ -213,19 +213,19 @@ impl RowValues for TextRow<'_> {
 
 /// The steps of a plan that can run on columns, if it has any.
 fn label_columns(plan: &Plan, grouping: Option<&Grouping>) -> Result<Option<LabelColumns>, QueryError> {
-    LabelSteps::of(plan, grouping).map(LabelColumns::new).transpose()
+    LabelSteps::new(plan, grouping).map(LabelColumns::new).transpose()
 }
 
 /// The matches that may pass every step, ascending, each with whether it is known to.
 fn candidates(
     columns: Option<&mut LabelColumns>,
     matches: &Matches<'_>,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<Vec<(usize, bool)>, Stop> {
     let are_all_filters = columns.as_ref().is_some_and(|columns| columns.steps.has_all_filters);
     let selected =
-        columns.map_or_else(|| Ok(Selected::all(matches)), |columns| columns.select(matches, held, guard))?;
+        columns.map_or_else(|| Ok(SelectedMatches::all(matches)), |columns| columns.select(matches, held, guard))?;
     let passed = selected.passed.iter().map(|row| (*row, are_all_filters));
     let mut rows: Vec<_> = passed.chain(selected.undecided.iter().map(|row| (*row, false))).collect();
     rows.sort();
@@ -239,7 +239,7 @@ struct NewestLines {
 }
 
 impl Accumulator for NewestLines {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.steps.steps.is_empty() {
             return self.newest.add(matches, held, guard);
         }
@@ -272,14 +272,15 @@ struct OldestLines {
 }
 
 impl Accumulator for OldestLines {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let rows = candidates(self.columns.as_mut(), matches, held, guard)?;
         if rows.is_empty() {
             return Ok(());
         }
         let positions = matches.positions()?;
         for (row, passes) in rows {
-            let (found, is_full) = (positions.found(row), self.found.len() >= self.limit);
+            let found = positions.found(row);
+            let is_full = self.found.len() >= self.limit;
             let is_too_new = is_full && self.found.peek().is_some_and(|newest| found > *newest);
             if is_too_new || !(passes || self.steps.passes(matches, row, held, guard)?) {
                 continue;

@@ -1,7 +1,7 @@
 //! Which records match, by their sequences: for callers that act on all of them, such as a delete.
 
 use crate::limits::SEQUENCES_PER_RESERVATION;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, RecordPosition, TimeRange};
@@ -48,20 +48,20 @@ pub fn matching(
     request: &MatchingRequest,
     guard: &QueryGuard,
 ) -> Result<MatchingResult, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
-    let (result, stop) = matches_of(&scan, request.records_max, guard)?;
+    let scan = Scan::new(snapshot, &request.filter, Window::from_range(request.range), guard)?;
+    let (result, stop) = collect_matches(&scan, request.records_max, guard)?;
     Ok(MatchingResult { cut_short: scan.cut_short(stop)?, ..result })
 }
 
 /// Runs the scan. Returns the result without `cut_short`, and why the guard ended the scan, if it did.
-pub fn matches_of(
+pub fn collect_matches(
     scan: &Scan,
     records_max: Option<usize>,
     guard: &QueryGuard,
 ) -> Result<(MatchingResult, Option<Stop>), QueryError> {
     let limit = Limit { records_max, seen: AtomicUsize::new(0) };
-    let make = || Ok(MatchList { limit: &limit, output: MatchingResult::default() });
-    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let (outputs, progress) =
+        scan.in_any_order(guard, || Ok(MatchList { limit: &limit, output: MatchingResult::default() }))?;
     let output = outputs.into_iter().reduce(MatchingResult::and).unwrap_or_default();
     Ok((MatchingResult { scanned: progress.scanned, has_more: limit.is_exceeded(), ..output }, progress.stop))
 }
@@ -99,7 +99,7 @@ impl ParallelAccumulator for MatchList<'_> {
 }
 
 impl Accumulator for MatchList<'_> {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let times = columns.times()?;
         let sequences = columns.sequences()?;
@@ -120,7 +120,7 @@ impl Accumulator for MatchList<'_> {
 
 impl MatchingResult {
     /// The sequences of one collector's records.
-    pub fn sequences_of(&self, collector: CollectorId) -> Vec<u64> {
+    pub fn sequences(&self, collector: CollectorId) -> Vec<u64> {
         self.sequences.get(&collector).cloned().unwrap_or_default()
     }
 

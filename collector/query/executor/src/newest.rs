@@ -1,7 +1,7 @@
 //! The newest records found so far, up to a limit.
 
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::scan::{Accumulator, FoundRecord, Held, Matches};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches};
 use basics::Reservation;
 use filter::{QueryGuard, Stop};
 use model::RecordPosition;
@@ -73,7 +73,7 @@ impl Newest {
 }
 
 impl Accumulator for Newest {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let positions = matches.positions()?;
         for row in matches.rows_backwards() {
             let may_follow = self.offer(positions.found(row), guard)?;
@@ -87,6 +87,6 @@ impl Accumulator for Newest {
     /// What a record must be newer than to be kept; `None` while there is room.
     fn floor(&self) -> Option<RecordPosition> {
         let oldest = self.found.peek().map(|Reverse(oldest)| oldest.position);
-        oldest.filter(|_| self.found.len() >= self.limit)
+        if self.found.len() >= self.limit { oldest } else { None }
     }
 }

@@ -11,7 +11,7 @@ mod joined;
 mod tally;
 
 pub use counts::{PatternGrouping, count_patterns};
-pub(crate) use joined::groups_of;
+pub(crate) use joined::group_shapes;
 pub use joined::{JoinedPattern, join_patterns};
 pub use tally::{CountedPattern, PatternCell};
 
@@ -95,13 +95,14 @@ pub fn patterns(
     guard: &QueryGuard,
 ) -> Result<PatternsResult, QueryError> {
     let grid = Grid::new(request.range, request.bucket)?;
-    let bucket_of = |time| grid.index_of(time);
-    let (slots, one_slot) = (&TimeSlots::of_steps(&[request.bucket]), TimeSlots::ONE);
+    let bucket_of = |time| grid.index(time);
+    let slots = &TimeSlots::from_steps(&[request.bucket]);
+    let one_slot = TimeSlots::ONE;
     let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, slots, only: None };
     let is_one_pass = grid.count() <= TREND_BUCKETS_AT_ONCE;
     let grouping =
         if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), slots: &one_slot, ..by_bucket } };
-    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::from_range(request.range), guard)?;
     let (counted, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
     let mut shown = join_patterns(counted, guard);
     let mut result = PatternsResult {
@@ -118,14 +119,17 @@ pub fn patterns(
         let shapes = shapes.iter().map(|(shape, _)| shape.len() * 2 + size_of::<(Box<str>, u64)>() * 2).sum::<usize>();
         size_of::<PatternFacts>() * 2 + all.shape.len() * 4 + size_of_val(all.cells.as_slice()) * 2 + shapes
     };
-    progress.memory.iter_mut().for_each(|memory| memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64));
+    for memory in progress.memory.iter_mut() {
+        memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64);
+    }
     result.memory.append(&mut progress.memory);
     result.patterns = shown.iter().map(facts).collect();
     // What was counted in time gets its examples.
     let later = progress.stop.map(|_| guard.later(PIPES_GRACE));
     let examples = add_examples(&scan.sources, &shown, &mut result, later.as_ref().unwrap_or(guard));
     let stop = Stop::first([progress.stop, examples.err()]);
-    (result.cut_short, result.work) = (scan.cut_short(stop)?, scan.sources.work());
+    result.cut_short = scan.cut_short(stop)?;
+    result.work = scan.sources.work();
     // Half a trend is a wrong one.
     if stop.is_some() {
         return Ok(result);
@@ -166,12 +170,14 @@ fn add_examples(
     output: &mut PatternsResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let newest = |pattern: &JoinedPattern| {
-        let NewestRecord { time, sequence, collector, source, row } = pattern.all.newest;
-        let position = RecordPosition { time: Timestamp(time), sequence, collector };
-        FoundRecord { position, source, row }
-    };
-    let found: Vec<FoundRecord> = shown.iter().map(newest).collect();
+    let found: Vec<FoundRecord> = shown
+        .iter()
+        .map(|pattern| {
+            let NewestRecord { time, sequence, collector, source, row } = pattern.all.newest;
+            let position = RecordPosition { time: Timestamp(time), sequence, collector };
+            FoundRecord { position, source, row }
+        })
+        .collect();
     let mut rows = FoundRows::new(sources, &found);
     let mut in_order: Vec<(&FoundRecord, &mut PatternFacts)> = found.iter().zip(&mut output.patterns).collect();
     in_order.sort_unstable_by_key(|(found, _)| found.source);
@@ -179,12 +185,14 @@ fn add_examples(
     let result = in_order.into_iter().try_for_each(|(found, pattern)| {
         let (batch, row) = rows.open(found, guard)?;
         rows.close_others();
-        let columns = RecordColumns::of(&batch);
+        let columns = RecordColumns::from_batch(&batch);
         memory.expect(&columns, row, guard)?;
-        let (record, message) = (columns.record(row), columns.message(row));
+        let record = columns.record(row);
+        let message = columns.message(row);
         if !sources.is_damaged(found.source, &batch) {
             memory.charge(&record);
-            (pattern.example, pattern.record) = (message.into(), Some(record));
+            pattern.example = message.into();
+            pattern.record = Some(record);
         }
         Ok(())
     });

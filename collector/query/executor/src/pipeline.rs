@@ -6,7 +6,7 @@
 //!
 //! Always true:
 //! - every figure and every order is exact, however the records are spread over parts;
-//! - memory is charged before it is allocated ([`Held`]). When memory or time runs out, the result is built from what
+//! - memory is charged before it is allocated ([`HeldMemory`]). When memory or time runs out, the result is built from what
 //!   was read by then and says so: the newer part of the records or, with several workers, the newer part of each
 //!   worker's share. If even that does not fit, it has no rows.
 //!
@@ -47,10 +47,10 @@ pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
 pub use rule::{Arrivals, GroupTexts, RuleRequest, RuleResult, rule_pipeline};
 pub use sliding::{SlidingRequest, sliding};
-pub(crate) use view::{Base, Row, View, load_field, load_fields, place_in};
+pub(crate) use view::{Base, Row, View, load_field, load_fields, position_in};
 
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
-use crate::scan::{Arrived, Held, Scan, Sources, Window};
+use crate::scan::{ArrivalBounds, HeldMemory, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
@@ -58,7 +58,7 @@ use gather::{Target, make_rows, make_sorted_rows};
 use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};
 use record_store::Snapshot;
-use sort::Wanted;
+use sort::WantedRows;
 use stats::Stats;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -124,7 +124,7 @@ pub struct PipelineRecord {
 
 /// A table that one pipe made.
 #[derive(Debug)]
-pub(crate) struct Made {
+pub(crate) struct PipeOutput {
     columns: Vec<Arc<Field>>,
     rows: Vec<Vec<Cell>>,
 }
@@ -146,22 +146,22 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
-    run(snapshot, request, (Arrived::default(), None), &mut |_, _, _| Ok(()), guard)
+    run(snapshot, request, (ArrivalBounds::default(), None), &mut |_, _, _| Ok(()), guard)
 }
 
 /// Changes the groups of a `stats` after the scan.
-type Regroup<'a> = dyn FnMut(&mut Stats, &QueryGuard, &mut Held<'_>) -> Result<(), Stop> + 'a;
+type Regroup<'a> = dyn FnMut(&mut Stats, &QueryGuard, &mut HeldMemory<'_>) -> Result<(), Stop> + 'a;
 
 /// `stop` says why `arrived` is incomplete. `regroup` applies if the records go into a `stats`.
 fn run(
     snapshot: &Snapshot,
     request: &PipelineRequest,
-    (arrived, stop): (Arrived, Option<Stop>),
+    (arrived, stop): (ArrivalBounds, Option<Stop>),
     regroup: &mut Regroup<'_>,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
     let mut plan = Plan::new(request)?;
-    let mut scan = Scan::of_arrivals(snapshot, &plan.filter, Window::of(request.range), arrived, guard)?;
+    let mut scan = Scan::from_arrivals(snapshot, &plan.filter, Window::from_range(request.range), arrived, guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
     progress.stop = Stop::first([progress.stop, stop]);
     if progress.stop == Some(Stop::Cancelled) {
@@ -194,7 +194,7 @@ fn run(
     }
     Ok(PipelineResult {
         has_more: state.has_more,
-        rows: rows_of(state),
+        rows: state_rows(state),
         scanned: progress.scanned,
         matched: progress.matched,
         cut_short: scan.cut_short(progress.stop)?.into_iter().chain(run.flaw).min(),
@@ -286,7 +286,7 @@ fn rate_range(range: TimeRange, now: Timestamp) -> Option<TimeRange> {
 }
 
 /// The groups that a pipe counts in; `None` for one that does not group.
-fn groups_of(pipe: &Pipe, rate_range: Option<TimeRange>) -> Result<Option<Groups>, QueryError> {
+fn groups_for_pipe(pipe: &Pipe, rate_range: Option<TimeRange>) -> Result<Option<Groups>, QueryError> {
     Ok(Some(match pipe {
         Pipe::Stats { columns, groups } => Groups::Stats(Box::new(Stats::new(columns, groups, rate_range)?)),
         Pipe::Top { count, field } => {
@@ -323,13 +323,13 @@ impl Run<'_> {
         target: Target,
         frontier: Option<model::RecordPosition>,
         state: &mut PipelineState,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let Run { sources, plan, .. } = *self;
         match target {
             Target::Groups(groups) => {
-                state.become_table(groups.finish(Wanted::by(&plan.rest[1..], plan.rows_max), guard, held)?)
+                state.become_table(groups.finish(WantedRows::by(&plan.rest[1..], plan.rows_max), guard, held)?)
             }
             Target::Sort(sorter) => state.rows = sorter.finish(guard)?,
             Target::First(first) => {
@@ -353,7 +353,7 @@ impl Run<'_> {
         &mut self,
         sides: Sides,
         state: &mut PipelineState,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let mut hits = std::mem::take(&mut state.rows);
@@ -378,16 +378,16 @@ impl Run<'_> {
         &mut self,
         rest: &[Pipe],
         state: &mut PipelineState,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         for (number, pipe) in rest.iter().enumerate().skip(1) {
             guard.check()?;
             // Pipes were checked before anything was read.
-            let groups = groups_of(pipe, self.rate_range).ok().flatten();
+            let groups = groups_for_pipe(pipe, self.rate_range).ok().flatten();
             if let Some(mut groups) = groups {
                 groups.add_rows(std::mem::take(&mut state.rows), guard, held)?;
-                state.become_table(groups.finish(Wanted::default(), guard, held)?);
+                state.become_table(groups.finish(WantedRows::default(), guard, held)?);
             } else if let Ok(Some(step)) = RowStep::new(pipe) {
                 for mut row in std::mem::take(&mut state.rows) {
                     if step.run_on_row(&mut row, guard, held)? {
@@ -424,7 +424,7 @@ impl Run<'_> {
             if let Ok(Some(step)) = RowStep::new(pipe) {
                 choose(&mut state.columns, &step);
             }
-            let columns = match groups_of(pipe, self.rate_range) {
+            let columns = match groups_for_pipe(pipe, self.rate_range) {
                 Ok(Some(Groups::Stats(stats))) => stats.columns().to_vec(),
                 Ok(Some(Groups::Top(top))) => top.columns().to_vec(),
                 Ok(Some(Groups::Patterns(_))) => patterns::columns(),
@@ -442,7 +442,7 @@ fn sides(before: u32, after: u32) -> Sides {
 
 impl PipelineState {
     /// What was charged for the rows covers this form of them.
-    fn become_table(&mut self, made: Made) {
+    fn become_table(&mut self, made: PipeOutput) {
         let columns = made.columns;
         let row = |cells: Vec<Cell>| Row {
             position: None,
@@ -458,7 +458,7 @@ impl PipelineState {
 impl PipelineState {
     /// Adds the fields that `parse` extracted to a table's columns, in order of first appearance, and charges the
     /// cells: each row then has one for each column.
-    fn settle_columns(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn settle_columns(&mut self, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let Some(columns) = &mut self.columns else { return Ok(()) };
         let mut known: HashSet<Arc<Field>> = columns.iter().cloned().collect();
         for row in &self.rows {
@@ -476,7 +476,7 @@ impl PipelineState {
 }
 
 /// The result's form of the rows.
-fn rows_of(state: PipelineState) -> PipelineRows {
+fn state_rows(state: PipelineState) -> PipelineRows {
     let Some(columns) = state.columns else {
         let rows = state.rows.into_iter().filter_map(|row| {
             let fields = row.made.into_iter().map(|(field, cell)| (field.column_name().into(), cell)).collect();
@@ -485,7 +485,7 @@ fn rows_of(state: PipelineState) -> PipelineRows {
         return PipelineRows::Records(rows.collect());
     };
     let rows =
-        state.rows.into_iter().map(|row| columns.iter().map(|field| fields::cell_of(&row.made, field)).collect());
+        state.rows.into_iter().map(|row| columns.iter().map(|field| fields::find_cell(&row.made, field)).collect());
     let rows = rows.collect();
     PipelineRows::Table { columns: columns.iter().map(|field| field.column_name().into()).collect(), rows }
 }

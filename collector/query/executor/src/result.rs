@@ -29,7 +29,7 @@ impl ResultMemory {
 
     /// Counts the record's actual size.
     pub(crate) fn charge(&mut self, record: &Record) {
-        self.charged += bytes_of(record) * RESPONSE_COPIES;
+        self.charged += record_bytes(record) * RESPONSE_COPIES;
     }
 
     /// Releases the excess of the reservation.
@@ -49,8 +49,8 @@ pub(crate) fn bytes_at_most(columns: &RecordColumns<'_>, row: usize) -> u64 {
     }
     let rest = batch.rest();
     for entry in rest.entries(row) {
-        let own = size_of::<(Box<str>, Value)>() + rest.key(entry).len();
-        bytes += own as u64 + grown(rest.kind(entry), rest.text(entry));
+        let key_bytes = size_of::<(Box<str>, Value)>() + rest.key(entry).len();
+        bytes += key_bytes as u64 + grown(rest.kind(entry), rest.text(entry));
     }
     bytes
 }
@@ -70,7 +70,7 @@ fn grown(kind: ValueKind, text: &str) -> u64 {
 }
 
 /// The size of a record. Its stream is shared with the store and costs nothing.
-pub(crate) fn bytes_of(record: &Record) -> u64 {
+pub(crate) fn record_bytes(record: &Record) -> u64 {
     let texts = record.severity_text.len() + record.event_name.len();
     (size_of::<Record>() + texts) as u64 + behind(&record.body) + entries(&record.attributes)
 }
@@ -81,8 +81,7 @@ pub(crate) fn bytes_of_stream(stream: &Stream) -> u64 {
 }
 
 fn entries(attributes: &Attributes) -> u64 {
-    let each = |(key, value): &(Box<str>, Value)| (size_of::<(Box<str>, Value)>() + key.len()) as u64 + behind(value);
-    attributes.iter().map(each).sum()
+    attributes.iter().map(|(key, value)| (size_of::<(Box<str>, Value)>() + key.len()) as u64 + behind(value)).sum()
 }
 
 /// The heap memory of a value. Values nest as deep as [`model::limits::VALUE_DEPTH_MAX`].

@@ -12,7 +12,7 @@
 use crate::filter_fields::all_fields_of_filter;
 use crate::scan::Scan;
 use basics::Reservation;
-use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
+use engine::{Batch, KeyLocation, Part, Rollup, RollupPiece};
 use filter::limits::SLICE_RECORDS;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
@@ -99,7 +99,8 @@ fn take_stored(
             return Vec::new();
         }
         // Rows that are counted by service have one of its streams, which stands for all only in one environment.
-        let Some(rollup) = rollup_of(part, fields, crate::summaries::is_mixed(part, scan.environment.as_ref())) else {
+        let Some(rollup) = part_rollup(part, fields, crate::summaries::is_mixed(part, scan.environment.as_ref()))
+        else {
             return Vec::new();
         };
         let bytes = rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
@@ -109,7 +110,7 @@ fn take_stored(
         if let Some(rollup) = rollup.as_ref() {
             for (number, piece) in rollup.pieces().iter().enumerate() {
                 let is_counted = piece.slots.is_some() && are_one(piece);
-                if is_counted && groups.times_of(piece.groups.clone()).is_some_and(is_within) {
+                if is_counted && groups.times(piece.groups.clone()).is_some_and(is_within) {
                     pieces.push(number);
                     numbers.extend(piece.groups.clone());
                 }
@@ -124,7 +125,7 @@ fn take_stored(
 }
 
 /// The rollup of a part that knows all of these fields.
-fn rollup_of(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<Arc<Option<Rollup>>> {
+fn part_rollup(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<Arc<Option<Rollup>>> {
     let mut column = None;
     for field in fields {
         match field {
@@ -135,10 +136,10 @@ fn rollup_of(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<A
                 RecordField::SeverityNumber | RecordField::SeverityText | RecordField::Kind | RecordField::Status,
             ) => {}
             Field::ScopeName | Field::Record(RecordField::ScopeVersion) => is_of_streams = true,
-            Field::Attribute(key) => match part.key_place(key).ok()? {
-                KeyPlace::Streams => is_of_streams = true,
-                KeyPlace::Column(number) if column.is_none_or(|column| column == number) => column = Some(number),
-                KeyPlace::Column(_) | KeyPlace::Anywhere => return None,
+            Field::Attribute(key) => match part.key_location(key).ok()? {
+                KeyLocation::Streams => is_of_streams = true,
+                KeyLocation::Column(number) if column.is_none_or(|column| column == number) => column = Some(number),
+                KeyLocation::Column(_) | KeyLocation::Anywhere => return None,
             },
             Field::Scoped(..) => return None,
             Field::Time | Field::Body | Field::BodyPath(_) | Field::TraceId | Field::SpanId | Field::EventName => {
@@ -167,7 +168,7 @@ fn rollup_of(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<A
 impl CountedGroups {
     /// The rows, as columns of a batch.
     pub(crate) fn columns(&self) -> RecordColumns<'_> {
-        RecordColumns::of(match &self.rows {
+        RecordColumns::from_batch(match &self.rows {
             CountedRows::Stored(rollup, _) => present(rollup).batch(),
             CountedRows::Fetched(batch, _) => batch,
         })
@@ -203,7 +204,7 @@ fn present(rollup: &Option<Rollup>) -> &Rollup {
 pub(crate) fn matching_rows(rows: &Batch, compiled: &CompiledFilter, guard: &QueryGuard) -> Result<Vec<bool>, Stop> {
     let mut matching = vec![false; rows.len()];
     for start in (0..rows.len()).step_by(SLICE_RECORDS) {
-        let slice = Slice::new(RecordColumns::of(rows), start..rows.len().min(start + SLICE_RECORDS));
+        let slice = Slice::new(RecordColumns::from_batch(rows), start..rows.len().min(start + SLICE_RECORDS));
         let found = compiled.matches(slice, RowBitmap::first(slice.rows().len()), guard)?;
         found.for_each_row(|row| matching[start + row] = true);
     }

@@ -8,7 +8,7 @@
 use crate::found_rows::FoundRows;
 use crate::limits::PIPES_GRACE;
 use crate::result::ResultMemory;
-use crate::scan::{Accumulator, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, Record, TimeRange};
@@ -46,12 +46,13 @@ pub fn sample(
     guard: &QueryGuard,
     each: &mut dyn FnMut(&Record, &QueryGuard) -> Result<(), Stop>,
 ) -> Result<SampleResult, QueryError> {
-    let scan = Scan::new(snapshot, request.filter, Window::of(request.range), guard)?;
+    let scan = Scan::new(snapshot, request.filter, Window::from_range(request.range), guard)?;
     let mut ids: Vec<CollectorId> = snapshot.collectors().iter().map(|view| view.id).collect();
     ids.sort_unstable();
     let salts: BTreeMap<CollectorId, u64> = ids.into_iter().zip((0..).map(scrambled)).collect();
-    let make = || Ok(Lowest { limit: request.records_max, found: BinaryHeap::new(), salts: salts.clone() });
-    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let (outputs, progress) = scan.in_any_order(guard, || {
+        Ok(Lowest { limit: request.records_max, found: BinaryHeap::new(), salts: salts.clone() })
+    })?;
     let mut drawn = outputs.concat();
     drawn.sort_unstable();
     let mut found: Vec<FoundRecord> = drawn.into_iter().take(request.records_max).map(|(_, found)| found).collect();
@@ -65,7 +66,7 @@ pub fn sample(
         found.iter().try_for_each(|found| {
             let (batch, row) = rows.open(found, guard)?;
             rows.close_others();
-            let columns = RecordColumns::of(&batch);
+            let columns = RecordColumns::from_batch(&batch);
             memory.expect(&columns, row, guard)?;
             let Ok(record) = scan.sources.record(found.source, columns, row) else { return Ok(()) };
             each(&record, guard)
@@ -90,7 +91,7 @@ struct Lowest {
 }
 
 impl Accumulator for Lowest {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
         let positions = matches.positions()?;
         let sequences = matches.columns().sequences()?;

@@ -21,13 +21,13 @@ mod sources;
 
 pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
 pub(crate) use accumulator::{FoundRecord, Positions};
-pub use held::Held;
-pub(crate) use plan::Arrived;
+pub use held::HeldMemory;
+pub(crate) use plan::ArrivalBounds;
 pub use plan::Window;
 #[cfg(test)]
 pub(crate) use sources::open_bytes;
 pub use sources::prefetching;
-pub(crate) use sources::{Picked, Sources};
+pub(crate) use sources::{PickedRecords, Sources};
 
 use crate::work::Work;
 use basics::Reservation;
@@ -97,20 +97,22 @@ pub fn scan_all<A: ParallelAccumulator>(
 impl Scan {
     /// Compiles the filter and lists the sources. Reads no records yet.
     pub fn new(snapshot: &Snapshot, filter: &Filter, window: Window, guard: &QueryGuard) -> Result<Scan, QueryError> {
-        Scan::of_arrivals(snapshot, filter, window, Arrived::default(), guard)
+        Scan::from_arrivals(snapshot, filter, window, ArrivalBounds::default(), guard)
     }
 
     /// Like [`Scan::new`], with conditions on when records arrived.
-    pub(crate) fn of_arrivals(
+    pub(crate) fn from_arrivals(
         snapshot: &Snapshot,
         filter: &Filter,
         window: Window,
-        arrived: Arrived,
+        arrived: ArrivalBounds,
         guard: &QueryGuard,
     ) -> Result<Scan, QueryError> {
-        let (own_filter, environment) = (filter.clone(), snapshot.environment().cloned());
-        let filter =
-            environment.as_ref().map_or_else(|| filter.clone(), |one| Filter::And(vec![one.filter(), filter.clone()]));
+        let own_filter = filter.clone();
+        let environment = snapshot.environment().cloned();
+        let filter = environment
+            .as_ref()
+            .map_or_else(|| filter.clone(), |environment| Filter::And(vec![environment.filter(), filter.clone()]));
         let compiled = CompiledFilter::compile(&filter)?;
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
@@ -121,7 +123,8 @@ impl Scan {
 
     /// A scan that matches every record of a range.
     pub fn unfiltered(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Scan {
-        Scan::new(snapshot, &Filter::All, Window::of(range), guard).expect("a filter without conditions compiles")
+        Scan::new(snapshot, &Filter::All, Window::from_range(range), guard)
+            .expect("a filter without conditions compiles")
     }
 
     /// Like [`scan_all`], for the records that are left in this scan.
@@ -223,7 +226,9 @@ impl Scan {
         if let [guard] = &guards[..] {
             return Ok(vec![run(self.own_worker(guard))?]);
         }
-        let (filter, window, verdicts) = (&self.filter, self.window, SharedVerdicts::default());
+        let filter = &self.filter;
+        let window = self.window;
+        let verdicts = SharedVerdicts::default();
         let shares = self.sources.split(workers.count()).into_iter().zip(guards).collect();
         let results = workers.map(shares, |(sources, guard): (Sources, QueryGuard)| {
             sources.begin_on_this_thread();
@@ -279,7 +284,7 @@ impl Worker<'_> {
 
     fn read(&self, mut plan: ReadPlan<'_>, accumulator: &mut dyn Accumulator) -> Progress {
         let mut progress = Progress::default();
-        let result = Held::new(self.sources, self.guard).and_then(|mut held| {
+        let result = HeldMemory::new(self.sources, self.guard).and_then(|mut held| {
             let read = self.read_slices(&mut plan, accumulator, &mut progress, &mut held);
             let flushed = accumulator.flush(&mut held, self.guard);
             progress.memory.push(held.settle());
@@ -293,7 +298,7 @@ impl Worker<'_> {
         plan: &mut ReadPlan<'_>,
         accumulator: &mut dyn Accumulator,
         progress: &mut Progress,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let Worker { compiled, sources, guard, .. } = *self;
         while let Some(next) = plan.next_slice(accumulator.floor(), guard)? {

@@ -5,7 +5,7 @@ use crate::found_rows::FoundRows;
 use crate::limits::FIRST_REMOTE_PARTS;
 use crate::newest::Newest;
 use crate::result::ResultMemory;
-use crate::scan::{Arrived, FoundRecord, Scan, Sources, Window};
+use crate::scan::{ArrivalBounds, FoundRecord, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
@@ -56,9 +56,11 @@ impl SearchResult {
         } else {
             self.records.append(&mut older.records);
         }
-        (self.scanned, self.matched) = (self.scanned + older.scanned, self.matched + older.matched);
+        self.scanned = self.scanned + older.scanned;
+        self.matched = self.matched + older.matched;
         self.cut_short = self.cut_short.into_iter().chain(older.cut_short).min();
-        (self.next, self.work) = (older.next, self.work.and(older.work));
+        self.next = older.next;
+        self.work = self.work.and(older.work);
         match (&mut self.memory, older.memory) {
             (Some(memory), Some(more)) => memory.absorb(more),
             (memory, more) => *memory = memory.take().or(more),
@@ -87,10 +89,13 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
     let mut rest = Window { before: request.before, ..Window::overlapping(request.range) };
     for start in stage_starts(snapshot, &rest).into_iter().map(Some).chain([None]) {
         let stage = Window { range: TimeRange { start: start.unwrap_or(rest.range.start), ..rest.range }, ..rest };
-        let arrived = Arrived { after: after.clone(), ..Arrived::default() };
-        let scan = Scan::of_arrivals(snapshot, &request.filter, stage, arrived, guard)?;
-        result.append(newest_of(&scan, request.limit - result.records.len(), guard)?);
-        let (Some(start), None) = (start, result.next) else { break };
+        let arrived = ArrivalBounds { after: after.clone(), ..ArrivalBounds::default() };
+        let scan = Scan::from_arrivals(snapshot, &request.filter, stage, arrived, guard)?;
+        result.append(find_newest(&scan, request.limit - result.records.len(), guard)?);
+        let Some(start) = start else { break };
+        if result.next.is_some() {
+            break;
+        }
         if result.records.len() == request.limit {
             result.next = result.records.last().map(|last| last.position);
             break;
@@ -112,7 +117,7 @@ fn stage_starts(snapshot: &Snapshot, window: &Window) -> Vec<Timestamp> {
     counts.map_while(|count| ends.get(count).copied()).filter(|end| window.range.contains(*end)).collect()
 }
 
-fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
+fn find_newest(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
     let mut result = SearchResult::default();
     let mut newest = Newest::new(limit);
     scan.sources.expect(limit);
@@ -150,7 +155,7 @@ pub(crate) fn materialise(
     let mut rows = FoundRows::new(sources, found);
     let result = found.iter().try_for_each(|found| {
         let (batch, row) = rows.open(found, guard)?;
-        let columns = RecordColumns::of(&batch);
+        let columns = RecordColumns::from_batch(&batch);
         memory.expect(&columns, row, guard).or_else(|stop| {
             // Open row groups may hold the missing memory.
             sources.close_all();

@@ -102,7 +102,9 @@ pub fn scan_with_summaries<A: ParallelAccumulator>(
 
 /// Whether a part may hold records outside an environment.
 pub(crate) fn is_mixed(part: &Part, environment: Option<&Environment>) -> bool {
-    environment.is_some_and(|own| !part.streams().is_ok_and(|streams| streams.iter().all(|stream| own.has(stream))))
+    environment.is_some_and(|environment| {
+        !part.streams().is_ok_and(|streams| streams.iter().all(|stream| environment.has(stream)))
+    })
 }
 
 /// Removes the pieces that `accept` accepts from a scan.
@@ -118,12 +120,12 @@ pub(crate) fn take(
         let is_mixed = is_mixed(part, scan.environment.as_ref());
         // The records of a part whose list of pieces is damaged are read.
         for summary in part.summaries().unwrap_or_default() {
-            let is_within = groups.times_of(summary.groups()).is_some_and(|times| range.intersect(times) == times);
+            let is_within = groups.times(summary.groups()).is_some_and(|times| range.intersect(times) == times);
             if !is_within || progress.stop.is_some() {
                 continue;
             }
             let piece = SummarizedPiece {
-                first_source: groups.source_of(summary.groups().start),
+                first_source: groups.source(summary.groups().start),
                 collector: part.collector(),
                 summary,
                 is_mixed,

@@ -7,7 +7,9 @@
 use crate::arrivals::ArrivalCursor;
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::result::ResultMemory;
-use crate::scan::{Accumulator, Arrived, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
+use crate::scan::{
+    Accumulator, ArrivalBounds, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Scan, Sources, Window,
+};
 use basics::Reservation;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, Record, RecordPosition, TimeRange};
@@ -58,14 +60,14 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
         return Ok(result);
     }
     let (after, stop) = request.after.bounds(snapshot, guard);
-    let arrived = Arrived { after, ..Arrived::default() };
-    let scan = Scan::of_arrivals(snapshot, &request.filter, Window::of(TimeRange::ALL), arrived, guard)?;
-    let make = || Ok(Backlog { places: BTreeMap::new(), places_max: request.backlog_max });
-    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let arrived = ArrivalBounds { after, ..ArrivalBounds::default() };
+    let scan = Scan::from_arrivals(snapshot, &request.filter, Window::from_range(TimeRange::ALL), arrived, guard)?;
+    let (outputs, progress) =
+        scan.in_any_order(guard, || Ok(Backlog { positions: BTreeMap::new(), positions_max: request.backlog_max }))?;
     let read = Stop::first([stop, progress.stop]).map_or(Ok(()), Err).and_then(|()| {
-        let places = merged(outputs, request.backlog_max);
-        result.missed = progress.matched - places.len() as u64;
-        materialise(&scan.sources, &places, request.records_max, &mut result, guard)
+        let positions = merged(outputs, request.backlog_max);
+        result.missed = progress.matched - positions.len() as u64;
+        materialise(&scan.sources, &positions, request.records_max, &mut result, guard)
     });
     result.cut_short = read.err().map(Stop::cut_short).transpose()?;
     result.flaw = scan.flaw();
@@ -73,37 +75,37 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
 }
 
 /// A record, ordered by its sequence.
-type ArrivalPlace = Reverse<(u64, FoundRecord)>;
+type ArrivalPosition = Reverse<(u64, FoundRecord)>;
 
 /// The matches of one worker that arrived last, by collector. Older ones must be counted too, so no order of reading would
 /// save work.
 struct Backlog {
-    places: BTreeMap<CollectorId, BinaryHeap<ArrivalPlace>>,
-    places_max: usize,
+    positions: BTreeMap<CollectorId, BinaryHeap<ArrivalPosition>>,
+    positions_max: usize,
 }
 
 impl ParallelAccumulator for Backlog {
-    type Output = BTreeMap<CollectorId, BinaryHeap<ArrivalPlace>>;
+    type Output = BTreeMap<CollectorId, BinaryHeap<ArrivalPosition>>;
 
     fn finish(self) -> Self::Output {
-        self.places
+        self.positions
     }
 }
 
 impl Accumulator for Backlog {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let positions = matches.positions()?;
-        let places = self.places.entry(matches.columns().collector()).or_default();
+        let indexes = self.positions.entry(matches.columns().collector()).or_default();
         for row in matches.rows() {
-            if places.len() == places.capacity() && places.len() < self.places_max {
-                let more = FOUND_PER_RESERVATION.max(places.len());
-                held.take((more * size_of::<ArrivalPlace>() * 2) as u64)?;
-                places.reserve_exact(more);
+            if indexes.len() == indexes.capacity() && indexes.len() < self.positions_max {
+                let more = FOUND_PER_RESERVATION.max(indexes.len());
+                held.take((more * size_of::<ArrivalPosition>() * 2) as u64)?;
+                indexes.reserve_exact(more);
             }
             let found = positions.found(row);
-            places.push(Reverse((found.position.sequence, found)));
-            if places.len() > self.places_max {
-                places.pop();
+            indexes.push(Reverse((found.position.sequence, found)));
+            if indexes.len() > self.positions_max {
+                indexes.pop();
             }
         }
         Ok(())
@@ -114,14 +116,18 @@ impl Accumulator for Backlog {
 /// the times of the records decide.
 fn merged(outputs: Vec<<Backlog as ParallelAccumulator>::Output>, count: usize) -> Vec<FoundRecord> {
     let mut queues: BTreeMap<CollectorId, Vec<FoundRecord>> = BTreeMap::new();
-    for (collector, places) in outputs.into_iter().flatten() {
-        queues.entry(collector).or_default().extend(places.into_iter().map(|Reverse((_, found))| found));
+    for (collector, positions) in outputs.into_iter().flatten() {
+        queues.entry(collector).or_default().extend(positions.into_iter().map(|Reverse((_, found))| found));
     }
-    queues.values_mut().for_each(|queue| queue.sort_unstable_by_key(|found| found.position.sequence));
-    let latest = || queues.values_mut().max_by_key(|queue| queue.last().copied())?.pop();
-    let mut places: Vec<FoundRecord> = std::iter::from_fn(latest).take(count).collect();
-    places.reverse();
-    places
+    for queue in queues.values_mut() {
+        queue.sort_unstable_by_key(|found| found.position.sequence);
+    }
+    let mut positions: Vec<FoundRecord> =
+        std::iter::from_fn(|| queues.values_mut().max_by_key(|queue| queue.last().copied())?.pop())
+            .take(count)
+            .collect();
+    positions.reverse();
+    positions
 }
 
 /// Builds the first records. One that does not fit into memory comes with the next answer; if it is the only one, it
@@ -141,10 +147,11 @@ fn materialise(
             None => next.after.remove(&collector),
         };
     }
-    let (start, mut has_more) = (next.clone(), backlog.len() > records_max);
+    let start = next.clone();
+    let mut has_more = backlog.len() > records_max;
     for FoundRecord { position, source, row } in backlog.iter().copied().take(records_max) {
         let batch = sources.batch(source, guard)?;
-        let columns = RecordColumns::of(&batch);
+        let columns = RecordColumns::from_batch(&batch);
         match memory.expect(&columns, row, guard) {
             Err(Stop::OUT_OF_MEMORY) => {
                 if output.records.is_empty() {
@@ -165,7 +172,9 @@ fn materialise(
     if has_more {
         output.next = next;
     }
-    (output.start, output.has_more, output.memory) = (start, has_more, Some(memory.settle()));
+    output.start = start;
+    output.has_more = has_more;
+    output.memory = Some(memory.settle());
     Ok(())
 }
 

@@ -29,13 +29,13 @@ use basics::Reservation;
 use clocks::Clocks;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use ids::{ChosenTraces, newest, slowest};
-use kept::Kept;
+use kept::BestRecords;
 use model::{Field, Filter, Record, ServiceId, TimeRange, TraceId, Value};
 use outline::{Outline, repair_ids};
 use record_store::Snapshot;
 use std::collections::HashMap;
 use std::time::Duration;
-use summary::{Gathered, Summaries};
+use summary::{GatheredDrafts, Summaries};
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -74,7 +74,7 @@ pub struct TracesResult {
 
 /// The matching span by which a trace was chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Chosen {
+struct ChosenSpan {
     trace_id: [u8; 16],
     /// When it began.
     time: i64,
@@ -107,24 +107,26 @@ fn summarize(
     let times = found.chosen.iter().map(|chosen| basics::Timestamp(chosen.time));
     let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(Vec::new()) };
     let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
-    let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
+    let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| trace_filter(&chosen.trace_id)).collect());
     // Traces that were found in time are shown even after the deadline.
     let late_guard = guard.later(PIPES_GRACE);
     let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(filter))?;
-    let mut all = Gathered::default();
-    scan.outputs.into_iter().for_each(|drafts| all.absorb(drafts));
+    let mut all = GatheredDrafts::default();
+    for drafts in scan.outputs {
+        all.absorb(drafts);
+    }
     found.cut_short = found.cut_short.into_iter().chain(scan.cut_short).min();
     found.work = found.work.and(scan.work);
     Ok(all.finish(found.chosen.iter().map(|chosen| chosen.trace_id)))
 }
 
 /// The filter for the spans of a trace; `None` for the all-zero id.
-fn of_trace(trace_id: &[u8; 16]) -> Option<Filter> {
-    TraceId::new(*trace_id).map(of_id)
+fn trace_filter(trace_id: &[u8; 16]) -> Option<Filter> {
+    TraceId::new(*trace_id).map(trace_id_filter)
 }
 
 /// The filter that matches the records of a trace.
-pub fn of_id(trace_id: TraceId) -> Filter {
+pub fn trace_id_filter(trace_id: TraceId) -> Filter {
     Filter::Equals { field: Field::TraceId, value: trace_id.to_string().into() }
 }
 
@@ -156,8 +158,8 @@ pub fn trace(
     records_max: usize,
     guard: &QueryGuard,
 ) -> Result<TraceResult, QueryError> {
-    let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL), guard)?;
-    let mut kept = Kept::new(records_max);
+    let scan = Scan::new(snapshot, &trace_id_filter(trace_id), Window::from_range(TimeRange::ALL), guard)?;
+    let mut kept = BestRecords::new(records_max);
     let progress = scan.newest_first(&mut kept, guard);
     let has_more = kept.has_left_out();
     let mut found = SearchResult::default();
@@ -166,7 +168,8 @@ pub fn trace(
     let memory = found.take_memory();
     let mut records = found.records;
     records.sort_unstable_by_key(|record| record.position);
-    let (cut_short, work) = (scan.cut_short(stop)?, scan.sources.work());
+    let cut_short = scan.cut_short(stop)?;
+    let work = scan.sources.work();
     let _memory = memory.into_iter().collect();
     let mut result = TraceResult { records, has_more, cut_short, work, _memory, ..TraceResult::default() };
     result.repair();
@@ -201,7 +204,7 @@ impl TraceResult {
 
     /// The outlines take less memory than the records have reserved for their texts, which are not written yet.
     fn repair(&mut self) {
-        let mut outlines: Vec<Outline> = self.records.iter().filter_map(Outline::of).collect();
+        let mut outlines: Vec<Outline> = self.records.iter().filter_map(Outline::from_record).collect();
         if outlines.is_empty() {
             return;
         }
@@ -216,13 +219,16 @@ impl TraceResult {
             {
                 record.attributes.insert(0, (SENT_SPAN_ID_KEY.into(), Value::Str(sent.to_string().into())));
             }
-            record.span.iter_mut().for_each(|span| span.parent_span_id = outline.parent);
+            for span in record.span.iter_mut() {
+                span.parent_span_id = outline.parent;
+            }
             true
         });
-        let clocks = Clocks::of(&outlines);
+        let clocks = Clocks::from_spans(&outlines);
         if clocks.offsets.iter().any(|offset| *offset != 0) {
             let services: Vec<ServiceId> = outlines.iter().map(|span| span.stream.service_id()).collect();
-            (self.clock_skews, self.clock_offsets) = (clocks.skews(&services.iter().collect()), clocks.offsets);
+            self.clock_skews = clocks.skews(&services.iter().collect());
+            self.clock_offsets = clocks.offsets;
         }
     }
 }

@@ -12,7 +12,7 @@ use super::value_test::{
     ValueTest, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
 };
 use crate::guard::{QueryGuard, Stop};
-use engine::{AttributeColumn, Batch, KeyPlace, RestColumn};
+use engine::{AttributeColumn, Batch, KeyLocation, RestColumn};
 use model::{AttributeScope, Value, ValueKind, path};
 
 /// The candidates that have the attribute, and one of whose values passes.
@@ -23,11 +23,11 @@ pub(crate) fn attribute(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    let place = slice.columns().batch().key_place(key).unwrap_or(KeyPlace::Anywhere);
-    match place {
-        KeyPlace::Column(number) => return in_only_column(number, test, slice, candidates, guard),
-        KeyPlace::Streams => return in_streams(key, test, slice, candidates, guard),
-        KeyPlace::Anywhere => {}
+    let index = slice.columns().batch().key_location(key).unwrap_or(KeyLocation::Anywhere);
+    match index {
+        KeyLocation::Column(number) => return in_only_column(number, test, slice, candidates, guard),
+        KeyLocation::Streams => return in_streams(key, test, slice, candidates, guard),
+        KeyLocation::Anywhere => {}
     }
     let (passed, open) = in_own(key, test, slice, candidates, guard)?;
     if open.is_empty() {
@@ -53,11 +53,12 @@ pub(crate) fn scoped(
     if scope != AttributeScope::Record {
         return stream(slice, candidates, guard, |stream| any_passes(test, scope.in_stream(stream, key), guard));
     }
-    let (batch, start) = (slice.columns().batch(), slice.rows().start);
-    match batch.key_place(key).unwrap_or(KeyPlace::Anywhere) {
-        KeyPlace::Column(number) => in_only_column(number, test, slice, candidates, guard),
-        KeyPlace::Streams => Ok(RowBitmap::EMPTY),
-        KeyPlace::Anywhere => {
+    let batch = slice.columns().batch();
+    let start = slice.rows().start;
+    match batch.key_location(key).unwrap_or(KeyLocation::Anywhere) {
+        KeyLocation::Column(number) => in_only_column(number, test, slice, candidates, guard),
+        KeyLocation::Streams => Ok(RowBitmap::EMPTY),
+        KeyLocation::Anywhere => {
             let (passed, open) = in_own(key, test, slice, candidates, guard)?;
             if !key.contains('.') || batch.rest().is_empty() {
                 return Ok(passed);
@@ -76,7 +77,8 @@ fn in_own(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<(RowBitmap, RowBitmap), Stop> {
-    let (mut passed, mut open) = (RowBitmap::EMPTY, candidates);
+    let mut passed = RowBitmap::EMPTY;
+    let mut open = candidates;
     for column in slice.columns().batch().attribute_columns(key) {
         let here = open.and(slice.valid(column.nulls()));
         if !here.is_empty() {

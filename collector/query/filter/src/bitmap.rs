@@ -32,7 +32,9 @@ impl RowBitmap {
     /// The records whose bits are set, 64 in a word.
     pub(crate) fn from_words(from: impl Iterator<Item = u64>) -> RowBitmap {
         let mut words = [0; WORDS];
-        words.iter_mut().zip(from).for_each(|(word, from)| *word = from);
+        for (word, from) in words.iter_mut().zip(from) {
+            *word = from;
+        }
         RowBitmap { words }
     }
 
@@ -49,7 +51,8 @@ impl RowBitmap {
     /// Adds consecutive records; there is at least one.
     pub(crate) fn set_range(&mut self, rows: std::ops::Range<usize>) {
         for word in rows.start / 64..rows.end.div_ceil(64) {
-            let (before, behind) = (rows.start.saturating_sub(word * 64), (word * 64 + 64).saturating_sub(rows.end));
+            let before = rows.start.saturating_sub(word * 64);
+            let behind = (word * 64 + 64).saturating_sub(rows.end);
             self.words[word] |= u64::MAX << before & u64::MAX >> behind;
         }
     }

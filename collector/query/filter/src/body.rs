@@ -15,12 +15,15 @@ fn open_that_pass(
     open: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    let (columns, rows) = (slice.columns(), slice.rows());
+    let columns = slice.columns();
+    let rows = slice.rows();
     let open = possible_lines(test, slice, open, guard)?;
     if open.is_empty() {
         return Ok(open);
     }
-    if let Some(lines) = columns.batch().shredded().filter(|_| open.count() * SPARSE_CANDIDATES < rows.len()) {
+    if let Some(lines) = columns.batch().shredded()
+        && open.count() * SPARSE_CANDIDATES < rows.len()
+    {
         let texts = lines.render(Vec::from_iter(open.rows().map(|row| rows.start + row)).into_iter());
         guard.spend(texts.value_data().len())?;
         let mut texts = texts.iter();
@@ -43,7 +46,7 @@ fn open_that_pass(
             return Ok(passed);
         }
     }
-    texts_that_pass(test, columns.bodies_of(rows), slice, open, guard)
+    texts_that_pass(test, columns.bodies(rows), slice, open, guard)
 }
 
 /// The candidates that have a body that passes.
@@ -72,7 +75,7 @@ pub(crate) fn body(
             known.passed.or(open_that_pass(test, slice, known.open, guard)?)
         }
         None if strings.is_empty() => RowBitmap::EMPTY,
-        None => texts_that_pass(test, columns.bodies_of(slice.rows()), slice, strings, guard)?,
+        None => texts_that_pass(test, columns.bodies(slice.rows()), slice, strings, guard)?,
     };
     let Some(kinds) = kinds else { return Ok(passed) };
     let others = candidates.and_not(strings).retain(|row| kinds[row] != ValueKind::Empty as u8);

@@ -46,14 +46,15 @@ pub(crate) fn body_path(
     if others.is_empty() {
         return Ok(passed);
     }
-    let (path, start) = (Path::new(path.as_str()).with_value_of(test), slice.rows().start);
+    let path = Path::new(path.as_str()).with_value_of(test);
+    let start = slice.rows().start;
     let others = others.try_retain(|row| {
         field.with_source(start + row, |source| match source {
             BodySource::Body => {
                 let text = match columns.batch().shredded() {
                     Some(lines) => lines.line(start + row),
                     None => {
-                        let bodies = columns.bodies_of(slice.rows());
+                        let bodies = columns.bodies(slice.rows());
                         bodies.texts.value(start + row - bodies.first)
                     }
                 };
@@ -79,7 +80,9 @@ pub(super) fn in_body_column(
 ) -> Result<RowBitmap, Stop> {
     let batch = slice.columns().batch();
     let Some((lines, opened)) = batch.shredded().zip(batch.opened_number()) else { return Ok(RowBitmap::EMPTY) };
-    if let Some(memo) = test.memo().filter(|_| lines.keys()[column].kind == BodyKind::Str) {
+    if let Some(memo) = test.memo()
+        && lines.keys()[column].kind == BodyKind::Str
+    {
         // The columns of attributes have the lower numbers.
         let decided = memo.records((opened, ATTRIBUTE_COLUMNS_MAX + column), || {
             match test.may_be_in_variables(&|keys| lines.may_hold_words(column, keys)) {
@@ -129,7 +132,7 @@ fn line_passes(
 
 /// Like [`values_at_path`], for the body of one of [`BodyField::others`]. May load columns.
 pub fn other_body_values(field: &BodyField<'_>, path: &BodyPath, row: usize) -> Vec<Value> {
-    let columns = RecordColumns::of(field.batch());
+    let columns = RecordColumns::from_batch(field.batch());
     field.with_source(row, |source| match source {
         BodySource::Body => values_at_path(path, columns.body_kind(row), columns.line(row)),
         BodySource::Line(line) => values_at_path(path, ValueKind::Str, line),
@@ -208,10 +211,10 @@ struct Path<'p> {
 impl<'p> Path<'p> {
     fn new(text: &'p str) -> Path<'p> {
         let mut ends = [0; BODY_PATH_NAMES_MAX];
-        let places = text.match_indices('.').map(|(place, _)| place).chain([text.len()]);
+        let positions = text.match_indices('.').map(|(index, _)| index).chain([text.len()]);
         let mut name_count = 0;
-        for (end, place) in ends.iter_mut().zip(places) {
-            *end = place;
+        for (end, index) in ends.iter_mut().zip(positions) {
+            *end = index;
             name_count += 1;
         }
         let last_name =

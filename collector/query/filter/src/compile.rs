@@ -50,7 +50,8 @@ impl Compiler {
             | Filter::Exists(_)
             | Filter::Compare { .. } => {
                 self.count(filter)?;
-                let by_label = ServiceLabelTest::of(filter).map(|test| Node::Condition(Condition::ServiceLabel(test)));
+                let by_label =
+                    ServiceLabelTest::from_filter(filter).map(|test| Node::Condition(Condition::ServiceLabel(test)));
                 Ok(any_of([condition(filter)?].into_iter().chain(by_label).collect()))
             }
         }
@@ -163,7 +164,7 @@ fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
             Condition::Duration(CompareAmount { comparison, literal: *literal, memo: Box::default() })
         }
         (Field::Level, Literal::Level(literal)) => {
-            Condition::Level(BySeverity::of(|level| holds(comparison, level.cmp(literal))))
+            Condition::Level(BySeverity::new(|level| holds(comparison, level.cmp(literal))))
         }
         (Field::Time | Field::Level | Field::Record(RecordField::ObservedTime), _)
         | (_, Literal::Time(_) | Literal::Level(_)) => return Node::Nothing,
@@ -174,7 +175,7 @@ fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
         (_, Literal::Text(text)) => {
             Condition::CompareText(field.clone(), CompareText { comparison, literal: text.clone() })
         }
-        (_, Literal::Number(_) | Literal::Int(_)) => match Number::of(literal) {
+        (_, Literal::Number(_) | Literal::Int(_)) => match Number::from_literal(literal) {
             Some(literal) => {
                 Condition::CompareNumber(field.clone(), CompareNumber { comparison, literal, memo: Box::default() })
             }

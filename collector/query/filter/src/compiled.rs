@@ -151,7 +151,11 @@ impl Node {
     /// Numbers the tests with an index from `next` on. A filter always compiles to the same tree.
     fn share_verdicts(&mut self, shared: &SharedVerdicts, next: &mut usize) {
         match self {
-            Node::And(parts) | Node::Or(parts) => parts.iter_mut().for_each(|part| part.share_verdicts(shared, next)),
+            Node::And(parts) | Node::Or(parts) => {
+                for part in parts.iter_mut() {
+                    part.share_verdicts(shared, next);
+                }
+            }
             Node::Not(inner) => inner.share_verdicts(shared, next),
             Node::Condition(Condition::Anywhere(test) | Condition::Text(_, test)) => {
                 if let Some(index) = test.index_mut() {
@@ -177,7 +181,11 @@ impl Node {
     fn required_keys(&self, keys: &mut Vec<u64>) {
         match self {
             Node::All | Node::Not(_) | Node::Nothing | Node::Or(_) => {}
-            Node::And(parts) => parts.iter().for_each(|part| part.required_keys(keys)),
+            Node::And(parts) => {
+                for part in parts.iter() {
+                    part.required_keys(keys);
+                }
+            }
             Node::Condition(condition) => condition.required_keys(keys),
         }
     }

@@ -7,7 +7,7 @@ use super::bitmap::RowBitmap;
 use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
-use super::value_test::{Prefiltered, ValueTest, WORK_PER_VALUE, element_passes};
+use super::value_test::{PrefilterResult, ValueTest, WORK_PER_VALUE, element_passes};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
 use std::cell::OnceCell;
@@ -36,7 +36,7 @@ impl EqualsTest {
         EqualsTest {
             text: text.into(),
             number: Number::parse(text),
-            id: bytes_of(text),
+            id: decode_digits(text),
             keys,
             variable_keys: OnceCell::new(),
             memo: Memo::default(),
@@ -49,7 +49,7 @@ impl EqualsTest {
     }
 
     fn is_number(&self, number: Number) -> bool {
-        self.number.is_some_and(|own| own.compare(number) == Some(Ordering::Equal))
+        self.number.is_some_and(|candidate| candidate.compare(number) == Some(Ordering::Equal))
     }
 }
 
@@ -71,7 +71,7 @@ impl ValueTest for EqualsTest {
     }
 
     fn bytes(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
-        Ok(*text_form == *self.text || base64_of(text_form) == Some(&*self.text))
+        Ok(*text_form == *self.text || base64_part(text_form) == Some(&*self.text))
     }
 
     fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
@@ -100,15 +100,18 @@ impl ValueTest for EqualsTest {
         start: usize,
         candidates: RowBitmap,
         guard: &QueryGuard,
-    ) -> Result<Prefiltered, Stop> {
+    ) -> Result<PrefilterResult, Stop> {
         if column.value_data().len() > column.len() * SHORT_BYTES_MAX {
-            return Ok(Prefiltered { passed: RowBitmap::EMPTY, open: candidates });
+            return Ok(PrefilterResult { passed: RowBitmap::EMPTY, open: candidates });
         }
         guard.spend(candidates.count() * WORK_PER_VALUE)?;
         // Ids and names mostly differ at their ends.
         let last = self.text.as_bytes().last();
         let is_equal = |text: &str| text.as_bytes().last() == last && self.text(text);
-        Ok(Prefiltered { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: RowBitmap::EMPTY })
+        Ok(PrefilterResult {
+            passed: candidates.retain(|row| is_equal(column.value(start + row))),
+            open: RowBitmap::EMPTY,
+        })
     }
 
     fn memo(&self) -> Option<&Memo> {
@@ -117,12 +120,12 @@ impl ValueTest for EqualsTest {
 }
 
 /// What is printed of bytes in their text form.
-pub(super) fn base64_of(text_form: &str) -> Option<&str> {
+pub(super) fn base64_part(text_form: &str) -> Option<&str> {
     text_form.strip_prefix("{\"$bytes\":\"")?.strip_suffix("\"}")
 }
 
 /// The bytes that a text names in lower-case hexadecimal digits.
-pub(super) fn bytes_of(digits: &str) -> Option<Vec<u8>> {
+pub(super) fn decode_digits(digits: &str) -> Option<Vec<u8>> {
     hex::decode(digits).ok().filter(|_| !digits.bytes().any(|digit| digit.is_ascii_uppercase()))
 }
 

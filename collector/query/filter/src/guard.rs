@@ -49,7 +49,9 @@ impl record_store::FetchWatch for QueryGuard {
 
     fn note_fetch(&self, sql: &str, rows: u64, bytes: u64) {
         let mut all = self.fetches.lock();
-        (all.rows, all.bytes, all.count) = (all.rows + rows, all.bytes + bytes, all.count + 1);
+        all.rows = all.rows + rows;
+        all.bytes = all.bytes + bytes;
+        all.count = all.count + 1;
         let is_full = all.statements.len() >= crate::limits::EXPLAINED_STATEMENTS_MAX;
         match all.statements.iter_mut().find(|(known, _)| known == sql) {
             Some((_, of_statement)) => *of_statement += rows,
@@ -91,7 +93,8 @@ impl QueryGuard {
         is_cancelled: Arc<AtomicBool>,
         memory: MemoryBudget,
     ) -> QueryGuard {
-        let (worker_pool, is_given_up) = (Arc::new(Alone), Arc::default());
+        let worker_pool = Arc::new(Alone);
+        let is_given_up = Arc::default();
         QueryGuard {
             clock,
             deadline,
@@ -138,20 +141,22 @@ impl QueryGuard {
 
     /// A guard with the same limits for a query about series.
     pub fn for_series(&self) -> SeriesGuard {
-        let (clock, is_cancelled) = (self.clock.clone(), self.is_cancelled.clone());
+        let clock = self.clock.clone();
+        let is_cancelled = self.is_cancelled.clone();
         SeriesGuard::new(clock, self.deadline, is_cancelled, self.worker_pool.clone(), self.memory.clone())
     }
 
     /// The free workers for this query, up to `most`.
     pub fn workers(&self, most: usize) -> Workers<'_> {
-        Workers::of(&*self.worker_pool, most)
+        Workers::new(&*self.worker_pool, most)
     }
 
     /// One guard for each of `count` workers. When one stops, all stop.
     pub fn for_workers(&self, count: usize) -> Vec<QueryGuard> {
         let is_given_up = Arc::new(AtomicBool::new(false));
-        let one = || QueryGuard { is_given_up: is_given_up.clone(), ..self.later(Duration::ZERO) };
-        std::iter::repeat_with(one).take(count).collect()
+        std::iter::repeat_with(|| QueryGuard { is_given_up: is_given_up.clone(), ..self.later(Duration::ZERO) })
+            .take(count)
+            .collect()
     }
 
     /// Stops the other workers.

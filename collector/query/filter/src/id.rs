@@ -16,7 +16,9 @@ pub(crate) fn id(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let start = slice.rows().start;
-    if let (Some(wanted), Ok(width)) = (test.only_id(), usize::try_from(column.value_length())) {
+    if let Some(wanted) = test.only_id()
+        && let Ok(width) = usize::try_from(column.value_length())
+    {
         guard.spend(slice.len())?;
         let ids = &column.value_data()[start * width..slice.rows().end * width];
         return Ok(equal_ids(ids, width, wanted).and(candidates));

@@ -63,7 +63,7 @@ struct InGroup {
 
 /// What is known of the messages of some records.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Known {
+pub(crate) struct MessageFacts {
     /// Those that match.
     pub(crate) passed: RowBitmap,
     /// Those whose text must be read.
@@ -79,7 +79,7 @@ impl IndexTest {
     /// For a test that matches where the needle occurs in its own case.
     pub(crate) fn exact_case(needle: Needle<'_>, matcher: ExactMatcher) -> IndexTest {
         IndexTest::new(
-            ShapeMatcher::of_spelling(needle, move |text| matcher.is_match_as_written(text)),
+            ShapeMatcher::from_spelling(needle, move |text| matcher.is_match_as_written(text)),
             &[needle],
             None,
         )
@@ -87,13 +87,13 @@ impl IndexTest {
 
     /// For a test that matches only if all needles occur in one reading of a text.
     pub(crate) fn parts(needles: &[Needle<'_>]) -> IndexTest {
-        IndexTest::new(ShapeMatcher::of_parts(needles), needles, None)
+        IndexTest::new(ShapeMatcher::from_parts(needles), needles, None)
     }
 
     /// For a test that matches only if all needles occur in the text as written, and the automaton matches.
     pub(crate) fn automaton(needles: &[Needle<'_>], automaton: Arc<Automaton>) -> IndexTest {
-        let judge = automaton.clone();
-        let matcher = ShapeMatcher::of_all(needles, move |shape| judge.judge(shape));
+        let evaluator = automaton.clone();
+        let matcher = ShapeMatcher::for_all(needles, move |shape| evaluator.evaluate(shape));
         IndexTest::new(matcher, needles, Some(automaton))
     }
 
@@ -104,7 +104,7 @@ impl IndexTest {
         let mut trigrams: Vec<u16> = needles.iter().flat_map(|needle| required_trigrams(*needle)).collect();
         trigrams.sort_unstable();
         trigrams.dedup();
-        let characters = needles.iter().map(|needle| characters_of(needle.text));
+        let characters = needles.iter().map(|needle| character_set(needle.text));
         let characters = characters.fold(CharacterSet::default(), CharacterSet::or);
         IndexTest {
             matcher,
@@ -121,7 +121,7 @@ impl IndexTest {
 
     /// Uses the verdicts that other workers of the scan use for their test of this number.
     pub(crate) fn share_verdicts(&mut self, shared: &SharedVerdicts, number: usize) {
-        self.verdicts = shared.of_test(number);
+        self.verdicts = shared.for_test(number);
     }
 
     /// Words that occur in a variable or value of every matching record; none if shapes may hold them.
@@ -184,19 +184,20 @@ impl IndexTest {
     }
 
     /// What is known of messages that are strings.
-    pub(crate) fn messages(&self, slice: Slice<'_>, strings: RowBitmap, guard: &QueryGuard) -> Known {
-        let all_open = Known { passed: RowBitmap::EMPTY, open: strings };
+    pub(crate) fn messages(&self, slice: Slice<'_>, strings: RowBitmap, guard: &QueryGuard) -> MessageFacts {
+        let all_open = MessageFacts { passed: RowBitmap::EMPTY, open: strings };
         let batch = slice.columns().batch();
         let Some(group) = batch.group() else { return all_open };
         let InGroup { absent, in_unshaped, is_out, verdicts } = self.in_group(group, batch.opened_number(), guard);
         if is_out {
-            return Known { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
+            return MessageFacts { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
         }
-        let (Some(verdicts), Some(shapes)) = (verdicts, batch.shapes()) else { return all_open };
+        let Some(verdicts) = verdicts else { return all_open };
+        let Some(shapes) = batch.shapes() else { return all_open };
         let shaped = slice.valid(shapes.nulls()).and(strings);
-        let Known { passed, open } = verdicts.of_records(&shapes.values()[slice.rows()], shaped, absent);
+        let MessageFacts { passed, open } = verdicts.for_records(&shapes.values()[slice.rows()], shaped, absent);
         let unshaped = if in_unshaped { strings.and_not(shaped) } else { RowBitmap::EMPTY };
-        Known { passed, open: open.or(unshaped) }
+        MessageFacts { passed, open: open.or(unshaped) }
     }
 
     fn in_group(&self, group: &StoredGroup, number: Option<u64>, guard: &QueryGuard) -> InGroup {
@@ -205,13 +206,16 @@ impl IndexTest {
         {
             return known.clone();
         }
-        let (absent, in_unshaped) = (self.absent_from_variables(group), self.may_be_in_unshaped(group));
+        let absent = self.absent_from_variables(group);
+        let in_unshaped = self.may_be_in_unshaped(group);
         let lacks_variable = self.in_variables_only().any(|(number, _)| absent & 1 << number != 0);
         let verdicts = if lacks_variable && !in_unshaped { None } else { self.verdicts(group, guard) };
         let lacks_shape = verdicts.as_ref().is_some_and(|verdicts| !verdicts.may_match(absent));
         let is_out = (lacks_variable || lacks_shape) && !in_unshaped;
         let known = InGroup { absent, in_unshaped, is_out, verdicts };
-        if let Some(number) = number.filter(|_| known.is_out || known.verdicts.is_some()) {
+        if let Some(number) = number
+            && (known.is_out || known.verdicts.is_some())
+        {
             *self.last_group.borrow_mut() = Some((number, known.clone()));
         }
         known
@@ -220,14 +224,14 @@ impl IndexTest {
     /// `None` when there is no memory for the verdicts, or the query must stop: the texts decide then.
     fn verdicts(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Arc<Verdicts>> {
         let escaped = self.matcher.escaped_words(|keys| group.may_hold_message_words(keys).unwrap_or(true));
-        let (verdicts, work) = self.verdicts.get(group.part_key(), escaped, || self.judge(group, escaped, guard))?;
+        let (verdicts, work) = self.verdicts.get(group.part_key(), escaped, || self.evaluate(group, escaped, guard))?;
         // The guard may park this thread, so it is not asked while other workers wait for the verdicts.
         guard.spend(work).ok()?;
         Some(verdicts)
     }
 
     /// Unreadable shapes get verdicts too, so that they are not read again for each slice.
-    fn judge(&self, group: &StoredGroup, escaped: EscapedWords, guard: &QueryGuard) -> Option<Verdicts> {
+    fn evaluate(&self, group: &StoredGroup, escaped: EscapedWords, guard: &QueryGuard) -> Option<Verdicts> {
         let Ok(shapes) = group.shape_count() else { return Some(Verdicts::all_open()) };
         let memory = guard.reserve(u64::from(shapes)).ok()?;
         if let Some(automaton) = &self.automaton {
@@ -248,14 +252,15 @@ pub fn variable_keys(text: &str) -> Vec<u64> {
 }
 
 /// The folded characters of a needle, except white space, which matches any other white space.
-fn characters_of(text: &str) -> CharacterSet {
+fn character_set(text: &str) -> CharacterSet {
     let folded = fold(text);
-    let words = folded.split(char::is_whitespace).map(|word| CharacterSet::of(word.as_bytes()));
+    let words = folded.split(char::is_whitespace).map(|word| CharacterSet::from_bytes(word.as_bytes()));
     words.fold(CharacterSet::default(), CharacterSet::or)
 }
 
 fn may_be_in_variables(needle: &ShapeNeedle, group: &StoredGroup) -> bool {
-    let (keys, trigrams) = (needle.variable_keys(), needle.variable_trigrams());
+    let keys = needle.variable_keys();
+    let trigrams = needle.variable_trigrams();
     (keys.is_empty() || group.may_hold_message_words(keys).unwrap_or(true))
         && (trigrams.is_empty() || group.may_hold_letters(trigrams).unwrap_or(true))
 }

@@ -16,7 +16,7 @@ pub(crate) struct BySeverity([bool; SEVERITIES]);
 
 impl BySeverity {
     /// Tests the level of each severity.
-    pub(crate) fn of(passes: impl Fn(Level) -> bool) -> BySeverity {
+    pub(crate) fn new(passes: impl Fn(Level) -> bool) -> BySeverity {
         let mut holds = [false; SEVERITIES];
         for (severity, holds) in (0..).zip(&mut holds) {
             *holds = Severity(severity).level().is_some_and(&passes);
@@ -43,7 +43,7 @@ pub(crate) fn level(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    let named = BySeverity::of(|level| test.text(level.name())).rows(slice, candidates, guard)?;
+    let named = BySeverity::new(|level| test.text(level.name())).rows(slice, candidates, guard)?;
     let open = candidates.and_not(named);
     Ok(named.or(nonempty_strings(test, slice.columns().severity_texts(), slice, open, guard)?))
 }

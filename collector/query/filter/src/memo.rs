@@ -18,7 +18,7 @@ use std::rc::Rc;
 pub(crate) struct Memo {
     /// Keyed by the row group's number and the address of the column's strings. The address is unique while the row
     /// group is open, and numbers are never reused.
-    known: RefCell<HashMap<(u64, usize), Rc<Passing>>>,
+    known: RefCell<HashMap<(u64, usize), Rc<PassingStrings>>>,
     /// The key of the last part, and which of its streams pass, as far as they were tested.
     streams: RefCell<(usize, Vec<Option<bool>>)>,
     /// The records that pass, keyed by the numbers of the row group and of its typed column.
@@ -40,7 +40,7 @@ pub(crate) struct SearchedLines {
 
 /// Which of some strings pass.
 #[derive(Debug)]
-pub(crate) struct Passing {
+pub(crate) struct PassingStrings {
     bits: Vec<u64>,
     is_empty: bool,
 }
@@ -102,7 +102,7 @@ impl Memo {
         strings: &StringArray,
         candidates: usize,
         guard: &QueryGuard,
-    ) -> Result<Option<Rc<Passing>>, Stop> {
+    ) -> Result<Option<Rc<PassingStrings>>, Stop> {
         let key = (batch, strings.value_offsets().as_ptr().addr());
         if let Some(known) = self.known.borrow().get(&key) {
             return Ok(Some(known.clone()));
@@ -110,7 +110,7 @@ impl Memo {
         if candidates.saturating_mul(DISTINCT_PER_CANDIDATE) < strings.len() {
             return Ok(None);
         }
-        let passing = Rc::new(Passing::of(test, strings, guard)?);
+        let passing = Rc::new(PassingStrings::new(test, strings, guard)?);
         let mut known = self.known.borrow_mut();
         if known.len() >= MEMO_COLUMNS_MAX {
             known.clear();
@@ -120,9 +120,9 @@ impl Memo {
     }
 }
 
-impl Passing {
-    fn of(test: &impl ValueTest, strings: &StringArray, guard: &QueryGuard) -> Result<Passing, Stop> {
-        let mut passing = Passing { bits: vec![0; strings.len().div_ceil(64)], is_empty: true };
+impl PassingStrings {
+    fn new(test: &impl ValueTest, strings: &StringArray, guard: &QueryGuard) -> Result<PassingStrings, Stop> {
+        let mut passing = PassingStrings { bits: vec![0; strings.len().div_ceil(64)], is_empty: true };
         test.visit_possible(strings, guard, &mut |number, sight| {
             let passes = match sight {
                 Sight::Certain => true,

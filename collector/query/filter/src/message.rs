@@ -17,8 +17,10 @@ pub(crate) fn message(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    let (columns, start) = (slice.columns(), slice.rows().start);
-    let (mut passed, mut others) = (RowBitmap::EMPTY, candidates);
+    let columns = slice.columns();
+    let start = slice.rows().start;
+    let mut passed = RowBitmap::EMPTY;
+    let mut others = candidates;
     for (column, rows) in columns.batch().shredded().map(|lines| lines.message_columns()).unwrap_or_default() {
         let here = candidates.and(slice.mask(rows));
         passed = passed.or(in_body_column(*column, test, slice, here, guard)?);

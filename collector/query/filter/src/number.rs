@@ -17,7 +17,7 @@ const ABOVE_INTEGERS: f64 = 9_223_372_036_854_775_808.0;
 
 impl Number {
     /// The number of a literal; `None` for any other literal.
-    pub(crate) fn of(literal: &Literal) -> Option<Number> {
+    pub(crate) fn from_literal(literal: &Literal) -> Option<Number> {
         match literal {
             Literal::Int(number) => Some(Number::Int(*number)),
             Literal::Number(number) => Some(Number::Double(*number)),
@@ -28,7 +28,7 @@ impl Number {
     /// Reads a text that is a number in full.
     #[inline]
     pub fn parse(text: &str) -> Option<Number> {
-        parse_short(text.as_bytes()).or_else(|| Number::of(&Literal::number(text)?))
+        parse_short(text.as_bytes()).or_else(|| Number::from_literal(&Literal::number(text)?))
     }
 
     /// Compares it with another number; `None` when either is NaN.
@@ -50,10 +50,14 @@ fn parse_short(text: &[u8]) -> Option<Number> {
     if !(1..=15).contains(&text.len()) {
         return None;
     }
-    let (mut digits, mut divisor) = (0_i64, 0_i64);
+    let mut digits = 0_i64;
+    let mut divisor = 0_i64;
     for (index, byte) in text.iter().enumerate() {
         match byte {
-            b'0'..=b'9' => (digits, divisor) = (digits * 10 + i64::from(byte - b'0'), divisor * 10),
+            b'0'..=b'9' => {
+                digits = digits * 10 + i64::from(byte - b'0');
+                divisor = divisor * 10;
+            }
             b'.' if divisor == 0 && index > 0 && index + 1 < text.len() => divisor = 1,
             _ => return None,
         }

@@ -33,7 +33,8 @@ impl Occurrences {
 
     /// True when `accept` takes any occurrence; they come in order. An empty needle occurs at the beginning.
     pub(crate) fn any(&self, text: &str, mut accept: impl FnMut(Range<usize>) -> bool) -> bool {
-        let (needle, bytes) = (self.finder.needle(), text.as_bytes());
+        let needle = self.finder.needle();
+        let bytes = text.as_bytes();
         if needle.is_empty() {
             return accept(0..0);
         }

@@ -2,7 +2,7 @@
 //!
 //! Each value means the same as after `=`, see `equals.rs`.
 
-use super::equals::{base64_of, bytes_of};
+use super::equals::{base64_part, decode_digits};
 use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
@@ -53,8 +53,8 @@ impl OneOfTest {
         OneOfTest {
             few: (values.len() <= FEW_VALUES_MAX).then(few),
             texts: values.iter().cloned().collect(),
-            numbers: values.iter().filter_map(|value| key_of(Number::parse(value)?)).collect(),
-            ids: values.iter().filter_map(|value| bytes_of(value)).collect(),
+            numbers: values.iter().filter_map(|value| number_key(Number::parse(value)?)).collect(),
+            ids: values.iter().filter_map(|value| decode_digits(value)).collect(),
             in_bools: [has("false"), has("true")],
             memo: Memo::default(),
         }
@@ -66,12 +66,12 @@ impl OneOfTest {
     }
 
     fn number(&self, number: Number) -> bool {
-        key_of(number).is_some_and(|key| self.numbers.contains(&key))
+        number_key(number).is_some_and(|key| self.numbers.contains(&key))
     }
 }
 
 /// `None` for NaN, which equals nothing.
-fn key_of(number: Number) -> Option<NumberKey> {
+fn number_key(number: Number) -> Option<NumberKey> {
     match number {
         Number::Int(number) => Some(NumberKey::Int(number)),
         Number::Double(number) if number.is_nan() => None,
@@ -100,7 +100,7 @@ impl ValueTest for OneOfTest {
     }
 
     fn bytes(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
-        Ok(self.texts.contains(text_form) || base64_of(text_form).is_some_and(|printed| self.texts.contains(printed)))
+        Ok(self.texts.contains(text_form) || base64_part(text_form).is_some_and(|printed| self.texts.contains(printed)))
     }
 
     fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {

@@ -73,9 +73,9 @@ struct AsciiPiece {
 impl Prefilter {
     pub(crate) fn new(term: &str) -> Prefilter {
         let folded = text_index::fold(term);
-        let is_piece_of_ascii = |character: char| character.is_ascii_graphic() && !matches!(character, '"' | '\\');
         let is_hangul = |character: char| matches!(character, '가'..='힣');
-        let ascii = longest_run(&folded, is_piece_of_ascii);
+        let ascii =
+            longest_run(&folded, |character: char| character.is_ascii_graphic() && !matches!(character, '"' | '\\'));
         let hangul = longest_run(&folded, is_hangul);
         let piece = match (ascii, hangul) {
             (_, hangul) if !hangul.is_empty() => {
@@ -99,13 +99,13 @@ impl Prefilter {
     }
 
     /// Looks for a text that each match contains after folding, but which is only part of the test.
-    pub(crate) fn of_part(text: &str) -> Prefilter {
+    pub(crate) fn from_part(text: &str) -> Prefilter {
         Prefilter { is_all: false, ..Prefilter::new(text) }
     }
 
     /// Like `of_part`, for tests that see texts only as written.
-    pub(crate) fn of_text_as_written(text: &str) -> Prefilter {
-        Prefilter { behind_escapes: None, reads_escapes: false, ..Prefilter::of_part(text) }
+    pub(crate) fn from_text_as_written(text: &str) -> Prefilter {
+        Prefilter { behind_escapes: None, reads_escapes: false, ..Prefilter::from_part(text) }
     }
 
     /// Visits the texts of a column that may match, in order.
@@ -120,8 +120,9 @@ impl Prefilter {
             return Ok(());
         }
         let ends = &column.value_offsets()[texts.start..=texts.end];
-        let place = |index: usize| usize::try_from(ends[index]).expect("offsets are not negative");
-        let (start, end) = (place(0), place(ends.len() - 1));
+        let position = |index: usize| usize::try_from(ends[index]).expect("offsets are not negative");
+        let start = position(0);
+        let end = position(ends.len() - 1);
         let bytes = &column.value_data()[start..end];
         guard.spend(bytes.len() / BYTES_PER_WORK)?;
         if self.needs_more_than_ascii && bytes.is_ascii() && !(self.reads_escapes && has_escapes(bytes)) {
@@ -138,16 +139,16 @@ impl Prefilter {
         let mut index = 0;
         let mut at = start;
         while let Some(found) = piece.find(&bytes[at - start..]) {
-            while place(index + 1) <= at + found {
+            while position(index + 1) <= at + found {
                 index += 1;
             }
             // An occurrence that runs into the next text does not count, and no complete one can begin after it in this
             // text.
-            if at + found + piece.len() <= place(index + 1) {
+            if at + found + piece.len() <= position(index + 1) {
                 visit(texts.start + index, sight)?;
             }
             index += 1;
-            at = place(index);
+            at = position(index);
         }
         Ok(())
     }
@@ -197,12 +198,12 @@ const CASE: u8 = 0x20;
 
 impl AsciiPiece {
     fn new(text: &[u8]) -> AsciiPiece {
-        let mut places: Vec<usize> = (0..text.len()).collect();
-        places.sort_by_key(|place| std::cmp::Reverse(rarity(text[*place])));
+        let mut positions: Vec<usize> = (0..text.len()).collect();
+        positions.sort_by_key(|index| std::cmp::Reverse(rarity(text[*index])));
         // A repeated byte is hardly more selective than one of them.
         let mut seen = [false; 1 << u8::BITS];
         let (mut different, equal): (Vec<usize>, Vec<usize>) =
-            places.into_iter().partition(|place| !std::mem::replace(&mut seen[usize::from(text[*place])], true));
+            positions.into_iter().partition(|index| !std::mem::replace(&mut seen[usize::from(text[*index])], true));
         different.extend(equal);
         let lookalikes = LOOKALIKES.iter().filter(|(_, ascii)| text.contains(ascii));
         AsciiPiece {
@@ -242,7 +243,8 @@ impl AsciiPiece {
 
     fn find_exactly(&self, bytes: &[u8], mut starts: Range<usize>) -> Option<usize> {
         let [first, second, ..] = self.rarest;
-        let (want_first, want_second) = (self.text[first] | CASE, self.text[second] | CASE);
+        let want_first = self.text[first] | CASE;
+        let want_second = self.text[second] | CASE;
         starts.find(|start| {
             bytes[start + first] | CASE == want_first
                 && bytes[start + second] | CASE == want_second
@@ -255,10 +257,10 @@ impl AsciiPiece {
 /// instructions.
 fn is_met<const N: usize>(lanes: &[&[u8; LANES]; N], wanted: &[u8; N]) -> bool {
     let mut any = false;
-    for place in 0..LANES {
+    for index in 0..LANES {
         let mut is_met = true;
         for (lane, wanted) in lanes.iter().zip(wanted) {
-            is_met &= lane[place] | CASE == *wanted;
+            is_met &= lane[index] | CASE == *wanted;
         }
         any |= is_met;
     }

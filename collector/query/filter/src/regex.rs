@@ -7,7 +7,7 @@ mod automaton;
 mod literal;
 
 pub(crate) use automaton::Automaton;
-pub(crate) use literal::Required;
+pub(crate) use literal::RequiredLiterals;
 
 use crate::error::QueryError;
 use model::limits::{REGEX_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX};

@@ -95,16 +95,16 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
             if any_passes(&**test, &row.values(&Field::Body, guard)?, guard)? {
                 return Ok(true);
             }
-            let mut own = row.own_values();
+            let mut row_values = row.own_values();
             // They were all copied, also those that are not searched.
             let bytes_of = |value: &Value| if let Value::Bytes(bytes) = value { bytes.len() } else { 0 };
-            guard.spend(own.iter().map(|value| WORK_PER_VALUE + bytes_of(value)).sum())?;
-            if test.number().is_some() && own.iter().any(|value| has_number(value, test)) {
+            guard.spend(row_values.iter().map(|value| WORK_PER_VALUE + bytes_of(value)).sum())?;
+            if test.number().is_some() && row_values.iter().any(|value| has_number(value, test)) {
                 return Ok(true);
             }
             // The text of a number or bool is only searched when its field is named.
-            own.retain(|value| matches!(value, Value::Str(_) | Value::Array(_) | Value::Map(_)));
-            any_passes(&**test, &own, guard)
+            row_values.retain(|value| matches!(value, Value::Str(_) | Value::Array(_) | Value::Map(_)));
+            any_passes(&**test, &row_values, guard)
         }
         Condition::Text(field, test) => any_passes(&**test, &row.values(field, guard)?, guard),
         Condition::Equals(field, test) => any_passes(&**test, &row.values(field, guard)?, guard),

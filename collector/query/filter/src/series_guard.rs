@@ -17,12 +17,12 @@ pub struct SeriesGuard {
     is_cancelled: Arc<AtomicBool>,
     worker_pool: Arc<dyn WorkerPool>,
     budget: MemoryBudget,
-    memory: Mutex<Held>,
+    memory: Mutex<HeldMemory>,
     worked: AtomicUsize,
 }
 
 #[derive(Default)]
-struct Held {
+struct HeldMemory {
     bytes: u64,
     reserved: Option<Reservation>,
 }
@@ -38,7 +38,8 @@ impl SeriesGuard {
         worker_pool: Arc<dyn WorkerPool>,
         budget: MemoryBudget,
     ) -> SeriesGuard {
-        let (memory, worked) = (Mutex::default(), AtomicUsize::new(0));
+        let memory = Mutex::default();
+        let worked = AtomicUsize::new(0);
         SeriesGuard { clock, deadline, is_cancelled, worker_pool, budget, memory, worked }
     }
 
@@ -104,7 +105,7 @@ impl QueryWatch for SeriesGuard {
 
 impl promql::WorkerThreads for SeriesGuard {
     fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
-        let workers = Workers::of(&*self.worker_pool, most);
+        let workers = Workers::new(&*self.worker_pool, most);
         if workers.count() <= 1 {
             return work();
         }

@@ -18,7 +18,7 @@ pub(crate) struct ServiceLabelTest {
 
 impl ServiceLabelTest {
     /// `None` when the filter is not about a service, or has no value that could be a label.
-    pub(crate) fn of(filter: &Filter) -> Option<ServiceLabelTest> {
+    pub(crate) fn from_filter(filter: &Filter) -> Option<ServiceLabelTest> {
         let values = match filter {
             Filter::Equals { field: Field::Service, value } => std::slice::from_ref(value),
             Filter::OneOf { field: Field::Service, values } => values,

@@ -35,7 +35,7 @@ pub(crate) fn possible_lines(
     // The result covers the whole row group, and is cached for its later slices. It is complete only for rows whose
     // columns have all been searched, so each slice adds the columns that its candidates still need.
     let mut searched = memo.lines(opened);
-    let columns = lines.columns_of(rows()) & !searched.columns;
+    let columns = lines.columns(rows()) & !searched.columns;
     if columns != 0 || searched.found.is_none() {
         let found = with_piece(lines, piece, &searched, columns, batch.len(), guard)?;
         *searched = SearchedLines { columns: searched.columns | columns, found: Some(found) };
@@ -52,7 +52,8 @@ fn with_piece(
     records: usize,
     guard: &QueryGuard,
 ) -> Result<BooleanBuffer, Stop> {
-    let (prefilter, skeletons) = (Prefilter::of_part(piece), lines.skeletons());
+    let prefilter = Prefilter::from_part(piece);
+    let skeletons = lines.skeletons();
     let mut found = BooleanBufferBuilder::new(records);
     // The skeletons are searched only once, in the first call. They hold the keys, and the values without a column.
     if let Some(known) = &searched.found {
@@ -83,7 +84,8 @@ fn add_strings(
 ) -> Result<(), Stop> {
     // A dictionary's strings are searched once each, and the matches are then mapped to rows. A column without a match
     // needs no pass over its rows.
-    let (texts, mut by_code) = (strings.texts(), Vec::new());
+    let texts = strings.texts();
+    let mut by_code = Vec::new();
     prefilter.visit(texts, 0..texts.len(), guard, |code, _| {
         by_code.resize(texts.len(), false);
         by_code[code] = true;
@@ -91,7 +93,9 @@ fn add_strings(
     })?;
     if !by_code.is_empty() {
         let rows = (0..found.len()).filter(|row| strings.is_valid(*row) && by_code[strings.code(*row)]);
-        rows.for_each(|row| found.set_bit(row, true));
+        for row in rows {
+            found.set_bit(row, true);
+        }
     }
     Ok(())
 }

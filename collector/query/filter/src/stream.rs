@@ -37,7 +37,8 @@ pub(crate) fn known_stream(
     let mut of_slice = Vec::new();
     let verdicts = of_part.as_deref_mut().unwrap_or(&mut of_slice);
     verdicts.resize(batch.streams().len(), None);
-    let (mut passed, span) = (RowBitmap::EMPTY, candidates.span());
+    let mut passed = RowBitmap::EMPTY;
+    let span = candidates.span();
     let mut start = span.start;
     // The records of a stream mostly follow each other.
     while start < span.end {

@@ -4,7 +4,7 @@ use executor::{SearchRequest, search};
 use model::{Filter, Record, TimeRange};
 use query_testkit::{check_search, unlimited_guard};
 
-pub(crate) fn request_of(filter: Filter) -> SearchRequest {
+pub(crate) fn search_request(filter: Filter) -> SearchRequest {
     SearchRequest { filter, range: TimeRange::ALL, limit: 10_000, before: None, after_sequence: None }
 }
 
@@ -12,6 +12,6 @@ pub(crate) fn request_of(filter: Filter) -> SearchRequest {
 #[track_caller]
 pub(crate) fn check(query: &str, records: &[Record], want: &[usize]) {
     check_search(query, records, want, |snapshot, filter| {
-        search(snapshot, &request_of(filter), &unlimited_guard()).unwrap().records
+        search(snapshot, &search_request(filter), &unlimited_guard()).unwrap().records
     });
 }

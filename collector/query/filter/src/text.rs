@@ -7,15 +7,15 @@
 //! A regular expression sees a text as it was sent; the others see each reading of it ([`text_index::any_reading`]).
 
 use super::bitmap::RowBitmap;
-use super::equals::base64_of;
+use super::equals::base64_part;
 use super::exact::ExactMatcher;
 use super::index::IndexTest;
 use super::memo::Memo;
 use super::number::Number;
 use super::prefilter::{Prefilter, Sight};
-use super::regex::{self, Automaton, Required};
+use super::regex::{self, Automaton, RequiredLiterals};
 use super::strings::any_string;
-use super::value_test::{Prefiltered, ValueTest};
+use super::value_test::{PrefilterResult, ValueTest};
 use super::wildcard::WildcardMatcher;
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
@@ -63,13 +63,14 @@ impl TextTest {
         let Term { text, is_open_start, is_open_end } = term;
         let needle = Needle { text, is_open_start: *is_open_start, is_open_end: *is_open_end };
         let matcher = TextMatcher::Term(Box::new(Matcher::new(needle)));
-        TextTest::new(matcher, Prefilter::new(text), Some(IndexTest::exact(needle)), number_of(term))
+        TextTest::new(matcher, Prefilter::new(text), Some(IndexTest::exact(needle)), parse_number(term))
     }
 
     /// The index knows folded texts, so it is asked for what folding keeps of the term.
     pub(crate) fn exact(term: &Term) -> TextTest {
-        let prefilter = Prefilter::of_part(&term.text);
-        let (matcher, composed) = (ExactMatcher::new(term), compose(&term.text));
+        let prefilter = Prefilter::from_part(&term.text);
+        let matcher = ExactMatcher::new(term);
+        let composed = compose(&term.text);
         let kept = part_kept_by_folding(&composed);
         // Folding may change the last letter. A shape still decides the match if that letter continues a word.
         let is_cut = kept != composed;
@@ -80,21 +81,21 @@ impl TextTest {
         } else {
             parts_of_text(vec![kept])
         };
-        TextTest::new(TextMatcher::Exact(matcher), prefilter, index, number_of(term))
+        TextTest::new(TextMatcher::Exact(matcher), prefilter, index, parse_number(term))
     }
 
     pub(crate) fn wildcard(wildcard: &Wildcard) -> TextTest {
         let longest = wildcard.pieces.iter().max_by_key(|piece| piece.len());
         let longest = longest.map_or("", |piece| piece);
-        let prefilter = Prefilter::of_part(longest);
+        let prefilter = Prefilter::from_part(longest);
         let index = parts_of_text(wildcard.pieces.iter().map(|piece| &**piece).collect());
         TextTest::new(TextMatcher::Wildcard(WildcardMatcher::new(wildcard)), prefilter, index, None)
     }
 
     pub(crate) fn regex(text: &str) -> Result<TextTest, QueryError> {
         let regex = InterruptibleRegex::new(regex::compile(text)?);
-        let required = Required::of(text);
-        let prefilter = Prefilter::of_text_as_written(required.longest());
+        let required = RequiredLiterals::from_regex(text);
+        let prefilter = Prefilter::from_text_as_written(required.longest());
         let needles = required.needles();
         let index = IndexTest::automaton(&needles, Arc::new(Automaton::new(text)));
         Ok(TextTest::new(TextMatcher::Regex(regex), prefilter, Some(index), None))
@@ -125,7 +126,7 @@ impl TextTest {
 
     /// Whether a number equals it.
     pub(crate) fn is_number(&self, number: Number) -> bool {
-        self.number.is_some_and(|own| own.compare(number) == Some(Ordering::Equal))
+        self.number.is_some_and(|candidate| candidate.compare(number) == Some(Ordering::Equal))
     }
 }
 
@@ -134,14 +135,14 @@ fn parts_of_text(mut parts: Vec<&str>) -> Option<IndexTest> {
     parts.retain(|part| !part.is_empty());
     // The longest are the most selective.
     parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
-    let needle = |text| Needle { text, is_open_start: true, is_open_end: true };
-    let needles: Vec<Needle<'_>> = parts.into_iter().map(needle).collect();
+    let needles: Vec<Needle<'_>> =
+        parts.into_iter().map(|text| Needle { text, is_open_start: true, is_open_end: true }).collect();
     (!needles.is_empty()).then(|| IndexTest::parts(&needles))
 }
 
 /// A term without stars, parsed as a number.
-fn number_of(term: &Term) -> Option<Number> {
-    Number::parse(&term.text).filter(|_| !term.is_open_start && !term.is_open_end)
+fn parse_number(term: &Term) -> Option<Number> {
+    if !term.is_open_start && !term.is_open_end { Number::parse(&term.text) } else { None }
 }
 
 impl ValueTest for TextTest {
@@ -167,7 +168,7 @@ impl ValueTest for TextTest {
     }
 
     fn bytes(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
-        let printed = if self.is_of_text_form { Some(text_form) } else { base64_of(text_form) };
+        let printed = if self.is_of_text_form { Some(text_form) } else { base64_part(text_form) };
         printed.map_or(Ok(false), |printed| self.guarded_text(printed, guard))
     }
 
@@ -214,8 +215,8 @@ impl ValueTest for TextTest {
         start: usize,
         candidates: RowBitmap,
         guard: &QueryGuard,
-    ) -> Result<Prefiltered, Stop> {
-        let mut result = Prefiltered { passed: RowBitmap::EMPTY, open: candidates };
+    ) -> Result<PrefilterResult, Stop> {
+        let mut result = PrefilterResult { passed: RowBitmap::EMPTY, open: candidates };
         let span = candidates.span();
         if candidates.count() * SPARSE_CANDIDATES < span.len() {
             return Ok(result);
@@ -228,7 +229,7 @@ impl ValueTest for TextTest {
             }
             Ok(())
         })?;
-        Ok(Prefiltered { passed: result.passed.and(candidates), open: result.open.and(candidates) })
+        Ok(PrefilterResult { passed: result.passed.and(candidates), open: result.open.and(candidates) })
     }
 }
 

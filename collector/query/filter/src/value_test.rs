@@ -88,7 +88,10 @@ pub(crate) trait ValueTest: Sized {
         _guard: &QueryGuard,
         visit: &mut dyn FnMut(usize, Sight) -> Result<(), Stop>,
     ) -> Result<(), Stop> {
-        (0..strings.len()).try_for_each(|number| visit(number, Sight::Possible))
+        for number in 0..strings.len() {
+            visit(number, Sight::Possible)?;
+        }
+        Ok(())
     }
 
     /// The cache of results for distinct strings. Operators that are as fast as a look-up have none.
@@ -103,14 +106,14 @@ pub(crate) trait ValueTest: Sized {
         _start: usize,
         candidates: RowBitmap,
         _guard: &QueryGuard,
-    ) -> Result<Prefiltered, Stop> {
-        Ok(Prefiltered { passed: RowBitmap::EMPTY, open: candidates })
+    ) -> Result<PrefilterResult, Stop> {
+        Ok(PrefilterResult { passed: RowBitmap::EMPTY, open: candidates })
     }
 }
 
 /// The result of prefiltering many strings.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Prefiltered {
+pub(crate) struct PrefilterResult {
     /// Those that pass.
     pub(crate) passed: RowBitmap,
     /// Those that may pass; each is then tested exactly.
@@ -142,7 +145,7 @@ pub(crate) fn texts_that_pass(
 ) -> Result<RowBitmap, Stop> {
     let column = texts.texts;
     let start = slice.rows().start - texts.first;
-    let Prefiltered { passed, open } = test.prefilter_column(column, start, candidates, guard)?;
+    let PrefilterResult { passed, open } = test.prefilter_column(column, start, candidates, guard)?;
     let others = open.try_retain(|row| {
         let text = column.value(start + row);
         guard.spend(WORK_PER_VALUE + text.len())?;

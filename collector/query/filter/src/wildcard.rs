@@ -74,17 +74,18 @@ fn follow(piece: &Occurrences, text: &str, ends: &[usize]) -> Vec<usize> {
     let mut reached = Vec::new();
     let mut ends = ends.iter().copied().peekable();
     let mut nearest = None;
-    let (mut looked_to, mut white_end) = (0, 0);
+    let mut examined_to = 0;
+    let mut white_end = 0;
     piece.any(text, |found| {
         while let Some(end) = ends.next_if(|end| *end <= found.start) {
             nearest = Some(end);
         }
-        for (place, character) in text[looked_to..found.start].char_indices() {
+        for (index, character) in text[examined_to..found.start].char_indices() {
             if character.is_whitespace() {
-                white_end = looked_to + place + character.len_utf8();
+                white_end = examined_to + index + character.len_utf8();
             }
         }
-        looked_to = found.start;
+        examined_to = found.start;
         if nearest.is_some_and(|end| end >= white_end) {
             reached.push(found.end);
         }

@@ -31,7 +31,9 @@ impl WorkerPool for Alone {
     }
 
     fn run<'a>(&self, pieces: Vec<Job<'a>>) {
-        pieces.into_iter().for_each(|piece| piece());
+        for piece in pieces {
+            piece();
+        }
     }
 
     fn pause(&self, _now: Duration) {}
@@ -44,7 +46,7 @@ pub struct Workers<'c> {
 }
 
 impl<'c> Workers<'c> {
-    pub(crate) fn of(worker_pool: &'c dyn WorkerPool, most: usize) -> Workers<'c> {
+    pub(crate) fn new(worker_pool: &'c dyn WorkerPool, most: usize) -> Workers<'c> {
         let count = if most > 1 { worker_pool.free(most) } else { 1 };
         Workers { worker_pool, count }
     }

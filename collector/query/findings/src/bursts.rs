@@ -3,7 +3,7 @@
 //! Bursts are seen in two ways. Cells show all of them, unless the cells are wider than the pauses. The times of the
 //! newest bad spans show them in any range, unless one burst has more spans than the sample.
 
-use crate::episodes::{Cell, Episode, calm_of, likelier};
+use crate::episodes::{Cell, Episode, calm_baseline, likelier};
 use basics::Timestamp;
 use insights::grid::Grid;
 use std::time::Duration;
@@ -45,7 +45,7 @@ impl Bursts {
         let least = PAUSE_MIN.max(median.saturating_mul(PAUSE_INTERVALS));
         // A stray failure between two bursts is not a third one.
         let groups =
-            times.chunk_by(|one, next| next.since(*one) < least).filter(|group| group.len() >= BURST_SPANS_MIN);
+            times.chunk_by(|current, next| next.since(*current) < least).filter(|group| group.len() >= BURST_SPANS_MIN);
         let ends: Vec<(Timestamp, Timestamp)> = groups.map(|group| (group[0], group[group.len() - 1])).collect();
         let pauses = ends.windows(2).map(|pair| pair[1].0.since(pair[0].1)).filter(|pause| *pause >= BURST_MAX);
         pauses.fold(Bursts::ONE, Bursts::and_after)
@@ -69,13 +69,16 @@ impl Bursts {
 
 /// Extends an episode of short bursts by the bursts before and after it.
 pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
-    let between = |from: usize, until: usize| grid.time_of(until).since(grid.time_of(from));
-    let calm = calm_of(cells);
+    let between = |from: usize, until: usize| grid.time(until).since(grid.time(from));
+    let calm = calm_baseline(cells);
     // Group the suspicious cells into runs, across pauses that are too short to separate two bursts.
     let mut runs: Vec<Episode> = Vec::new();
     for (at, cell) in cells.iter().enumerate().filter(|(_, cell)| likelier(**cell, calm) >= LIKELIER_CELL) {
         match runs.last_mut().filter(|run| between(run.until, at) <= PAUSE_MIN) {
-            Some(run) => (run.until, run.within) = (at + 1, run.within.and(*cell)),
+            Some(run) => {
+                run.until = at + 1;
+                run.within = run.within.and(*cell);
+            }
             None => runs.push(Episode { from: at, until: at + 1, within: *cell, likelier: 0.0 }),
         }
     }
@@ -97,7 +100,8 @@ pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid)
     for run in runs[..earlier].iter().rev().chain(&runs[earlier..]) {
         let pause = between(run.until, episode.from).max(between(episode.until, run.from));
         if pause <= PAUSE_MAX {
-            (episode.from, episode.until) = (episode.from.min(run.from), episode.until.max(run.until));
+            episode.from = episode.from.min(run.from);
+            episode.until = episode.until.max(run.until);
             if pause > PAUSE_MIN {
                 // Cells round a pause down.
                 bursts = bursts.and_after(pause + between(0, 1));

@@ -8,15 +8,15 @@
 //!
 //! Start at [`findings`].
 
-use crate::detection::look;
+use crate::detection::check;
 use crate::request::FindingsRequest;
 use crate::result::FindingsResult;
 use crate::sources::FindingsSources;
 use crate::{Fault, FaultKind, Finding, TrackedIncident};
 use basics::Timestamp;
 use executor::{QueryError, QueryGuard};
-use insights::query_text::of_service;
-use insights::{Environments, compared_from, first_match, queries_of};
+use insights::query_text::for_service;
+use insights::{Environments, compared_from, environment_queries, first_match};
 use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};
 use record_store::Snapshot;
 use std::collections::BTreeSet;
@@ -36,7 +36,7 @@ pub fn findings(
     guard: &QueryGuard,
 ) -> Result<FindingsResult, QueryError> {
     let window = TimeRange { start: compared_from(request.range), end: request.range.end };
-    let known = Environments::of([sources.logs, sources.spans], window, guard);
+    let known = Environments::new([sources.logs, sources.spans], window, guard);
     let open = sources.tracked.iter().filter(|incident| incident.closed.is_none());
     let watched: BTreeSet<&Environment> = open.filter_map(|incident| incident.environment.as_ref()).collect();
     // Environments are separated only if some service runs in several. Otherwise a gateway without the attribute would
@@ -46,19 +46,19 @@ pub fn findings(
     let mut wanted: Vec<&Environment> = match sources.spans.environment() {
         Some(environment) => vec![environment],
         None if is_split => Vec::from_iter(known.0.keys().chain(watched).collect::<BTreeSet<_>>()),
-        None => return look(sources, request, guard),
+        None => return check(sources, request, guard),
     };
     // All environments share one deadline, so the primary one and production come first. Staging then cannot use up
     // their time.
-    wanted.sort_by_key(|&one| (Some(one) != known.primary(), !Environment::is_production(&one.0)));
+    wanted.sort_by_key(|&candidate| (Some(candidate) != known.primary(), !Environment::is_production(&candidate.0)));
     let mut all = FindingsResult { compared_from: window.start, ..FindingsResult::default() };
     for environment in wanted {
         let is_primary = known.primary().is_none_or(|primary| primary == environment);
         let is_own = |incident: &&TrackedIncident| match &incident.environment {
-            Some(own) => own == environment,
+            Some(candidate) => candidate == environment,
             // This incident was opened before the environments were separated. It follows its service, or else goes to
             // the primary environment.
-            None => match known.of_service(&incident.service).collect::<Vec<_>>()[..] {
+            None => match known.for_service(&incident.service).collect::<Vec<_>>()[..] {
                 [only] => only == environment,
                 _ => is_primary,
             },
@@ -72,14 +72,14 @@ pub fn findings(
             has_unlabelled: is_primary,
         });
         let metrics = metrics.as_ref().map(|metrics| metrics as &dyn SeriesSource);
-        let own = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, watch: sources.watch };
-        let mut result = look(own, request, guard)?;
+        let scoped = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, watch: sources.watch };
+        let mut result = check(scoped, request, guard)?;
         if *environment.0 == *Environment::NONE {
             result.end_silences(&tracked, window.end, |fault| has_moved(fault, sources, &known, window, guard));
         }
         result.finished.extend(result.is_usable().then(|| environment.clone()));
         if is_split {
-            result.mark(environment, &known.query_of(environment), &tracked);
+            result.mark(environment, &known.query(environment), &tracked);
         }
         all.absorb(result, is_primary);
     }
@@ -95,14 +95,16 @@ fn has_moved(
     guard: &QueryGuard,
 ) -> bool {
     let first_in = |environment: &Environment| {
-        let of_signal = |snapshot: &Snapshot| {
-            let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
-            let filter = search_lang::parse(&of_service(&fault.service), present).ok()?;
-            first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
-        };
-        [sources.logs, sources.spans].into_iter().filter_map(of_signal).min()
+        [sources.logs, sources.spans]
+            .into_iter()
+            .filter_map(|snapshot| {
+                let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
+                let filter = search_lang::parse(&for_service(&fault.service), present).ok()?;
+                first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
+            })
+            .min()
     };
-    let others = known.of_service(&fault.service).filter(|other| *other.0 != *Environment::NONE);
+    let others = known.for_service(&fault.service).filter(|other| *other.0 != *Environment::NONE);
     others.filter_map(|other| Some((other, first_in(other)?))).any(|(other, there)| {
         let is_successor = |here: Timestamp| here < there && fault.since <= there.saturating_add(ROLLOUT);
         Some(other) == known.primary() || first_in(&Environment(Environment::NONE.into())).is_some_and(is_successor)
@@ -113,9 +115,12 @@ impl FindingsResult {
     /// A service that begins to state its environment has not stopped, although its records without one have. An incident that is
     /// already tracked ends at `now`, and others are dropped.
     fn end_silences(&mut self, tracked: &[TrackedIncident], now: Timestamp, has_moved: impl Fn(&Fault) -> bool) {
-        let is_stop =
-            |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(fault);
-        let ids: Vec<String> = self.faults.iter().filter(is_stop).map(|fault| fault.incident.clone()).collect();
+        let ids: Vec<String> = self
+            .faults
+            .iter()
+            .filter(|fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(fault))
+            .map(|fault| fault.incident.clone())
+            .collect();
         let is_kept = |id: &String, until: &mut Option<Timestamp>| {
             if ids.contains(id) {
                 until.get_or_insert(now);
@@ -148,14 +153,18 @@ impl FindingsResult {
         for fault in &mut self.faults {
             mark_incident(&mut fault.incident);
             mark(&mut fault.id);
-            fault.record_queries().for_each(limit);
+            for record_query in fault.record_queries() {
+                limit(record_query);
+            }
         }
         for pattern in &mut self.patterns {
             mark_incident(&mut pattern.incident);
             mark(&mut pattern.id);
             limit(&mut pattern.query);
         }
-        self.releases.iter_mut().for_each(|release| limit(&mut release.query));
+        for release in self.releases.iter_mut() {
+            limit(&mut release.query);
+        }
     }
 
     /// The findings of the primary environment come first, and ongoing incidents before ended ones.
@@ -167,9 +176,9 @@ impl FindingsResult {
         self.incidents.sort_by_key(|incident| incident.until.is_some());
         self.faults.extend(other.faults);
         self.patterns.extend(other.patterns);
-        let place = |id: &str| self.incidents.iter().position(|incident| incident.id == id);
-        self.faults.sort_by_key(|fault| place(&fault.incident));
-        self.patterns.sort_by_key(|pattern| place(&pattern.incident));
+        let index = |id: &str| self.incidents.iter().position(|incident| incident.id == id);
+        self.faults.sort_by_key(|fault| index(&fault.incident));
+        self.patterns.sort_by_key(|pattern| index(&pattern.incident));
         self.releases.extend(other.releases);
         self.releases.sort_by_key(|release| release.time);
         self.finished.extend(other.finished);
@@ -188,14 +197,18 @@ pub(crate) fn unmarked_id(finding: &Finding) -> &str {
 /// Undoes [`FindingsResult::mark`] for a finding, whose queries may then use summaries again.
 fn remove_marks(finding: &mut Finding) {
     let Some(at) = finding.id().rfind(ID_MARK) else { return };
-    let conditions = queries_of(&Environment(finding.id()[at + ID_MARK.len()..].into()));
+    let conditions = environment_queries(&Environment(finding.id()[at + ID_MARK.len()..].into()));
     finding.state().0.truncate(at);
     let unlimit = |query: &mut String| {
         let rest = conditions.iter().find_map(|condition| query.strip_suffix(condition)?.strip_suffix(' '));
         query.truncate(rest.map_or(query.len(), str::len));
     };
     match finding {
-        Finding::Fault(fault) => fault.record_queries().for_each(unlimit),
+        Finding::Fault(fault) => {
+            for record_query in fault.record_queries() {
+                unlimit(record_query);
+            }
+        }
         Finding::Pattern(pattern) => unlimit(&mut pattern.query),
     }
 }

@@ -3,12 +3,12 @@
 //! Failures are tested for each operation, and then for the remaining operations of a service or a callee together: a new
 //! operation has no calm times. Durations are tested far beyond the usual ones, and at the margins of the gate.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::{Cell, Episode, LIKELIER, episodes, rise, shift, shifted, sum};
-use crate::operations::{Course, Courses, Example, Operation, rounded_up, slow_from};
+use crate::operations::{Example, Operation, TimeSeries, TimeSeriesSet, rounded_up, slow_from};
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
 use model::TimeRange;
-use record_store::traffic::{nanos_of_step, step_of};
+use record_store::traffic::{duration_step, nanos_of_step};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -64,24 +64,24 @@ pub(crate) struct Candidate {
 
 /// The clearest candidates, then the clearest faint ones. `is_wanted` selects operations.
 pub(crate) fn candidates(
-    inquiry: &Inquiry<'_>,
-    courses: &Courses,
+    context: &FindingsContext<'_>,
+    time_series: &TimeSeriesSet,
     is_wanted: &dyn Fn(&Operation) -> bool,
 ) -> Vec<Candidate> {
     // The more operations there are, the more of them look bad by chance.
-    let faint_min = (courses.all.len() as f64).ln()
-        + if courses.spans > crate::context::READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
-    let mut search = Search { inquiry, faint_min, found: Vec::new() };
+    let faint_min = (time_series.all.len() as f64).ln()
+        + if time_series.spans > crate::context::READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
+    let mut search = Search { context, faint_min, found: Vec::new() };
     let all: Vec<_> =
-        courses.all.iter().filter(|(operation, _)| !operation.is_duplicate && is_wanted(operation)).collect();
-    for siblings in all.chunk_by(|one, next| one.0.is_sibling_of(next.0)) {
+        time_series.all.iter().filter(|(operation, _)| !operation.is_duplicate && is_wanted(operation)).collect();
+    for siblings in all.chunk_by(|current, next| current.0.is_sibling_of(next.0)) {
         let mut calm = Vec::new();
-        for (operation, course) in siblings {
-            let failures = course.failures();
-            if !search.failures(operation, course, &failures) {
-                calm.push((*operation, *course, failures));
+        for (operation, series) in siblings {
+            let failures = series.failures();
+            if !search.failures(operation, series, &failures) {
+                calm.push((*operation, *series, failures));
             }
-            search.delays(operation, course);
+            search.delays(operation, series);
         }
         search.pooled_failures(&calm);
     }
@@ -90,14 +90,20 @@ pub(crate) fn candidates(
 }
 
 struct Search<'a> {
-    inquiry: &'a Inquiry<'a>,
+    context: &'a FindingsContext<'a>,
     faint_min: f64,
     found: Vec<Candidate>,
 }
 
 impl Search<'_> {
-    fn add(&mut self, operation: &Operation, course: &Course, episode: Episode, trouble: Trouble) -> &mut Candidate {
-        let examples = course.examples(episode.from..episode.until, trouble.slow_nanos(), EXAMPLES_MAX);
+    fn add(
+        &mut self,
+        operation: &Operation,
+        series: &TimeSeries,
+        episode: Episode,
+        trouble: Trouble,
+    ) -> &mut Candidate {
+        let examples = series.examples(episode.from..episode.until, trouble.slow_nanos(), EXAMPLES_MAX);
         self.found.push_mut(Candidate {
             operations: vec![operation.clone()],
             episode,
@@ -109,47 +115,56 @@ impl Search<'_> {
     }
 
     fn episodes(&self, cells: &[Cell], share_min: u64) -> Vec<Episode> {
-        let mut found = episodes(cells, self.inquiry.range_from(), self.inquiry.likelier_min);
+        let mut found = episodes(cells, self.context.range_from(), self.context.likelier_min);
         found.retain(|episode| episode.within.bad * 1_000 >= episode.within.all * share_min);
         found
     }
 
     /// True if the operation has an episode.
-    fn failures(&mut self, operation: &Operation, course: &Course, cells: &[Cell]) -> bool {
+    fn failures(&mut self, operation: &Operation, series: &TimeSeries, cells: &[Cell]) -> bool {
         let mut found = self.episodes(cells, FAILED_SHARE_MIN);
         // The scan statistic needs three times the usual share, which work that already fails often may never reach.
         // For such work, a doubling that lasts is enough.
         if found.is_empty() {
             let shifted =
-                shift(cells.to_vec(), self.inquiry.range_from(), DOUBLED_SHARE_MIN, self.inquiry.likelier_min);
+                shift(cells.to_vec(), self.context.range_from(), DOUBLED_SHARE_MIN, self.context.likelier_min);
             let lasts = |times: TimeRange| times.end.since(times.start) >= MARGIN_LASTS;
             let shifted = shifted.filter(|(episode, before)| {
-                has_doubled(episode.within, *before) && lasts(self.inquiry.times_of(*episode))
+                has_doubled(episode.within, *before) && lasts(self.context.times(*episode))
             });
             found.extend(shifted.map(|(episode, _)| episode));
         }
-        found.iter().for_each(|episode| _ = self.add(operation, course, *episode, Trouble::Failure));
+        for episode in found.iter() {
+            _ = self.add(operation, series, *episode, Trouble::Failure);
+        }
         // A smaller rise outside those episodes may be the fault of one tenant or instance.
-        if let Some(episode) = rise(cells.to_vec(), &found, self.inquiry.range_from(), self.faint_min) {
-            self.add(operation, course, episode, Trouble::Failure).is_faint = true;
+        if let Some(episode) = rise(cells.to_vec(), &found, self.context.range_from(), self.faint_min) {
+            self.add(operation, series, episode, Trouble::Failure).is_faint = true;
         }
         !found.is_empty()
     }
 
-    fn pooled_failures(&mut self, calm: &[(&Operation, &Course, Vec<Cell>)]) {
-        let Some(((.., first), others)) = calm.split_first().filter(|_| calm.len() > 1) else { return };
+    fn pooled_failures(&mut self, calm: &[(&Operation, &TimeSeries, Vec<Cell>)]) {
+        let Some(((.., first), others)) = calm.split_first() else { return };
+        if calm.len() <= 1 {
+            return;
+        }
         let mut pooled = first.clone();
         for (.., cells) in others {
-            pooled.iter_mut().zip(cells).for_each(|(sum, cell)| *sum = sum.and(*cell));
+            for (sum, cell) in pooled.iter_mut().zip(cells) {
+                *sum = sum.and(*cell);
+            }
         }
         for episode in self.episodes(&pooled, FAILED_SHARE_MIN) {
-            let (mut operations, mut examples) = (Vec::new(), Vec::new());
-            for (operation, course, cells) in calm {
-                let (within, before) = (sum(&cells[episode.from..episode.until]), sum(&cells[..episode.from]));
+            let mut operations = Vec::new();
+            let mut examples = Vec::new();
+            for (operation, series, cells) in calm {
+                let within = sum(&cells[episode.from..episode.until]);
+                let before = sum(&cells[..episode.from]);
                 // An operation that always fails may only have got more traffic.
                 if within.share() * 2.0 >= episode.within.share() && within.share() > before.share() * 2.0 {
                     operations.push((*operation).clone());
-                    examples.extend(course.examples(episode.from..episode.until, None, 2));
+                    examples.extend(series.examples(episode.from..episode.until, None, 2));
                 }
             }
             examples.truncate(EXAMPLES_MAX);
@@ -165,11 +180,12 @@ impl Search<'_> {
         }
     }
 
-    fn delays(&mut self, operation: &Operation, course: &Course) {
+    fn delays(&mut self, operation: &Operation, time_series: &TimeSeries) {
         // First look for spans that take far longer than usual. The lowest threshold that shows an episode is used.
-        let Some([p50, p90, p95]) = course.usual([50, 90, 95]) else { return };
-        let (slow, mut found) = (slow_from(p95), Vec::new());
-        let cells = course.slower_than(slow);
+        let Some([p50, p90, p95]) = time_series.usual([50, 90, 95]) else { return };
+        let slow = slow_from(p95);
+        let mut found = Vec::new();
+        let cells = time_series.slower_than(slow);
         // Few very slow spans may hide among many slightly slow ones. They are counted from half that duration, which cannot cut
         // through them.
         let tails = SLOWER
@@ -177,56 +193,59 @@ impl Search<'_> {
             .filter(|_| cells.iter().any(|cell| cell.bad > 0))
             .map(|times| slow.saturating_mul(times));
         let mut series: Vec<(i64, Vec<Cell>)> =
-            tails.map(|slower| (rounded_up(slower / 2), course.slower_than(slower))).collect();
+            tails.map(|slower| (rounded_up(slower / 2), time_series.slower_than(slower))).collect();
         series.insert(0, (slow, cells));
         for (slow, cells) in &series {
             if found.is_empty() {
                 found = self.episodes(cells, SLOW_SHARE_MIN);
-                found.iter().for_each(|episode| _ = self.add(operation, course, *episode, Trouble::Delay(*slow)));
+                for episode in found.iter() {
+                    _ = self.add(operation, time_series, *episode, Trouble::Delay(*slow));
+                }
             }
         }
         // Otherwise look for a moderate slowdown of the whole distribution, which makes no single span stand out.
         if found.is_empty()
             && operation.kind != model::SpanKind::Internal
-            && let Some((slow, episode, is_brief)) = self.at_margin(course, [p50, p90])
+            && let Some((slow, episode, is_brief)) = self.at_margin(time_series, [p50, p90])
         {
-            self.add(operation, course, episode, Trouble::Delay(slow)).is_brief = is_brief;
+            self.add(operation, time_series, episode, Trouble::Delay(slow)).is_brief = is_brief;
             found.extend((!is_brief).then_some(episode));
         }
         // Finally keep the strongest faint rise, over all thresholds, outside the episodes that were found.
-        let (range_from, least) = (self.inquiry.range_from(), self.faint_min);
+        let range_from = self.context.range_from();
+        let least = self.faint_min;
         let rises =
             series.into_iter().filter_map(|(slow, cells)| Some((slow, rise(cells, &found, range_from, least)?)));
         if let Some((slow, episode)) =
             rises.reduce(|best, next| if next.1.likelier > best.1.likelier { next } else { best })
         {
-            self.add(operation, course, episode, Trouble::Delay(slow)).is_faint = true;
+            self.add(operation, time_series, episode, Trouble::Delay(slow)).is_faint = true;
         }
     }
 
     /// An episode in which the median or the 90th percentile is beyond the gate's margin, with the duration that shows it,
     /// and whether it is brief.
-    fn at_margin(&self, course: &Course, usual: [i64; 2]) -> Option<(i64, Episode, bool)> {
+    fn at_margin(&self, series: &TimeSeries, usual: [i64; 2]) -> Option<(i64, Episode, bool)> {
         let beyond =
             |usual: i64, factor: f64| (usual as f64 * factor).max(usual.saturating_add(SLOWER_NANOS_MIN) as f64);
         let margins = usual.into_iter().zip(SLOWER_MARGINS).zip([50, 90]);
         let found = margins.filter_map(|((usual, (share, factor)), percent)| {
-            let slow = nanos_of_step(step_of(crate::episodes::whole(beyond(usual, factor)).cast_signed()));
+            let slow = nanos_of_step(duration_step(crate::episodes::whole(beyond(usual, factor)).cast_signed()));
             let share_min = (2.0 * (1.0 - share)).min(0.5);
             let (episode, _) =
-                shift(course.slower_than(slow), self.inquiry.range_from(), share_min, self.inquiry.likelier_min)?;
+                shift(series.slower_than(slow), self.context.range_from(), share_min, self.context.likelier_min)?;
             // The time before a drift is its beginning, not the part of it that stayed within the margin.
-            let begins = course.begins();
+            let begins = series.begins();
             let befores = [episode.from, begins + (episode.from - begins).div_ceil(3)]
-                .map(|until| course.percentile(0..until, percent));
+                .map(|until| series.percentile(0..until, percent));
             let before =
                 befores.into_iter().flatten().filter(|(_, spans)| *spans >= 20).map(|(nanos, _)| nanos).min()?;
             // A drift is judged by where it has got to.
             let late_from = episode.until - (episode.until - episode.from).div_ceil(3);
-            let durings = [episode.from, late_from].map(|from| course.percentile(from..episode.until, percent));
+            let durings = [episode.from, late_from].map(|from| series.percentile(from..episode.until, percent));
             let during = durings.into_iter().flatten().filter(|(_, spans)| *spans >= 20).map(|(nanos, _)| nanos).max();
             let during = during.or(durings[0].map(|(nanos, _)| nanos))?;
-            let times = self.inquiry.times_of(episode);
+            let times = self.context.times(episode);
             let length = times.end.since(times.start);
             let is_brief = length < MARGIN_LASTS * if during - before < FELT_NANOS { 2 } else { 1 };
             (length >= REPEATS_LAST && during as f64 >= beyond(before, factor) * (1.0 - INTERPOLATION_ERROR))
@@ -254,7 +273,8 @@ impl Trouble {
 /// dozens of operations, and must not hide a smaller one in another service.
 fn clearest(mut found: Vec<Candidate>, most: usize) -> Vec<Candidate> {
     found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
-    let (mut services, mut kept) = (BTreeSet::new(), 0);
+    let mut services = BTreeSet::new();
+    let mut kept = 0;
     found.retain(|candidate| {
         let is_first_of_service = services.insert(candidate.operations[0].service.clone());
         let is_kept = kept < most || (is_first_of_service && kept < 2 * most);

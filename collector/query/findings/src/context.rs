@@ -2,7 +2,7 @@
 
 use crate::bursts::Bursts;
 use crate::episodes::{Episode, LIKELIER};
-use crate::operations::Courses;
+use crate::operations::TimeSeriesSet;
 use crate::request::FindingsRequest;
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, SearchResult, Work, search};
@@ -24,12 +24,12 @@ pub(crate) const READ_RECORDS_MAX: u64 = 300_000;
 const SEARCHED_SPANS: u64 = 1_000_000;
 
 /// Several queries that share a guard, and their totals so far.
-pub(crate) struct Inquiry<'a> {
+pub(crate) struct FindingsContext<'a> {
     pub(crate) guard: &'a QueryGuard,
     pub(crate) request: &'a FindingsRequest,
     pub(crate) compared_from: Timestamp,
     pub(crate) grid: Grid,
-    /// The services of both signals in the window; [`crate::releases::course`] sets them.
+    /// The services of both signals in the window; [`crate::releases::series`] sets them.
     pub(crate) names: ServiceNames,
     /// The log-likelihood ratio that an episode needs.
     pub(crate) likelier_min: f64,
@@ -39,11 +39,13 @@ pub(crate) struct Inquiry<'a> {
     pub(crate) work: Work,
 }
 
-impl<'a> Inquiry<'a> {
-    pub(crate) fn new(guard: &'a QueryGuard, request: &'a FindingsRequest, grid: Grid) -> Inquiry<'a> {
-        let (names, work) = (ServiceNames::default(), Work::default());
-        let (compared_from, likelier_min) = (request.range.start, LIKELIER);
-        Inquiry {
+impl<'a> FindingsContext<'a> {
+    pub(crate) fn new(guard: &'a QueryGuard, request: &'a FindingsRequest, grid: Grid) -> FindingsContext<'a> {
+        let names = ServiceNames::default();
+        let work = Work::default();
+        let compared_from = request.range.start;
+        let likelier_min = LIKELIER;
+        FindingsContext {
             guard,
             request,
             compared_from,
@@ -58,36 +60,36 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Examines another time.
-    pub(crate) fn on_grid<T>(&mut self, grid: Grid, work: impl FnOnce(&mut Inquiry<'a>) -> T) -> T {
-        let own = std::mem::replace(&mut self.grid, grid);
+    pub(crate) fn on_grid<T>(&mut self, grid: Grid, work: impl FnOnce(&mut FindingsContext<'a>) -> T) -> T {
+        let previous_grid = std::mem::replace(&mut self.grid, grid);
         let result = work(self);
-        self.grid = own;
+        self.grid = previous_grid;
         result
     }
 
     /// The time that a search for records covers.
-    pub(crate) fn searched(&self, courses: &Courses) -> Duration {
-        let (window, shares) =
-            (self.window(), u32::try_from(courses.spans.div_ceil(SEARCHED_SPANS)).unwrap_or(u32::MAX));
+    pub(crate) fn searched(&self, time_series: &TimeSeriesSet) -> Duration {
+        let window = self.window();
+        let shares = u32::try_from(time_series.spans.div_ceil(SEARCHED_SPANS)).unwrap_or(u32::MAX);
         window.end.since(window.start) / shares.max(1)
     }
 
     /// All the time that is looked at.
     pub(crate) fn window(&self) -> TimeRange {
-        TimeRange { start: self.grid.time_of(0), end: self.request.range.end }
+        TimeRange { start: self.grid.time(0), end: self.request.range.end }
     }
 
     /// The time of an episode's cells.
-    pub(crate) fn times_of(&self, episode: Episode) -> TimeRange {
+    pub(crate) fn times(&self, episode: Episode) -> TimeRange {
         TimeRange {
-            start: self.grid.time_of(episode.from),
-            end: self.grid.time_of(episode.until).min(self.request.range.end),
+            start: self.grid.time(episode.from),
+            end: self.grid.time(episode.until).min(self.request.range.end),
         }
     }
 
     /// The first cell of the range.
     pub(crate) fn range_from(&self) -> usize {
-        self.grid.cell_of(self.request.range.start.0).unwrap_or(0)
+        self.grid.cell(self.request.range.start.0).unwrap_or(0)
     }
 
     /// Counts the work of a scan. True when its result is usable: if much was not read, all that was read would seem
@@ -113,7 +115,7 @@ impl<'a> Inquiry<'a> {
         bursts: Bursts,
     ) -> bool {
         let end = self.request.range.end;
-        let reaches_end = self.grid.cell_of(end.0.saturating_sub(1)).is_none_or(|last| last <= episode.until);
+        let reaches_end = self.grid.cell(end.0.saturating_sub(1)).is_none_or(|last| last <= episode.until);
         let between = last.since(first) / u32::try_from(count.max(1)).unwrap_or(u32::MAX);
         let quiet = end.since(last);
         (reaches_end && quiet <= QUIET_MIN) || quiet <= between.saturating_mul(QUIET_CASES) || bursts.is_pause(quiet)

@@ -1,13 +1,13 @@
 //! Makes a [`Fault`] of a draft: its times, its figures, and what its bad spans share.
 
 use crate::bursts::Bursts;
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::draft::Draft;
 use crate::episodes::Episode;
 use crate::evidence::Evidence;
 use crate::fault::Fault;
-use crate::measured::{Measured, count_matches, measure};
-use crate::messages::end_of;
+use crate::measured::{Measurements, count_matches, measure};
+use crate::messages::range_tail;
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
@@ -27,46 +27,49 @@ const RECOVERED_CASES: f64 = 2.0;
 /// Counts the spans of a draft that `query_text` selects, from the first bad one of its episode to the last. `None` when none
 /// was bad in the range.
 pub(crate) fn measure_episode(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
     query_text: &str,
     over: TimeRange,
-) -> Result<Option<(Fault, Measured)>, QueryError> {
-    let fault = draft.fault(evidence.courses, query_text, Timestamp::MIN);
-    measure_within(inquiry, evidence, fault, (draft.episode, draft.bursts), over)
+) -> Result<Option<(Fault, Measurements)>, QueryError> {
+    let fault = draft.fault(evidence.time_series, query_text, Timestamp::MIN);
+    measure_within(context, evidence, fault, (draft.episode, draft.bursts), over)
 }
 
 /// Like [`measure_episode`], for any fault whose query finds its bad spans. It gets its times.
 pub(crate) fn measure_within(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: Fault,
     (episode, bursts): (Episode, Bursts),
     over: TimeRange,
-) -> Result<Option<(Fault, Measured)>, QueryError> {
-    let times = inquiry.times_of(episode);
+) -> Result<Option<(Fault, Measurements)>, QueryError> {
+    let times = context.times(episode);
     // Cells give only rough times, so the exact ones come from the first and last bad span. This search covers the
     // whole episode, since its last part may have no bad span.
-    let last = sample(inquiry, Evidence { searched: Duration::MAX, ..evidence }, &fault.query, times, 1)?.pop();
+    let last = sample(context, Evidence { searched: Duration::MAX, ..evidence }, &fault.query, times, 1)?.pop();
     // It may have ended in the range's first cell, and yet before the range.
-    let Some(last) = last.map(|record| record.position.time).filter(|last| *last >= inquiry.request.range.start) else {
+    let Some(last) = last.map(|record| record.position.time).filter(|last| *last >= context.request.range.start) else {
         return Ok(None);
     };
     // The first bad span is nearly always in the first cell. The search doubles its range until it has enough spans to
     // tell strays from the real start.
-    let (mut first, mut from, mut cells) = (Vec::new(), episode.from, 1);
+    let mut first = Vec::new();
+    let mut from = episode.from;
+    let mut cells = 1;
     while first.len() <= STRAYS_MAX && from < episode.until {
-        let part = inquiry.times_of(Episode { from, until: (from + cells).min(episode.until), ..episode });
-        let Some((_, times)) = count_matches(inquiry, evidence.spans, &fault.query, part)? else { return Ok(None) };
+        let part = context.times(Episode { from, until: (from + cells).min(episode.until), ..episode });
+        let Some((_, times)) = count_matches(context, evidence.spans, &fault.query, part)? else { return Ok(None) };
         first.extend(times);
-        (from, cells) = (from + cells, cells * 2);
+        from = from + cells;
+        cells = cells * 2;
     }
     let since = without_strays(&first, last, episode.within.bad).unwrap_or(last);
-    let goes_on = inquiry.goes_on(episode, (since, last), episode.within.bad, bursts);
-    let fault = Fault { since, until: Some(last).filter(|_| !goes_on), ..fault };
-    let during = fault.times(inquiry.window());
-    let measured = measure(inquiry, evidence, &fault, during, TimeRange { end: over.end.max(during.end), ..over })?;
+    let goes_on = context.goes_on(episode, (since, last), episode.within.bad, bursts);
+    let fault = Fault { since, until: if !goes_on { Some(last) } else { None }, ..fault };
+    let during = fault.times(context.window());
+    let measured = measure(context, evidence, &fault, during, TimeRange { end: over.end.max(during.end), ..over })?;
     Ok(measured.map(|measured| (fault, measured)))
 }
 
@@ -80,16 +83,17 @@ fn without_strays(first: &[Timestamp], last: Timestamp, count: u64) -> Option<Ti
 
 /// Completes a fault that [`measure_episode`] has counted.
 pub(crate) fn described(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
     mut fault: Fault,
-    mut measured: Measured,
+    mut measured: Measurements,
 ) -> Result<Option<Fault>, QueryError> {
-    let (window, during) = (inquiry.window(), measured.counted);
-    let episode_end = inquiry.times_of(draft.episode).end;
+    let window = context.window();
+    let during = measured.counted;
+    let episode_end = context.times(draft.episode).end;
     let (_, good) = draft.bad_and_good(&fault.all_query);
-    let mut fetch = |query_text: &str, range| sample(inquiry, evidence, query_text, range, SAMPLE_RECORDS);
+    let mut fetch = |query_text: &str, range| sample(context, evidence, query_text, range, SAMPLE_RECORDS);
     let those = fetch(&fault.query, TimeRange { end: during.end.min(episode_end), ..during })?;
     let mut others = fetch(&good, during)?;
     others.extend(fetch(&good, TimeRange { start: window.start, end: during.start })?);
@@ -100,44 +104,44 @@ pub(crate) fn described(
         let is_unseen = match fault.only {
             None => (measured.after.unmasked().all as f64) * measured.during.cell().share() < RECOVERED_CASES,
             Some(_) => {
-                let query_text = format!("{} NOT status:error", evidence.courses.query_of(&draft.operations));
+                let query_text = format!("{} NOT status:error", evidence.time_series.query(&draft.operations));
                 let later = TimeRange { start: last.saturating_add(STRAY_GAP_MIN), ..window };
-                sample(inquiry, Evidence { searched: Duration::MAX, ..evidence }, &query_text, later, 1)?.is_empty()
+                sample(context, Evidence { searched: Duration::MAX, ..evidence }, &query_text, later, 1)?.is_empty()
             }
         };
-        if is_unseen || inquiry.goes_on(draft.episode, (fault.since, last), measured.during.cell().bad, bursts) {
+        if is_unseen || context.goes_on(draft.episode, (fault.since, last), measured.during.cell().bad, bursts) {
             fault.until = None;
-            let Some(whole) = extended(inquiry, evidence, &fault, measured)? else { return Ok(None) };
+            let Some(whole) = extended(context, evidence, &fault, measured)? else { return Ok(None) };
             measured = whole;
         }
     }
     let shared = shared(&those, &others, &fault.all_query);
-    Ok(Some(measured.of(Fault { episodes: bursts.count, shared, ..fault })))
+    Ok(Some(measured.for_fault(Fault { episodes: bursts.count, shared, ..fault })))
 }
 
 /// The figures of a fault that turns out to continue.
 fn extended(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: &Fault,
-    mut measured: Measured,
-) -> Result<Option<Measured>, QueryError> {
-    let window = inquiry.window();
+    mut measured: Measurements,
+) -> Result<Option<Measurements>, QueryError> {
+    let window = context.window();
     if measured.end == window.end {
         measured.extend_to(window.end);
         return Ok(Some(measured));
     }
-    measure(inquiry, evidence, fault, fault.times(window), window)
+    measure(context, evidence, fault, fault.times(window), window)
 }
 
 /// The newest spans that a query selects, from the last part of a range.
 pub(crate) fn sample(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     query_text: &str,
     range: TimeRange,
     limit: usize,
 ) -> Result<Vec<Record>, QueryError> {
-    let filter = inquiry.parse(query_text, Signal::Spans).unwrap_or(Filter::Or(Vec::new()));
-    Ok(inquiry.newest(evidence.spans, filter, end_of(range, evidence.searched), limit)?.records)
+    let filter = context.parse(query_text, Signal::Spans).unwrap_or(Filter::Or(Vec::new()));
+    Ok(context.newest(evidence.spans, filter, range_tail(range, evidence.searched), limit)?.records)
 }

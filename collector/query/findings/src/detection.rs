@@ -1,16 +1,16 @@
 //! Runs all detectors in their order, and assembles their findings into a result.
 //!
-//! Start at [`look`].
+//! Start at [`check`].
 
-use crate::context::{Inquiry, READ_RECORDS_MAX};
+use crate::context::{FindingsContext, READ_RECORDS_MAX};
 use crate::episodes::Episode;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault};
 use crate::finding::Finding;
-use crate::incidents::{self, Found};
-use crate::operations::{Courses, Operation};
+use crate::incidents::{self, RelatedFinding};
+use crate::operations::{Operation, TimeSeriesSet};
 use crate::readings::Readings;
-use crate::releases::{self, Course, Release};
+use crate::releases::{self, Release, TimeSeries};
 use crate::request::FindingsRequest;
 use crate::result::FindingsResult;
 use crate::sample::Sample;
@@ -34,12 +34,13 @@ const SAMPLED_EPISODES: usize = 2;
 const AFTER_RELEASE: Duration = Duration::from_secs(15 * 60);
 
 /// Finds what is wrong in records that belong together.
-pub(crate) fn look(
+pub(crate) fn check(
     sources: FindingsSources<'_>,
     request: &FindingsRequest,
     guard: &QueryGuard,
 ) -> Result<FindingsResult, QueryError> {
-    let (FindingsSources { logs, spans, .. }, range) = (sources, request.range);
+    let FindingsSources { logs, spans, .. } = sources;
+    let range = request.range;
     let compared_from = compared_from(range);
     // A fault may begin within the first minutes of data.
     let known_from = insights::known_from(&[logs, spans], TimeRange { start: compared_from, ..range }, guard);
@@ -50,10 +51,10 @@ pub(crate) fn look(
     let known = TimeRange { start: known_from, end: known_until };
     let is_large = sealed_records(logs, known) + sealed_records(spans, known) > READ_RECORDS_MAX;
     let grid = if is_large { Grid::over_summaries(known) } else { Grid::over(known) };
-    let mut inquiry = Inquiry { compared_from, ..Inquiry::new(guard, request, grid) };
+    let mut context = FindingsContext { compared_from, ..FindingsContext::new(guard, request, grid) };
     // This scan must come first: it also sets the service names that all detectors use.
-    let course = releases::course(&mut inquiry, logs, spans)?;
-    let mut found = detect(&mut inquiry, sources, &course)?;
+    let series = releases::series(&mut context, logs, spans)?;
+    let mut found = detect(&mut context, sources, &series)?;
     name(&mut found);
     let mut result = FindingsResult { compared_from, ..FindingsResult::default() };
     // The limit is applied in ranked order, so it cuts the least urgent findings. An incident that loses all its
@@ -67,82 +68,94 @@ pub(crate) fn look(
                 Finding::Pattern(pattern) => result.patterns.push(*pattern),
             }
         }
-        inquiry.limit(&mut result.faults);
-        inquiry.limit(&mut result.patterns);
+        context.limit(&mut result.faults);
+        context.limit(&mut result.patterns);
         result.incidents.extend((counts != (result.faults.len(), result.patterns.len())).then_some(incident));
     }
     let mut releases: Vec<Release> =
-        course.releases.into_iter().filter(|release| range.contains(release.time)).collect();
+        series.releases.into_iter().filter(|release| range.contains(release.time)).collect();
     // The limit keeps the newest deployments, but they are listed oldest first.
     releases.reverse();
-    inquiry.limit(&mut releases);
+    context.limit(&mut releases);
     releases.reverse();
-    let Inquiry { has_more, scanned, cut_short, work, .. } = inquiry;
+    let FindingsContext { has_more, scanned, cut_short, work, .. } = context;
     Ok(FindingsResult { releases, has_more, scanned, cut_short, work, ..result })
 }
 
-fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Course) -> Result<Vec<Found>, QueryError> {
+fn detect(
+    context: &mut FindingsContext<'_>,
+    sources: FindingsSources<'_>,
+    series: &TimeSeries,
+) -> Result<Vec<RelatedFinding>, QueryError> {
     // The time series of the operations show when something went wrong (decision 0052).
-    let courses = &Courses::read(inquiry, sources.spans, inquiry.window())?;
-    inquiry.likelier_min += (courses.all.len() as f64 / OPERATIONS_FEW).ln().max(0.0);
-    let candidates = candidates::candidates(inquiry, courses, &|_| true);
+    let time_series = &TimeSeriesSet::read(context, sources.spans, context.window())?;
+    context.likelier_min += (time_series.all.len() as f64 / OPERATIONS_FEW).ln().max(0.0);
+    let candidates = candidates::candidates(context, time_series, &|_| true);
     // A sample of whole traces shows why. Its regular slices are sparse in the past and may miss an episode that has
     // ended, so the clearest of those get a slice of their own.
-    let is_over = |episode: &Episode| episode.until <= inquiry.grid.last_cell();
-    let ended = candidates.iter().filter(|one| !one.is_faint).map(|one| one.episode).filter(is_over);
+    let ended = candidates
+        .iter()
+        .filter(|candidate| !candidate.is_faint)
+        .map(|candidate| candidate.episode)
+        .filter(|episode| episode.until <= context.grid.last_cell());
     let middles: Vec<usize> =
         ended.take(SAMPLED_EPISODES).map(|episode| (episode.from + episode.until - 1) / 2).collect();
-    let mut sample = Sample::read(inquiry, sources, courses, course.logged.records, &middles)?;
-    sample.add_examples(inquiry, sources.spans, &faults::examples(inquiry, &sample, &candidates))?;
-    let evidence = Evidence { spans: sources.spans, courses, sample: &sample, searched: inquiry.searched(courses) };
+    let mut sample = Sample::read(context, sources, time_series, series.logged.records, &middles)?;
+    sample.add_examples(context, sources.spans, &faults::examples(context, &sample, &candidates))?;
+    let evidence =
+        Evidence { spans: sources.spans, time_series, sample: &sample, searched: context.searched(time_series) };
     // Outcomes come after failures, because a finding about an exception may replace one about all failures.
-    let mut found = faults::faults(inquiry, evidence, &candidates)?;
-    outcomes::add(inquiry, evidence, &mut found)?;
+    let mut found = faults::faults(context, evidence, &candidates)?;
+    outcomes::add(context, evidence, &mut found)?;
     // Look for trouble that began before the examined time. That reads up to a day of spans, so it skips operations
     // that a candidate or an older tracked fault already accounts for.
     let open = sources.tracked.iter().flat_map(|incident| &incident.findings).filter_map(Finding::fault);
-    let open: Vec<&Fault> = open.filter(|fault| fault.since < inquiry.window().start).collect();
+    let open: Vec<&Fault> = open.filter(|fault| fault.since < context.window().start).collect();
     let is_known = |operation: &Operation| {
         let is_hit = |fault: &&Fault| {
             let is_named = fault.operations.is_empty() || fault.operations.contains(&operation.name);
             (*fault.reporter() == *operation.service && (is_named || fault.called.is_some()))
                 || fault.passed_on_by.contains(&operation.service)
         };
-        candidates.iter().any(|one| !one.is_faint && one.operations.contains(operation)) || open.iter().any(is_hit)
+        candidates.iter().any(|candidate| !candidate.is_faint && candidate.operations.contains(operation))
+            || open.iter().any(is_hit)
     };
-    for lasting in earlier::lasting(inquiry, sources, evidence, &is_known)? {
+    for lasting in earlier::lasting(context, sources, evidence, &is_known)? {
         let is_new = found.iter().all(|known| !known.finding.is_same_as(&lasting.finding));
         found.extend(is_new.then_some(lasting));
     }
     // These detectors do not depend on each other. `incidents` relates their findings later.
-    found.extend(stops::stops(inquiry, evidence, &course.heard)?);
-    found.extend(waits::long_waits(inquiry, evidence)?);
-    found.extend(steps::missing(inquiry, evidence, &course.releases)?);
-    let readings = &Readings::read(inquiry, sources)?;
-    found.extend(readings.faults(inquiry, evidence)?);
-    found.extend(messages::new_patterns(inquiry, sources.logs, course, &sample)?);
+    found.extend(stops::stops(context, evidence, &series.heard)?);
+    found.extend(waits::long_waits(context, evidence)?);
+    found.extend(steps::missing(context, evidence, &series.releases)?);
+    let readings = &Readings::read(context, sources)?;
+    found.extend(readings.faults(context, evidence)?);
+    found.extend(messages::new_patterns(context, sources.logs, series, &sample)?);
     // This detector must run last, because it reports only what no other finding shows.
-    new_exceptions::add(inquiry, sources, evidence, &mut found)?;
+    new_exceptions::add(context, sources, evidence, &mut found)?;
     // Name the latest deployment of the blamed service shortly before each fault.
-    for one in &mut found {
-        if let Finding::Fault(fault) = &mut one.finding {
+    for related in &mut found {
+        if let Finding::Fault(fault) = &mut related.finding {
             let near = fault.since.saturating_sub(AFTER_RELEASE)..=fault.since;
-            fault.release =
-                course.releases.iter().rfind(|one| one.service == fault.service && near.contains(&one.time)).cloned();
+            fault.release = series
+                .releases
+                .iter()
+                .rfind(|release| release.service == fault.service && near.contains(&release.time))
+                .cloned();
         }
     }
-    tracked::merge(inquiry, tracked::Checks { sources, evidence, readings }, &mut found)?;
+    tracked::merge(context, tracked::Checks { sources, evidence, readings }, &mut found)?;
     Ok(found)
 }
 
 /// Gives an id to each finding that has none. Of different faults in one place, the later ones are told apart by their work.
-pub(crate) fn name(found: &mut [Found]) {
+pub(crate) fn name(found: &mut [RelatedFinding]) {
     // Tracked findings come first and then the oldest, so a later fault never takes the id of an earlier one. An id
     // contains no time, because the start moves with the width of the cells (decision 0030).
-    found.sort_by_key(|one| (one.finding.id().is_empty(), one.finding.since()));
-    for place in 0..found.len() {
-        let (earlier, [one, ..]) = found.split_at_mut(place) else { continue };
-        let id = match &one.finding {
+    found.sort_by_key(|related| (related.finding.id().is_empty(), related.finding.since()));
+    for index in 0..found.len() {
+        let (earlier, [related, ..]) = found.split_at_mut(index) else { continue };
+        let id = match &related.finding {
             finding if !finding.id().is_empty() => continue,
             Finding::Pattern(pattern) => {
                 format!("message:{}:{:08x}", pattern.service, crate::sample::shape_key(&pattern.pattern) >> 32)
@@ -150,13 +163,13 @@ pub(crate) fn name(found: &mut [Found]) {
             Finding::Fault(fault) => {
                 let is_taken = earlier
                     .iter()
-                    .any(|other| other.finding.id() == fault.place() && !other.finding.is_same_as(&one.finding));
-                let exception = fault.detail_of(DetailKind::Exception).and_then(|detail| detail.names.first());
+                    .any(|other| other.finding.id() == fault.location() && !other.finding.is_same_as(&related.finding));
+                let exception = fault.detail(DetailKind::Exception).and_then(|detail| detail.names.first());
                 let work = exception.or(fault.operations.first().filter(|_| is_taken));
-                fault.place() + &work.map_or_else(String::new, |work| format!(":{work}"))
+                fault.location() + &work.map_or_else(String::new, |work| format!(":{work}"))
             }
         };
-        *one.finding.state().0 = id;
+        *related.finding.state().0 = id;
     }
 }
 

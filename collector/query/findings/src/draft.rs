@@ -2,9 +2,9 @@
 
 use crate::bursts::{Bursts, with_recurrences};
 use crate::episodes::Episode;
-use crate::fault::{Called, Caller, Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::Found;
-use crate::operations::{Courses, Operation};
+use crate::fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::RelatedFinding;
+use crate::operations::{Operation, TimeSeriesSet};
 use crate::sample::Sample;
 use basics::Timestamp;
 use insights::grid::Grid;
@@ -25,7 +25,7 @@ const THRESHOLDS_APART: i64 = 4;
 #[derive(Debug, Clone)]
 pub(crate) struct Draft {
     pub(crate) service: Box<str>,
-    pub(crate) called: Option<Called>,
+    pub(crate) called: Option<CallTarget>,
     pub(crate) caller: Option<Caller>,
     pub(crate) refusal: Option<ProxyRefusal>,
     /// At least one. One service reports them, in one way.
@@ -87,12 +87,14 @@ pub(crate) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
 pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
     let is_slow_call = |draft: &Draft| !draft.has_failures && draft.first().is_outgoing() && draft.detail.is_none();
     let callers: BTreeSet<Box<str>> =
-        drafts.iter().filter(|one| is_slow_call(one)).map(|one| one.reporter().into()).collect();
+        drafts.iter().filter(|draft| is_slow_call(draft)).map(|draft| draft.reporter().into()).collect();
     let mut by_callees: BTreeMap<(usize, Box<str>), Draft> = BTreeMap::new();
     for caller in callers {
-        let own = || drafts.iter().filter(|draft| is_slow_call(draft) && *draft.reporter() == *caller);
-        if let Some(clearest) = own().max_by(|one, other| one.episode.likelier.total_cmp(&other.episode.likelier)) {
-            by_callees.insert((own().count(), caller.clone()), clearest.clone());
+        let slow_calls = || drafts.iter().filter(|draft| is_slow_call(draft) && *draft.reporter() == *caller);
+        if let Some(clearest) =
+            slow_calls().max_by(|left, right| left.episode.likelier.total_cmp(&right.episode.likelier))
+        {
+            by_callees.insert((slow_calls().count(), caller.clone()), clearest.clone());
         }
     }
     // The service with the most slow calls is examined first.
@@ -100,7 +102,7 @@ pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
         let is_with = |draft: &Draft| is_slow_call(draft) && draft.begins_with(&clearest, grid);
         let is_out = |draft: &Draft| is_with(draft) && *draft.reporter() == *caller;
         let callees: BTreeSet<Box<str>> =
-            drafts.iter().filter(|one| is_out(one)).map(|one| one.callee().into()).collect();
+            drafts.iter().filter(|draft| is_out(draft)).map(|draft| draft.callee().into()).collect();
         // If calls to this service are slow too, a draft already blames it, and its own slow calls are only dropped.
         let is_waited_for =
             drafts.iter().any(|draft| is_with(draft) && draft.caller.is_some() && draft.service == caller);
@@ -111,12 +113,13 @@ pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
         }
         let calls: Vec<Draft> = drafts.extract_if(.., |draft| is_out(draft)).collect();
         if !is_waited_for {
-            let detail = Some(DetailKind::Callees.of(callees));
+            let detail = Some(DetailKind::Callees.describe(callees));
             let mut all = Draft { service: caller.clone(), called: None, caller: None, detail, ..clearest.clone() };
-            let is_alike = |call: &Draft| {
+            for call in calls.into_iter().filter(|call| {
                 (call.first().kind, call.first().proxy) == (clearest.first().kind, clearest.first().proxy)
-            };
-            calls.into_iter().filter(is_alike).for_each(|call| all.absorb(Draft { caller: None, ..call }));
+            }) {
+                all.absorb(Draft { caller: None, ..call });
+            }
             all.passed_on_by.retain(|service| *service != caller);
             drafts.push(all);
         }
@@ -126,7 +129,7 @@ pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
 
 impl Draft {
     /// All spans of an operation during an episode.
-    pub(crate) fn of(operation: &Operation, episode: Episode) -> Draft {
+    pub(crate) fn new(operation: &Operation, episode: Episode) -> Draft {
         Draft {
             service: operation.service.clone(),
             called: None,
@@ -176,14 +179,14 @@ impl Draft {
 
     /// The queries for the bad and the good spans among those of a query.
     pub(crate) fn bad_and_good(&self, query_text: &str) -> (String, String) {
-        match self.slow_nanos.filter(|_| !self.has_failures).map(Amount::of_nanos) {
+        match self.slow_nanos.filter(|_| !self.has_failures).map(Amount::from_nanos) {
             Some(slow) => (format!("{query_text} duration>={slow}"), format!("{query_text} duration<{slow}")),
             None => (format!("{query_text} status:error"), format!("{query_text} NOT status:error")),
         }
     }
 
     /// The fault of the spans that `all_query` selects, before they are counted.
-    pub(crate) fn fault(&self, courses: &Courses, all_query: &str, since: Timestamp) -> Fault {
+    pub(crate) fn fault(&self, time_series: &TimeSeriesSet, all_query: &str, since: Timestamp) -> Fault {
         let kind = if self.has_failures { FaultKind::Failure } else { FaultKind::Delay };
         let names: BTreeSet<&Box<str>> = self.operations.iter().map(|operation| &operation.name).collect();
         Fault {
@@ -194,8 +197,8 @@ impl Draft {
             is_sampled_unevenly: self
                 .operations
                 .iter()
-                .filter_map(|one| courses.of(one))
-                .any(|one| one.is_sampled_unevenly()),
+                .filter_map(|operation| time_series.get(operation))
+                .any(|operation| operation.is_sampled_unevenly()),
             slow_nanos: self.slow_nanos,
             passed_on_by: self.passed_on_by.clone(),
             detail: self.detail.clone(),
@@ -205,53 +208,57 @@ impl Draft {
     }
 
     /// Its fault, with the sampled traces that this hits.
-    pub(crate) fn found(&self, sample: &Sample, fault: Fault) -> Found {
-        Found::of_spans(fault, sample, &self.operations, &|at| {
+    pub(crate) fn found(&self, sample: &Sample, fault: Fault) -> RelatedFinding {
+        RelatedFinding::from_spans(fault, sample, &self.operations, &|at| {
             self.is_bad(sample.class(at).is_error, sample.spans[at].nanos)
         })
     }
 
     /// Extends the episode by earlier and later bursts of its operation.
-    pub(crate) fn add_recurrences(&mut self, courses: &Courses, grid: Grid) {
-        let Some(course) = self.operations.iter().find_map(|operation| courses.of(operation)) else { return };
+    pub(crate) fn add_recurrences(&mut self, time_series: &TimeSeriesSet, grid: Grid) {
+        let Some(series) = self.operations.iter().find_map(|operation| time_series.get(operation)) else { return };
         let cells = self
             .slow_nanos
             .filter(|_| !self.has_failures)
-            .map_or_else(|| course.failures(), |slow| course.slower_than(slow));
+            .map_or_else(|| series.failures(), |slow| series.slower_than(slow));
         let cells: Vec<_> = cells.into_iter().map(|cell| cell.divided_by(self.per_trace)).collect();
         (self.episode, self.bursts) = with_recurrences(self.episode, &cells, grid);
         self.earliest = self.earliest.min(self.episode.from);
     }
 
     pub(crate) fn begins_with(&self, other: &Draft, grid: Grid) -> bool {
-        let is_by = |one: &Draft, other: &Draft| {
-            one.earliest <= other.episode.from + 1
-                || grid.time_of(one.earliest).since(grid.time_of(other.episode.from)) <= TOGETHER
+        let is_by = |draft: &Draft, other: &Draft| {
+            draft.earliest <= other.episode.from + 1
+                || grid.time(draft.earliest).since(grid.time(other.episode.from)) <= TOGETHER
         };
         self.episode.meets(&other.episode) && is_by(self, other) && is_by(other, self)
     }
 
     /// Trouble that begins later in other operations, or of another kind, has another cause.
     pub(crate) fn is_same_trouble(&self, other: &Draft, grid: Grid) -> bool {
-        let is_named =
-            |one: &Operation| self.operations.iter().any(|own| own.name == one.name || own.proxy != one.proxy);
+        let is_named = |operation: &Operation| {
+            self.operations
+                .iter()
+                .any(|own_operation| own_operation.name == operation.name || own_operation.proxy != operation.proxy)
+        };
         let is_part = other.has_failures == self.has_failures && other.operations.iter().all(is_named);
-        self.is_of_one_place(other)
+        self.is_of_one_position(other)
             && (self.begins_with(other, grid) || (is_part && self.episode.meets(&other.episode)))
     }
 
-    pub(crate) fn is_of_one_place(&self, other: &Draft) -> bool {
+    pub(crate) fn is_of_one_position(&self, other: &Draft) -> bool {
         let caller_of = |draft: &Draft| draft.caller.as_ref().map(|caller| caller.name.clone());
         let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
-        let (own, others) = (self.first(), other.first());
+        let operation = self.first();
+        let others = other.first();
         // The failures of one route say nothing about the delay of another.
         let is_related = self.has_failures == other.has_failures
             || !self.operations.is_disjoint(&other.operations)
-            || own.proxy != others.proxy;
+            || operation.proxy != others.proxy;
         self.service == other.service
             && self.called == other.called
             // A proxy's span for a call may be a server span.
-            && (own.kind == others.kind || (self.caller.is_some() && own.proxy.or(others.proxy).is_some()))
+            && (operation.kind == others.kind || (self.caller.is_some() && operation.proxy.or(others.proxy).is_some()))
             && caller_of(self) == caller_of(other)
             && (repeats(self) == repeats(other) || !self.operations.is_disjoint(&other.operations))
             && is_related
@@ -269,7 +276,7 @@ impl Draft {
             && self
                 .slow_nanos
                 .zip(other.slow_nanos)
-                .is_some_and(|(one, next)| one.max(next) / THRESHOLDS_APART > one.min(next));
+                .is_some_and(|(current, next)| current.max(next) / THRESHOLDS_APART > current.min(next));
         let is_clearer = other.is_own && other.episode.likelier > self.episode.likelier;
         // Where only one of the two drafts can be counted, keep the better source, or else the clearer episode.
         if (is_other_source && !is_best_source(self) && is_best_source(&other))
@@ -287,15 +294,15 @@ impl Draft {
             }
         }
         for request in other.requests {
-            if let Some(known) = self.requests.iter_mut().find(|known| known.is_of_one_place(&request)) {
+            if let Some(known) = self.requests.iter_mut().find(|known| known.is_of_one_position(&request)) {
                 known.operations.extend(request.operations);
                 known.slow_nanos = known.slow_nanos.into_iter().chain(request.slow_nanos).min();
             } else if self.requests.len() < REQUESTS_MAX {
                 self.requests.push(request);
             }
         }
-        if let Some((own, other)) = self.caller.as_mut().zip(other.caller) {
-            own.is_refused |= other.is_refused;
+        if let Some((caller, other)) = self.caller.as_mut().zip(other.caller) {
+            caller.is_refused |= other.is_refused;
         }
         // Adding the other draft's operations would count the same requests twice, or against the wrong threshold.
         if is_other_source || are_apart {

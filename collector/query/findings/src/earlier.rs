@@ -4,12 +4,12 @@
 //! is clearly worse than then is all the time since examined.
 
 use crate::candidates::candidates;
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::{is_clear, sum, whole};
 use crate::evidence::Evidence;
 use crate::faults::{examples, faults};
-use crate::incidents::Found;
-use crate::operations::{Course, Courses, Operation};
+use crate::incidents::RelatedFinding;
+use crate::operations::{Operation, TimeSeries, TimeSeriesSet};
 use crate::sample::Sample;
 use crate::sources::FindingsSources;
 use executor::QueryError;
@@ -34,12 +34,13 @@ const FAILED_SHARE_MIN: f64 = 0.02;
 
 /// `is_known` tells the operations whose trouble a finding explains already.
 pub(crate) fn lasting(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     sources: FindingsSources<'_>,
     evidence: Evidence<'_>,
     is_known: &dyn Fn(&Operation) -> bool,
-) -> Result<Vec<Found>, QueryError> {
-    let (window, present) = (inquiry.window(), evidence.courses);
+) -> Result<Vec<RelatedFinding>, QueryError> {
+    let window = context.window();
+    let present = evidence.time_series;
     // The reference slice lies a day back, or at the oldest spans, and always before the examined time. If too little
     // of it remains, there is no baseline.
     let start =
@@ -50,14 +51,14 @@ pub(crate) fn lasting(
     if slice.end.since(slice.start) < length / 4 || present.all.is_empty() {
         return Ok(Vec::new());
     }
-    let then = inquiry.on_grid(Grid::over(slice), |inquiry| Courses::read(inquiry, sources.spans, slice))?;
+    let then = context.on_grid(Grid::over(slice), |context| TimeSeriesSet::read(context, sources.spans, slice))?;
     // A cheap comparison comes first: the slice against the last quarter of the examined time, as far as that is in the
     // range.
-    let last = inquiry.grid.last_cell() + 1;
-    let recent = (last - last.div_ceil(4)).max(inquiry.range_from().min(last - 1))..last;
-    let is_worse = |now: &Course, then: &Course| {
+    let last = context.grid.last_cell() + 1;
+    let recent = (last - last.div_ceil(4)).max(context.range_from().min(last - 1))..last;
+    let is_worse = |now: &TimeSeries, then: &TimeSeries| {
         let failed = sum(&now.failures()[recent.clone()]);
-        let median = |course: &Course, cells| course.percentile(cells, 50).filter(|(_, spans)| *spans >= SPANS_MIN);
+        let median = |series: &TimeSeries, cells| series.percentile(cells, 50).filter(|(_, spans)| *spans >= SPANS_MIN);
         let is_slower = median(now, recent.clone()).zip(median(then, 0..CELLS)).is_some_and(|((now, _), (then, _))| {
             now as f64 >= then as f64 * SLOWER_MARGINS[0].1 && now - then >= SLOWER_NANOS_MIN
         });
@@ -71,18 +72,18 @@ pub(crate) fn lasting(
         return Ok(Vec::new());
     }
     // Run the ordinary detection again over all the time since the slice, for the operations that are worse.
-    inquiry.on_grid(Grid::over_summaries(TimeRange { start, end: inquiry.grid.end() }), |inquiry| {
-        let courses = &Courses::read(inquiry, sources.spans, inquiry.window())?;
-        let mut candidates = candidates(inquiry, courses, &|operation| worse.contains(operation));
+    context.on_grid(Grid::over_summaries(TimeRange { start, end: context.grid.end() }), |context| {
+        let time_series = &TimeSeriesSet::read(context, sources.spans, context.window())?;
+        let mut candidates = candidates(context, time_series, &|operation| worse.contains(operation));
         candidates.retain(|candidate| !candidate.is_faint);
         if candidates.is_empty() {
             return Ok(Vec::new());
         }
-        let mut sample = Sample::read(inquiry, sources, courses, 0, &[])?;
-        sample.add_examples(inquiry, sources.spans, &examples(inquiry, &sample, &candidates))?;
-        let searched = inquiry.searched(courses);
-        let found = faults(inquiry, Evidence { courses, sample: &sample, searched, ..evidence }, &candidates)?;
+        let mut sample = Sample::read(context, sources, time_series, 0, &[])?;
+        sample.add_examples(context, sources.spans, &examples(context, &sample, &candidates))?;
+        let searched = context.searched(time_series);
+        let found = faults(context, Evidence { time_series, sample: &sample, searched, ..evidence }, &candidates)?;
         // The traces of another sample cannot be compared with those of the other findings.
-        Ok(found.into_iter().map(|one| one.finding.into()).collect())
+        Ok(found.into_iter().map(|related| related.finding.into()).collect())
     })
 }

@@ -58,7 +58,8 @@ impl Episode {
     /// Adds the adjacent cells that are far worse than the rest. Other episodes make the rest look bad, so a cell also
     /// belongs if it differs from the `calm` cells by more than a stray failure could.
     fn widen(&mut self, cells: &[Cell], calm: &[Cell]) {
-        let (total, calm_total) = (sum(cells), sum(calm));
+        let total = sum(cells);
+        let calm_total = sum(calm);
         let is_worse = |cell: Cell, rest: Cell| cell.bad > 0 && cell.share() >= TIMES_MORE_BESIDE * rest.share();
         let belongs = |at: usize, within: Cell| {
             let others = calm_total.without(calm[at]);
@@ -85,14 +86,17 @@ pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
     found.dedup_by(|next, known| {
         let is_one = next.from <= known.until;
         if is_one {
-            (known.until, known.within) = (known.until.max(next.until), known.within.and(next.within));
+            known.until = known.until.max(next.until);
+            known.within = known.within.and(next.within);
             known.likelier = known.likelier.max(next.likelier);
         }
         is_one
     });
     // Widening comes before the test of the start: an episode that then reaches the first cell with data has no
     // baseline.
-    found.iter_mut().for_each(|episode| episode.widen(cells, &calm));
+    for episode in found.iter_mut() {
+        episode.widen(cells, &calm);
+    }
     found.retain(|episode| episode.from > begins && episode.until > range_from);
     found.sort_by(|left, right| right.likelier.total_cmp(&left.likelier));
     found.truncate(EPISODES_MAX);
@@ -106,7 +110,9 @@ pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
 /// This runs several times for every operation, so it does not try every stretch. It finds the one with the greatest
 /// excess over a share, and repeats that with the share that best separates this stretch from the rest.
 pub(crate) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, least: f64) -> Option<Episode> {
-    known.iter().for_each(|episode| cells[episode.from..episode.until].fill(Cell::default()));
+    for episode in known.iter() {
+        cells[episode.from..episode.until].fill(Cell::default());
+    }
     let total = Some(sum(&cells)).filter(|total| total.bad >= RISE_BAD_MIN)?;
     // Half an event stands in for none.
     let times_more = |within: Cell| {
@@ -120,7 +126,8 @@ pub(crate) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, l
         let times = Some(times_more(found.within)).filter(|times| *times > 1.0)?;
         found = greatest_excess(&cells, found.within.share() * (1.0 - 1.0 / times) / times.ln())?;
     }
-    let (likelier, times) = (log_ratio(found.within, total.without(found.within)), times_more(found.within));
+    let likelier = log_ratio(found.within, total.without(found.within));
+    let times = times_more(found.within);
     let begins = cells.iter().position(|cell| cell.all > 0)?;
     let is_rise = found.within.bad >= RISE_BAD_MIN && times >= RISE_TIMES_MORE && likelier >= least;
     (is_rise && found.from > begins && found.until > range_from)
@@ -147,7 +154,10 @@ pub(crate) fn shift(mut cells: Vec<Cell>, range_from: usize, share_min: f64, lea
             _ => of_range = Some(found),
         }
     }
-    let found = of_range.filter(|_| earlier < 2)?;
+    let found = of_range?;
+    if earlier >= 2 {
+        return None;
+    }
     Some((found, sum(&cells[..found.from]))).filter(|(_, before)| before.all >= BAD_MIN)
 }
 
@@ -159,7 +169,8 @@ fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
         let [high, low] = [found.within, total.without(found.within)].map(Cell::smoothed_share);
         // The border is the share at which a cell is equally likely under the high and the low share. It is kept near
         // the required minimum or above, so that slightly raised cells do not dilute the stretch.
-        let (of_bad, of_good) = ((high / low).ln(), ((1.0 - low) / (1.0 - high)).ln());
+        let of_bad = (high / low).ln();
+        let of_good = ((1.0 - low) / (1.0 - high)).ln();
         let border = Some(of_good / (of_bad + of_good)).filter(|_| high > low)?;
         found = greatest_excess(cells, border.max(share_min * 0.9))?;
     }
@@ -177,10 +188,13 @@ pub(crate) fn shifted(within: Cell, without: Cell) -> f64 {
 
 /// The stretch with the most bad events beyond a share (Kadane's algorithm).
 fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
-    let (mut best, mut from, mut excess) = (None, 0, 0.0);
+    let mut best = None;
+    let mut from = 0;
+    let mut excess = 0.0;
     for (at, cell) in cells.iter().enumerate() {
         if excess <= 0.0 {
-            (from, excess) = (at, 0.0);
+            from = at;
+            excess = 0.0;
         }
         excess += cell.bad as f64 - cell.all as f64 * share;
         if excess > best.as_ref().map_or(0.0, |(most, _)| *most) {
@@ -191,7 +205,7 @@ fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
 }
 
 /// The counts outside all episodes.
-pub(crate) fn calm_of(cells: &[Cell]) -> Cell {
+pub(crate) fn calm_baseline(cells: &[Cell]) -> Cell {
     sum(&taken_out(cells, LIKELIER).1)
 }
 
@@ -205,7 +219,9 @@ pub(crate) fn is_apart(own: Cell, others: Cell) -> bool {
 fn taken_out(cells: &[Cell], least: f64) -> (Vec<Episode>, Vec<Cell>) {
     let mut rest = cells.to_vec();
     let mut found = Vec::new();
-    while let Some(mut episode) = strongest(&rest, least).filter(|_| found.len() < TAKEN_MAX) {
+    while let Some(mut episode) = strongest(&rest, least)
+        && found.len() < TAKEN_MAX
+    {
         // Two episodes with a calm time between them look like one when there is nothing bad outside.
         while let Some(part) = strongest(&rest[episode.from..episode.until], least.max(LIKELIER)) {
             episode = Episode { from: episode.from + part.from, until: episode.from + part.until, ..part };
@@ -220,7 +236,8 @@ fn taken_out(cells: &[Cell], least: f64) -> (Vec<Episode>, Vec<Cell>) {
 fn strongest(cells: &[Cell], least: f64) -> Option<Episode> {
     let total = sum(cells);
     // Counts are far below 2^53.
-    let (all_bad, share) = (total.bad as f64, total.share());
+    let all_bad = total.bad as f64;
+    let share = total.share();
     let mut best: Option<Episode> = None;
     // An episode begins and ends with something bad.
     for from in (0..cells.len()).filter(|from| cells[*from].bad > 0) {

@@ -1,6 +1,6 @@
 //! What the detectors know about the spans of the examined time.
 
-use crate::operations::Courses;
+use crate::operations::TimeSeriesSet;
 use crate::sample::Sample;
 use record_store::Snapshot;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 #[derive(Clone, Copy)]
 pub(crate) struct Evidence<'a> {
     pub(crate) spans: &'a Snapshot,
-    pub(crate) courses: &'a Courses,
+    pub(crate) time_series: &'a TimeSeriesSet,
     pub(crate) sample: &'a Sample,
     /// The time that a search for records covers.
     pub(crate) searched: Duration,

@@ -3,7 +3,7 @@
 use crate::releases::Release;
 use crate::shared::SharedValue;
 use basics::Timestamp;
-use insights::{Figures, NodeKind};
+use insights::{NodeKind, Stats};
 use model::{ProxyRefusal, TimeRange};
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub struct Fault {
     /// The service that does the work. For a backlog it is the consumer group, and for a target that is down its job.
     pub service: Box<str>,
     /// What the service calls there, where the work is a call that no other span explains; or the queue that it reads.
-    pub called: Option<Called>,
+    pub called: Option<CallTarget>,
     /// The caller, if the trouble is between the two services. Operations, figures and queries are then those of the caller.
     pub caller: Option<Caller>,
     /// Why a proxy refused the work, if it did.
@@ -39,11 +39,11 @@ pub struct Fault {
     /// The number of separate bursts; 1 if it had no pause.
     pub episodes: usize,
     /// All such work in `counted`.
-    pub during: FaultFigures,
+    pub during: FaultStats,
     /// The time of the fault, as far as it is within the examined time.
     pub counted: TimeRange,
     /// All such work in `baseline`.
-    pub before: FaultFigures,
+    pub before: FaultStats,
     /// A time before the fault.
     pub baseline: TimeRange,
     /// Its spans stand for different numbers of requests, so the share of affected ones is not a rate.
@@ -180,7 +180,7 @@ impl DetailKind {
     }
 
     /// A detail that has only names.
-    pub(crate) fn of(self, names: impl IntoIterator<Item = Box<str>>) -> Detail {
+    pub(crate) fn describe(self, names: impl IntoIterator<Item = Box<str>>) -> Detail {
         Detail { kind: self, names: names.into_iter().collect(), value: 0.0, before: 0.0, query: String::new() }
     }
 }
@@ -193,12 +193,12 @@ pub struct Only {
     /// Its value.
     pub value: Box<str>,
     /// The same work without that value, since the fault began.
-    pub others: FaultFigures,
+    pub others: FaultStats,
 }
 
 /// A database, cache, queue or server that a service calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Called {
+pub struct CallTarget {
     /// Its name.
     pub name: Box<str>,
     /// What it is.
@@ -216,9 +216,9 @@ pub struct Caller {
 
 /// How work went. Stored spans are counted, as in a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct FaultFigures {
+pub struct FaultStats {
     /// How many spans, how many of them failed, how long they took. Of a fault about an exception, only its failures count.
-    pub figures: Figures,
+    pub stats: Stats,
     /// How many were slow.
     pub slow: u64,
     /// How many the fault's query finds.
@@ -242,9 +242,9 @@ impl Fault {
             since,
             until: None,
             episodes: 1,
-            during: FaultFigures::default(),
+            during: FaultStats::default(),
             counted: no_time,
-            before: FaultFigures::default(),
+            before: FaultStats::default(),
             baseline: no_time,
             is_sampled_unevenly: false,
             slow_nanos: None,
@@ -263,12 +263,12 @@ impl Fault {
     }
 
     /// Its detail, if that is of this kind.
-    pub(crate) fn detail_of(&self, kind: DetailKind) -> Option<&Detail> {
+    pub(crate) fn detail(&self, kind: DetailKind) -> Option<&Detail> {
         self.detail.as_ref().filter(|detail| detail.kind == kind)
     }
 
     /// Its kind and its place, from which its id is made.
-    pub(crate) fn place(&self) -> String {
+    pub(crate) fn location(&self) -> String {
         let mut parts = vec![self.kind.name().to_owned(), self.service.to_string()];
         parts.extend(self.called.as_ref().map(|called| format!("to:{}", called.name)));
         parts.extend(self.caller.as_ref().map(|caller| format!("from:{}", caller.name)));
@@ -293,6 +293,6 @@ impl Fault {
     }
 }
 
-pub(crate) fn begin_together(one: Timestamp, other: Timestamp) -> bool {
-    one.since(other).max(other.since(one)) <= TOGETHER
+pub(crate) fn begin_together(timestamp: Timestamp, other: Timestamp) -> bool {
+    timestamp.since(other).max(other.since(timestamp)) <= TOGETHER
 }

@@ -7,17 +7,17 @@
 //! value of an attribute: see [`super::values`].
 
 use crate::candidates::{Candidate, Trouble, has_doubled};
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::described::{described, measure_episode};
 use crate::draft::{Draft, merged, with_common_ends, without_echoes};
 use crate::episodes::{
     BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
 };
 use crate::evidence::Evidence;
-use crate::fault::{Called, Caller, DetailKind, Fault, FaultKind};
-use crate::incidents::Found;
+use crate::fault::{CallTarget, Caller, DetailKind, Fault, FaultKind};
+use crate::incidents::RelatedFinding;
 use crate::observations::observations;
-use crate::operations::{Course, Example, Operation, rounded_up, spread};
+use crate::operations::{Example, Operation, TimeSeries, rounded_up, spread};
 use crate::origin::{self, Origin, passed_on_by, requests_above};
 use crate::sample::Sample;
 use crate::time_spent::{self, Usual};
@@ -51,61 +51,70 @@ const DELAY_MIN: Duration = Duration::from_secs(10);
 const SLOW_TIMES_MORE: f64 = 1.4;
 
 /// The examples whose traces the sample lacks.
-pub(crate) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
+pub(crate) fn examples(context: &FindingsContext<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
     let lacking = candidates.iter().filter(|candidate| {
         !sample.is_complete
-            && candidate.bad_spans(inquiry, sample).filter(|at| sample.spans[*at].is_whole).count() < FOLLOWED_MIN
+            && candidate.bad_spans(context, sample).filter(|at| sample.spans[*at].is_whole).count() < FOLLOWED_MIN
     });
-    let of_candidate = |(rank, candidate): (usize, &Candidate)| {
-        let most = if rank < FOLLOWED_IN_FULL {
-            usize::MAX
-        } else if candidate.is_faint {
-            FOLLOWED_MIN
-        } else {
-            1
-        };
-        spread(candidate.examples.clone(), most)
-    };
-    lacking.enumerate().flat_map(of_candidate).collect()
+    lacking
+        .enumerate()
+        .flat_map(|(rank, candidate)| {
+            let most = if rank < FOLLOWED_IN_FULL {
+                usize::MAX
+            } else if candidate.is_faint {
+                FOLLOWED_MIN
+            } else {
+                1
+            };
+            spread(candidate.examples.clone(), most)
+        })
+        .collect()
 }
 
 pub(crate) fn faults(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     candidates: &[Candidate],
-) -> Result<Vec<Found>, QueryError> {
-    let grid = inquiry.grid;
+) -> Result<Vec<RelatedFinding>, QueryError> {
+    let grid = context.grid;
     let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
         candidates.iter().partition(|candidate| candidate.is_faint);
     // Follow the clear candidates to their origins. Bursts are joined only once the origin is known, so that two causes
     // that hit one route stay apart (decision 0030). The longer episodes may then overlap, and are merged again.
-    let mut drafts = merged(clear.into_iter().flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
-    drafts.iter_mut().for_each(|draft| draft.add_recurrences(evidence.courses, grid));
+    let mut drafts =
+        merged(clear.into_iter().flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
+    for draft in drafts.iter_mut() {
+        draft.add_recurrences(evidence.time_series, grid);
+    }
     let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
     // Follow the faint rises that these origins do not already account for.
     let faint = faint.into_iter().filter(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
-    let mut hints = merged(faint.flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
+    let mut hints = merged(faint.flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
     hints.retain(|hint| !drafts.iter().any(|draft| draft.is_same_trouble(hint, grid)));
     for found in [&mut drafts, &mut hints] {
         found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
-    inquiry.limit(&mut drafts);
+    context.limit(&mut drafts);
     // Count the spans of each origin exactly. A faint rise can only yield the fault of a single attribute value.
-    let (mut faults, mut by_value) = (Vec::new(), Vec::new());
+    let mut faults = Vec::new();
+    let mut by_value = Vec::new();
     for draft in &drafts {
-        let (fault, of_values) = counted(inquiry, evidence, draft)?;
+        let (fault, of_values) = counted(context, evidence, draft)?;
         faults.extend(fault.map(|fault| draft.found(evidence.sample, fault)));
         by_value.extend(of_values);
     }
     for hint in hints.iter().take(HINTS_MAX) {
-        by_value.extend(faults_by_value(inquiry, evidence, hint)?);
+        by_value.extend(faults_by_value(context, evidence, hint)?);
     }
     // Several drafts may lead to one value. The deepest has the most services above it.
-    by_value.sort_by_key(|one| Reverse(one.fault().map(|fault| fault.passed_on_by.len())));
-    for one in by_value {
-        if !faults.iter().filter_map(Found::fault).any(|known| one.fault().is_some_and(|fault| explains(known, fault)))
+    by_value.sort_by_key(|candidate| Reverse(candidate.fault().map(|fault| fault.passed_on_by.len())));
+    for candidate in by_value {
+        if !faults
+            .iter()
+            .filter_map(RelatedFinding::fault)
+            .any(|known| candidate.fault().is_some_and(|fault| explains(known, fault)))
         {
-            faults.push(one);
+            faults.push(candidate);
         }
     }
     Ok(faults)
@@ -114,7 +123,7 @@ pub(crate) fn faults(
 /// Whether another fault is about the same value at the same time, here or in a service that waited.
 fn explains(known: &Fault, other: &Fault) -> bool {
     let value = |fault: &Fault| fault.only.as_ref().map(|only| (only.field.clone(), only.value.clone()));
-    let begins_before_end = |one: &Fault, other: &Fault| other.until.is_none_or(|until| one.since <= until);
+    let begins_before_end = |fault: &Fault, other: &Fault| other.until.is_none_or(|until| fault.since <= until);
     (known.kind, value(known)) == (other.kind, value(other))
         && (known.service == other.service || known.passed_on_by.contains(&other.service))
         && begins_before_end(known, other)
@@ -123,16 +132,17 @@ fn explains(known: &Fault, other: &Fault) -> bool {
 
 /// Counts exactly what a draft stands for. Returns its fault, unless the faults of single values say it better, and those.
 fn counted(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
-) -> Result<(Option<Fault>, Vec<Found>), QueryError> {
-    let query_text = evidence.courses.query_of(&draft.operations);
-    let window = inquiry.window();
-    let Some((fault, measured)) = measure_episode(inquiry, evidence, draft, &query_text, window)? else {
+) -> Result<(Option<Fault>, Vec<RelatedFinding>), QueryError> {
+    let query_text = evidence.time_series.query(&draft.operations);
+    let window = context.window();
+    let Some((fault, measured)) = measure_episode(context, evidence, draft, &query_text, window)? else {
         return Ok((None, Vec::new()));
     };
-    let (within, outside) = (measured.during.cell(), measured.outside());
+    let within = measured.during.cell();
+    let outside = measured.outside();
     // The exact counts must confirm the episode. An origin in the candidate's own operation was picked among many
     // stretches of time, and needs the full evidence. An origin that traces led to is tested in one stretch, and needs
     // less.
@@ -164,78 +174,89 @@ fn counted(
     // A fault of a small part of the work may belong to one tenant or instance. If such values account for most of the
     // excess over the baseline, they are reported instead of the whole operation.
     let is_small = within.bad * 100 <= within.all * SHARE_MAX;
-    let by_value = if is_small { faults_by_value(inquiry, evidence, draft)? } else { Vec::new() };
+    let by_value = if is_small { faults_by_value(context, evidence, draft)? } else { Vec::new() };
     let explained: u64 = by_value
         .iter()
-        .filter_map(Found::fault)
-        .filter(|one| one.service == draft.service)
-        .map(|one| one.during.affected)
+        .filter_map(RelatedFinding::fault)
+        .filter(|fault| fault.service == draft.service)
+        .map(|fault| fault.during.affected)
         .sum();
     let usual = within.all.saturating_mul(outside.bad) / outside.all.max(1);
     if explained > 0 && explained * 100 >= within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
         return Ok((None, by_value));
     }
-    Ok((described(inquiry, evidence, draft, fault, measured)?, by_value))
+    Ok((described(context, evidence, draft, fault, measured)?, by_value))
 }
 
 impl Candidate {
     /// The bad spans of its episode in the sample.
-    fn bad_spans<'a>(&'a self, inquiry: &Inquiry<'_>, sample: &'a Sample) -> impl Iterator<Item = usize> + use<'a> {
-        let times = inquiry.times_of(self.episode);
-        let all = self.operations.iter().flat_map(move |operation| sample.spans_of(operation, times)).copied();
+    fn bad_spans<'a>(
+        &'a self,
+        context: &FindingsContext<'_>,
+        sample: &'a Sample,
+    ) -> impl Iterator<Item = usize> + use<'a> {
+        let times = context.times(self.episode);
+        let all = self.operations.iter().flat_map(move |operation| sample.spans(operation, times)).copied();
         // Courses count in steps, so the threshold may lie above spans that they have counted.
         let slow = self
             .trouble
             .slow_nanos()
-            .map(|slow| record_store::traffic::nanos_of_step(record_store::traffic::step_of(slow)));
+            .map(|slow| record_store::traffic::nanos_of_step(record_store::traffic::duration_step(slow)));
         all.filter(move |at| slow.map_or(sample.class(*at).is_error, |slow| sample.spans[*at].nanos >= slow))
     }
 
     /// Whether it is the same kind of trouble as a known fault, began with it, and is in a service that the fault affects.
     fn is_echo_of(&self, draft: &Draft) -> bool {
-        let (own, known) = (self.episode, draft.episode);
+        let draft_episode = self.episode;
+        let known = draft.episode;
         draft.has_failures == (self.trouble == Trouble::Failure)
-            && (known.from..known.from + ECHO_CELLS).contains(&(own.from + 1))
-            && own.until <= known.until + 1
+            && (known.from..known.from + ECHO_CELLS).contains(&(draft_episode.from + 1))
+            && draft_episode.until <= known.until + 1
             && draft.passed_on_by.contains(&self.operations[0].service)
     }
 
     /// Whether those of its `failed` spans in which no call failed stand for twice its earlier failures.
     fn fails_by_itself(&self, evidence: Evidence<'_>, failed: &[usize]) -> bool {
-        let own = failed.iter().filter(|at| !origin::fails_in_call(evidence.sample, **at)).count();
-        let courses = self.operations.iter().filter_map(|operation| evidence.courses.of(operation));
-        let before = courses.fold(Cell::default(), |all, course| all.and(sum(&course.failures()[..self.episode.from])));
-        own >= FOLLOWED_MIN && own as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * before.share()
+        let local_failures = failed.iter().filter(|at| !origin::fails_in_call(evidence.sample, **at)).count();
+        let time_series = self.operations.iter().filter_map(|operation| evidence.time_series.get(operation));
+        let before =
+            time_series.fold(Cell::default(), |all, series| all.and(sum(&series.failures()[..self.episode.from])));
+        local_failures >= FOLLOWED_MIN
+            && local_failures as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * before.share()
     }
 
     /// Whether other work failed more than usual at that time, too. Work without a past may be the cause.
-    fn is_unusual(&self, course: Option<&Course>) -> bool {
+    fn is_unusual(&self, series: Option<&TimeSeries>) -> bool {
         let is_enough = if self.is_faint { is_higher } else { is_confirmed };
-        course.is_some_and(|course| {
-            course.begins() >= self.episode.from || is_clear_in(self.episode, &course.failures(), is_enough)
+        series.is_some_and(|series| {
+            series.begins() >= self.episode.from || is_clear_in(self.episode, &series.failures(), is_enough)
         })
     }
 }
 
 /// Where the traces of a candidate lead to, if a third of them lead there, or to calls that were refused.
-fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate) -> Vec<Draft> {
-    let Evidence { sample, courses, .. } = evidence;
-    let mut bad: Vec<usize> = candidate.bad_spans(inquiry, sample).collect();
+fn followed(context: &FindingsContext<'_>, evidence: Evidence<'_>, candidate: &Candidate) -> Vec<Draft> {
+    let Evidence { sample, time_series, .. } = evidence;
+    let mut bad: Vec<usize> = candidate.bad_spans(context, sample).collect();
     // The scan statistic took each span as independent. Test the episode again with the bad spans of one trace as one
     // observation, or a single stalled request with many queries would be a finding.
     let moments = observations(bad.iter().map(|at| (sample.spans[*at].trace(), sample.spans[*at].start)));
     let per_trace = (bad.len() as f64 / moments.max(1) as f64).max(1.0);
     let Candidate { episode, trouble, .. } = *candidate;
     if !candidate.is_faint
-        && (episode.likelier / per_trace < inquiry.likelier_min || episode.within.divided_by(per_trace).bad < BAD_MIN)
+        && (episode.likelier / per_trace < context.likelier_min || episode.within.divided_by(per_trace).bad < BAD_MIN)
     {
         return Vec::new();
     }
-    let earliest =
-        candidate.operations.iter().filter_map(|one| courses.of(one)).map(|one| one.quiet_from(episode.from)).min();
-    let usual = Usual::before(sample, courses, inquiry.grid.time_of(episode.from), episode.from);
+    let earliest = candidate
+        .operations
+        .iter()
+        .filter_map(|operation| time_series.get(operation))
+        .map(|series| series.quiet_from(episode.from))
+        .min();
+    let usual = Usual::before(sample, time_series, context.grid.time(episode.from), episode.from);
     let follower = Follower {
-        inquiry,
+        context,
         evidence,
         candidate,
         usual,
@@ -256,13 +277,13 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
         && !candidate.is_brief
         && candidate.operations[0].is_request()
     {
-        return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft_of(&candidate.operations[0]) }];
+        return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft(&candidate.operations[0]) }];
     }
     // Follow traces from across the episode. Each one is a vote for the origin that it leads to.
     let bad = spread(bad, FOLLOWED_MAX);
     let mut drafts: Vec<(Draft, usize)> = Vec::new();
     for draft in bad.iter().filter_map(|at| follower.follow(*at)) {
-        match drafts.iter_mut().find(|(known, _)| known.is_of_one_place(&draft)) {
+        match drafts.iter_mut().find(|(known, _)| known.is_of_one_position(&draft)) {
             Some((known, count)) => {
                 known.absorb(draft);
                 *count += 1;
@@ -290,7 +311,7 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
 
 /// Follows the traces of one candidate.
 struct Follower<'a> {
-    inquiry: &'a Inquiry<'a>,
+    context: &'a FindingsContext<'a>,
     evidence: Evidence<'a>,
     candidate: &'a Candidate,
     usual: Usual<'a>,
@@ -302,17 +323,19 @@ struct Follower<'a> {
 
 impl Follower<'_> {
     fn follow(&self, bad: usize) -> Option<Draft> {
-        let (sample, trouble) = (self.evidence.sample, self.candidate.trouble);
+        let sample = self.evidence.sample;
+        let trouble = self.candidate.trouble;
         let Origin { span, callee, detail } = match trouble {
-            Trouble::Failure => self.of_failure(bad),
+            Trouble::Failure => self.for_failure(bad),
             Trouble::Delay(_) => time_spent::origin(&self.usual, bad)?,
         };
         let of_span = |span: usize| Draft {
             slow_nanos: self.threshold(span),
             passed_on_by: passed_on_by(sample, span, trouble),
-            ..self.draft_of(sample.operation(span))
+            ..self.draft(sample.operation(span))
         };
-        let (operation, is_failure) = (sample.operation(span), trouble == Trouble::Failure);
+        let operation = sample.operation(span);
+        let is_failure = trouble == Trouble::Failure;
         let mut draft = Draft {
             refusal: origin::refusal(sample, span).filter(|_| is_failure).map(|(reason, _)| reason),
             requests: requests_above(sample, span, trouble).into_iter().map(of_span).collect(),
@@ -324,35 +347,39 @@ impl Follower<'_> {
             Some(callee) => {
                 let is_refused = is_failure && origin::is_refused(sample, span);
                 draft.passed_on_by.insert(0, operation.service.clone());
-                (draft.service, draft.caller) = (callee, Some(Caller { name: operation.service.clone(), is_refused }));
+                draft.service = callee;
+                draft.caller = Some(Caller { name: operation.service.clone(), is_refused });
             }
             None if operation.is_request() && operation.proxy.is_none() => {}
             // Any other call is named by the service that answered it, or else by the peer that its span names.
             None => {
                 let answering = sample.answers(span).pop().filter(|_| operation.is_outgoing());
-                let answering = answering
-                    .map(|answer| Called { name: sample.operation(answer).service.clone(), kind: NodeKind::Service });
-                draft.called = answering
-                    .or_else(|| operation.peer.clone().map(|peer| Called { name: peer.name, kind: peer.kind.into() }));
+                let answering = answering.map(|response| CallTarget {
+                    name: sample.operation(response).service.clone(),
+                    kind: NodeKind::Service,
+                });
+                draft.called = answering.or_else(|| {
+                    operation.peer.clone().map(|peer| CallTarget { name: peer.name, kind: peer.kind.into() })
+                });
             }
         }
         Some(draft)
     }
 
-    fn of_failure(&self, bad: usize) -> Origin {
-        let Evidence { sample, courses, .. } = self.evidence;
+    fn for_failure(&self, bad: usize) -> Origin {
+        let Evidence { sample, time_series, .. } = self.evidence;
         let is_unusual = |operation: &Operation| {
             let mut known = self.unusual.borrow_mut();
-            *known.entry(operation.clone()).or_insert_with(|| self.candidate.is_unusual(courses.of(operation)))
+            *known.entry(operation.clone()).or_insert_with(|| self.candidate.is_unusual(time_series.get(operation)))
         };
-        let span = origin::of_failure(sample, bad, &is_unusual);
+        let span = origin::find_failure_origin(sample, bad, &is_unusual);
         let operation = sample.operation(span);
         // Blame the service that sends spans but does not respond, not its caller.
         let silent = || {
             let address = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::External);
             let addressed =
-                address.and_then(|peer| self.inquiry.names.at_address(&peer.name, &sample.class(span).service));
-            let addressed = addressed.filter(|service| courses.of_service(service).next().is_some());
+                address.and_then(|peer| self.context.names.at_address(&peer.name, &sample.class(span).service));
+            let addressed = addressed.filter(|service| time_series.for_service(service).next().is_some());
             addressed.or_else(|| sample.answering(operation).filter(|_| address.is_some() || operation.peer.is_none()))
         };
         let refusing = origin::refusal(sample, span).and_then(|(_, callee)| callee).map(Box::from);
@@ -363,30 +390,32 @@ impl Follower<'_> {
     }
 
     /// A draft of an operation that the candidate's traces pass through.
-    fn draft_of(&self, operation: &Operation) -> Draft {
+    fn draft(&self, operation: &Operation) -> Draft {
         Draft {
             earliest: self.earliest,
             has_failures: self.candidate.trouble == Trouble::Failure,
             is_own: self.candidate.operations.contains(operation),
             per_trace: self.per_trace,
-            ..Draft::of(operation, self.candidate.episode)
+            ..Draft::new(operation, self.candidate.episode)
         }
     }
 
     /// The duration from which spans like this one count as slow.
     fn threshold(&self, span: usize) -> Option<i64> {
-        let (slow, sample) = (self.candidate.trouble.slow_nanos()?, self.evidence.sample);
-        let (operation, nanos) = (sample.operation(span), sample.spans[span].nanos);
+        let slow = self.candidate.trouble.slow_nanos()?;
+        let sample = self.evidence.sample;
+        let operation = sample.operation(span);
+        let nanos = sample.spans[span].nanos;
         if self.candidate.operations.contains(operation) {
             return Some(slow);
         }
-        let own = self.evidence.courses.of(operation).and_then(Course::slow_nanos);
+        let threshold = self.evidence.time_series.get(operation).and_then(TimeSeries::slow_nanos);
         let usual = self.usual.nanos(operation).unwrap_or(0);
         // An operation may have no threshold that this span reaches. The geometric mean of the usual duration and this
         // one then separates them, and is at least a quarter of this one.
         let halfway = || rounded_up(whole((usual.max(nanos / 16) as f64 * nanos as f64).sqrt()).cast_signed());
         // A faint rise is told from the usual slow spans by the candidate's higher threshold.
         let inherited = Some(slow).filter(|slow| self.candidate.is_faint && *slow > usual * 2);
-        Some(own.into_iter().chain(inherited).filter(|slow| *slow <= nanos).max().unwrap_or_else(halfway))
+        Some(threshold.into_iter().chain(inherited).filter(|slow| *slow <= nanos).max().unwrap_or_else(halfway))
     }
 }

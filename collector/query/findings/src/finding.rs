@@ -102,8 +102,10 @@ impl Finding {
 
     fn facts(&self) -> (&str, &str, &str, Timestamp, Option<Timestamp>) {
         match self {
-            Finding::Fault(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
-            Finding::Pattern(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
+            Finding::Fault(fault) => (&fault.id, &fault.incident, &fault.service, fault.since, fault.until),
+            Finding::Pattern(pattern) => {
+                (&pattern.id, &pattern.incident, &pattern.service, pattern.since, pattern.until)
+            }
         }
     }
 
@@ -148,7 +150,7 @@ impl Finding {
         let value = fault.detail.as_ref().map_or(0.0, |detail| detail.value);
         match fault.kind {
             FaultKind::Failure
-                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.figures.requests as f64 =>
+                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.stats.requests as f64 =>
             {
                 Severity::Critical
             }
@@ -172,21 +174,22 @@ impl Finding {
             Finding::Pattern(pattern) => return pattern.records as f64 * if pattern.is_error { 1.0 } else { 0.1 },
             Finding::Fault(fault) => fault,
         };
-        let (during, before) = (&fault.during, &fault.before);
-        let spans = during.figures.requests as f64;
+        let during = &fault.during;
+        let before = &fault.before;
+        let spans = during.stats.requests as f64;
         // Only the excess over the baseline is harm: affected spans beyond the usual share, or requests that are
         // missing from the usual rate.
         let additional =
-            (during.affected as f64 - spans * before.affected as f64 / before.figures.requests.max(1) as f64).max(0.0);
+            (during.affected as f64 - spans * before.affected as f64 / before.stats.requests.max(1) as f64).max(0.0);
         let seconds = |range: TimeRange| range.end.since(range.start).as_secs_f64().max(1.0);
-        let lost = (before.figures.requests as f64 / seconds(fault.baseline) * seconds(fault.counted) - spans).max(0.0);
+        let lost = (before.stats.requests as f64 / seconds(fault.baseline) * seconds(fault.counted) - spans).max(0.0);
         let (value, usual) = fault.detail.as_ref().map_or((0.0, 0.0), |detail| (detail.value, detail.before));
         match fault.kind {
             FaultKind::Failure => additional,
             FaultKind::Delay => {
                 // The bounds keep a small delay from counting as nothing, and a long timeout from outweighing more than
                 // three failures.
-                let added = during.figures.p95_nanos.unwrap_or(0) - before.figures.p95_nanos.unwrap_or(0);
+                let added = during.stats.p95_nanos.unwrap_or(0) - before.stats.p95_nanos.unwrap_or(0);
                 additional * (added as f64 / 1e9).clamp(0.01, 3.0)
             }
             FaultKind::Refusals => additional / 2.0,

@@ -31,16 +31,17 @@ impl Finding {
 impl Fault {
     /// See [`Finding::headline`].
     pub fn headline(&self) -> String {
-        let (during, work) = (&self.during, self.work());
+        let during = &self.during;
+        let work = self.work();
         let names = self.detail.as_ref().map_or_else(String::new, |detail| listed(&detail.names));
         let value = self.detail.as_ref().map_or(0.0, |detail| detail.value);
         let affected = |noun: &str| match self.is_sampled_unevenly {
             true => format!("{} {noun}", during.affected),
-            false => format!("{} {noun}", percent(during.affected as f64 / during.figures.requests.max(1) as f64)),
+            false => format!("{} {noun}", percent(during.affected as f64 / during.stats.requests.max(1) as f64)),
         };
         let queue = self.called.as_ref().map(|queue| &queue.name);
         let what = match self.kind {
-            FaultKind::Failure if self.detail_of(DetailKind::Exception).is_some() => {
+            FaultKind::Failure if self.detail(DetailKind::Exception).is_some() => {
                 format!("{} in {work} ({names})", affected("errors"))
             }
             FaultKind::Failure => format!("{} in {work}", affected("errors")),
@@ -49,7 +50,7 @@ impl Fault {
             FaultKind::Wait => {
                 format!("messages{} wait long for it", queue.map_or_else(String::new, |name| format!(" in {name}")))
             }
-            FaultKind::Missing if self.detail_of(DetailKind::MissingLines).is_some() => {
+            FaultKind::Missing if self.detail(DetailKind::MissingLines).is_some() => {
                 let first = self
                     .detail
                     .iter()
@@ -61,16 +62,15 @@ impl Fault {
             FaultKind::Missing => format!("{work} skips {names}"),
             FaultKind::Silence => {
                 let handled = queue.map_or_else(|| "no requests".to_owned(), |name| format!("no messages from {name}"));
-                let sent =
-                    self.detail_of(DetailKind::Sent).map_or_else(String::new, |_| format!("; {value} sent to it"));
+                let sent = self.detail(DetailKind::Sent).map_or_else(String::new, |_| format!("; {value} sent to it"));
                 format!("{handled} handled{sent}")
             }
             FaultKind::Traffic => {
                 let per_minute = |spans: u64, time: model::TimeRange| {
                     spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
                 };
-                let (now, before) =
-                    (per_minute(during.affected, self.counted), per_minute(self.before.affected, self.baseline));
+                let now = per_minute(during.affected, self.counted);
+                let before = per_minute(self.before.affected, self.baseline);
                 format!("traffic fell to {now:.1} requests a minute, was {before:.1}")
             }
             FaultKind::Backlog => format!("{value} messages waiting in {names}"),
@@ -82,7 +82,7 @@ impl Fault {
     }
 
     fn work(&self) -> String {
-        let work = match (&self.caller, &self.called, self.detail_of(DetailKind::Callees)) {
+        let work = match (&self.caller, &self.called, self.detail(DetailKind::Callees)) {
             (Some(caller), ..) => format!("calls from {}", caller.name),
             (_, Some(called), _) => format!("calls to {}", called.name),
             (.., Some(callees)) => format!("calls to {}", listed(&callees.names)),
@@ -94,14 +94,24 @@ impl Fault {
 
     /// The 95th percentile, unless it has grown little and the median more. If neither has grown, the count of slow spans.
     fn durations(&self) -> String {
-        let (during, before) = (&self.during.figures, &self.before.figures);
+        let during = &self.during.stats;
+        let before = &self.before.stats;
         let growth =
             |(now, then): (Option<i64>, Option<i64>)| now.unwrap_or(0) as f64 / then.unwrap_or(i64::MAX).max(1) as f64;
-        let (median, tail) = ((during.p50_nanos, before.p50_nanos), (during.p95_nanos, before.p95_nanos));
+        let median = (during.p50_nanos, before.p50_nanos);
+        let tail = (during.p95_nanos, before.p95_nanos);
         let (name, (now, then)) =
             if growth(median) > growth(tail) && growth(tail) < 3.0 { ("p50", median) } else { ("p95", tail) };
-        if let Some(slow) = self.slow_nanos.filter(|_| growth((now, then)) < GROWTH_MIN && then.is_some()) {
-            return format!("{} of {} took {} or more", self.during.affected, during.requests, Amount::of_nanos(slow));
+        if let Some(slow) = self.slow_nanos
+            && growth((now, then)) < GROWTH_MIN
+            && then.is_some()
+        {
+            return format!(
+                "{} of {} took {} or more",
+                self.during.affected,
+                during.requests,
+                Amount::from_nanos(slow)
+            );
         }
         let was = then.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
         format!("{name} {}{was}", duration(now.unwrap_or(0)))
@@ -120,5 +130,5 @@ fn percent(share: f64) -> String {
 /// To three significant digits.
 fn duration(nanos: i64) -> Amount {
     let unit = 10i64.pow(nanos.checked_ilog10().unwrap_or(0).saturating_sub(2));
-    Amount::of_nanos(nanos.saturating_add(unit / 2) / unit * unit)
+    Amount::from_nanos(nanos.saturating_add(unit / 2) / unit * unit)
 }

@@ -37,64 +37,65 @@ pub struct Incident {
 
 /// A finding, with what relates it to others.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct RelatedFinding {
     pub(crate) finding: Finding,
     /// The sampled traces that it hits, each with the earliest time at which it shows there.
     hits: HashMap<u64, i64, TextHash>,
 }
 
-impl From<Finding> for Found {
-    fn from(finding: Finding) -> Found {
-        Found { finding, hits: HashMap::default() }
+impl From<Finding> for RelatedFinding {
+    fn from(finding: Finding) -> RelatedFinding {
+        RelatedFinding { finding, hits: HashMap::default() }
     }
 }
 
-impl From<Fault> for Found {
-    fn from(fault: Fault) -> Found {
+impl From<Fault> for RelatedFinding {
+    fn from(fault: Fault) -> RelatedFinding {
         Finding::Fault(Box::new(fault)).into()
     }
 }
 
-impl Found {
+impl RelatedFinding {
     /// A finding with its traces, each with a time at which it shows there.
-    pub(crate) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
-        let mut found = Found::from(finding);
-        hits.for_each(|(trace, time)| {
-            _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time)
-        });
+    pub(crate) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> RelatedFinding {
+        let mut found = RelatedFinding::from(finding);
+        for (trace, time) in hits {
+            _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time);
+        }
         found
     }
 
     /// A fault with its bad spans. A failure shows at the end of its span, and a delay as soon as the span is slow.
-    pub(crate) fn of_spans(
+    pub(crate) fn from_spans(
         fault: Fault,
         sample: &Sample,
         operations: &BTreeSet<Operation>,
         is_bad: &dyn Fn(usize) -> bool,
-    ) -> Found {
-        let slow = fault.slow_nanos.filter(|_| fault.kind == FaultKind::Delay);
-        let spans = operations.iter().flat_map(|operation| sample.spans_of(operation, fault.counted));
+    ) -> RelatedFinding {
+        let slow = if fault.kind == FaultKind::Delay { fault.slow_nanos } else { None };
+        let spans = operations.iter().flat_map(|operation| sample.spans(operation, fault.counted));
         let hit = |span: &SampledSpan| (span.trace(), slow.map_or(span.end(), |slow| span.start.saturating_add(slow)));
         let hits: Vec<(u64, i64)> = spans.filter(|at| is_bad(**at)).map(|at| hit(&sample.spans[*at])).collect();
-        Found::hitting(Finding::Fault(Box::new(fault)), hits.into_iter())
+        RelatedFinding::hitting(Finding::Fault(Box::new(fault)), hits.into_iter())
     }
 
     /// A fault that shows at the end of these requests.
-    pub(crate) fn of_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> Found {
-        Found::hitting(Finding::Fault(Box::new(fault)), requests.map(|span| (span.trace(), span.end())))
+    pub(crate) fn from_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> RelatedFinding {
+        RelatedFinding::hitting(Finding::Fault(Box::new(fault)), requests.map(|span| (span.trace(), span.end())))
     }
 
     /// A pattern with the keys of its shapes.
-    pub(crate) fn of_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> Found {
-        let (times, service) = (pattern.counted, pattern.service.clone());
-        let own = sample.lines.iter().filter(|line| {
+    pub(crate) fn from_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> RelatedFinding {
+        let times = pattern.counted;
+        let service = pattern.service.clone();
+        let lines = sample.lines.iter().filter(|line| {
             line.trouble.is_some_and(|shape| shapes.contains(&shape)) && times.contains(Timestamp(line.time))
         });
-        let spans = own.filter_map(|line| Some((sample.span_with(line.span_key)?, line.time)));
+        let spans = lines.filter_map(|line| Some((sample.span_with(line.span_key)?, line.time)));
         let hits = spans
             .filter(|(at, _)| sample.operation(*at).service == service)
             .map(|(at, time)| (sample.spans[at].trace(), time));
-        Found::hitting(Finding::Pattern(Box::new(pattern)), hits)
+        RelatedFinding::hitting(Finding::Pattern(Box::new(pattern)), hits)
     }
 
     /// Whether it shows in a sampled trace.
@@ -103,8 +104,8 @@ impl Found {
     }
 
     /// Another finding that hits the same traces.
-    pub(crate) fn with(self, finding: Finding) -> Found {
-        Found { finding, ..self }
+    pub(crate) fn with(self, finding: Finding) -> RelatedFinding {
+        RelatedFinding { finding, ..self }
     }
 
     pub(crate) fn fault(&self) -> Option<&Fault> {
@@ -127,20 +128,21 @@ impl Found {
     }
 
     /// Whether it may be the reason for another finding.
-    fn explains(&self, other: &Found) -> bool {
-        let (own, others) = (&self.finding, &other.finding);
+    fn explains(&self, other: &RelatedFinding) -> bool {
+        let finding = &self.finding;
+        let others = &other.finding;
         // A cause must overlap its effect, or end shortly before the effect begins.
-        let overlap = !own.times().intersect(others.times()).is_empty()
-            || own.until().is_some_and(|until| begin_together(until, others.since()));
+        let overlap = !finding.times().intersect(others.times()).is_empty()
+            || finding.until().is_some_and(|until| begin_together(until, others.since()));
         // The two must also begin together, except that memory fills long before anything fails. High CPU or memory use
         // is always treated as a cause, never as an effect.
         if !overlap
-            || !(begin_together(own.since(), others.since()) || self.kind() == Some(FaultKind::Memory))
+            || !(begin_together(finding.since(), others.since()) || self.kind() == Some(FaultKind::Memory))
             || other.is_saturation()
         {
             return false;
         }
-        let is_same_service = own.service() == others.service();
+        let is_same_service = finding.service() == others.service();
         let passes_on =
             self.fault().is_some_and(|fault| fault.passed_on_by.iter().any(|service| **service == *others.service()));
         // The pair is (cause, effect), and `None` is a log pattern. The first matching arm decides. Findings from
@@ -153,17 +155,17 @@ impl Found {
                 is_same_service
                     || other
                         .fault()
-                        .is_some_and(|fault| fault.kind == FaultKind::Delay && fault.reporter() == own.service())
+                        .is_some_and(|fault| fault.kind == FaultKind::Delay && fault.reporter() == finding.service())
             }
             // A drop in traffic causes nothing, and trouble in spans or logs does not explain a failed scrape.
             (Some(FaultKind::Traffic), _) | (_, Some(FaultKind::Down)) => false,
             // A backlog is named after its consumer group or queue, which may differ from the name of the service.
             (Some(FaultKind::Silence), Some(FaultKind::Backlog)) => {
-                is_same_service || reads_queue_of(self.fault(), other.fault())
+                is_same_service || reads_queue(self.fault(), other.fault())
             }
             // A consumer that has resumed was only late, and the wait of its messages already reports that.
             (Some(FaultKind::Wait), Some(FaultKind::Silence)) => is_same_service && others.until().is_some(),
-            (_, Some(FaultKind::Backlog)) => is_same_service || reads_queue_of(self.fault(), other.fault()),
+            (_, Some(FaultKind::Backlog)) => is_same_service || reads_queue(self.fault(), other.fault()),
             // A backlog is an effect rather than a cause. A silence explains no fault other than a backlog.
             (Some(FaultKind::Backlog), _) | (Some(FaultKind::Silence), Some(_)) => false,
             (Some(FaultKind::Silence), None) => is_same_service,
@@ -176,7 +178,7 @@ impl Found {
             (Some(_), Some(FaultKind::Traffic)) => is_same_service || passes_on,
             // A warning may be logged in any request, for any reason. Sharing traces with a finding does not make it
             // the cause, unless that finding is only a missing step.
-            (None, _) if own.severity() == Severity::Info && other.kind() != Some(FaultKind::Missing) => false,
+            (None, _) if finding.severity() == Severity::Info && other.kind() != Some(FaultKind::Missing) => false,
             // Without traces to compare, a fault explains the log patterns of its own service, and the findings of the
             // callers that it affects. A caller's finding about one of its own dependencies has another cause.
             _ if self.hits.is_empty() || other.hits.is_empty() => {
@@ -187,8 +189,9 @@ impl Found {
                 // The cause must show in at least half of the effect's traces, and come first in most of those. Within
                 // one service the order is not tested, so two findings there may explain each other.
                 let shared = other.hits.iter().filter_map(|(trace, time)| Some((self.hits.get(trace)?, time)));
-                let (count, earlier) = shared
-                    .fold((0, 0), |(count, earlier), (own, others)| (count + 1, earlier + usize::from(own <= others)));
+                let (count, earlier) = shared.fold((0, 0), |(count, earlier), (ours, others)| {
+                    (count + 1, earlier + usize::from(ours <= others))
+                });
                 count * 2 >= other.hits.len() && (earlier * 2 > count || is_same_service)
             }
         }
@@ -200,24 +203,25 @@ impl Found {
     }
 
     /// Whether two findings are one incident.
-    fn is_with(&self, other: &Found) -> bool {
+    fn is_with(&self, other: &RelatedFinding) -> bool {
         // Two findings may share a cause although neither explains the other: a fault and its part for one attribute
         // value, several callers of one dependency, or one service as seen by different callers.
-        let is_same_place = self.fault().zip(other.fault()).is_some_and(|(own, others)| {
-            let is_same_callee = own.called.is_some() && own.called == others.called && own.service != others.service;
-            let is_same_service = own.service == others.service && (own.caller.is_some() || others.caller.is_some());
-            own.refines(others)
-                || others.refines(own)
-                || (own.kind == others.kind && (is_same_callee || is_same_service))
+        let is_same_position = self.fault().zip(other.fault()).is_some_and(|(ours, others)| {
+            let is_same_callee =
+                ours.called.is_some() && ours.called == others.called && ours.service != others.service;
+            let is_same_service = ours.service == others.service && (ours.caller.is_some() || others.caller.is_some());
+            ours.refines(others)
+                || others.refines(ours)
+                || (ours.kind == others.kind && (is_same_callee || is_same_service))
         });
         self.explains(other)
             || other.explains(self)
-            || (is_same_place && begin_together(self.finding.since(), other.finding.since()))
+            || (is_same_position && begin_together(self.finding.since(), other.finding.since()))
     }
 }
 
 /// Whether a consumer reads the queue of a backlog. Spans name it with its broker.
-fn reads_queue_of(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
+fn reads_queue(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
     let [read, full] = [consumer, backlog].map(|fault| fault.and_then(|fault| fault.called.as_ref()));
     read.zip(full)
         .is_some_and(|(read, full)| read.kind == full.kind && read.name.rsplit('/').next() == Some(&full.name))
@@ -226,13 +230,13 @@ fn reads_queue_of(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
 /// Joins findings into incidents, the most harmful first. The findings come in the same order, the cause of each first.
 ///
 /// A finding keeps the incident that it has. Consequences that say nothing new are left out.
-pub(crate) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> {
-    let mut groups: Vec<Vec<Found>> = Vec::new();
+pub(crate) fn incidents(mut found: Vec<RelatedFinding>) -> Vec<(Incident, Vec<Finding>)> {
+    let mut groups: Vec<Vec<RelatedFinding>> = Vec::new();
     // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
     // each class, tracked findings come first, so that new findings meet the incidents that already exist.
-    found.sort_by_key(|one| (one.is_symptom(), one.finding.incident().is_empty()));
-    for one in found {
-        let group = joined(one, &mut groups);
+    found.sort_by_key(|related| (related.is_symptom(), related.finding.incident().is_empty()));
+    for related in found {
+        let group = joined(related, &mut groups);
         groups.push(group);
     }
     // Tracked incidents must keep their ids, so they come first. Only a new incident gets a suffix.
@@ -242,7 +246,7 @@ pub(crate) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> 
         let (mut incident, findings) = incident(group);
         // Two faults of a service may begin in one second.
         let namesakes = all.iter().filter(|(known, _)| known.id.starts_with(&incident.id)).count();
-        incident.id += &if namesakes > 0 && findings.iter().all(|one| one.incident().is_empty()) {
+        incident.id += &if namesakes > 0 && findings.iter().all(|finding| finding.incident().is_empty()) {
             format!("-{}", namesakes + 1)
         } else {
             String::new()
@@ -252,33 +256,33 @@ pub(crate) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> 
     // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
     let harm = |findings: &[Finding]| findings.iter().map(Finding::harm).sum::<f64>();
     let urgency = |incident: &Incident| (incident.until.is_some(), incident.severity != Severity::Critical);
-    all.sort_by(|(one, own), (other, others)| {
-        urgency(one).cmp(&urgency(other)).then(harm(others).total_cmp(&harm(own))).then(one.id.cmp(&other.id))
+    all.sort_by(|(left, own), (right, others)| {
+        urgency(left).cmp(&urgency(right)).then(harm(others).total_cmp(&harm(own))).then(left.id.cmp(&right.id))
     });
     all
 }
 
-fn tracked_in(group: &[Found]) -> Option<&str> {
-    group.iter().map(|one| one.finding.incident()).find(|id| !id.is_empty())
+fn tracked_in(group: &[RelatedFinding]) -> Option<&str> {
+    group.iter().map(|member| member.finding.incident()).find(|id| !id.is_empty())
 }
 
 /// Joins a finding with the groups that it belongs to, which are taken out. A symptom does not join two faults: it goes to the
 /// one that has most of its traces.
-fn joined(one: Found, groups: &mut Vec<Vec<Found>>) -> Vec<Found> {
-    let has_fault = |group: &[Found]| group.iter().any(|member| !member.is_symptom());
-    let shared = |group: &[Found]| {
-        one.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
+fn joined(found: RelatedFinding, groups: &mut Vec<Vec<RelatedFinding>>) -> Vec<RelatedFinding> {
+    let has_fault = |group: &[RelatedFinding]| group.iter().any(|member| !member.is_symptom());
+    let shared = |group: &[RelatedFinding]| {
+        found.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
     };
     // The order decides where a symptom goes, because it joins only the first matching group that has a fault. Its own
     // tracked incident is tried first, then the groups that share the most traces with it.
     groups.sort_by_cached_key(|group| {
-        (tracked_in(group) != Some(one.finding.incident()), std::cmp::Reverse(shared(group)))
+        (tracked_in(group) != Some(found.finding.incident()), std::cmp::Reverse(shared(group)))
     });
-    let mut group = vec![one];
+    let mut group = vec![found];
     for other in std::mem::take(groups) {
         let is_one = match (tracked_in(&group), tracked_in(&other)) {
             // Tracked incidents are never merged or split: each is an alert that receivers already know by its id.
-            (Some(own), Some(others)) => own == others,
+            (Some(ours), Some(others)) => ours == others,
             // A framework logs the same line for every failed request. If that line could link two faults, one outage
             // would absorb all the others, and they would never be notified.
             _ if group[0].is_symptom() && has_fault(&group) && has_fault(&other) => false,
@@ -289,19 +293,23 @@ fn joined(one: Found, groups: &mut Vec<Vec<Found>>) -> Vec<Found> {
     group
 }
 
-fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
+fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     let id = tracked_in(&group).map(str::to_owned);
     // Two findings that explain each other are both still candidates for the cause. When suspects are ranked, only a
     // cause in another service or a saturated resource counts against a finding.
-    let is_explained = |one: &Found, is_elsewhere: bool| {
-        let is_far = |other: &Found| other.finding.service() != one.finding.service() || other.is_saturation();
+    let is_explained = |found: &RelatedFinding, is_elsewhere: bool| {
+        let is_far =
+            |other: &RelatedFinding| other.finding.service() != found.finding.service() || other.is_saturation();
         group.iter().any(|other| {
-            !std::ptr::eq(one, other) && (!is_elsewhere || is_far(other)) && other.explains(one) && !one.explains(other)
+            !std::ptr::eq(found, other)
+                && (!is_elsewhere || is_far(other))
+                && other.explains(found)
+                && !found.explains(other)
         })
     };
     // Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
     // other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
-    let telling = |one: &Found| match one.kind() {
+    let telling = |found: &RelatedFinding| match found.kind() {
         Some(FaultKind::Cpu | FaultKind::Memory) => 0,
         Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
         Some(FaultKind::Missing) => 3,
@@ -309,27 +317,28 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         Some(_) => 1,
     };
     // Find the consequences that add nothing to their cause.
-    let is_redundant = |one: &Found| match one.kind() {
+    let is_redundant = |found: &RelatedFinding| match found.kind() {
         // A tracked finding stays in the result until its recovery is seen.
-        _ if !one.finding.incident().is_empty() => false,
+        _ if !found.finding.incident().is_empty() => false,
         Some(FaultKind::Missing) => {
             // Work that fails or is slow logs other lines than it did.
-            let is_of_lines = one.fault().is_some_and(|fault| fault.detail_of(DetailKind::MissingLines).is_some());
-            let is_troubled = |other: &Found| {
+            let is_of_lines = found.fault().is_some_and(|fault| fault.detail(DetailKind::MissingLines).is_some());
+            let is_troubled = |other: &RelatedFinding| {
                 matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay))
-                    && other.finding.service() == one.finding.service()
+                    && other.finding.service() == found.finding.service()
             };
-            is_explained(one, true) || (is_of_lines && group.iter().any(is_troubled))
+            is_explained(found, true) || (is_of_lines && group.iter().any(is_troubled))
         }
         Some(FaultKind::Silence | FaultKind::Traffic) => {
-            is_explained(one, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
+            is_explained(found, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
         }
         _ => false,
     };
     // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
-    let ranks: Vec<_> = group.iter().map(|one| (is_redundant(one), is_explained(one, true), telling(one))).collect();
-    let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, one)| (rank, one.finding)).collect();
-    ranked.sort_by(|(one, own), (other, others)| one.cmp(other).then(others.harm().total_cmp(&own.harm())));
+    let ranks: Vec<_> =
+        group.iter().map(|member| (is_redundant(member), is_explained(member, true), telling(member))).collect();
+    let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, member)| (rank, member.finding)).collect();
+    ranked.sort_by(|(left, own), (right, others)| left.cmp(right).then(others.harm().total_cmp(&own.harm())));
     let service = Box::<str>::from(ranked[0].1.service());
     // The affected services are collected before redundant findings are removed, so that theirs are still named.
     let mut affects: Vec<Box<str>> = Vec::new();
@@ -342,7 +351,8 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         }
     }
     // The first finding gives the incident its title, so it is kept even if it is redundant.
-    let kept = ranked.into_iter().enumerate().filter(|(place, ((is_redundant, ..), _))| *place == 0 || !is_redundant);
+    let kept =
+        ranked.into_iter().enumerate().filter(|(location, ((is_redundant, ..), _))| *location == 0 || !is_redundant);
     let mut findings: Vec<Finding> = kept.map(|(_, (_, finding))| finding).collect();
     // The sort is stable: the suspect's findings move to the front, and the cause stays first.
     findings.sort_by_key(|finding| *finding.service() != *service);

@@ -53,7 +53,7 @@ mod values;
 mod waits;
 
 pub use by_environment::findings;
-pub use fault::{Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Only};
+pub use fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
 pub use finding::{Finding, NewPattern, Severity};
 pub use incidents::Incident;
 pub use life::Watcher;

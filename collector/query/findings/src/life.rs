@@ -57,15 +57,18 @@ impl Watcher {
             return all;
         }
         let pending = std::mem::take(&mut self.pending);
-        let is_known = |incident: &&Incident| {
-            result.is_usable() || incident.environment.as_ref().is_some_and(|own| result.finished.contains(own))
-        };
         // An incident that is reopened must not be closed again by its earlier, ended findings.
-        let (ended, ongoing): (Vec<&Incident>, Vec<&Incident>) =
-            result.incidents.iter().filter(is_known).partition(|one| one.until.is_some());
+        let (ended, ongoing): (Vec<&Incident>, Vec<&Incident>) = result
+            .incidents
+            .iter()
+            .filter(|incident| {
+                result.is_usable()
+                    || incident.environment.as_ref().is_some_and(|environment| result.finished.contains(environment))
+            })
+            .partition(|incident| incident.until.is_some());
         for incident in ended.into_iter().chain(ongoing) {
-            let mut findings = result.findings_of(incident);
-            findings.retain(|one| one.id() == incident.finding || is_tracked(one));
+            let mut findings = result.findings(incident);
+            findings.retain(|finding| finding.id() == incident.finding || is_tracked(finding));
             findings.truncate(FINDINGS_MAX);
             // The example record is not part of the stored form. Each check fetches it again.
             for finding in &mut findings {
@@ -73,17 +76,17 @@ impl Watcher {
                     pattern.record = None;
                 }
             }
-            let is_urgent = findings.iter().any(|one| is_urgent(one) && !may_be_late(one, &all, now));
+            let is_urgent = findings.iter().any(|finding| is_urgent(finding) && !may_be_late(finding, &all, now));
             let mut seen = pending.iter().filter(|(environment, _)| *environment == incident.environment);
-            let place = all.iter().position(|known| known.id == incident.id);
+            let index = all.iter().position(|known| known.id == incident.id);
             // An open incident is updated. Any other needs two consecutive checks, so that a blip or a late export
             // notifies no one.
-            if let Some(open) = place.map(|place| &mut all[place]).filter(|known| known.closed.is_none()) {
+            if let Some(open) = index.map(|location| &mut all[location]).filter(|known| known.closed.is_none()) {
                 open.update(findings, now);
-            } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|one| confirms(one, seen))) {
+            } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|finding| confirms(finding, seen))) {
                 open(&mut all, incident, findings, now);
             } else if is_urgent {
-                self.pending.extend(findings.into_iter().map(|one| (incident.environment.clone(), one)));
+                self.pending.extend(findings.into_iter().map(|finding| (incident.environment.clone(), finding)));
             }
         }
         all.retain(|known| known.closed.is_none_or(|closed| now.since(closed) < CLOSED_KEPT));
@@ -147,12 +150,15 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
         known.id == incident.id
             || (is_recent
                 && known.environment == incident.environment
-                && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
+                && known.findings.iter().any(|old| findings.iter().any(|finding| finding.is_same_as(old))))
     };
-    let earlier = all.iter().rposition(has_come_back).map(|place| all.remove(place));
+    let earlier = all.iter().rposition(has_come_back).map(|location| all.remove(location));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
-    findings.iter_mut().for_each(|finding| finding.state().1.clone_from(&id));
-    let (service, severity) = (incident.service.clone(), incident.severity);
+    for finding in findings.iter_mut() {
+        finding.state().1.clone_from(&id);
+    }
+    let service = incident.service.clone();
+    let severity = incident.severity;
     let recurrences = earlier.map_or(0, |earlier| earlier.recurrences.saturating_add(1));
     all.push(TrackedIncident {
         id,
@@ -171,18 +177,20 @@ impl TrackedIncident {
     /// Takes the current state of its findings. One that the result lacks stays as it was.
     fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
         let missing =
-            self.findings.iter().filter(|old| findings.iter().all(|one| unmarked_id(one) != unmarked_id(old)));
+            self.findings.iter().filter(|old| findings.iter().all(|finding| unmarked_id(finding) != unmarked_id(old)));
         let missing: Vec<Finding> =
             missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
         // A value that sinks from alarming to notable has not recovered.
-        let was_urgent = |one: &Finding| {
+        let was_urgent = |finding: &Finding| {
             self.findings
                 .iter()
-                .any(|old| unmarked_id(old) == unmarked_id(one) && old.until().is_none() && is_tracked(old))
+                .any(|old| unmarked_id(old) == unmarked_id(finding) && old.until().is_none() && is_tracked(old))
         };
-        let goes_on =
-            findings.iter().chain(&missing).any(|one| is_urgent(one) || (one.until().is_none() && was_urgent(one)));
-        let ongoing = findings.iter().filter(|one| one.until().is_none());
+        let goes_on = findings
+            .iter()
+            .chain(&missing)
+            .any(|finding| is_urgent(finding) || (finding.until().is_none() && was_urgent(finding)));
+        let ongoing = findings.iter().filter(|finding| finding.until().is_none());
         // The severity never falls while the incident is open, since each change is sent as a new alert.
         self.severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
         findings.extend(missing);
@@ -200,6 +208,8 @@ impl TrackedIncident {
 
     fn close(&mut self, now: Timestamp) {
         self.closed = Some(now);
-        self.findings.iter_mut().for_each(|finding| _ = finding.state().2.get_or_insert(now));
+        for finding in self.findings.iter_mut() {
+            _ = finding.state().2.get_or_insert(now);
+        }
     }
 }

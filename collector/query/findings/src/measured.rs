@@ -2,13 +2,13 @@
 //!
 //! Always true: each figure is what a search with the fault's query finds in the time that the figure names.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::Cell;
 use crate::evidence::Evidence;
-use crate::fault::{DetailKind, Fault, FaultFigures, FaultKind};
+use crate::fault::{DetailKind, Fault, FaultKind, FaultStats};
 use basics::Timestamp;
 use executor::scanning::{
-    Accumulator, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_all, scan_with_summaries,
+    Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_all, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};
 use insights::Requests;
@@ -22,7 +22,7 @@ const FIRST_TIMES: usize = 8;
 
 /// What was measured.
 #[derive(Debug, Clone)]
-pub(crate) struct Measured {
+pub(crate) struct Measurements {
     pub(crate) before: Side,
     pub(crate) during: Side,
     pub(crate) after: Side,
@@ -51,26 +51,26 @@ pub(crate) struct Side {
 ///
 /// The baseline is shortened where summaries cannot tell the work apart, and many spans would have to be read.
 pub(crate) fn measure(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: &Fault,
     during: TimeRange,
     mut over: TimeRange,
-) -> Result<Option<Measured>, QueryError> {
+) -> Result<Option<Measurements>, QueryError> {
     // Summaries count failures and durations, but know neither status codes nor exception types. Those faults need a
     // second count with their own query, which reads spans.
-    let has_own_query = fault.kind == FaultKind::Refusals || fault.detail_of(DetailKind::Exception).is_some();
-    let all = inquiry.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
-    if has_own_query || !all.is_some_and(|tables| tables.can_answer()) {
+    let has_own_query = fault.kind == FaultKind::Refusals || fault.detail(DetailKind::Exception).is_some();
+    let all = context.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
+    if has_own_query || !all.is_some_and(|tables| tables.can_respond()) {
         let near = TimeRange {
             start: during.start.saturating_sub(evidence.searched),
             end: during.end.saturating_add(evidence.searched),
         };
         over = over.intersect(near);
     }
-    let counting = Counting { during, slow_nanos: fault.slow_nanos, sides: Default::default() };
+    let counting = PeriodCounter { during, slow_nanos: fault.slow_nanos, sides: Default::default() };
     let mut count =
-        |query_text: &str| counting.clone().count(inquiry, evidence.spans, (fault.reporter(), query_text), over);
+        |query_text: &str| counting.clone().count(context, evidence.spans, (fault.reporter(), query_text), over);
     let Some(mut sides) = count(&fault.all_query)? else { return Ok(None) };
     let Some(matching) = (if has_own_query { count(&fault.query)? } else { Some(Default::default()) }) else {
         return Ok(None);
@@ -96,36 +96,36 @@ pub(crate) fn measure(
     }
     let [before, within, after] = sides;
     let baseline = TimeRange { start: over.start.min(during.start), end: during.start };
-    Ok(Some(Measured { before, during: within, after, baseline, counted: during, end: over.end }))
+    Ok(Some(Measurements { before, during: within, after, baseline, counted: during, end: over.end }))
 }
 
 /// Gives a fault its figures, for its time within the examined time. `None` when they could not be counted.
 pub(crate) fn counted(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: Fault,
 ) -> Result<Option<Fault>, QueryError> {
-    let window = inquiry.window();
+    let window = context.window();
     let during = fault.times(window);
-    let measured = measure(inquiry, evidence, &fault, during, TimeRange { end: during.end, ..window })?;
-    Ok(measured.map(|measured| measured.of(fault)))
+    let measured = measure(context, evidence, &fault, during, TimeRange { end: during.end, ..window })?;
+    Ok(measured.map(|measured| measured.for_fault(fault)))
 }
 
 /// How many records of a query began in a range, and when the first few did. `None` when they could not all be counted.
 pub(crate) fn count_matches(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     snapshot: &Snapshot,
     query_text: &str,
     range: TimeRange,
 ) -> Result<Option<(u64, Vec<Timestamp>)>, QueryError> {
-    let Some(filter) = inquiry.parse(query_text, snapshot.signal()) else { return Ok(None) };
-    let scan = scan_all(snapshot, &filter, range, inquiry.guard, || Ok(Times::default()))?;
+    let Some(filter) = context.parse(query_text, snapshot.signal()) else { return Ok(None) };
+    let scan = scan_all(snapshot, &filter, range, context.guard, || Ok(Times::default()))?;
     let mut first: Vec<Timestamp> =
         scan.outputs.iter().flat_map(|times| &times.first).copied().map(Timestamp).collect();
     first.sort_unstable();
     first.truncate(FIRST_TIMES);
     let count = scan.outputs.iter().map(|times| times.count).sum();
-    Ok(inquiry.count(scan.scanned, scan.cut_short, scan.work).then_some((count, first)))
+    Ok(context.count(scan.scanned, scan.cut_short, scan.work).then_some((count, first)))
 }
 
 impl Fault {
@@ -142,7 +142,7 @@ impl Fault {
     }
 }
 
-impl Measured {
+impl Measurements {
     /// How many were affected before and after.
     pub(crate) fn outside(&self) -> Cell {
         self.before.cell().and(self.after.cell())
@@ -155,8 +155,9 @@ impl Measured {
     }
 
     /// A fault with these figures.
-    pub(crate) fn of(&self, fault: Fault) -> Fault {
-        let (during, before) = (self.during.figures(), self.before.figures());
+    pub(crate) fn for_fault(&self, fault: Fault) -> Fault {
+        let during = self.during.stats();
+        let before = self.before.stats();
         Fault { during, before, counted: self.counted, baseline: self.baseline, ..fault }
     }
 }
@@ -171,9 +172,9 @@ impl Side {
         Cell { all: (self.spans - self.masked).max(self.affected), bad: self.affected }
     }
 
-    pub(crate) fn figures(&self) -> FaultFigures {
-        let figures = insights::Figures { errors: self.failed, ..self.requests.figures() };
-        FaultFigures { figures, slow: self.slow, affected: self.affected }
+    pub(crate) fn stats(&self) -> FaultStats {
+        let stats = insights::Stats { errors: self.failed, ..self.requests.stats() };
+        FaultStats { stats, slow: self.slow, affected: self.affected }
     }
 
     fn absorb(&mut self, other: &Side) {
@@ -188,24 +189,26 @@ impl Side {
 
 /// Counts spans before, during and after a time.
 #[derive(Clone)]
-struct Counting {
+struct PeriodCounter {
     during: TimeRange,
     slow_nanos: Option<i64>,
     sides: [Side; 3],
 }
 
-impl Counting {
+impl PeriodCounter {
     /// Counts the spans of `service` that a query selects.
     fn count(
         mut self,
-        inquiry: &mut Inquiry<'_>,
+        context: &mut FindingsContext<'_>,
         spans: &Snapshot,
         (service, query_text): (&str, &str),
         over: TimeRange,
     ) -> Result<Option<[Side; 3]>, QueryError> {
-        let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
-        let (guard, empty) = (inquiry.guard, self.clone());
-        let (mut tables, mut classes) = (OperationTables::new(filter.clone(), spans), Classes::default());
+        let Some(filter) = &context.parse(query_text, Signal::Spans) else { return Ok(None) };
+        let guard = context.guard;
+        let empty = self.clone();
+        let mut tables = OperationTables::new(filter.clone(), spans);
+        let mut classes = Classes::default();
         let mut scan = Scan::new(spans, filter, over.into(), guard)?;
         let sides = TimeSlots::At(vec![self.during.start.0, self.during.end.0]);
         let counts = scan.take_counts((&[Field::Record(RecordField::Status)], &sides, SpanCounts::Durations), guard);
@@ -213,7 +216,9 @@ impl Counting {
             let is_failed = columns.spans().is_some_and(|spans| spans.status(row) == SpanStatus::Error);
             for slot in &group.slots {
                 let mut durations = Durations::default();
-                slot.durations.iter().for_each(|(nanos, spans)| _ = durations.add_many(*nanos, *spans));
+                for (nanos, spans) in slot.durations.iter() {
+                    _ = durations.add_many(*nanos, *spans);
+                }
                 self.add_all(slot.times.start, &durations, is_failed);
             }
         }
@@ -221,7 +226,8 @@ impl Counting {
         // A summary can stand in for its spans only if they all lie on one side of the fault's start and end. Other
         // pieces are read span by span, so that the counts equal those of a search.
         let accept = |piece: &SummarizedPiece| {
-            let (times, shared) = (piece.times(), piece.times().intersect(self.during));
+            let times = piece.times();
+            let shared = piece.times().intersect(self.during);
             let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
             let totals = if is_on_one_side { tables.read(piece, service, &mut classes, guard)? } else { None };
             for (class, total) in totals.iter().flatten() {
@@ -231,9 +237,11 @@ impl Counting {
         };
         let scan = scan_with_summaries(scan, guard, accept, || Ok(empty.clone()))?;
         for read in &scan.outputs {
-            self.sides.iter_mut().zip(read).for_each(|(own, other)| own.absorb(other));
+            for (side, other) in self.sides.iter_mut().zip(read) {
+                side.absorb(other);
+            }
         }
-        Ok(inquiry.count(scan.scanned + counted, scan.cut_short, scan.work).then_some(self.sides))
+        Ok(context.count(scan.scanned + counted, scan.cut_short, scan.work).then_some(self.sides))
     }
 
     fn side_at(&mut self, time: Timestamp) -> &mut Side {
@@ -251,7 +259,7 @@ impl Counting {
     }
 }
 
-impl ParallelAccumulator for Counting {
+impl ParallelAccumulator for PeriodCounter {
     type Output = [Side; 3];
 
     fn finish(self) -> [Side; 3] {
@@ -259,8 +267,8 @@ impl ParallelAccumulator for Counting {
     }
 }
 
-impl Accumulator for Counting {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+impl Accumulator for PeriodCounter {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let times = columns.times()?;
@@ -269,7 +277,8 @@ impl Accumulator for Counting {
         let slow_nanos = self.slow_nanos;
         guard.spend(matches.count() * 4)?;
         for row in matches.rows() {
-            let (nanos, is_failed) = (durations[row], statuses[row] == SpanStatus::Error.number());
+            let nanos = durations[row];
+            let is_failed = statuses[row] == SpanStatus::Error.number();
             let side = self.side_at(Timestamp(times[row]));
             side.spans += 1;
             side.failed += u64::from(is_failed);
@@ -299,7 +308,7 @@ impl ParallelAccumulator for Times {
 }
 
 impl Accumulator for Times {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let times = matches.columns().times()?;
         self.count += matches.count() as u64;
         self.first.extend(matches.rows().map(|row| times[row]));

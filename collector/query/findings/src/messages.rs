@@ -3,20 +3,20 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use crate::bursts::{Bursts, with_recurrences};
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::{BAD_MIN, Cell, Episode, episodes, likelier, sum};
 use crate::finding::NewPattern;
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::count_matches;
 use crate::observations::observations;
-use crate::releases::Course;
+use crate::releases::TimeSeries;
 use crate::sample::{Sample, shape_key};
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
 use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
 use insights::grid::CELLS;
-use insights::query_text::{of_service, of_texts, texts_of};
+use insights::query_text::{for_service, for_texts, shape_texts};
 use model::{Filter, Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, HashSet};
@@ -49,57 +49,60 @@ struct Candidate<'a> {
 
 /// The clearest new patterns.
 pub(crate) fn new_patterns(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     logs: &Snapshot,
-    course: &Course,
+    series: &TimeSeries,
     traces: &Sample,
-) -> Result<Vec<Found>, QueryError> {
+) -> Result<Vec<RelatedFinding>, QueryError> {
     // Count warnings and errors by service and shape, and join similar shapes into patterns.
-    let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
-    let (grid, logged) = (inquiry.grid, &course.logged);
+    let Some(trouble) = context.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
+    let grid = context.grid;
+    let logged = &series.logged;
     let grouping =
-        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell_of(time), slots: &grid.slots(), only: None };
-    let scan = count_patterns(logs, &trouble, inquiry.window(), grouping, inquiry.guard)?;
-    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell(time), slots: &grid.slots(), only: None };
+    let scan = count_patterns(logs, &trouble, context.window(), grouping, context.guard)?;
+    if !context.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(Vec::new());
     }
     let mut by_service: BTreeMap<Box<str>, Vec<CountedPattern>> = BTreeMap::new();
     for counted in scan.outputs {
         let Some(service) = &counted.service else { continue };
-        by_service.entry(inquiry.names.label(service)).or_default().push(counted);
+        by_service.entry(context.names.label(service)).or_default().push(counted);
     }
-    let joined = by_service.into_iter().map(|(service, shapes)| (service, join_patterns(shapes, inquiry.guard)));
+    let joined = by_service.into_iter().map(|(service, shapes)| (service, join_patterns(shapes, context.guard)));
     let joined: Vec<(Box<str>, Vec<JoinedPattern>)> = joined.collect();
     // A count is compared with elapsed time.
-    let weight = |(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight_of(cell) } else { 0 };
+    let weight = |(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight(cell) } else { 0 };
     // Where only trouble is logged, a calm time has spans and no records.
     let troubles: u64 = joined.iter().flat_map(|(_, all)| all).map(|pattern| pattern.all.count()).sum();
-    let watched = if troubles >= logged.records { &course.heard[..] } else { &logged.cells[..] };
+    let watched = if troubles >= logged.records { &series.heard[..] } else { &logged.cells[..] };
     let without_records: Vec<Cell> = watched.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
     // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
     // may keep.
     let mut fresh: Vec<Candidate<'_>> = Vec::new();
     for (service, all, pattern) in
-        joined.iter().flat_map(|(service, all)| all.iter().map(move |one| (service, all, one)))
+        joined.iter().flat_map(|(service, all)| all.iter().map(move |message| (service, all, message)))
     {
-        if let Err(stop) = inquiry.guard.spend(pattern.all.cells.len() * CELLS) {
-            inquiry.count(0, Some(stop.cut_short()?), Default::default());
+        if let Err(stop) = context.guard.spend(pattern.all.cells.len() * CELLS) {
+            context.count(0, Some(stop.cut_short()?), Default::default());
             return Ok(Vec::new());
         }
         let mut cells = without_records.clone();
-        pattern.all.cells.iter().for_each(|times| cells[times.cell].bad += times.count);
+        for times in pattern.all.cells.iter() {
+            cells[times.cell].bad += times.count;
+        }
         let mut joined_until = 0;
-        for episode in episodes(&cells, inquiry.range_from(), LIKELIER_NEW) {
+        for episode in episodes(&cells, context.range_from(), LIKELIER_NEW) {
             // A rare message may be absent from a short time by chance.
             let before = sum(&cells[..episode.from]);
             let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
-            if episode.from < joined_until || (!is_new && episode.likelier < inquiry.likelier_min) {
+            if episode.from < joined_until || (!is_new && episode.likelier < context.likelier_min) {
                 continue;
             }
             let (episode, bursts) = with_recurrences(episode, &cells, grid);
             joined_until = episode.until;
             // It may have ended in the range's first cell, and yet before the range.
-            if within(pattern, episode.from..episode.until).any(|times| times.last >= inquiry.request.range.start.0) {
+            if within(pattern, episode.from..episode.until).any(|times| times.last >= context.request.range.start.0) {
                 fresh.push(Candidate { service, pattern, all, episode, bursts });
             }
         }
@@ -107,20 +110,20 @@ pub(crate) fn new_patterns(
     // Records are read only for the clearest episodes, and each search is limited to a time that depends on the log
     // rate.
     fresh.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
-    inquiry.limit(&mut fresh);
-    let cell_width = grid.time_of(1).since(grid.time_of(0));
+    context.limit(&mut fresh);
+    let cell_width = grid.time(1).since(grid.time(0));
     let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
     let searched = Duration::try_from_secs_f64(busy_seconds * SEARCHED_RECORDS as f64 / logged.records as f64);
     let searched = searched.ok().filter(|_| logged.records > SEARCHED_RECORDS).unwrap_or(Duration::MAX);
-    let mut found: Vec<Found> = Vec::new();
+    let mut found: Vec<RelatedFinding> = Vec::new();
     for candidate in fresh {
-        let Some(pattern) = described(inquiry, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
+        let Some(pattern) = described(context, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
         // Patterns that differ only far into a stack trace have one query.
         let is_copy =
             |known: &NewPattern| known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty();
-        if !found.iter().filter_map(Found::pattern).any(is_copy) {
+        if !found.iter().filter_map(RelatedFinding::pattern).any(is_copy) {
             let shapes = candidate.pattern.shapes.iter().map(|(shape, _)| shape_key(shape)).collect();
-            found.push(Found::of_lines(pattern, traces, &shapes));
+            found.push(RelatedFinding::from_lines(pattern, traces, &shapes));
         }
     }
     Ok(found)
@@ -136,7 +139,7 @@ struct SampledLogs<'a> {
 
 /// `None` if its records are too few observations, or could not be counted.
 fn described(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     logs: SampledLogs<'_>,
     candidate: &Candidate<'_>,
 ) -> Result<Option<NewPattern>, QueryError> {
@@ -145,20 +148,25 @@ fn described(
     let since = Timestamp(times().map(|times| times.first).min().unwrap_or_default());
     let last = Timestamp(times().map(|times| times.last).max().unwrap_or_default());
     let counted = TimeRange { start: since, end: Timestamp(last.0.saturating_add(1)) };
-    let baseline = TimeRange { end: since, ..inquiry.window() };
+    let baseline = TimeRange { end: since, ..context.window() };
     let mut records: u64 = times().map(|times| times.count).sum();
     let mut before: u64 = within(pattern, 0..episode.from).map(|times| times.count).sum();
     // A value that the newest of many records share may differ in earlier ones.
     let is_many = records > DURING_RECORDS as u64 || last.since(since) > logs.searched;
-    let stretches = if is_many { stretches_of(counted) } else { vec![counted] };
+    let stretches = if is_many { split_into_stretches(counted) } else { vec![counted] };
     // The searched time ends with a record of the pattern, so that one is found however rare they are.
-    let searched = |stretch: TimeRange| {
-        let last = times().map(|times| Timestamp(times.last)).filter(|last| stretch.contains(*last)).max();
-        let end = last.filter(|_| stretch.end.since(stretch.start) > logs.searched);
-        end_of(TimeRange { end: end.map_or(stretch.end, |last| Timestamp(last.0 + 1)), ..stretch }, logs.searched)
-    };
-    let stretches: Vec<TimeRange> = stretches.into_iter().map(searched).collect();
-    let Records { mut those, others, query, is_exact } = sample(inquiry, logs, candidate, counted, &stretches)?;
+    let stretches: Vec<TimeRange> = stretches
+        .into_iter()
+        .map(|stretch| {
+            let last = times().map(|times| Timestamp(times.last)).filter(|last| stretch.contains(*last)).max();
+            let end = last.filter(|_| stretch.end.since(stretch.start) > logs.searched);
+            range_tail(
+                TimeRange { end: end.map_or(stretch.end, |last| Timestamp(last.0 + 1)), ..stretch },
+                logs.searched,
+            )
+        })
+        .collect();
+    let Records { mut those, others, query, is_exact } = sample(context, logs, candidate, counted, &stretches)?;
     // Without traces, one stall may log for seconds. A message that was never seen is evidence in each of them.
     let untraced =
         |record: &Record| if before == 0 { record.position.time.0.cast_unsigned() / 1_000_000_000 } else { 0 };
@@ -167,7 +175,7 @@ fn described(
     // The newest records of a flood are all of one moment, but each stretch shows another.
     let moments = (moments as f64 * records as f64 / those.len().max(1) as f64).min(records as f64);
     let is_error = those.iter().any(|record| record.severity.level() >= Some(Level::Error));
-    let least = if before == 0 && is_error { LIKELIER_NEW } else { inquiry.likelier_min };
+    let least = if before == 0 && is_error { LIKELIER_NEW } else { context.likelier_min };
     // The evidence is scaled from records to independent observations, so that one request that logs many lines is no
     // finding.
     if moments < BAD_MIN as f64 || episode.likelier * moments / (records as f64) < least {
@@ -176,9 +184,10 @@ fn described(
     // A finding's numbers must equal the results of its query. If the query may match other records than the pattern's,
     // count with the query.
     if !is_exact {
-        let mut count = |range| count_matches(inquiry, logs.snapshot, &query, range);
+        let mut count = |range| count_matches(context, logs.snapshot, &query, range);
         let Some((during, earlier)) = count(counted)?.zip(count(baseline)?) else { return Ok(None) };
-        (records, before) = (during.0, earlier.0);
+        records = during.0;
+        before = earlier.0;
     }
     let message = alike(pattern, &those);
     Ok(Some(NewPattern {
@@ -191,7 +200,7 @@ fn described(
         message,
         record: (!those.is_empty()).then(|| those.swap_remove(0)),
         since,
-        until: Some(last).filter(|_| !inquiry.goes_on(episode, (since, last), records, bursts)),
+        until: if !context.goes_on(episode, (since, last), records, bursts) { Some(last) } else { None },
         records,
         counted,
         before,
@@ -211,13 +220,14 @@ struct Records {
 }
 
 fn sample(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     logs: SampledLogs<'_>,
     candidate: &Candidate<'_>,
     during: TimeRange,
     stretches: &[TimeRange],
 ) -> Result<Records, QueryError> {
-    let (of_service, texts) = (of_service(candidate.service), texts_of(&candidate.pattern.all.shape));
+    let of_service = for_service(candidate.service);
+    let texts = shape_texts(&candidate.pattern.all.shape);
     let shapes: HashSet<&str> = candidate.pattern.shapes.iter().map(|(shape, _)| &**shape).collect();
     let has_all = |shape: &str, texts: &[String]| {
         let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
@@ -228,22 +238,22 @@ fn sample(
     let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
     let similar: Vec<&JoinedPattern> =
         others.filter(|other| other.shapes.iter().any(|(shape, _)| has_all(shape, &texts))).collect();
-    let excluded = similar.iter().map(|other| texts_of(&other.all.shape));
+    let excluded = similar.iter().map(|other| shape_texts(&other.all.shape));
     let excluded: Vec<Vec<String>> =
         excluded.filter(|texts| !shapes.iter().any(|shape| has_all(shape, texts))).take(EXCLUDED_MAX).collect();
-    let before = TimeRange { start: inquiry.window().start, end: during.start };
+    let before = TimeRange { start: context.window().start, end: during.start };
     let mut splitter = Splitter::new();
     let mut fetch = |query_text: &str, range, limit| -> Result<(Vec<Record>, Vec<Record>), QueryError> {
-        let filter = inquiry.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
-        let records = inquiry.newest(logs.snapshot, filter, range, limit)?.records.into_iter();
+        let filter = context.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
+        let records = context.newest(logs.snapshot, filter, range, limit)?.records.into_iter();
         Ok(records.partition(|record| {
             let text = record.message();
             shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
         }))
     };
     let in_field = |field: &str| {
-        let excluded = excluded.iter().map(|texts| format!(" NOT ({})", of_texts(field, texts)));
-        format!("{of_service} {TROUBLE} {}{}", of_texts(field, &texts), excluded.collect::<String>())
+        let excluded = excluded.iter().map(|texts| format!(" NOT ({})", for_texts(field, texts)));
+        format!("{of_service} {TROUBLE} {}{}", for_texts(field, &texts), excluded.collect::<String>())
     };
     // A record may have no body, and a search in a map or list does not see its text form.
     let queries = [in_field("body"), in_field("message"), format!("{of_service} {TROUBLE}")];
@@ -263,19 +273,19 @@ fn sample(
         found.is_exact = false;
     }
     // The service's other records, from before and during the episode, show which values set the pattern apart.
-    let [before, during] = [before, during].map(|range| end_of(range, logs.searched.saturating_mul(2)));
+    let [before, during] = [before, during].map(|range| range_tail(range, logs.searched.saturating_mul(2)));
     found.others = fetch(&of_service, before, SAMPLE_RECORDS)?.1;
-    found.others.extend(fetch(&format!("{of_service} NOT ({})", of_texts("body", &texts)), during, DURING_RECORDS)?.1);
+    found.others.extend(fetch(&format!("{of_service} NOT ({})", for_texts("body", &texts)), during, DURING_RECORDS)?.1);
     Ok(found)
 }
 
 /// The last part of a range, of at most this length.
-pub(crate) fn end_of(range: TimeRange, length: Duration) -> TimeRange {
+pub(crate) fn range_tail(range: TimeRange, length: Duration) -> TimeRange {
     TimeRange { start: range.start.max(range.end.saturating_sub(length)), ..range }
 }
 
 /// Parts of a range, the newest first.
-fn stretches_of(range: TimeRange) -> Vec<TimeRange> {
+fn split_into_stretches(range: TimeRange) -> Vec<TimeRange> {
     const PARTS: i64 = 5;
     let length = range.end.0.saturating_sub(range.start.0) / PARTS;
     let start_of = |part: i64| if part == PARTS { range.end.0 } else { range.start.0 + part * length };
@@ -287,7 +297,8 @@ fn stretches_of(range: TimeRange) -> Vec<TimeRange> {
 
 /// The pattern with each variable that is the same in all records. One that joins shapes shows none.
 fn alike(pattern: &JoinedPattern, records: &[Record]) -> String {
-    let (shape, records) = (&*pattern.all.shape, if pattern.shapes.len() == 1 { records } else { &[] });
+    let shape = &*pattern.all.shape;
+    let records = if pattern.shapes.len() == 1 { records } else { &[] };
     with_shared_variables(shape, records)
 }
 
@@ -299,9 +310,11 @@ fn with_shared_variables(shape: &str, records: &[Record]) -> String {
         let Some(split) = splitter.split(&text).filter(|split| split.shape == shape) else { continue };
         match &mut common {
             None => common = Some(split.variables().map(|variable| Some(variable.to_owned())).collect()),
-            Some(common) => common.iter_mut().zip(split.variables()).for_each(|(own, variable)| {
-                own.take_if(|own| own != variable);
-            }),
+            Some(common) => {
+                for (common_value, variable) in common.iter_mut().zip(split.variables()) {
+                    common_value.take_if(|common_value| common_value != variable);
+                }
+            }
         }
     }
     let mut variables = common.unwrap_or_default().into_iter();

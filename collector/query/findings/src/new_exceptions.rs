@@ -2,19 +2,19 @@
 //! old message.
 
 use crate::NewPattern;
-use crate::context::{Inquiry, QUIET_CASES, QUIET_MIN};
+use crate::context::{FindingsContext, QUIET_CASES, QUIET_MIN};
 use crate::episodes::BAD_MIN;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
 use crate::finding::Finding;
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::{count_matches, counted};
 use crate::observations::observations;
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
-use insights::query_text::{of_service, one_of};
-use insights::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, Noted, exceptions_since, short_type};
+use insights::query_text::{for_service, one_of};
+use insights::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, GroupNotes, exceptions_since, short_type};
 use model::{Signal, TimeRange};
 use std::time::Duration;
 
@@ -24,23 +24,24 @@ const GROUPS_MAX: usize = 5;
 const LASTS_MIN: Duration = Duration::from_secs(10);
 
 pub(crate) fn add(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     sources: FindingsSources<'_>,
     evidence: Evidence<'_>,
-    found: &mut Vec<Found>,
+    found: &mut Vec<RelatedFinding>,
 ) -> Result<(), QueryError> {
-    let (range, window) = (inquiry.request.range, inquiry.window());
+    let range = context.request.range;
+    let window = context.window();
     // In a large store only the latest spans are read. The search for a group then shows whether it is older.
     let start = window.start.max(window.end.saturating_sub(evidence.searched));
     let request = ExceptionsRequest { range: TimeRange { start: range.start.max(start), ..range }, service: None };
-    let result = exceptions_since([sources.logs, sources.spans], &request, start, Noted::Nothing, inquiry.guard)?;
-    if !inquiry.count(0, result.cut_short, result.work) {
+    let result = exceptions_since([sources.logs, sources.spans], &request, start, GroupNotes::Nothing, context.guard)?;
+    if !context.count(0, result.cut_short, result.work) {
         return Ok(());
     }
     let is_clear = |group: &&ExceptionGroup| {
         let cases = observations(group.occurrences.iter().map(|(time, trace)| (*trace, time.0)));
         let lasts = group.occurrences.last().is_some_and(|(last, _)| last.since(group.first) >= LASTS_MIN);
-        group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= inquiry.likelier_min
+        group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= context.likelier_min
     };
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
@@ -49,34 +50,40 @@ pub(crate) fn add(
         // report.
         let mut again = ExceptionsResult::default();
         if group.spans_query.is_some() {
-            let own = ExceptionsRequest { service: Some(group.service.clone()), ..request };
-            again =
-                exceptions_since([sources.logs, sources.spans], &own, start, Noted::FailedOperations, inquiry.guard)?;
+            let group_request = ExceptionsRequest { service: Some(group.service.clone()), ..request };
+            again = exceptions_since(
+                [sources.logs, sources.spans],
+                &group_request,
+                start,
+                GroupNotes::FailedOperations,
+                context.guard,
+            )?;
         }
-        if !inquiry.count(0, again.cut_short, again.work) {
+        if !context.count(0, again.cut_short, again.work) {
             continue;
         }
-        let group = again.groups.iter().find(|one| one.id == group.id).unwrap_or(group);
+        let group = again.groups.iter().find(|candidate| candidate.id == group.id).unwrap_or(group);
         let finding = match (&group.logs_query, &group.spans_query) {
-            (_, Some(query)) if !group.failed_operations.is_empty() => of_spans(inquiry, evidence, group, query)?,
-            (Some(query), _) => of_logs(inquiry, sources, group, query)?,
+            (_, Some(query)) if !group.failed_operations.is_empty() => from_spans(context, evidence, group, query)?,
+            (Some(query), _) => from_logs(context, sources, group, query)?,
             // The exception was caught and not logged, which is no finding.
             (None, _) => None,
         };
         let hits = group.occurrences.iter().filter(|(_, trace)| *trace != 0).map(|(time, trace)| (*trace, time.0));
-        found.extend(finding.map(|finding| Found::hitting(finding, hits)));
+        found.extend(finding.map(|finding| RelatedFinding::hitting(finding, hits)));
     }
     Ok(())
 }
 
 /// Whether a finding is about the same trouble.
-fn shows(known: &Found, group: &ExceptionGroup) -> bool {
-    let (finding, service) = (&known.finding, &*group.service);
+fn shows(known: &RelatedFinding, group: &ExceptionGroup) -> bool {
+    let finding = &known.finding;
+    let service = &*group.service;
     let is_there = finding.service() == service
-        || known
-            .fault()
-            .is_some_and(|fault| fault.reporter() == service || fault.passed_on_by.iter().any(|one| **one == *service));
-    let names = known.fault().and_then(|fault| fault.detail_of(DetailKind::Exception)).map(|detail| &detail.names);
+        || known.fault().is_some_and(|fault| {
+            fault.reporter() == service || fault.passed_on_by.iter().any(|candidate| **candidate == *service)
+        });
+    let names = known.fault().and_then(|fault| fault.detail(DetailKind::Exception)).map(|detail| &detail.names);
     let is_of_type = names.is_some_and(|names| names.iter().any(|name| short_type(name) == short_type(&group.kind)));
     let hits = group.occurrences.iter().filter(|(_, trace)| known.hits_trace(*trace)).count();
     // A finding covers the group if it hits most of its traces. A sample may lack those traces, so a finding in the
@@ -88,14 +95,14 @@ fn shows(known: &Found, group: &ExceptionGroup) -> bool {
 }
 
 /// When a group ended; `None` while it goes on.
-fn end_of(inquiry: &Inquiry<'_>, group: &ExceptionGroup) -> Option<Timestamp> {
+fn group_end(context: &FindingsContext<'_>, group: &ExceptionGroup) -> Option<Timestamp> {
     let (last, _) = *group.occurrences.last()?;
     let between = last.since(group.first) / u32::try_from(group.occurrences.len()).unwrap_or(u32::MAX);
-    (inquiry.request.range.end.since(last) > QUIET_MIN.max(between.saturating_mul(QUIET_CASES))).then_some(last)
+    (context.request.range.end.since(last) > QUIET_MIN.max(between.saturating_mul(QUIET_CASES))).then_some(last)
 }
 
-fn of_spans(
-    inquiry: &mut Inquiry<'_>,
+fn from_spans(
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     group: &ExceptionGroup,
     query: &str,
@@ -104,32 +111,33 @@ fn of_spans(
     let query = format!("{query} {names} status:error");
     // The start comes from the spans, because a span begins before its exception. A much earlier match shows that the
     // group is not new: the scan for groups may have covered only the latest spans.
-    let Some((_, times)) = count_matches(inquiry, evidence.spans, &query, inquiry.window())? else { return Ok(None) };
+    let Some((_, times)) = count_matches(context, evidence.spans, &query, context.window())? else { return Ok(None) };
     let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
         return Ok(None);
     };
     let fault = Fault {
         operations: group.failed_operations.clone(),
-        until: end_of(inquiry, group),
-        detail: Some(DetailKind::Exception.of([Box::<str>::from(group.title())])),
+        until: group_end(context, group),
+        detail: Some(DetailKind::Exception.describe([Box::<str>::from(group.title())])),
         query,
-        ..Fault::new(FaultKind::Failure, &group.service, format!("{} {names}", of_service(&group.service)), since)
+        ..Fault::new(FaultKind::Failure, &group.service, format!("{} {names}", for_service(&group.service)), since)
     };
-    Ok(counted(inquiry, evidence, fault)?.map(|fault| Finding::Fault(Box::new(fault))))
+    Ok(counted(context, evidence, fault)?.map(|fault| Finding::Fault(Box::new(fault))))
 }
 
-fn of_logs(
-    inquiry: &mut Inquiry<'_>,
+fn from_logs(
+    context: &mut FindingsContext<'_>,
     sources: FindingsSources<'_>,
     group: &ExceptionGroup,
     query: &str,
 ) -> Result<Option<Finding>, QueryError> {
-    let (window, until) = (inquiry.window(), end_of(inquiry, group));
-    let Some((records, times)) = count_matches(inquiry, sources.logs, query, window)? else { return Ok(None) };
+    let window = context.window();
+    let until = group_end(context, group);
+    let Some((records, times)) = count_matches(context, sources.logs, query, window)? else { return Ok(None) };
     let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
         return Ok(None);
     };
-    let Some(filter) = inquiry.parse(query, Signal::Logs) else { return Ok(None) };
+    let Some(filter) = context.parse(query, Signal::Logs) else { return Ok(None) };
     let counted = TimeRange { start: since, ..window };
     Ok(Some(Finding::Pattern(Box::new(NewPattern {
         id: String::new(),
@@ -138,7 +146,7 @@ fn of_logs(
         service: group.service.clone(),
         pattern: group.title().into(),
         message: group.title(),
-        record: inquiry.newest(sources.logs, filter, counted, 1)?.records.pop(),
+        record: context.newest(sources.logs, filter, counted, 1)?.records.pop(),
         since,
         until,
         records,

@@ -2,19 +2,19 @@
 //!
 //! An operation is a service, a kind of span, a name, and for a call its callee.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::Cell;
 use basics::Reservation;
 use executor::QueryError;
 use insights::grid::CELLS;
 use insights::peer_of_class;
-use insights::query_text::{equals, of_service, one_of, phrase};
-use insights::traffic::{Selection, Wanted, count};
+use insights::query_text::{equals, for_service, one_of, phrase};
+use insights::traffic::{CountScope, Selection, count};
 use model::{
     AddedAttribute, DUPLICATE_CALL, Filter, PROXY_ROLE_KEY, Peer, ProxyRole, ServiceNames, SpanKind, TimeRange,
 };
 use record_store::Snapshot;
-use record_store::traffic::{Slot, SpanClass, Weight, nanos_of_step, step_of};
+use record_store::traffic::{Slot, SpanClass, Weight, duration_step, nanos_of_step};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -43,7 +43,7 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
-    pub(crate) fn of(class: &SpanClass, names: &ServiceNames) -> Operation {
+    pub(crate) fn new(class: &SpanClass, names: &ServiceNames) -> Operation {
         Operation {
             service: names.label(&class.service),
             proxy: class.proxy,
@@ -72,8 +72,8 @@ impl Operation {
 
 /// The courses of all operations. Those that differ only in their names are neighbours.
 #[derive(Debug, Default)]
-pub(crate) struct Courses {
-    pub(crate) all: BTreeMap<Operation, Course>,
+pub(crate) struct TimeSeriesSet {
+    pub(crate) all: BTreeMap<Operation, TimeSeries>,
     /// How many spans they have.
     pub(crate) spans: u64,
     _memory: Option<Reservation>,
@@ -81,7 +81,7 @@ pub(crate) struct Courses {
 
 /// The course of an operation.
 #[derive(Debug, Default)]
-pub(crate) struct Course {
+pub(crate) struct TimeSeries {
     cells: BTreeMap<usize, Spans>,
     /// The conditions that select its peer; senders may name it in several ways.
     peer_conditions: BTreeSet<String>,
@@ -109,61 +109,67 @@ struct Spans {
     failed_in: Option<(i64, [u8; 16])>,
 }
 
-impl Courses {
+impl TimeSeriesSet {
     /// Counts the spans of a range in the inquiry's cells. Without any course if they could not all be counted.
-    pub(crate) fn read(inquiry: &mut Inquiry<'_>, spans: &Snapshot, range: TimeRange) -> Result<Courses, QueryError> {
+    pub(crate) fn read(
+        context: &mut FindingsContext<'_>,
+        spans: &Snapshot,
+        range: TimeRange,
+    ) -> Result<TimeSeriesSet, QueryError> {
         let selection = Selection { snapshot: spans, filter: &Filter::All, range };
-        let mut traffic = count(selection, Wanted::CoursesByPeer(inquiry.grid.width()), inquiry.guard)?;
-        if !inquiry.count(traffic.scanned, traffic.cut_short, traffic.work) {
-            return Ok(Courses::default());
+        let mut traffic = count(selection, CountScope::TimeSeriesByPeer(context.grid.width()), context.guard)?;
+        if !context.count(traffic.scanned, traffic.cut_short, traffic.work) {
+            return Ok(TimeSeriesSet::default());
         }
-        let mut all: BTreeMap<Operation, Course> = BTreeMap::new();
-        let mut slots = traffic.counts.courses.drain().peekable();
+        let mut all: BTreeMap<Operation, TimeSeries> = BTreeMap::new();
+        let mut slots = traffic.counts.time_series.drain().peekable();
         while let Some(number) = slots.peek().map(|(number, ..)| *number) {
             let class = &traffic.counts.classes()[number];
-            let course = all.entry(Operation::of(class, &inquiry.names)).or_default();
-            course.peer_conditions.extend(peer_conditions(class));
-            course.weights.insert(class.weight);
+            let series = all.entry(Operation::new(class, &context.names)).or_default();
+            series.peer_conditions.extend(peer_conditions(class));
+            series.weights.insert(class.weight);
             while let Some((_, start, slot)) = slots.next_if(|(next, ..)| *next == number) {
-                if let Some(cell) = inquiry.grid.cell_of(start) {
-                    course.cells.entry(cell).or_default().add(class, slot);
+                if let Some(cell) = context.grid.cell(start) {
+                    series.cells.entry(cell).or_default().add(class, slot);
                 }
             }
         }
-        Ok(Courses { all, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
+        Ok(TimeSeriesSet { all, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
     }
 
     /// The course of an operation. A rare name may have been counted without it.
-    pub(crate) fn of(&self, operation: &Operation) -> Option<&Course> {
+    pub(crate) fn get(&self, operation: &Operation) -> Option<&TimeSeries> {
         self.all.get(operation).or_else(|| self.all.get(&Operation { name: "".into(), ..operation.clone() }))
     }
 
     /// The operations of a service.
-    pub(crate) fn of_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Course)> {
-        let (name, kind) = ("".into(), SpanKind::Unspecified);
+    pub(crate) fn for_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a TimeSeries)> {
+        let name = "".into();
+        let kind = SpanKind::Unspecified;
         let first = Operation { service: service.into(), proxy: None, kind, peer: None, name, is_duplicate: false };
         self.all.range(first..).take_while(move |(operation, _)| *operation.service == *service)
     }
 
     /// The operations that report the requests of a service: its own, or else those of its sidecar.
-    pub(crate) fn requests_of<'a>(&'a self, service: &'a str) -> Vec<&'a Operation> {
-        let requests = || self.of_service(service).map(|(operation, _)| operation).filter(|one| one.is_request());
+    pub(crate) fn requests<'a>(&'a self, service: &'a str) -> Vec<&'a Operation> {
+        let requests =
+            || self.for_service(service).map(|(operation, _)| operation).filter(|operation| operation.is_request());
         let proxy = requests().map(|operation| operation.proxy).min().flatten();
         requests().filter(|operation| operation.proxy == proxy).collect()
     }
 
     /// The query for the spans of some operations, which one service reports in one way. Empty without any.
-    pub(crate) fn query_of<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>) -> String {
+    pub(crate) fn query<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>) -> String {
         let operations: Vec<&Operation> = operations.into_iter().collect();
         let Some(first) = operations.first() else { return String::new() };
         let names: BTreeSet<&str> = operations.iter().map(|operation| &*operation.name).collect();
         let kinds: BTreeSet<&str> = operations.iter().map(|operation| operation.kind.name()).collect();
-        let mut conditions = vec![of_service(&first.service)];
+        let mut conditions = vec![for_service(&first.service)];
         conditions.extend((!kinds.contains("")).then(|| one_of("kind", kinds.iter().copied())));
         conditions
             .extend((names.len() <= NAMES_MAX && !names.contains("")).then(|| one_of("name", names.iter().copied())));
         conditions.extend(first.proxy.map(|role| equals(PROXY_ROLE_KEY, role.name())));
-        let others = || self.of_service(&first.service).map(|(operation, _)| operation);
+        let others = || self.for_service(&first.service).map(|(operation, _)| operation);
         // A sidecar reports under the name of its service, so its spans would count each request twice.
         if first.proxy.is_none() && others().any(|other| other.proxy.is_some()) {
             conditions.push(format!("NOT {PROXY_ROLE_KEY}:*"));
@@ -172,8 +178,9 @@ impl Courses {
         // A consumer's name usually says which queue it reads.
         let needs_peer = !first.is_request() || others().filter(is_namesake).any(|other| !operations.contains(&other));
         if needs_peer && operations.iter().all(|operation| operation.peer.is_some()) {
-            let courses = operations.iter().filter_map(|operation| self.of(operation));
-            let ways: BTreeSet<&str> = courses.flat_map(|one| &one.peer_conditions).map(String::as_str).collect();
+            let time_series = operations.iter().filter_map(|operation| self.get(operation));
+            let ways: BTreeSet<&str> =
+                time_series.flat_map(|series| &series.peer_conditions).map(String::as_str).collect();
             let any = ways.iter().copied().collect::<Vec<_>>().join(") OR (");
             conditions.extend((!ways.is_empty()).then(|| if ways.len() == 1 { any } else { format!("(({any}))") }));
         }
@@ -193,7 +200,7 @@ fn peer_conditions(class: &SpanClass) -> Option<String> {
     (!named_by.is_empty()).then(|| named_by.iter().map(condition).collect::<Vec<_>>().join(" "))
 }
 
-impl Course {
+impl TimeSeries {
     /// Whether its spans stand for different numbers of requests.
     pub(crate) fn is_sampled_unevenly(&self) -> bool {
         self.weights.len() > 1
@@ -221,7 +228,7 @@ impl Course {
 
     /// How many were slower than `nanos`.
     pub(crate) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
-        let first = step_of(nanos);
+        let first = duration_step(nanos);
         self.series(|spans| spans.all.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum())
     }
 
@@ -241,7 +248,9 @@ impl Course {
     pub(crate) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
         let total: u64 = self.cells.values().map(|spans| spans.all.spans).sum();
         let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
-        let (mut block, mut so_far, mut usual) = (Slot::default(), [const { Vec::new() }; N], [i64::MAX; N]);
+        let mut block = Slot::default();
+        let mut so_far = [const { Vec::new() }; N];
+        let mut usual = [i64::MAX; N];
         // Cells are pooled into blocks with enough spans for a percentile. After each block, take the lower quartile of
         // the blocks so far. The lowest of these is the result, so later slow blocks cannot raise it.
         for spans in self.cells.values() {
@@ -267,7 +276,9 @@ impl Course {
     /// A percentile of the spans of some cells in nanoseconds, and how many spans these are. `None` without any.
     pub(crate) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
         let mut all = Slot::default();
-        self.cells.range(cells).for_each(|(_, spans)| all.absorb(&spans.all));
+        for (_, spans) in self.cells.range(cells) {
+            all.absorb(&spans.all);
+        }
         (all.spans > 0).then(|| (percentile(&all, percent), all.spans))
     }
 
@@ -275,7 +286,7 @@ impl Course {
     pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
         let of_cell = |(cell, spans): (&usize, &Spans)| {
             let (nanos, trace) = match slow_nanos {
-                Some(slow) => spans.all.example.filter(|(nanos, _)| step_of(*nanos) >= step_of(slow))?,
+                Some(slow) => spans.all.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?,
                 None => spans.failed_in?,
             };
             Some(Example { cell: *cell, nanos, trace })
@@ -301,7 +312,7 @@ impl Spans {
 
 /// The duration from which a span is slow, given the usual 95th percentile.
 pub(crate) fn slow_from(usual: i64) -> i64 {
-    let usual = nanos_of_step(step_of(usual));
+    let usual = nanos_of_step(duration_step(usual));
     rounded_up(usual.saturating_mul(TIMES_SLOWER).max(usual.saturating_add(SLOWER_NANOS)))
 }
 
@@ -310,7 +321,8 @@ fn percentile(spans: &Slot, percent: u64) -> i64 {
     let mut rank = (spans.spans * percent).div_ceil(100).max(1);
     for (step, count) in &spans.steps {
         if rank <= *count {
-            let (from, until) = (nanos_of_step(*step), nanos_of_step(step.saturating_add(1)));
+            let from = nanos_of_step(*step);
+            let until = nanos_of_step(step.saturating_add(1));
             let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(*count));
             return from.saturating_add(i64::try_from(within).unwrap_or(0));
         }
@@ -327,8 +339,8 @@ pub(crate) fn spread<T>(all: Vec<T>, most: usize) -> Vec<T> {
 
 /// Rounds up to two significant digits, as a person would write it.
 pub(crate) fn rounded_up(nanos: i64) -> i64 {
-    let figures = nanos.checked_ilog10().unwrap_or(0).saturating_sub(1);
-    let step = 10i64.pow(figures);
+    let stats = nanos.checked_ilog10().unwrap_or(0).saturating_sub(1);
+    let step = 10i64.pow(stats);
     nanos.saturating_add(step - 1) / step * step
 }
 

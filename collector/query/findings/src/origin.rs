@@ -31,11 +31,15 @@ impl Origin {
 /// Follows a failure down from a span to where it began.
 ///
 /// `is_unusual` tells whether work failed more than at other times: work that always fails is not a cause.
-pub(crate) fn of_failure(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
+pub(crate) fn find_failure_origin(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
     // Descend to the deepest unusual failure. Then step back up from a driver's step, a duplicate span or a proxy's
     // attempt to the span that stands for the whole call.
-    let deeper = |at: &usize| failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)));
-    let deepest = std::iter::successors(Some(from), deeper).take(DEPTH_MAX).last().unwrap_or(from);
+    let deepest = std::iter::successors(Some(from), |at: &usize| {
+        failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)))
+    })
+    .take(DEPTH_MAX)
+    .last()
+    .unwrap_or(from);
     let at = counted(sample, call_of_step(sample, deepest));
     let at = request_of_attempt(sample, at).filter(|request| sample.class(*request).is_error).unwrap_or(at);
     // People know the route, not the middleware that happened to record the error.
@@ -80,17 +84,22 @@ pub(crate) fn call_of_step(sample: &Sample, at: usize) -> usize {
 
 /// The span that counts for a call: the outer one, if this one is a duplicate within it.
 pub(crate) fn counted(sample: &Sample, span: usize) -> usize {
-    let outer = |at: &usize| {
+    std::iter::successors(Some(span), |at: &usize| {
         sample.parent(*at).filter(|above| sample.operation(*at).is_duplicate && sample.operation(*above).is_outgoing())
-    };
-    std::iter::successors(Some(span), outer).take(DEPTH_MAX).last().unwrap_or(span)
+    })
+    .take(DEPTH_MAX)
+    .last()
+    .unwrap_or(span)
 }
 
 /// The proxy's span for the whole request, if this is one of its attempts.
 pub(crate) fn request_of_attempt(sample: &Sample, at: usize) -> Option<usize> {
-    let (own, parent) = (sample.operation(at), sample.parent(at)?);
+    let operation = sample.operation(at);
+    let parent = sample.parent(at)?;
     let above = sample.operation(parent);
-    (own.proxy.is_some() && own.kind.is_call() && (own.proxy, &own.service) == (above.proxy, &above.service))
+    (operation.proxy.is_some()
+        && operation.kind.is_call()
+        && (operation.proxy, &operation.service) == (above.proxy, &above.service))
         .then_some(parent)
 }
 
@@ -110,9 +119,9 @@ pub(crate) fn is_refused(sample: &Sample, at: usize) -> bool {
 pub(crate) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
     let of = |span: usize| sample.class(span).facts.refusal;
     let of_sidecar = |child: usize| of(child).filter(|_| sample.operation(child).proxy == Some(ProxyRole::Outbound));
-    let of_callee = |answer: usize| Some((of(answer)?, Some(&*sample.operation(answer).service)));
-    let own = of(at).or_else(|| sample.children(at).find_map(of_sidecar));
-    own.map(|refusal| (refusal, None)).or_else(|| sample.answers(at).into_iter().find_map(of_callee))
+    let of_callee = |response: usize| Some((of(response)?, Some(&*sample.operation(response).service)));
+    let direct = of(at).or_else(|| sample.children(at).find_map(of_sidecar));
+    direct.map(|refusal| (refusal, None)).or_else(|| sample.answers(at).into_iter().find_map(of_callee))
 }
 
 /// The nearest and the outermost request that failed or waited because of a span.
@@ -136,14 +145,16 @@ pub(crate) fn passed_on_by(sample: &Sample, from: usize, trouble: Trouble) -> Ve
 
 /// The ancestors of a span that failed too, or waited for it; the nearest first.
 fn hit_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
-    let (mut hit, mut below) = (Vec::new(), from);
+    let mut hit = Vec::new();
+    let mut below = from;
     for above in sample.ancestors(from) {
         let is_hit = match trouble {
             Trouble::Failure => sample.class(above).is_error,
             // An ancestor waited if the slow span accounts for more than a quarter of its duration. A child in the same
             // service that takes over twice as long as its parent ran in the background.
             Trouble::Delay(_) => {
-                let (outer, inner) = (sample.spans[above].nanos, sample.spans[from].nanos);
+                let outer = sample.spans[above].nanos;
+                let inner = sample.spans[from].nanos;
                 let outlives = sample.is_one_service(above, below) && sample.spans[below].nanos / 2 > outer;
                 inner > outer / 4 && !outlives
             }

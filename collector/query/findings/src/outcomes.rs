@@ -4,12 +4,12 @@
 
 use crate::bursts::Bursts;
 use crate::candidates::Trouble;
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::described::measure_within;
 use crate::episodes::{BAD_MIN, Cell, Episode, LIKELIER, shift, shifted, sum};
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::operations::Operation;
 use crate::origin::{fails_in_call, passed_on_by};
 use crate::sample::{Sample, StatusCode};
@@ -43,32 +43,37 @@ struct Candidate<'a> {
 }
 
 /// Adds faults for new outcomes. One about an exception replaces those about all failures that would mix it with others.
-pub(crate) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
+pub(crate) fn add(
+    context: &mut FindingsContext<'_>,
+    evidence: Evidence<'_>,
+    found: &mut Vec<RelatedFinding>,
+) -> Result<(), QueryError> {
     let sample = evidence.sample;
-    let mut candidates = candidates(inquiry, sample);
+    let mut candidates = candidates(context, sample);
     candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     // A candidate is related to a plain failure finding that covers one of its operations at the same time.
-    let fails = |one: &Found, candidate: &Candidate<'_>| {
-        let Some(fault) = one.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none()) else {
+    let fails = |found: &RelatedFinding, candidate: &Candidate<'_>| {
+        let Some(fault) = found.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none())
+        else {
             return false;
         };
         let is_its = |operation: &&Operation| {
             *operation.service == *fault.reporter()
                 && (fault.operations.is_empty() || fault.operations.contains(&operation.name))
         };
-        let times = inquiry.times_of(candidate.episode);
+        let times = context.times(candidate.episode);
         candidate.outcome.is_some()
             && fault.called.is_none()
             && candidate.operations.iter().any(is_its)
             && !fault.times(times).is_empty()
     };
     // Reading the exceptions of a large store takes long, so there they only add what the counts have missed.
-    let is_plain = |one: &Found| {
-        let own: Vec<&Candidate<'_>> = candidates.iter().filter(|candidate| fails(one, candidate)).collect();
-        one.fault().is_some_and(|fault| {
-            let is_alone = matches!(own[..], [only] if only.operations.iter().all(|operation| fault.operations.contains(&operation.name))
-                && begin_together(fault.since, inquiry.grid.time_of(only.episode.from)));
-            let was_calm = (fault.before.affected as f64) < FAILED_BEFORE_MIN * fault.before.figures.requests as f64 || fault.before.affected == 0;
+    let is_plain = |found: &RelatedFinding| {
+        let matching: Vec<&Candidate<'_>> = candidates.iter().filter(|candidate| fails(found, candidate)).collect();
+        found.fault().is_some_and(|fault| {
+            let is_alone = matches!(matching[..], [only] if only.operations.iter().all(|operation| fault.operations.contains(&operation.name))
+                && begin_together(fault.since, context.grid.time(only.episode.from)));
+            let was_calm = (fault.before.affected as f64) < FAILED_BEFORE_MIN * fault.before.stats.requests as f64 || fault.before.affected == 0;
             !sample.is_complete || fault.only.is_some() || fault.episodes > 1 || (is_alone && was_calm)
         })
     };
@@ -84,20 +89,23 @@ pub(crate) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut
         if related.iter().any(|at| plain[*at]) {
             continue;
         }
-        let Some(fault) = counted(inquiry, evidence, candidate)? else { continue };
+        let Some(fault) = counted(context, evidence, candidate)? else { continue };
         // An earlier fault without an exception stays.
         replaced.extend(related.into_iter().filter(|at| begin_together(found[*at].finding.since(), fault.since)));
         let operations = candidate.operations.iter().copied().cloned().collect();
-        found
-            .push(Found::of_spans(fault, sample, &operations, &|at| outcome_of(sample, at) == Some(candidate.outcome)));
+        found.push(RelatedFinding::from_spans(fault, sample, &operations, &|at| {
+            span_outcome(sample, at) == Some(candidate.outcome)
+        }));
     }
     // Removal runs from the highest index down, so that the remaining indexes stay valid.
-    replaced.into_iter().rev().for_each(|at| _ = found.remove(at));
+    for at in replaced.into_iter().rev() {
+        found.remove(at);
+    }
     Ok(())
 }
 
 /// What a request's span says of its own accord. The exception of a failed call is that call's fault.
-fn outcome_of(sample: &Sample, at: usize) -> Option<Outcome> {
+fn span_outcome(sample: &Sample, at: usize) -> Option<Outcome> {
     let span = &sample.spans[at];
     match sample.class(at).is_error {
         true => span.exception.filter(|_| !fails_in_call(sample, at)).map(Some),
@@ -105,23 +113,26 @@ fn outcome_of(sample: &Sample, at: usize) -> Option<Outcome> {
     }
 }
 
-fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a>> {
+fn candidates<'a>(context: &FindingsContext<'_>, sample: &'a Sample) -> Vec<Candidate<'a>> {
     // Build a time series for each operation and outcome. Only slices count, because example traces were chosen for
     // being bad. A trace counts once in each cell.
     let mut by_outcome: BTreeMap<(&str, Outcome), Series<'_>> = BTreeMap::new();
     for operation in sample.operations.iter().filter(|operation| operation.is_request()) {
-        let spans = sample.spans_of(operation, inquiry.window()).iter().filter(|at| sample.spans[**at].is_in_slice);
-        let (mut all, mut bad) = (vec![Cell::default(); CELLS], BTreeMap::<Outcome, BTreeSet<(usize, u64)>>::new());
+        let spans = sample.spans(operation, context.window()).iter().filter(|at| sample.spans[**at].is_in_slice);
+        let mut all = vec![Cell::default(); CELLS];
+        let mut bad = BTreeMap::<Outcome, BTreeSet<(usize, u64)>>::new();
         for at in spans {
-            let Some(cell) = inquiry.grid.cell_of(sample.spans[*at].start) else { continue };
+            let Some(cell) = context.grid.cell(sample.spans[*at].start) else { continue };
             all[cell].all += 1;
-            if let Some(outcome) = outcome_of(sample, *at) {
+            if let Some(outcome) = span_outcome(sample, *at) {
                 bad.entry(outcome).or_default().insert((cell, sample.spans[*at].trace()));
             }
         }
         for (outcome, traces) in bad {
             let mut cells = all.clone();
-            traces.into_iter().for_each(|(cell, _)| cells[cell].bad += 1);
+            for (cell, _) in traces {
+                cells[cell].bad += 1;
+            }
             by_outcome.entry((&operation.service, outcome)).or_default().push((operation, cells));
         }
     }
@@ -135,42 +146,42 @@ fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a
         let pooled = (0..CELLS).map(|cell| series.iter().fold(Cell::default(), |all, (_, cells)| all.and(cells[cell])));
         let share_min = if outcome.is_some() { EXCEPTION_SHARE_MIN } else { REFUSED_SHARE_MIN };
         let find = |cells: Vec<Cell>| {
-            let (episode, before) = shift(cells, inquiry.range_from(), share_min, inquiry.likelier_min)?;
+            let (episode, before) = shift(cells, context.range_from(), share_min, context.likelier_min)?;
             (episode.within.share() >= TIMES_MORE * before.share()).then_some(episode)
         };
         // One route may stand out where the others have that outcome all the time.
-        let alone = || {
+        let episode = find(pooled.collect()).or_else(|| {
             series
                 .iter()
                 .filter_map(|(_, cells)| find(cells.clone()))
-                .max_by(|one, other| one.likelier.total_cmp(&other.likelier))
-        };
-        let episode = find(pooled.collect()).or_else(alone)?;
+                .max_by(|left, right| left.likelier.total_cmp(&right.likelier))
+        })?;
         let has_risen = |cells: &[Cell]| {
             sum(&cells[episode.from..episode.until]).share() > 2.0 * sum(&cells[..episode.from]).share()
         };
         let operations: BTreeSet<&Operation> =
-            series.iter().filter(|(_, cells)| has_risen(cells)).map(|(one, _)| *one).collect();
+            series.iter().filter(|(_, cells)| has_risen(cells)).map(|(candidate, _)| *candidate).collect();
         (!operations.is_empty()).then_some(Candidate { outcome, operations, episode })
     };
     by_outcome.into_iter().filter_map(candidate).collect()
 }
 
 fn counted(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     candidate: &Candidate<'_>,
 ) -> Result<Option<Fault>, QueryError> {
-    let (sample, times) = (evidence.sample, inquiry.times_of(candidate.episode));
-    let spans = candidate.operations.iter().flat_map(|operation| sample.spans_of(operation, times)).copied();
-    let bad: Vec<usize> = spans.filter(|at| outcome_of(sample, *at) == Some(candidate.outcome)).collect();
+    let sample = evidence.sample;
+    let times = context.times(candidate.episode);
+    let spans = candidate.operations.iter().flat_map(|operation| sample.spans(operation, times)).copied();
+    let bad: Vec<usize> = spans.filter(|at| span_outcome(sample, *at) == Some(candidate.outcome)).collect();
     let Some(example) = bad.last().copied() else { return Ok(None) };
     let (kind, detail, condition) = match candidate.outcome {
         Some(exception) => {
             let (field, name) = &sample.exceptions[usize::from(exception)];
             (
                 FaultKind::Failure,
-                DetailKind::Exception.of([name.clone()]),
+                DetailKind::Exception.describe([name.clone()]),
                 format!("status:error {}", equals(field, name)),
             )
         }
@@ -178,14 +189,19 @@ fn counted(
             let codes: BTreeSet<StatusCode> = bad.iter().filter_map(|at| sample.spans[*at].status).collect();
             let field = codes.first().map_or("", |code| code.field());
             let codes: Vec<Box<str>> =
-                codes.iter().filter(|one| one.field() == field).map(|one| one.code.to_string().into()).collect();
+                codes.iter().filter(|code| code.field() == field).map(|code| code.code.to_string().into()).collect();
             let condition = one_of(field, codes.iter().map(|code| &**code));
-            (FaultKind::Refusals, DetailKind::Status.of(codes), condition)
+            (FaultKind::Refusals, DetailKind::Status.describe(codes), condition)
         }
     };
-    let all_query = evidence.courses.query_of(candidate.operations.iter().copied());
+    let all_query = evidence.time_series.query(candidate.operations.iter().copied());
     let fault = Fault {
-        operations: candidate.operations.iter().map(|one| one.name.clone()).filter(|name| !name.is_empty()).collect(),
+        operations: candidate
+            .operations
+            .iter()
+            .map(|operation| operation.name.clone())
+            .filter(|name| !name.is_empty())
+            .collect(),
         passed_on_by: passed_on_by(sample, example, Trouble::Failure),
         detail: Some(detail),
         query: format!("{all_query} {condition}"),
@@ -193,26 +209,28 @@ fn counted(
     };
     // An outcome that was never seen before began with its first span, wherever the sample has a gap.
     let is_new = |operation: &&Operation| {
-        let before = sample.spans_of(operation, model::TimeRange { end: times.start, ..inquiry.window() });
-        before.iter().all(|at| outcome_of(sample, *at) != Some(candidate.outcome))
+        let before = sample.spans(operation, model::TimeRange { end: times.start, ..context.window() });
+        before.iter().all(|at| span_outcome(sample, *at) != Some(candidate.outcome))
     };
     let from = if candidate.operations.iter().all(is_new) {
-        sample.unseen_from(inquiry, candidate.episode.from)
+        sample.unseen_from(context, candidate.episode.from)
     } else {
         candidate.episode.from
     };
     // The sample says nothing about the time after its last slice, so an episode that covers that slice is counted to
     // the end.
     let reaches_end = sample.slices.last().is_some_and(|slice| slice.end <= times.end);
-    let until = if reaches_end { inquiry.grid.last_cell() + 1 } else { candidate.episode.until };
-    let (episode, window) = (Episode { from, until, ..candidate.episode }, inquiry.window());
-    let Some((fault, measured)) = measure_within(inquiry, evidence, fault, (episode, Bursts::ONE), window)? else {
+    let until = if reaches_end { context.grid.last_cell() + 1 } else { candidate.episode.until };
+    let episode = Episode { from, until, ..candidate.episode };
+    let window = context.window();
+    let Some((fault, measured)) = measure_within(context, evidence, fault, (episode, Bursts::ONE), window)? else {
         return Ok(None);
     };
-    let (within, before) = (measured.during.cell(), measured.before.cell());
+    let within = measured.during.cell();
+    let before = measured.before.cell();
     // The sample has already passed the full test. The exact counts only confirm it, and need half the usual evidence.
     let is_clear = within.bad >= BAD_MIN
         && within.share() >= TIMES_MORE * before.share()
         && shifted(within, before) >= LIKELIER / 2.0;
-    Ok(is_clear.then(|| measured.of(fault)))
+    Ok(is_clear.then(|| measured.for_fault(fault)))
 }

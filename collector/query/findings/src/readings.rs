@@ -2,18 +2,18 @@
 //!
 //! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::evidence::Evidence;
-use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
+use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
 use crate::finding::FULL_SHARE;
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::counted;
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::NodeKind;
 use insights::grid::CELLS;
-use insights::query_text::of_service;
+use insights::query_text::for_service;
 use model::{LabelSet, SeriesSource, Value};
 use promql::{Engine, Query, Settings, Steps};
 use std::collections::{BTreeMap, HashMap};
@@ -105,15 +105,18 @@ struct Series {
 }
 
 struct Reader<'a> {
-    inquiry: &'a Inquiry<'a>,
+    context: &'a FindingsContext<'a>,
     metrics: &'a dyn SeriesSource,
 }
 
 impl Readings {
     /// Without the readings of a query that fails.
-    pub(crate) fn read(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>) -> Result<Readings, QueryError> {
+    pub(crate) fn read(
+        context: &mut FindingsContext<'_>,
+        sources: FindingsSources<'_>,
+    ) -> Result<Readings, QueryError> {
         let Some(metrics) = sources.metrics else { return Ok(Readings::default()) };
-        let reader = Reader { inquiry, metrics };
+        let reader = Reader { context, metrics };
         let mut all = Vec::new();
         let seconds = CPU_SECONDS.map(|name| {
             let counter = format!(r#"{name}{{container!="POD", state!~"wait|idle", cpu_mode!="iowait"$}}"#);
@@ -123,11 +126,11 @@ impl Readings {
         let cores: Vec<&str> = CPU_CORES.into_iter().chain(seconds.iter().map(String::as_str)).collect();
         let cpu = reader.shares(&CPU_SHARES, &cores, &CPU_LIMITS);
         let memory = reader.shares(&MEMORY_SHARES, &MEMORY_BYTES, &MEMORY_LIMITS);
-        let services = Services::of(inquiry, sources, !cpu.is_empty() || !memory.is_empty());
+        let services = Services::new(context, sources, !cpu.is_empty() || !memory.is_empty());
         for (kind, Series { labels, query, points }) in cpu
             .into_iter()
-            .map(|one| (FaultKind::Cpu, one))
-            .chain(memory.into_iter().map(|one| (FaultKind::Memory, one)))
+            .map(|reading| (FaultKind::Cpu, reading))
+            .chain(memory.into_iter().map(|reading| (FaultKind::Memory, reading)))
         {
             let subject =
                 ["pod", "instance", "job"].map(|name| labels.get(name)).into_iter().find(|value| !value.is_empty());
@@ -155,19 +158,25 @@ impl Readings {
             Reading { kind: FaultKind::Down, service, subject: labels.get("instance").into(), query, points }
         }));
         // A query that exceeds a limit of its own must not hide all other findings.
-        if let Err(stop) = inquiry.guard.check() {
-            inquiry.count(0, Some(stop.cut_short()?), Default::default());
+        if let Err(stop) = context.guard.check() {
+            context.count(0, Some(stop.cut_short()?), Default::default());
             all.clear();
         }
         Ok(Readings(all))
     }
 
     /// One fault for each kind and service, or queue: that of its worst instance.
-    pub(crate) fn faults(&self, inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
+    pub(crate) fn faults(
+        &self,
+        context: &mut FindingsContext<'_>,
+        evidence: Evidence<'_>,
+    ) -> Result<Vec<RelatedFinding>, QueryError> {
         // A new instance has no past. It is compared with the oldest one of its service.
         let mut oldest: HashMap<(&str, &str), &Reading> = HashMap::new();
-        for reading in
-            self.0.iter().filter(|one| matches!(one.kind, FaultKind::Cpu | FaultKind::Memory) && one.usual().is_some())
+        for reading in self
+            .0
+            .iter()
+            .filter(|reading| matches!(reading.kind, FaultKind::Cpu | FaultKind::Memory) && reading.usual().is_some())
         {
             let known = oldest.entry((reading.kind.name(), &reading.service)).or_insert(reading);
             *known = if reading.points[0].0 < known.points[0].0 { reading } else { known };
@@ -183,7 +192,7 @@ impl Readings {
         };
         // A target counts as replaced if its series has ended while another target of its job is still up.
         let mut last_up: HashMap<&str, i64> = HashMap::new();
-        for reading in self.0.iter().filter(|one| one.kind == FaultKind::Down) {
+        for reading in self.0.iter().filter(|reading| reading.kind == FaultKind::Down) {
             if let Some((time_ms, _)) = reading.points.last().filter(|(_, value)| *value > 0.0) {
                 last_up.entry(&reading.service).and_modify(|known| *known = *time_ms.max(known)).or_insert(*time_ms);
             }
@@ -194,41 +203,41 @@ impl Readings {
         };
         // Merge the instances of a service. An ongoing fault wins over an ended one, then the higher value. The other
         // instances are only named.
-        let mut by_place: BTreeMap<(&str, String), Fault> = BTreeMap::new();
+        let mut by_position: BTreeMap<(&str, String), Fault> = BTreeMap::new();
         for mut fault in
-            self.0.iter().filter_map(|reading| reading.fault(inquiry, usual_of(reading)?, is_replaced(reading)))
+            self.0.iter().filter_map(|reading| reading.fault(context, usual_of(reading)?, is_replaced(reading)))
         {
-            let key = (fault.kind.name(), fault.place());
-            if let Some(mut known) = by_place.remove(&key) {
+            let key = (fault.kind.name(), fault.location());
+            if let Some(mut known) = by_position.remove(&key) {
                 let rank =
                     |fault: &Fault| (fault.until.is_none(), fault.detail.as_ref().map_or(0.0, |detail| detail.value));
                 if rank(&known) >= rank(&fault) {
                     std::mem::swap(&mut known, &mut fault);
                 }
-                fault
-                    .detail
-                    .iter_mut()
-                    .zip(known.detail)
-                    .for_each(|(own, other)| own.names.extend(other.names.into_iter().take(FOUND_MAX)));
+                for (ours, other) in fault.detail.iter_mut().zip(known.detail) {
+                    ours.names.extend(other.names.into_iter().take(FOUND_MAX));
+                }
             }
-            by_place.insert(key, fault);
+            by_position.insert(key, fault);
         }
-        let mut found: Vec<Found> = Vec::new();
-        for mut fault in by_place.into_values() {
-            if found.iter().filter_map(Found::fault).filter(|known| known.kind == fault.kind).count() == FOUND_MAX {
-                inquiry.has_more = true;
+        let mut found: Vec<RelatedFinding> = Vec::new();
+        for mut fault in by_position.into_values() {
+            if found.iter().filter_map(RelatedFinding::fault).filter(|known| known.kind == fault.kind).count()
+                == FOUND_MAX
+            {
+                context.has_more = true;
                 continue;
             }
             // Attach the service's requests, so that the finding has span statistics for its time.
-            let requests = evidence.courses.requests_of(&fault.service).into_iter();
+            let requests = evidence.time_series.requests(&fault.service).into_iter();
             let nameless: Vec<_> = requests
-                .map(|one| crate::operations::Operation { name: "".into(), peer: None, ..one.clone() })
+                .map(|request| crate::operations::Operation { name: "".into(), peer: None, ..request.clone() })
                 .collect();
             if !nameless.is_empty() {
-                fault.all_query = evidence.courses.query_of(&nameless);
+                fault.all_query = evidence.time_series.query(&nameless);
                 fault.query.clone_from(&fault.all_query);
             }
-            found.extend(counted(inquiry, evidence, fault)?.map(Found::from));
+            found.extend(counted(context, evidence, fault)?.map(RelatedFinding::from));
         }
         Ok(found)
     }
@@ -236,13 +245,16 @@ impl Readings {
     /// Brings a fault's value up to date, and tells whether all values of its service have been good from `from` on. `None` if
     /// there are none.
     pub(crate) fn is_good(&self, fault: &mut Fault, from: Timestamp) -> Option<bool> {
-        let (kind, queue) = (fault.kind, fault.called.as_ref().map(|queue| &queue.name));
-        let own = self.0.iter().filter(|one| {
-            one.kind == kind && one.service == fault.service && queue.is_none_or(|name| *name == one.subject)
+        let kind = fault.kind;
+        let queue = fault.called.as_ref().map(|queue| &queue.name);
+        let readings = self.0.iter().filter(|readings| {
+            readings.kind == kind
+                && readings.service == fault.service
+                && queue.is_none_or(|name| *name == readings.subject)
         });
         let detail = fault.detail.as_mut()?;
         let mut is_good = None;
-        for reading in own {
+        for reading in readings {
             let recent = reading.points.iter().filter(|(time_ms, _)| Timestamp::from_millis(*time_ms) >= from);
             for (_, value) in recent {
                 let is_bad = is_bad(kind, *value, detail.before, Bar::Low);
@@ -289,8 +301,9 @@ impl Reading {
     }
 
     /// Its latest run of bad values, if that reaches into the range.
-    fn fault(&self, inquiry: &Inquiry<'_>, usual: f64, is_replaced: bool) -> Option<Fault> {
-        let (kind, points) = (self.kind, &self.points);
+    fn fault(&self, context: &FindingsContext<'_>, usual: f64, is_replaced: bool) -> Option<Fault> {
+        let kind = self.kind;
+        let points = &self.points;
         // Start from the latest value above the high threshold, and extend the run both ways while values stay raised.
         // A backlog is traced further back, to where it began to grow.
         let last = points.iter().rposition(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
@@ -299,11 +312,12 @@ impl Reading {
         };
         let from = points[..last].iter().rposition(|(_, value)| !is_raised(*value)).map_or(0, |calm| calm + 1);
         let until = last + points[last..].iter().take_while(|(_, value)| is_bad(kind, *value, usual, Bar::Low)).count();
-        let (run, earlier) = (&points[from..until], &points[..from]);
+        let run = &points[from..until];
+        let earlier = &points[..from];
         let [since, end] = [run.first()?.0, run.last()?.0].map(Timestamp::from_millis);
         let peak = |points: &[(i64, f64)]| points.iter().map(|(_, value)| *value).fold(0.0, f64::max);
         // A scheduled job makes the same peak again and again.
-        let peaks = earlier.chunk_by(|one, next| (one.1 * 2.0 > peak(run)) == (next.1 * 2.0 > peak(run)));
+        let peaks = earlier.chunk_by(|current, next| (current.1 * 2.0 > peak(run)) == (next.1 * 2.0 > peak(run)));
         let recurs =
             peaks.filter(|part| part[0].1 * 2.0 > peak(run) && is_bad(kind, peak(part), usual, Bar::High)).count() > 1;
         let is_fault = match kind {
@@ -321,24 +335,25 @@ impl Reading {
         let calm =
             earlier.last().filter(|_| kind == FaultKind::Backlog).map(|(time_ms, _)| Timestamp::from_millis(*time_ms));
         let since = calm.map_or(since, |calm| calm.saturating_add(since.since(calm) / 2));
-        let queue = (kind == FaultKind::Backlog).then(|| Called { name: self.subject.clone(), kind: NodeKind::Queue });
+        let queue =
+            (kind == FaultKind::Backlog).then(|| CallTarget { name: self.subject.clone(), kind: NodeKind::Queue });
         // A series that ends is no recovery, but an instance that is gone uses no CPU and no memory, and one that was
         // replaced is not missed.
         let is_gone = (matches!(kind, FaultKind::Cpu | FaultKind::Memory) || is_replaced)
-            && inquiry.request.range.end.since(end) > Duration::from_secs(120);
+            && context.request.range.end.since(end) > Duration::from_secs(120);
         // A series that is bad from its first value has no known start, unless it is a new instance that was compared
         // with an older one.
         let is_seen_to_begin = from > 0 || (self.usual() != Some(usual));
-        (is_fault && is_seen_to_begin && end >= inquiry.request.range.start).then(|| Fault {
+        (is_fault && is_seen_to_begin && end >= context.request.range.start).then(|| Fault {
             called: queue,
             until: (until < points.len() || is_gone).then_some(end),
             detail: Some(Detail {
                 value: run[run.len() - 1].1,
                 before: usual,
                 query: self.query.clone(),
-                ..DetailKind::Metric.of([self.subject.clone()])
+                ..DetailKind::Metric.describe([self.subject.clone()])
             }),
-            ..Fault::new(kind, &self.service, of_service(&self.service), since)
+            ..Fault::new(kind, &self.service, for_service(&self.service), since)
         })
     }
 }
@@ -347,12 +362,15 @@ impl Reader<'_> {
     /// The series of a query over the examined time, in about `steps` steps and at its end. The steps are the same in each look,
     /// so that the start of a finding does not move.
     fn series(&self, template: &str, steps: usize) -> Vec<Series> {
-        let (start, end) = (self.inquiry.compared_from, self.inquiry.request.range.end.min(self.inquiry.guard.now()));
-        let (first_ms, last_ms) = (start.as_millis(), end.as_millis());
+        let start = self.context.compared_from;
+        let end = self.context.request.range.end.min(self.context.guard.now());
+        let first_ms = start.as_millis();
+        let last_ms = end.as_millis();
         let step_ms =
             ((last_ms - first_ms) / i64::try_from(steps).unwrap_or(1) + STEP_MS_MIN / 2) / STEP_MS_MIN * STEP_MS_MIN;
         let step_ms = step_ms.max(STEP_MS_MIN);
-        let (watch, settings) = (self.inquiry.guard.for_series(), Settings::default());
+        let watch = self.context.guard.for_series();
+        let settings = Settings::default();
         let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &settings };
         let evaluate = |first_ms: i64| {
             let steps = Steps { first_ms: first_ms.min(last_ms), last_ms, step_ms };
@@ -365,26 +383,30 @@ impl Reader<'_> {
         let mut all = evaluate(first_ms.div_euclid(step_ms) * step_ms);
         let latest = if all.is_empty() || last_ms % step_ms == 0 { Vec::new() } else { evaluate(last_ms) };
         let latest: HashMap<LabelSet, f64> =
-            latest.into_iter().filter_map(|one| Some((one.labels, *one.samples.values.first()?))).collect();
-        for one in &mut all {
-            latest.get(&one.labels).into_iter().for_each(|value| one.samples.push(last_ms, *value));
+            latest.into_iter().filter_map(|series| Some((series.labels, *series.samples.values.first()?))).collect();
+        for series in &mut all {
+            for value in latest.get(&series.labels) {
+                series.samples.push(last_ms, *value);
+            }
         }
-        let series = |promql::Series { labels, samples }| {
-            let matchers: String = labels.iter().map(|(name, value)| format!(", {name}={value:?}")).collect();
-            let points =
-                samples.times_ms.into_iter().zip(samples.values).filter(|(_, value)| value.is_finite()).collect();
-            Series { query: template.replace('$', &matchers), labels, points }
-        };
-        all.into_iter().map(series).collect()
+        all.into_iter()
+            .map(|promql::Series { labels, samples }| {
+                let matchers: String = labels.iter().map(|(name, value)| format!(", {name}={value:?}")).collect();
+                let points =
+                    samples.times_ms.into_iter().zip(samples.values).filter(|(_, value)| value.is_finite()).collect();
+                Series { query: template.replace('$', &matchers), labels, points }
+            })
+            .collect()
     }
 
     /// One series for each instance, from the first query that has it.
     fn by_instance(&self, templates: &[&str]) -> Vec<Series> {
         let mut all: Vec<Series> = Vec::new();
         for template in templates {
-            let known: std::collections::HashSet<Instance> = all.iter().map(|one| instance_of(&one.labels).0).collect();
+            let known: std::collections::HashSet<Instance> =
+                all.iter().map(|series| instance_from_labels(&series.labels).0).collect();
             let found = self.series(&format!("max by ({}) ({template})", INSTANCE.join(", ")), CELLS);
-            all.extend(found.into_iter().filter(|one| !known.contains(&instance_of(&one.labels).0)));
+            all.extend(found.into_iter().filter(|series| !known.contains(&instance_from_labels(&series.labels).0)));
         }
         all
     }
@@ -394,20 +416,25 @@ impl Reader<'_> {
         let mut all = self.by_instance(shares);
         let limits = self.by_instance(limits);
         let mut by_instance: HashMap<Instance, Vec<&Series>> = HashMap::new();
-        limits.iter().for_each(|limit| by_instance.entry(instance_of(&limit.labels).0).or_default().push(limit));
-        all.iter().for_each(|one| _ = by_instance.remove(&instance_of(&one.labels).0));
+        for limit in limits.iter() {
+            by_instance.entry(instance_from_labels(&limit.labels).0).or_default().push(limit);
+        }
+        for series in all.iter() {
+            by_instance.remove(&instance_from_labels(&series.labels).0);
+        }
         for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages) } {
-            let (instance, container) = instance_of(&usage.labels);
-            let own = by_instance.get(&instance).into_iter().flatten();
+            let (instance, container) = instance_from_labels(&usage.labels);
+            let instance_limits = by_instance.get(&instance).into_iter().flatten();
             // A limit applies if it is for the same container, or if either series names no container. Of several
             // limits the highest is used, so that the share is not overstated.
-            let own = own.filter(|limit| {
-                [container.as_str(), ""].contains(&instance_of(&limit.labels).1.as_str()) || container.is_empty()
+            let instance_limits = instance_limits.filter(|limit| {
+                [container.as_str(), ""].contains(&instance_from_labels(&limit.labels).1.as_str())
+                    || container.is_empty()
             });
             let latest = |limit: &&Series| limit.points.last().map_or(0.0, |(_, value)| *value);
-            let Some(limit) = own
+            let Some(limit) = instance_limits
                 .copied()
-                .max_by(|one, other| latest(one).total_cmp(&latest(other)))
+                .max_by(|left, right| latest(left).total_cmp(&latest(right)))
                 .filter(|limit| latest(limit) > 0.0)
             else {
                 continue;
@@ -428,7 +455,7 @@ impl Reader<'_> {
 type Instance = [String; 2];
 
 /// Also returns the container.
-fn instance_of(labels: &LabelSet) -> (Instance, String) {
+fn instance_from_labels(labels: &LabelSet) -> (Instance, String) {
     let names = if labels.get("pod").is_empty() { ["job", "instance"] } else { ["namespace", "pod"] };
     let container =
         Some(labels.get("container")).filter(|name| !name.is_empty()).unwrap_or(labels.get("k8s_container_name"));
@@ -444,12 +471,12 @@ struct Services {
 }
 
 impl Services {
-    fn of(inquiry: &Inquiry<'_>, sources: FindingsSources<'_>, is_needed: bool) -> Services {
+    fn new(context: &FindingsContext<'_>, sources: FindingsSources<'_>, is_needed: bool) -> Services {
         let mut services = Services::default();
         for snapshot in [sources.logs, sources.spans].into_iter().filter(|_| is_needed) {
-            insights::for_each_stream(snapshot, inquiry.window(), inquiry.guard, &mut |stream| {
+            insights::for_each_stream(snapshot, context.window(), context.guard, &mut |stream| {
                 let id = stream.service_id();
-                let label = inquiry.names.label(&id);
+                let label = context.names.label(&id);
                 for key in ["k8s.pod.name", "service.instance.id"] {
                     if let Some(Value::Str(instance)) = stream.attribute(key) {
                         services.by_instance.insert(instance.clone(), label.clone());
@@ -462,10 +489,11 @@ impl Services {
     }
 
     fn named_by(&self, labels: &LabelSet) -> Option<Box<str>> {
-        let (job, pod) = (labels.get("job").rsplit('/').next().unwrap_or(""), labels.get("pod"));
+        let job = labels.get("job").rsplit('/').next().unwrap_or("");
+        let pod = labels.get("pod");
         // A pod is named after its workload: `cart-5d8f-x2x7q`.
         let workloads = pod.rmatch_indices('-').map(|(at, _)| &pod[..at]);
-        let container = instance_of(labels).1;
+        let container = instance_from_labels(labels).1;
         let by_name = [job, &container].into_iter().chain(workloads).find_map(|name| self.by_name.get(name));
         let by_pod = self.by_instance.get(pod);
         by_pod.or(by_name).or_else(|| self.by_instance.get(labels.get("instance"))).cloned()

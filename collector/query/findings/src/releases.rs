@@ -1,11 +1,11 @@
 //! Deployments: a `service.version` that comes after another one of the same service. Also notes which services there
 //! are, and when anything was logged at all.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
-use insights::query_text::{equals, of_service};
+use insights::query_text::{equals, for_service};
 use insights::versions::{FirstTimes, VERSION_FIELD, keep_earlier, scan_versions};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, HashMap};
@@ -32,18 +32,18 @@ type First = BTreeMap<(Box<str>, Box<str>), i64>;
 
 /// What the time looked like as a whole.
 #[derive(Debug)]
-pub(crate) struct Course {
+pub(crate) struct TimeSeries {
     /// All releases in the examined time, the earliest first. The first version of a service is not one: it may have
     /// been there long before.
     pub(crate) releases: Vec<Release>,
-    pub(crate) logged: Logged,
+    pub(crate) logged: LogCounts,
     /// The cells that have a log record or a span of any sender.
     pub(crate) heard: [bool; CELLS],
 }
 
 /// The log records of all senders.
 #[derive(Debug)]
-pub(crate) struct Logged {
+pub(crate) struct LogCounts {
     /// The cells that have any. In the others, no trouble could have been logged.
     pub(crate) cells: [bool; CELLS],
     /// How many there are.
@@ -51,31 +51,35 @@ pub(crate) struct Logged {
 }
 
 /// Also sets the names of the inquiry's services.
-pub(crate) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapshot) -> Result<Course, QueryError> {
+pub(crate) fn series(
+    context: &mut FindingsContext<'_>,
+    logs: &Snapshot,
+    spans: &Snapshot,
+) -> Result<TimeSeries, QueryError> {
     let mut senders = FirstTimes::new();
-    let scanned = inquiry.scanned;
-    let logged = Logged { cells: add_senders(inquiry, logs, &mut senders)?, records: inquiry.scanned - scanned };
-    let traced = add_senders(inquiry, spans, &mut senders)?;
+    let scanned = context.scanned;
+    let logged = LogCounts { cells: add_senders(context, logs, &mut senders)?, records: context.scanned - scanned };
+    let traced = add_senders(context, spans, &mut senders)?;
     let heard = std::array::from_fn(|cell| logged.cells[cell] || traced[cell]);
-    inquiry.names = senders.keys().map(|(service, _)| service).collect();
+    context.names = senders.keys().map(|(service, _)| service).collect();
     let mut first = First::new();
     for ((service, version), time) in senders {
         let Some(version) = version else { continue };
-        keep_earlier(first.entry((inquiry.names.label(&service), version)).or_insert(time), time);
+        keep_earlier(first.entry((context.names.label(&service), version)).or_insert(time), time);
     }
     // What ran all along is seen soon.
-    let seen_late = inquiry.grid.time_of(SOON).0;
-    Ok(Course { releases: later_ones(&first, seen_late), logged, heard })
+    let seen_late = context.grid.time(SOON).0;
+    Ok(TimeSeries { releases: later_ones(&first, seen_late), logged, heard })
 }
 
 /// Adds the senders of one signal, and returns the cells that have records.
 fn add_senders(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     snapshot: &Snapshot,
     senders: &mut FirstTimes,
 ) -> Result<[bool; CELLS], QueryError> {
-    let scan = scan_versions(snapshot, inquiry.grid, inquiry.window(), senders, inquiry.guard)?;
-    inquiry.count(scan.scanned, scan.cut_short, scan.work);
+    let scan = scan_versions(snapshot, context.grid, context.window(), senders, context.guard)?;
+    context.count(scan.scanned, scan.cut_short, scan.work);
     Ok(scan.heard)
 }
 
@@ -92,7 +96,7 @@ fn later_ones(all: &First, seen_late: i64) -> Vec<Release> {
             service: service.clone(),
             version: version.clone(),
             time: Timestamp(*time),
-            query: format!("{} {}", of_service(service), equals(VERSION_FIELD, version)),
+            query: format!("{} {}", for_service(service), equals(VERSION_FIELD, version)),
         })
         .collect();
     releases.sort_by_key(|release| release.time);

@@ -39,14 +39,15 @@ impl FindingsResult {
     }
 
     /// The findings of an incident, its cause first.
-    pub fn findings_of(&self, incident: &Incident) -> Vec<Finding> {
+    pub fn findings(&self, incident: &Incident) -> Vec<Finding> {
         let faults = self
             .faults
             .iter()
             .filter(|fault| fault.incident == incident.id)
-            .map(|one| Finding::Fault(Box::new(one.clone())));
+            .map(|fault| Finding::Fault(Box::new(fault.clone())));
         let patterns = self.patterns.iter().filter(|pattern| pattern.incident == incident.id);
-        let mut all: Vec<Finding> = faults.chain(patterns.map(|one| Finding::Pattern(Box::new(one.clone())))).collect();
+        let mut all: Vec<Finding> =
+            faults.chain(patterns.map(|pattern| Finding::Pattern(Box::new(pattern.clone())))).collect();
         all.sort_by_key(|finding| finding.id() != incident.finding);
         all
     }

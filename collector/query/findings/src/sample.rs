@@ -16,13 +16,13 @@ mod tree;
 pub(crate) use lines::{SampledLine, shape_key};
 pub(crate) use spans::{SampledSpan, StatusCode};
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::whole;
-use crate::operations::{Courses, Example, Operation, spread};
+use crate::operations::{Example, Operation, TimeSeriesSet, spread};
 use crate::sources::FindingsSources;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::QueryError;
-use executor::scanning::{of_id, scan_all};
+use executor::scanning::{scan_all, trace_id_filter};
 use insights::grid::CELLS;
 use model::{Filter, SpanKind, TimeRange, TraceId};
 use record_store::Snapshot;
@@ -81,36 +81,36 @@ pub(crate) struct Sample {
 impl Sample {
     /// Reads the slices, with further ones in the cells `wanted`. The sample is empty if they could not all be read.
     pub(crate) fn read(
-        inquiry: &mut Inquiry<'_>,
+        context: &mut FindingsContext<'_>,
         sources: FindingsSources<'_>,
-        courses: &Courses,
+        time_series: &TimeSeriesSet,
         log_records: u64,
         wanted: &[usize],
     ) -> Result<Sample, QueryError> {
-        let settled = inquiry.guard.now().saturating_sub(SETTLE);
+        let settled = context.guard.now().saturating_sub(SETTLE);
         // A complete read may take at most a quarter of the free query memory.
-        let affordable = inquiry.guard.free_bytes() / (4 * spans::SPAN_BYTES);
-        let is_complete = courses.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
+        let affordable = context.guard.free_bytes() / (4 * spans::SPAN_BYTES);
+        let is_complete = time_series.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
         let slices = match is_complete {
-            true => vec![inquiry.window()],
-            false => slices(inquiry, courses, log_records, wanted, settled),
+            true => vec![context.window()],
+            false => slices(context, time_series, log_records, wanted, settled),
         };
         let mut sample = Sample { is_complete, settled: settled.0, ..Sample::default() };
-        for slice in slices.iter().filter(|_| !courses.all.is_empty()) {
-            if !sample.add_spans(inquiry, sources.spans, &Filter::All, *slice, Some(*slice))? {
+        for slice in slices.iter().filter(|_| !time_series.all.is_empty()) {
+            if !sample.add_spans(context, sources.spans, &Filter::All, *slice, Some(*slice))? {
                 return Ok(Sample::default());
             }
         }
         // Without some of the lines, the others would seem to be all there is.
-        for slice in slices.iter().filter(|_| log_records > 0 && !courses.all.is_empty()) {
-            if !lines::add(&mut sample, inquiry, sources.logs, *slice)? {
+        for slice in slices.iter().filter(|_| log_records > 0 && !time_series.all.is_empty()) {
+            if !lines::add(&mut sample, context, sources.logs, *slice)? {
                 sample.lines.clear();
                 break;
             }
         }
         sample.slices = slices;
         sample.link();
-        sample.add_producers(inquiry, sources.spans)?;
+        sample.add_producers(context, sources.spans)?;
         Ok(sample)
     }
 
@@ -120,7 +120,7 @@ impl Sample {
     /// all the time would read a share of all spans.
     pub(crate) fn add_examples(
         &mut self,
-        inquiry: &mut Inquiry<'_>,
+        context: &mut FindingsContext<'_>,
         spans: &Snapshot,
         examples: &[Example],
     ) -> Result<(), QueryError> {
@@ -130,12 +130,12 @@ impl Sample {
             let took = Duration::from_nanos(example.nanos.unsigned_abs());
             let margin =
                 AROUND_EXAMPLE * u32::try_from(1 + took.as_secs() / AROUND_EXAMPLE.as_secs() * 4).unwrap_or(u32::MAX);
-            let start = inquiry.grid.time_of(example.cell).saturating_sub(margin);
-            let end = inquiry.grid.time_of(example.cell + 1).saturating_add(margin);
-            by_times.entry((start, end)).or_default().extend(TraceId::new(example.trace).map(of_id));
+            let start = context.grid.time(example.cell).saturating_sub(margin);
+            let end = context.grid.time(example.cell + 1).saturating_add(margin);
+            by_times.entry((start, end)).or_default().extend(TraceId::new(example.trace).map(trace_id_filter));
         }
         for ((start, end), of_any) in by_times {
-            self.add_spans(inquiry, spans, &Filter::Or(of_any), TimeRange { start, end }, None)?;
+            self.add_spans(context, spans, &Filter::Or(of_any), TimeRange { start, end }, None)?;
         }
         if !examples.is_empty() {
             self.link();
@@ -144,23 +144,26 @@ impl Sample {
     }
 
     /// Messages that wait long were sent before their slice. Looks up the producers of consumers that have lost them lately.
-    fn add_producers(&mut self, inquiry: &mut Inquiry<'_>, spans: &Snapshot) -> Result<(), QueryError> {
+    fn add_producers(&mut self, context: &mut FindingsContext<'_>, spans: &Snapshot) -> Result<(), QueryError> {
         let Some(recent) = self.slices.iter().nth_back(1).map(|slice| slice.start) else { return Ok(()) };
-        let consumers = (0..self.operations.len()).filter(|one| self.operations[*one].kind == SpanKind::Consumer);
-        let orphans_of = |operation: usize| {
-            let all = self.by_operation[operation].iter().copied();
-            let (late, early): (Vec<usize>, Vec<usize>) = all.partition(|at| self.spans[*at].start >= recent.0);
-            let orphans: Vec<usize> = late.iter().copied().filter(|at| self.producer(*at).is_none()).collect();
-            // A consumer whose earlier messages had no producer either is probably not linked to one, and is not worth
-            // a search.
-            let were_paired = early.iter().any(|at| self.producer(*at).is_some());
-            (were_paired && orphans.len() * 2 > late.len()).then(|| spread(orphans, PRODUCERS_MAX))
-        };
-        let orphans = consumers.filter_map(orphans_of).take(CONSUMERS_MAX).flatten();
-        let of_any: Vec<Filter> = orphans.filter_map(|at| TraceId::new(self.spans[at].trace_id)).map(of_id).collect();
+        let consumers = (0..self.operations.len()).filter(|index| self.operations[*index].kind == SpanKind::Consumer);
+        let orphans = consumers
+            .filter_map(|operation| {
+                let all = self.by_operation[operation].iter().copied();
+                let (late, early): (Vec<usize>, Vec<usize>) = all.partition(|at| self.spans[*at].start >= recent.0);
+                let orphans: Vec<usize> = late.iter().copied().filter(|at| self.producer(*at).is_none()).collect();
+                // A consumer whose earlier messages had no producer either is probably not linked to one, and is not worth
+                // a search.
+                let were_paired = early.iter().any(|at| self.producer(*at).is_some());
+                (were_paired && orphans.len() * 2 > late.len()).then(|| spread(orphans, PRODUCERS_MAX))
+            })
+            .take(CONSUMERS_MAX)
+            .flatten();
+        let of_any: Vec<Filter> =
+            orphans.filter_map(|at| TraceId::new(self.spans[at].trace_id)).map(trace_id_filter).collect();
         if !of_any.is_empty() {
-            let range = TimeRange { start: recent.saturating_sub(PRODUCER_LOOKBACK), ..inquiry.window() };
-            self.add_spans(inquiry, spans, &Filter::Or(of_any), range, None)?;
+            let range = TimeRange { start: recent.saturating_sub(PRODUCER_LOOKBACK), ..context.window() };
+            self.add_spans(context, spans, &Filter::Or(of_any), range, None)?;
             self.link();
         }
         Ok(())
@@ -169,21 +172,24 @@ impl Sample {
     /// Adds the spans of a slice, or else whole traces. False if they could not all be read.
     fn add_spans(
         &mut self,
-        inquiry: &mut Inquiry<'_>,
+        context: &mut FindingsContext<'_>,
         snapshot: &Snapshot,
         filter: &Filter,
         range: TimeRange,
         slice: Option<TimeRange>,
     ) -> Result<bool, QueryError> {
-        let mut scan = scan_all(snapshot, filter, range, inquiry.guard, || Ok(spans::Reader::new()))?;
-        if !inquiry.count(0, scan.cut_short, scan.work) {
+        let mut scan = scan_all(snapshot, filter, range, context.guard, || Ok(spans::Reader::new()))?;
+        if !context.count(0, scan.cut_short, scan.work) {
             return Ok(false);
         }
         self.memory.append(&mut scan.memory);
         for read in scan.outputs {
             let classes = self.classes.absorb(&read.classifier.classes);
-            let exceptions: Vec<u16> =
-                read.exceptions.into_iter().map(|one| spans::number_of(&mut self.exceptions, one)).collect();
+            let exceptions: Vec<u16> = read
+                .exceptions
+                .into_iter()
+                .map(|exception| spans::exception_index(&mut self.exceptions, exception))
+                .collect();
             self.by_key.reserve(read.spans.len());
             for mut span in read.spans {
                 span.class = classes[span.class as usize];
@@ -200,7 +206,8 @@ impl Sample {
             }
         }
         for class in (0..).take(self.classes.len()).skip(self.of_class.len()) {
-            let (operation, next) = (Operation::of(&self.classes[class], &inquiry.names), self.operations.len());
+            let operation = Operation::new(&self.classes[class], &context.names);
+            let next = self.operations.len();
             self.of_class.push(*self.numbers.entry(operation.clone()).or_insert(next));
             self.operations.extend((self.numbers.len() > next).then_some(operation));
         }
@@ -223,7 +230,7 @@ impl Sample {
     }
 
     /// The spans of an operation that began in a range, the earliest first.
-    pub(crate) fn spans_of(&self, operation: &Operation, range: TimeRange) -> &[usize] {
+    pub(crate) fn spans(&self, operation: &Operation, range: TimeRange) -> &[usize] {
         let all = self.numbers.get(operation).map_or(&[][..], |number| &self.by_operation[*number]);
         let [from, until] =
             [range.start, range.end].map(|time| all.partition_point(|at| self.spans[*at].start < time.0));
@@ -236,35 +243,41 @@ impl Sample {
     }
 
     /// The first cell in which something may have begun that the sample first shows in `cell`.
-    pub(crate) fn unseen_from(&self, inquiry: &Inquiry<'_>, cell: usize) -> usize {
-        let before = self.slices.iter().rev().find(|slice| slice.end <= inquiry.grid.time_of(cell));
-        before.and_then(|slice| inquiry.grid.cell_of(slice.end.0)).filter(|_| !self.is_complete).unwrap_or(cell)
+    pub(crate) fn unseen_from(&self, context: &FindingsContext<'_>, cell: usize) -> usize {
+        let before = self.slices.iter().rev().find(|slice| slice.end <= context.grid.time(cell));
+        before.and_then(|slice| context.grid.cell(slice.end.0)).filter(|_| !self.is_complete).unwrap_or(cell)
     }
 }
 
 /// Each slice is at the end of its cell, and is as long as [`SLICE_SPANS`] take there.
 fn slices(
-    inquiry: &Inquiry<'_>,
-    courses: &Courses,
+    context: &FindingsContext<'_>,
+    time_series: &TimeSeriesSet,
     log_records: u64,
     wanted: &[usize],
     settled: Timestamp,
 ) -> Vec<TimeRange> {
     let mut counts = [0u64; CELLS];
-    courses.all.values().flat_map(|course| course.counts()).for_each(|(cell, _, stored)| counts[cell] += stored);
-    let (grid, end) = (inquiry.grid, inquiry.grid.end().min(settled));
+    for (cell, _, stored) in time_series.all.values().flat_map(|series| series.counts()) {
+        counts[cell] += stored;
+    }
+    let grid = context.grid;
+    let end = context.grid.end().min(settled);
     // Distances count only cells with spans, so that no slice is wasted on a gap in the data.
-    let busy: Vec<usize> = (0..CELLS).filter(|cell| counts[*cell] > 0 && grid.time_of(*cell) < end).collect();
-    let per_span = 1.0 + log_records as f64 / 2.0 / courses.spans.max(1) as f64;
+    let busy: Vec<usize> = (0..CELLS).filter(|cell| counts[*cell] > 0 && grid.time(*cell) < end).collect();
+    let per_span = 1.0 + log_records as f64 / 2.0 / time_series.spans.max(1) as f64;
     let spaced = SLICE_DISTANCES.iter().filter_map(|distance| busy.get(busy.len().saturating_sub(distance + 1)));
-    let slice_of = |cell: &usize| {
-        // The last cell is not full yet.
-        let usual = counts[*cell].max(counts[cell.saturating_sub(1)]) as f64 * per_span;
-        let length = Duration::from_nanos(whole(grid.width() as f64 * SLICE_SPANS / usual.max(1.0))).max(SLICE_MIN);
-        let end = grid.time_of(cell + 1).min(end);
-        TimeRange { start: end.saturating_sub(length), end }.intersect(inquiry.window())
-    };
-    let mut slices: Vec<TimeRange> = spaced.chain(wanted).map(slice_of).filter(|slice| !slice.is_empty()).collect();
+    let mut slices: Vec<TimeRange> = spaced
+        .chain(wanted)
+        .map(|cell| {
+            // The last cell is not full yet.
+            let usual = counts[*cell].max(counts[cell.saturating_sub(1)]) as f64 * per_span;
+            let length = Duration::from_nanos(whole(grid.width() as f64 * SLICE_SPANS / usual.max(1.0))).max(SLICE_MIN);
+            let end = grid.time(cell + 1).min(end);
+            TimeRange { start: end.saturating_sub(length), end }.intersect(context.window())
+        })
+        .filter(|slice| !slice.is_empty())
+        .collect();
     slices.sort_by_key(|slice| slice.start);
     slices.dedup_by(|next, known| {
         let is_one = next.start <= known.end;

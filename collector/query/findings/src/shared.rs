@@ -33,7 +33,7 @@ pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
     let attributes = example.attributes.iter().chain(&stream.scope).chain(&stream.resource);
     let mut found: Vec<SharedValue> = Vec::new();
     for (key, value) in attributes.filter(|(key, _)| &**key != "service.name") {
-        let Some(text) = text_of(value).filter(|text| !headline.contains(&**text)) else {
+        let Some(text) = value_text(value).filter(|text| !headline.contains(&**text)) else {
             continue;
         };
         if found.len() >= SHARED_MAX || found.iter().any(|known| known.field == *key) {
@@ -48,7 +48,8 @@ pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
             && have_another > 0
             && have_another * 100 >= other_values.len() * HAVE_ANOTHER
         {
-            let (records, of) = (have_it as u64, those.len() as u64);
+            let records = have_it as u64;
+            let of = those.len() as u64;
             found.push(SharedValue { field: key.clone(), value: text, records, of });
         }
     }
@@ -56,7 +57,7 @@ pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
 }
 
 /// A value as it is shown and queried; `None` if it is unfit for that.
-pub(crate) fn text_of(value: &Value) -> Option<Box<str>> {
+pub(crate) fn value_text(value: &Value) -> Option<Box<str>> {
     match value {
         Value::Str(text) if (1..=VALUE_BYTES_MAX).contains(&text.len()) => Some(text.clone()),
         Value::Int(number) => Some(number.to_string().into()),

@@ -30,7 +30,7 @@ pub struct Watch {
 
 impl<'a> FindingsSources<'a> {
     /// Log records and spans, without metrics and without tracked incidents.
-    pub fn of(logs: &'a Snapshot, spans: &'a Snapshot) -> FindingsSources<'a> {
+    pub fn new(logs: &'a Snapshot, spans: &'a Snapshot) -> FindingsSources<'a> {
         FindingsSources { logs, spans, metrics: None, tracked: &[], watch: None }
     }
 

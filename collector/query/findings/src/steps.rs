@@ -2,11 +2,11 @@
 //!
 //! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::{Cell, Episode, shift, sum};
 use crate::evidence::Evidence;
 use crate::fault::{Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::counted;
 use crate::releases::Release;
 use crate::sample::Sample;
@@ -46,7 +46,7 @@ struct Request {
 }
 
 /// A step that the requests of an operation lack.
-struct Missing {
+struct MissingStep {
     operation: usize,
     step: Step,
     /// Its bad ones are those without the step.
@@ -57,15 +57,15 @@ struct Missing {
 }
 
 pub(crate) fn missing(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     releases: &[Release],
-) -> Result<Vec<Found>, QueryError> {
+) -> Result<Vec<RelatedFinding>, QueryError> {
     let sample = evidence.sample;
-    let mut by_service: BTreeMap<&str, Vec<Missing>> = BTreeMap::new();
-    for missing in all_missing(inquiry, sample) {
-        let (service, since) =
-            (&*sample.operations[missing.operation].service, inquiry.grid.time_of(missing.episode.from));
+    let mut by_service: BTreeMap<&str, Vec<MissingStep>> = BTreeMap::new();
+    for missing in all_missing(context, sample) {
+        let service = &*sample.operations[missing.operation].service;
+        let since = context.grid.time(missing.episode.from);
         let is_near = |release: &Release| {
             *release.service == *service && release.time.since(since).max(since.since(release.time)) <= NEAR_RELEASE
         };
@@ -75,29 +75,35 @@ pub(crate) fn missing(
     }
     // Each service gets one finding. A removed call takes its log lines and inner spans with it, and these are one
     // change.
-    let mut services: Vec<Vec<Missing>> = by_service.into_values().collect();
-    services
-        .iter_mut()
-        .for_each(|all| all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier)));
+    let mut services: Vec<Vec<MissingStep>> = by_service.into_values().collect();
+    for all in services.iter_mut() {
+        all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    }
     services.sort_by(|left, right| right[0].episode.likelier.total_cmp(&left[0].episode.likelier));
     let mut found = Vec::new();
     for all in services.iter().take(SERVICES_MAX) {
         // A call says more than the line that logs it.
-        let is_call =
-            |one: &&Missing| matches!(one.step, Step::Span(number) if sample.operations[number].is_outgoing());
         let first = all
             .iter()
-            .filter(is_call)
-            .find(|one| one.episode.likelier * 2.0 >= all[0].episode.likelier)
+            .filter(|candidate| matches!(candidate.step, Step::Span(number) if sample.operations[number].is_outgoing()))
+            .find(|candidate| candidate.episode.likelier * 2.0 >= all[0].episode.likelier)
             .unwrap_or(&all[0]);
-        let Some(fault) = counted(inquiry, evidence, fault_of(inquiry, evidence, first, all))? else { continue };
-        let lacking = all.iter().filter(|one| one.episode.meets(&first.episode)).flat_map(|one| &one.lacking);
-        found.push(Found::of_requests(fault, lacking.map(|at| &sample.spans[*at])));
+        let Some(fault) = counted(context, evidence, build_fault(context, evidence, first, all))? else { continue };
+        let lacking = all
+            .iter()
+            .filter(|candidate| candidate.episode.meets(&first.episode))
+            .flat_map(|candidate| &candidate.lacking);
+        found.push(RelatedFinding::from_requests(fault, lacking.map(|at| &sample.spans[*at])));
     }
     Ok(found)
 }
 
-fn fault_of(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, first: &Missing, all: &[Missing]) -> Fault {
+fn build_fault(
+    context: &FindingsContext<'_>,
+    evidence: Evidence<'_>,
+    first: &MissingStep,
+    all: &[MissingStep],
+) -> Fault {
     let sample = evidence.sample;
     let operation = &sample.operations[first.operation];
     let name_of = |step: Step| match step {
@@ -111,94 +117,106 @@ fn fault_of(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, first: &Missing, all:
                 .map_or(span.name.clone(), |callee| format!("{callee} ({})", span.name).into())
         }
     };
-    let is_alike = |one: &&Missing| {
-        one.operation == first.operation
-            && one.step != first.step
-            && matches!(one.step, Step::Span(_)) == matches!(first.step, Step::Span(_))
+    let is_alike = |missing: &&MissingStep| {
+        missing.operation == first.operation
+            && missing.step != first.step
+            && matches!(missing.step, Step::Span(_)) == matches!(first.step, Step::Span(_))
     };
-    let names = [first].into_iter().chain(all.iter().filter(is_alike)).take(NAMED_MAX).map(|one| name_of(one.step));
+    let names =
+        [first].into_iter().chain(all.iter().filter(is_alike)).take(NAMED_MAX).map(|candidate| name_of(candidate.step));
     let (kind, query) = match first.step {
-        Step::Span(number) => (DetailKind::MissingSpans, evidence.courses.query_of([&sample.operations[number]])),
+        Step::Span(number) => (DetailKind::MissingSpans, evidence.time_series.query([&sample.operations[number]])),
         Step::Line(_) => (DetailKind::MissingLines, String::new()),
     };
     let [value, before] = [first.episode.within, first.before].map(|lacking| lacking.inverted().share());
     let starts = || first.lacking.iter().map(|at| Timestamp(sample.spans[*at].start));
-    let later = model::TimeRange { start: inquiry.times_of(first.episode).end, end: Timestamp(sample.settled) };
+    let later = model::TimeRange { start: context.times(first.episode).end, end: Timestamp(sample.settled) };
     // A few requests that have the step by chance are no recovery.
-    let has_ended = sample.spans_of(operation, later).len() as f64 * (1.0 - value) >= 5.0;
+    let has_ended = sample.spans(operation, later).len() as f64 * (1.0 - value) >= 5.0;
     Fault {
         operations: vec![operation.name.clone()],
-        until: starts().max().filter(|_| has_ended),
-        detail: Some(Detail { value, before, query, ..kind.of(names) }),
+        until: if has_ended { starts().max() } else { None },
+        detail: Some(Detail { value, before, query, ..kind.describe(names) }),
         ..Fault::new(
             FaultKind::Missing,
             &operation.service,
-            evidence.courses.query_of([operation]),
+            evidence.time_series.query([operation]),
             starts().min().unwrap_or(later.start),
         )
     }
 }
 
-fn all_missing(inquiry: &Inquiry<'_>, sample: &Sample) -> Vec<Missing> {
-    let (requests, mut steps) = steps_of_requests(inquiry, sample);
+fn all_missing(context: &FindingsContext<'_>, sample: &Sample) -> Vec<MissingStep> {
+    let (requests, mut steps) = steps_of_requests(context, sample);
     steps.sort_unstable();
     steps.dedup();
     let mut by_operation: HashMap<usize, Vec<usize>> = HashMap::new();
-    requests
-        .iter()
-        .enumerate()
-        .for_each(|(index, request)| by_operation.entry(request.operation).or_default().push(index));
+    for (index, request) in requests.iter().enumerate() {
+        by_operation.entry(request.operation).or_default().push(index);
+    }
     // Log lines may come later than spans, or from fewer instances. A request without any line then says nothing.
     let logging: BTreeSet<(&str, usize)> = steps
         .iter()
         .filter(|(_, step, _)| matches!(step, Step::Line(_)))
         .map(|(operation, _, index)| (&*sample.operations[*operation].service, requests[*index].cell))
         .collect();
-    let missing = steps.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1)).filter_map(|having| {
+    let missing = steps.chunk_by(|current, next| (current.0, current.1) == (next.0, next.1)).filter_map(|having| {
         let (operation, step, _) = having[0];
-        let (own, service) = (&by_operation[&operation], &*sample.operations[operation].service);
-        if having.len() < 5 || having.len() == own.len() {
+        let own_requests = &by_operation[&operation];
+        let service = &*sample.operations[operation].service;
+        if having.len() < 5 || having.len() == own_requests.len() {
             return None;
         }
         let counts =
             |index: &&usize| matches!(step, Step::Span(_)) || logging.contains(&(service, requests[**index].cell));
         let lacks = |index: usize| having.binary_search(&(operation, step, index)).is_err();
         let mut cells = vec![Cell::default(); CELLS];
-        for index in own.iter().filter(counts) {
+        for index in own_requests.iter().filter(counts) {
             let cell = &mut cells[requests[*index].cell];
             *cell = cell.and(Cell { all: 1, bad: u64::from(lacks(*index)) });
         }
-        let (episode, before) = shift(cells.clone(), inquiry.range_from(), 1.0 - PART_MAX, inquiry.likelier_min)?;
+        let (episode, before) = shift(cells.clone(), context.range_from(), 1.0 - PART_MAX, context.likelier_min)?;
         let [now, usual] = [episode.within, before].map(|lacking| lacking.inverted().share());
         // A step that came and went is not missing.
         let was_always = sum(&cells[..episode.from]).inverted().share() >= USUAL_MIN;
         let is_within = |index: &usize| (episode.from..episode.until).contains(&requests[*index].cell) && lacks(*index);
-        let lacking =
-            || own.iter().filter(counts).copied().filter(is_within).map(|index| requests[index].span).collect();
-        (was_always && now < PART_MAX * usual).then(|| Missing { operation, step, episode, before, lacking: lacking() })
+        let lacking = || {
+            own_requests.iter().filter(counts).copied().filter(is_within).map(|index| requests[index].span).collect()
+        };
+        (was_always && now < PART_MAX * usual).then(|| MissingStep {
+            operation,
+            step,
+            episode,
+            before,
+            lacking: lacking(),
+        })
     });
     missing.collect()
 }
 
 /// The requests that succeeded, and their steps: each as the operation, the step and the index of the request.
-fn steps_of_requests(inquiry: &Inquiry<'_>, sample: &Sample) -> (Vec<Request>, Vec<(usize, Step, usize)>) {
-    let (mut requests, mut steps) = (Vec::<Request>::new(), Vec::new());
+fn steps_of_requests(context: &FindingsContext<'_>, sample: &Sample) -> (Vec<Request>, Vec<(usize, Step, usize)>) {
+    let mut requests = Vec::<Request>::new();
+    let mut steps = Vec::new();
     let mut of_span: Vec<Option<u32>> = vec![None; sample.spans.len()];
-    let own = sample
+    let operations = sample
         .operations
         .iter()
         .enumerate()
-        .filter(|(_, one)| one.is_request() && one.proxy.is_none() && !one.name.is_empty());
-    for (operation, of) in own {
+        .filter(|(_, operation)| operation.is_request() && operation.proxy.is_none() && !operation.name.is_empty());
+    for (operation, of) in operations {
         let mut by_trace: HashMap<u64, usize, basics::TextHash> = HashMap::default();
-        for at in sample.spans_of(of, inquiry.window()).iter().copied() {
+        for at in sample.spans(of, context.window()).iter().copied() {
             let span = &sample.spans[at];
             // A failed or refused request stops early anyway. A request that was only partly read, or whose spans may
             // still be arriving, would seem to lack steps.
             let has_succeeded =
                 !sample.class(at).is_error && !span.status.is_some_and(|status| status.is_client_error());
             let is_counted = has_succeeded && span.is_in_slice && span.is_whole && span.end() < sample.settled;
-            let Some(cell) = inquiry.grid.cell_of(span.start).filter(|_| is_counted) else { continue };
+            let Some(cell) = context.grid.cell(span.start) else { continue };
+            if !is_counted {
+                continue;
+            }
             let index = *by_trace.entry(span.trace()).or_insert(requests.len());
             requests.extend((index == requests.len()).then_some(Request { operation, cell, span: at }));
             for inner in

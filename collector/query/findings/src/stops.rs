@@ -3,12 +3,12 @@
 //! Work that traced services send is compared with what these send: a service that is no longer called has not stopped. Other work
 //! is compared with the time in which any sender was heard, so an outage of the collector stops nothing.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::described::sample;
 use crate::episodes::Episode;
 use crate::evidence::Evidence;
-use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::Found;
+use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::RelatedFinding;
 use crate::measured::{count_matches, counted};
 use crate::operations::{Operation, spread};
 use crate::origin;
@@ -54,48 +54,50 @@ struct Work<'a> {
 
 /// `heard` has the cells in which anything was received.
 pub(crate) fn stops(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     heard: &[bool; CELLS],
-) -> Result<Vec<Found>, QueryError> {
-    let (seconds, end) = (seconds_heard(inquiry, heard), inquiry.grid.last_cell() + 1);
-    let services: BTreeSet<&str> = evidence.courses.all.keys().map(|operation| &*operation.service).collect();
+) -> Result<Vec<RelatedFinding>, QueryError> {
+    let seconds = seconds_heard(context, heard);
+    let end = context.grid.last_cell() + 1;
+    let services: BTreeSet<&str> = evidence.time_series.all.keys().map(|operation| &*operation.service).collect();
     let mut found = Vec::new();
     for service in services.into_iter().filter(|service| *service != OWN_SERVICE) {
         // Each queue is examined separately, because a consumer may hang while its service still handles other work.
         let mut groups: BTreeMap<(SpanKind, Option<&Peer>), Vec<&Operation>> = BTreeMap::new();
-        for operation in evidence.courses.requests_of(service) {
+        for operation in evidence.time_series.requests(service) {
             let queue = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::Queue);
             groups.entry((operation.kind, queue)).or_default().push(operation);
         }
         for operations in groups.into_values() {
-            let mut work = Work::of(evidence, operations, &seconds);
+            let mut work = Work::new(evidence, operations, &seconds);
             // Most work never pauses, so its senders need not be looked for.
-            let may_stop = work.counts[work.begins.min(end)..end].contains(&0.0) || work.drop(inquiry, end).is_some();
-            inquiry.has_more |= may_stop && found.len() >= STOPS_MAX;
+            let may_stop = work.counts[work.begins.min(end)..end].contains(&0.0) || work.drop(context, end).is_some();
+            context.has_more |= may_stop && found.len() >= STOPS_MAX;
             if !may_stop || found.len() >= STOPS_MAX {
                 continue;
             }
             work.compare_with_senders(evidence);
-            let fault = match work.silence(inquiry, end) {
-                Some(cells) => silent(inquiry, evidence, &work, cells, &seconds)?,
+            let fault = match work.silence(context, end) {
+                Some(cells) => silent(context, evidence, &work, cells, &seconds)?,
                 None => work
-                    .drop(inquiry, end)
-                    .map(|from| work.fault(evidence, FaultKind::Traffic, inquiry.grid.time_of(from))),
+                    .drop(context, end)
+                    .map(|from| work.fault(evidence, FaultKind::Traffic, context.grid.time(from))),
             };
             let Some(fault) = fault else { continue };
-            found.extend(counted(inquiry, evidence, fault)?.map(Found::from));
+            found.extend(counted(context, evidence, fault)?.map(RelatedFinding::from));
         }
     }
     Ok(found)
 }
 
 /// The seconds of each cell. A long time in which nothing was received does not count, unless it lasts until now.
-fn seconds_heard(inquiry: &Inquiry<'_>, heard: &[bool; CELLS]) -> [f64; CELLS] {
-    let (grid, end) = (inquiry.grid, inquiry.grid.last_cell() + 1);
-    let width = grid.time_of(1).since(grid.time_of(0));
+fn seconds_heard(context: &FindingsContext<'_>, heard: &[bool; CELLS]) -> [f64; CELLS] {
+    let grid = context.grid;
+    let end = context.grid.last_cell() + 1;
+    let width = grid.time(1).since(grid.time(0));
     let mut seconds =
-        std::array::from_fn(|cell| grid.time_of(cell + 1).min(grid.end()).since(grid.time_of(cell)).as_secs_f64());
+        std::array::from_fn(|cell| grid.time(cell + 1).min(grid.end()).since(grid.time(cell)).as_secs_f64());
     for gap in runs(0..end, |cell| !heard[cell]).filter(|gap| gap.end < end) {
         if width.saturating_mul(u32::try_from(gap.len()).unwrap_or(u32::MAX)) >= SILENCE_MIN {
             seconds[gap].fill(0.0);
@@ -114,10 +116,12 @@ fn runs(cells: Range<usize>, has: impl Fn(usize) -> bool) -> impl Iterator<Item 
     })
 }
 
-fn counts_of<'a>(evidence: Evidence<'_>, operations: impl Iterator<Item = &'a Operation>) -> [f64; CELLS] {
+fn operation_counts<'a>(evidence: Evidence<'_>, operations: impl Iterator<Item = &'a Operation>) -> [f64; CELLS] {
     let mut counts = [0.0; CELLS];
-    let courses = operations.filter_map(|operation| evidence.courses.of(operation));
-    courses.flat_map(|course| course.counts()).for_each(|(cell, represented, _)| counts[cell] += represented as f64);
+    let time_series = operations.filter_map(|operation| evidence.time_series.get(operation));
+    for (cell, represented, _) in time_series.flat_map(|series| series.counts()) {
+        counts[cell] += represented as f64;
+    }
     counts
 }
 
@@ -126,32 +130,36 @@ fn total(values: &[f64], cells: Range<usize>) -> f64 {
 }
 
 impl<'a> Work<'a> {
-    fn of(evidence: Evidence<'a>, operations: Vec<&'a Operation>, seconds: &[f64; CELLS]) -> Work<'a> {
-        let counts = counts_of(evidence, operations.iter().copied());
+    fn new(evidence: Evidence<'a>, operations: Vec<&'a Operation>, seconds: &[f64; CELLS]) -> Work<'a> {
+        let counts = operation_counts(evidence, operations.iter().copied());
         let begins = counts.iter().position(|count| *count > 0.0).unwrap_or(CELLS);
         Work { operations, senders: BTreeSet::new(), counts, reference: *seconds, begins }
     }
 
     fn compare_with_senders(&mut self, evidence: Evidence<'a>) {
-        let (sample, queue) = (evidence.sample, &self.operations[0].peer);
-        let all = self.operations.iter().flat_map(|operation| sample.spans_of(operation, TimeRange::ALL)).copied();
-        let looked_at = spread(all.collect(), SENDERS_SAMPLED);
-        let sender_of = |at: &usize| {
-            sample.producer(*at).or_else(|| sample.ancestors(*at).find(|above| !sample.is_one_service(*above, *at)))
-        };
-        let senders: Vec<&Operation> =
-            looked_at.iter().filter_map(sender_of).map(|at| sample.operation(origin::counted(sample, at))).collect();
+        let sample = evidence.sample;
+        let queue = &self.operations[0].peer;
+        let all = self.operations.iter().flat_map(|operation| sample.spans(operation, TimeRange::ALL)).copied();
+        let examined = spread(all.collect(), SENDERS_SAMPLED);
+        let senders: Vec<&Operation> = examined
+            .iter()
+            .filter_map(|at| {
+                sample.producer(*at).or_else(|| sample.ancestors(*at).find(|above| !sample.is_one_service(*above, *at)))
+            })
+            .map(|at| sample.operation(origin::counted(sample, at)))
+            .collect();
         // If most of the work has a traced sender, those senders are the reference. A consumer whose traces are not
         // linked to their producers is compared with everything that is sent to its queue.
-        if senders.len() * 2 > looked_at.len() {
+        if senders.len() * 2 > examined.len() {
             self.senders = senders.into_iter().collect();
         } else if self.operations[0].kind == SpanKind::Consumer && queue.is_some() {
-            let is_producer =
-                |one: &&Operation| one.kind == SpanKind::Producer && one.peer == *queue && !one.is_duplicate;
-            self.senders = evidence.courses.all.keys().filter(is_producer).collect();
+            let is_producer = |operation: &&Operation| {
+                operation.kind == SpanKind::Producer && operation.peer == *queue && !operation.is_duplicate
+            };
+            self.senders = evidence.time_series.all.keys().filter(is_producer).collect();
         }
         if !self.senders.is_empty() {
-            self.reference = counts_of(evidence, self.senders.iter().copied());
+            self.reference = operation_counts(evidence, self.senders.iter().copied());
         }
     }
 
@@ -162,45 +170,49 @@ impl<'a> Work<'a> {
 
     /// The stored spans for each request. Only these are evidence.
     fn stored_share(&self, evidence: Evidence<'_>) -> f64 {
-        let courses = self.operations.iter().filter_map(|operation| evidence.courses.of(operation));
-        let stored: u64 = courses.flat_map(|course| course.counts()).map(|(.., stored)| stored).sum();
+        let time_series = self.operations.iter().filter_map(|operation| evidence.time_series.get(operation));
+        let stored: u64 = time_series.flat_map(|series| series.counts()).map(|(.., stored)| stored).sum();
         stored as f64 / total(&self.counts, 0..CELLS).max(1.0)
     }
 
-    fn lasts(inquiry: &Inquiry<'_>, cells: Range<usize>) -> Duration {
-        inquiry.grid.time_of(cells.end).min(inquiry.grid.end()).since(inquiry.grid.time_of(cells.start))
+    fn lasts(context: &FindingsContext<'_>, cells: Range<usize>) -> Duration {
+        context.grid.time(cells.end).min(context.grid.end()).since(context.grid.time(cells.start))
     }
 
     /// The latest cells of the range without any of it, although much was to be expected.
-    fn silence(&self, inquiry: &Inquiry<'_>, end: usize) -> Option<Range<usize>> {
+    fn silence(&self, context: &FindingsContext<'_>, end: usize) -> Option<Range<usize>> {
         let pauses: Vec<Range<usize>> = runs(self.begins.min(end)..end, |cell| self.counts[cell] == 0.0).collect();
         // Pauses are measured in units of the reference: calls that were sent, or seconds in which data arrived. If n
         // requests were expected, none arrive by chance with probability e^-n, so n is the log-likelihood ratio.
-        let is_silence = |(place, pause): &(usize, &Range<usize>)| {
-            let (missed, before) = (total(&self.reference, (*pause).clone()), self.begins..pause.start);
-            let earlier = pauses[..*place].iter().map(|other| total(&self.reference, other.clone()));
+        let is_silence = |(index, pause): &(usize, &Range<usize>)| {
+            let missed = total(&self.reference, (*pause).clone());
+            let before = self.begins..pause.start;
+            let earlier = pauses[..*index].iter().map(|other| total(&self.reference, other.clone()));
             let similar: Vec<f64> = earlier.filter(|other| other * PAUSES_TIMES > missed).collect();
             // One earlier outage is no habit, unless the work is more often off than on, as a scheduled job is.
             let running = total(&self.reference, before.clone());
             let is_job = total(&self.reference, 0..self.begins) > running;
             let is_usual = is_job || similar.len() > 1 || similar.iter().sum::<f64>() * 3.0 > running;
-            pause.end > inquiry.range_from()
-                && Work::lasts(inquiry, before.clone()) >= STEADY_MIN
-                && missed * self.ratio(before) >= inquiry.likelier_min
+            pause.end > context.range_from()
+                && Work::lasts(context, before.clone()) >= STEADY_MIN
+                && missed * self.ratio(before) >= context.likelier_min
                 && !is_usual
         };
         pauses.iter().enumerate().rfind(is_silence).map(|(_, pause)| pause.clone())
     }
 
     /// The cell from which far less has arrived from outside than at any time before.
-    fn drop(&self, inquiry: &Inquiry<'_>, end: usize) -> Option<usize> {
+    fn drop(&self, context: &FindingsContext<'_>, end: usize) -> Option<usize> {
         // Try each cell as the start of a drop that lasts until the end, and keep the one with the highest Poisson
         // log-likelihood ratio. Work with traced senders is skipped, since its drop shows at the service where the
         // traffic enters.
         let mut best: Option<(f64, usize)> = None;
-        let (mut seen, mut seconds, usual) = (0.0, 0.0, self.ratio(self.begins.min(end)..end));
+        let mut seen = 0.0;
+        let mut seconds = 0.0;
+        let usual = self.ratio(self.begins.min(end)..end);
         for from in (self.begins + 1..end).rev().filter(|_| self.senders.is_empty()) {
-            (seen, seconds) = (seen + self.counts[from], seconds + self.reference[from]);
+            seen = seen + self.counts[from];
+            seconds = seconds + self.reference[from];
             if seen >= usual * seconds || seen == 0.0 {
                 continue;
             }
@@ -210,7 +222,7 @@ impl<'a> Work<'a> {
                 best = Some((likelier, from));
             }
         }
-        let (_, from) = best.filter(|(likelier, _)| *likelier >= 2.0 * inquiry.likelier_min)?;
+        let (_, from) = best.filter(|(likelier, _)| *likelier >= 2.0 * context.likelier_min)?;
         // The end of a peak is no drop, and neither is a gradual decline in the evening. Every earlier period of
         // comparable length must have had clearly more traffic.
         let length = (end - from).min((from - self.begins) / 3).max(1);
@@ -221,7 +233,7 @@ impl<'a> Work<'a> {
         let mut earlier = earlier.filter(|cells| cells.len() == length && total(&self.reference, cells.clone()) > 0.0);
         let is_lowest = earlier.all(|cells| self.ratio(cells) >= 1.8 * self.ratio(from..end));
         let lasts =
-            Work::lasts(inquiry, from..end) >= DROP_MIN && Work::lasts(inquiry, self.begins..from) >= 2 * STEADY_MIN;
+            Work::lasts(context, from..end) >= DROP_MIN && Work::lasts(context, self.begins..from) >= 2 * STEADY_MIN;
         // The last requests before a pause are no drop.
         let goes_on = total(&self.counts, (from + end).div_ceil(2)..end) > 0.0;
         (is_lowest && lasts && goes_on).then_some(from)
@@ -232,11 +244,11 @@ impl<'a> Work<'a> {
         let queue = first.peer.clone().filter(|peer| peer.kind == PeerKind::Queue);
         // Any request is a sign of life, whatever its name.
         let nameless: Vec<Operation> =
-            self.operations.iter().map(|one| Operation { name: "".into(), ..(*one).clone() }).collect();
-        let named = || evidence.courses.query_of(self.operations.iter().copied());
-        let query = if queue.is_some() { named() } else { evidence.courses.query_of(&nameless) };
+            self.operations.iter().map(|operation| Operation { name: "".into(), ..(*operation).clone() }).collect();
+        let named = || evidence.time_series.query(self.operations.iter().copied());
+        let query = if queue.is_some() { named() } else { evidence.time_series.query(&nameless) };
         Fault {
-            called: queue.map(|queue| Called { name: queue.name, kind: queue.kind.into() }),
+            called: queue.map(|queue| CallTarget { name: queue.name, kind: queue.kind.into() }),
             ..Fault::new(kind, &first.service, query, since)
         }
     }
@@ -244,7 +256,7 @@ impl<'a> Work<'a> {
 
 /// The fault of a silence in some cells, from its last request to its next one. `None` if that is too short.
 fn silent(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     work: &Work<'_>,
     cells: Range<usize>,
@@ -253,56 +265,62 @@ fn silent(
     // With trace sampling, far fewer spans are stored than requests are handled. Only the absence of stored spans is
     // evidence.
     let expected = total(&work.reference, cells.clone()) * work.ratio(work.begins..cells.start);
-    if expected * work.stored_share(evidence) < inquiry.likelier_min {
+    if expected * work.stored_share(evidence) < context.likelier_min {
         return Ok(None);
     }
     let mut fault = work.fault(evidence, FaultKind::Silence, Timestamp::MIN);
     // Narrow the cells down to the exact time between the last request and the next one.
     let cell =
-        |from: usize| inquiry.times_of(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 });
-    let (before, after) = (cell(cells.start - 1), cell(cells.end));
-    let Some(last) = sample(inquiry, evidence, &fault.query, before, 1)?.pop() else { return Ok(None) };
+        |from: usize| context.times(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 });
+    let before = cell(cells.start - 1);
+    let after = cell(cells.end);
+    let Some(last) = sample(context, evidence, &fault.query, before, 1)?.pop() else { return Ok(None) };
     fault.since = Timestamp(last.position.time.0.saturating_add(1));
-    if cells.end <= inquiry.grid.last_cell() {
+    if cells.end <= context.grid.last_cell() {
         let next =
-            count_matches(inquiry, evidence.spans, &fault.query, after)?.and_then(|(_, times)| times.first().copied());
+            count_matches(context, evidence.spans, &fault.query, after)?.and_then(|(_, times)| times.first().copied());
         fault.until = Some(Timestamp(next.unwrap_or(after.start).0 - 1));
     }
     // A span is exported only when it has ended, so slow work must be silent for longer. Time in which the collector
     // received nothing does not count either, because exporters back off after such an outage.
-    let courses = work.operations.iter().filter_map(|operation| evidence.courses.of(operation));
-    let longest =
-        courses.filter_map(|course| course.percentile(0..cells.start, 95)).map(|(nanos, _)| nanos).max().unwrap_or(0);
-    let times = fault.times(TimeRange { end: inquiry.grid.end(), ..inquiry.window() });
+    let time_series = work.operations.iter().filter_map(|operation| evidence.time_series.get(operation));
+    let longest = time_series
+        .filter_map(|series| series.percentile(0..cells.start, 95))
+        .map(|(nanos, _)| nanos)
+        .max()
+        .unwrap_or(0);
+    let times = fault.times(TimeRange { end: context.grid.end(), ..context.window() });
     let unheard =
-        Work::lasts(inquiry, cells.clone()).saturating_sub(Duration::from_secs_f64(total(seconds_heard, cells)));
+        Work::lasts(context, cells.clone()).saturating_sub(Duration::from_secs_f64(total(seconds_heard, cells)));
     if times.end.since(times.start) < SILENCE_MIN + unheard + 2 * Duration::from_nanos(longest.unsigned_abs()) {
         return Ok(None);
     }
     // Count what was sent to the service meanwhile. Each query can describe only one sender's spans of one kind.
     let mut by_sender: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
-    work.senders.iter().for_each(|one| by_sender.entry((&one.service, one.proxy, one.kind)).or_default().push(one));
+    for sender in work.senders.iter() {
+        by_sender.entry((&sender.service, sender.proxy, sender.kind)).or_default().push(sender);
+    }
     let queries: Vec<String> =
-        by_sender.into_values().map(|operations| evidence.courses.query_of(operations)).collect();
+        by_sender.into_values().map(|operations| evidence.time_series.query(operations)).collect();
     let query = if queries.len() > 1 { format!("({})", queries.join(") OR (")) } else { queries.concat() };
     fault.detail = (!query.is_empty()).then(|| Detail {
         query,
-        ..DetailKind::Sent.of(work.senders.iter().map(|one| one.service.clone()).collect::<BTreeSet<_>>())
+        ..DetailKind::Sent.describe(work.senders.iter().map(|sender| sender.service.clone()).collect::<BTreeSet<_>>())
     });
-    count_sent(inquiry, evidence, &mut fault)?;
+    count_sent(context, evidence, &mut fault)?;
     Ok(Some(fault))
 }
 
 /// Counts what was sent to a silent service meanwhile.
 pub(crate) fn count_sent(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: &mut Fault,
 ) -> Result<(), QueryError> {
-    let times = fault.times(inquiry.window());
+    let times = fault.times(context.window());
     if let Some(detail) = fault.detail.as_mut().filter(|detail| detail.kind == DetailKind::Sent) {
         detail.value =
-            count_matches(inquiry, evidence.spans, &detail.query, times)?.map_or(0.0, |(count, _)| count as f64);
+            count_matches(context, evidence.spans, &detail.query, times)?.map_or(0.0, |(count, _)| count as f64);
     }
     Ok(())
 }

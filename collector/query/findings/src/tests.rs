@@ -16,14 +16,14 @@ use super::*;
 use basics::Timestamp;
 use executor::{SearchRequest, search};
 use model::{Record, RecordPosition, Severity, Signal, SpanKind, TimeRange, Value};
-use query_testkit::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
+use query_testkit::{NOW, TENANT, build_guard, new_logs, unlimited_guard};
 use record_store::{NewRecords, RecordStore, Snapshot};
 use request::FindingsRequest;
 use result::FindingsResult;
 use sources::FindingsSources;
 use std::sync::Arc;
 use std::time::Duration;
-use testkit::spans::{failed, of_kind, span, span_batch_of, with};
+use testkit::spans::{failed, span, to_span_batch, with, with_kind};
 
 const MINUTE: i64 = 60_000_000_000;
 const MILLISECOND: i64 = 1_000_000;
@@ -33,7 +33,7 @@ fn minute(number: i64) -> i64 {
     NOW.0 - 120 * MINUTE + number * MINUTE
 }
 
-fn of_version(version: &str, record: Record) -> Record {
+fn with_version(version: &str, record: Record) -> Record {
     with_resource("service.version", version, record)
 }
 
@@ -55,7 +55,8 @@ fn spans_from(first: i64, outcome: impl Fn(i64) -> (bool, i64)) -> Snapshot {
     let mut all = Vec::new();
     for number in first * 5..600 {
         let (fails, took) = outcome(number / 5);
-        let (at, took) = (minute(0) + number * MINUTE / 5, took * MILLISECOND);
+        let at = minute(0) + number * MINUTE / 5;
+        let took = took * MILLISECOND;
         let mut add = |record: Record, is_failed: bool| {
             let mut record = if is_failed { failed(record) } else { record };
             let mut id = [0; 16];
@@ -64,20 +65,20 @@ fn spans_from(first: i64, outcome: impl Fn(i64) -> (bool, i64)) -> Snapshot {
             all.push(record);
         };
         let version = if number / 5 < 90 { "1" } else { "2" };
-        let call = |record| of_kind(SpanKind::Client, record);
+        let call = |record| with_kind(SpanKind::Client, record);
         add(span("gateway", "GET /", (1, 1, 0), at, took + 9 * MILLISECOND), fails);
         add(call(span("gateway", "POST", (1, 2, 1), at + 1, took + 7 * MILLISECOND)), fails);
-        let pay = of_kind(SpanKind::Server, span("pay", "POST /", (1, 3, 2), at + 2, took + 5 * MILLISECOND));
-        add(of_version(version, pay), fails);
+        let pay = with_kind(SpanKind::Server, span("pay", "POST /", (1, 3, 2), at + 2, took + 5 * MILLISECOND));
+        add(with_version(version, pay), fails);
         let select = with(call(span("pay", "SELECT", (1, 4, 3), at + 3, took)), "db.system.name", "postgresql");
-        add(of_version(version, select), false);
+        add(with_version(version, select), false);
     }
     stored(&all)
 }
 
 fn stored(all: &[Record]) -> Snapshot {
     let store = RecordStore::new(Signal::Spans);
-    let batch = span_batch_of(all);
+    let batch = to_span_batch(all);
     let received = Timestamp(0);
     store.append(vec![NewRecords { tenant: TENANT, position: 1, received, batch, ordinals: None, reservation: None }]);
     store.snapshot(TENANT)
@@ -87,7 +88,8 @@ fn stored(all: &[Record]) -> Snapshot {
 fn logs(bad: impl Fn(i64) -> Option<String>) -> Snapshot {
     let store = RecordStore::new(Signal::Logs);
     let say = |number: i64, severity: u8, text: String| {
-        let record = of_version(if number < 90 { "1" } else { "2" }, span("pay", &text, (1, 1, 0), minute(number), 0));
+        let record =
+            with_version(if number < 90 { "1" } else { "2" }, span("pay", &text, (1, 1, 0), minute(number), 0));
         let position =
             RecordPosition { time: Timestamp(minute(number)), sequence: 0, collector: model::CollectorId(0) };
         Record { position, severity: Severity(severity), span: None, ..record }
@@ -106,7 +108,7 @@ fn last_hour() -> FindingsRequest {
 }
 
 fn run_query(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
-    let result = findings(FindingsSources::of(logs, spans), &last_hour(), &unlimited_guard()).unwrap();
+    let result = findings(FindingsSources::new(logs, spans), &last_hour(), &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result
 }
@@ -117,13 +119,14 @@ fn a_failure_is_found_where_it_began_with_what_is_usual_and_the_version_that_cam
     let [fault] = result.faults.as_slice() else { panic!("{:#?}", result.faults) };
     assert_eq!((fault.kind, &*fault.service, fault.called.as_ref()), (FaultKind::Failure, "pay", None));
     assert_eq!((fault.since, fault.until), (Timestamp(minute(91) + 2), None));
-    assert_eq!(fault.during.figures.errors, 145);
-    assert_eq!(fault.before.figures.errors, 0);
-    assert!(fault.before.figures.requests >= 450, "{:?}", fault.before);
+    assert_eq!(fault.during.stats.errors, 145);
+    assert_eq!(fault.before.stats.errors, 0);
+    assert!(fault.before.stats.requests >= 450, "{:?}", fault.before);
     assert_eq!(fault.passed_on_by, ["gateway".into()]);
     assert_eq!(fault.release.as_ref().map(|release| &*release.version), Some("2"));
     assert_eq!(fault.query, r#"service=pay kind=server name="POST /" status:error"#);
-    let releases: Vec<(&str, Timestamp)> = result.releases.iter().map(|one| (&*one.version, one.time)).collect();
+    let releases: Vec<(&str, Timestamp)> =
+        result.releases.iter().map(|release| (&*release.version, release.time)).collect();
     assert_eq!(releases, [("2", Timestamp(minute(90)))]);
 }
 
@@ -150,7 +153,8 @@ fn a_message_that_was_not_there_before_is_found_with_what_its_records_share() {
     assert_eq!(pattern.message, "charge … failed: error 500");
     assert_eq!((pattern.since, pattern.until), (Timestamp(minute(95)), None));
     assert_eq!((pattern.records, pattern.before), (25, 0));
-    let shared: Vec<(&str, &str)> = pattern.shared.iter().map(|one| (&*one.field, &*one.value)).collect();
+    let shared: Vec<(&str, &str)> =
+        pattern.shared.iter().map(|attribute| (&*attribute.field, &*attribute.value)).collect();
     assert_eq!(shared, [("service.version", "2")]);
     let filter = search_lang::parse(&pattern.query, NOW).unwrap();
     let request = SearchRequest { filter, range: TimeRange::ALL, limit: 100, before: None, after_sequence: None };
@@ -196,7 +200,7 @@ fn a_new_message_that_is_a_map_is_found_by_the_trouble_of_its_service() {
 /// What a query about the last hour finds at a moment.
 fn run_query_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let range = TimeRange { start: Timestamp(now - 60 * MINUTE), end: Timestamp(now + 1) };
-    findings(FindingsSources::of(logs, spans), &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap()
+    findings(FindingsSources::new(logs, spans), &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap()
 }
 
 #[test]
@@ -205,7 +209,7 @@ fn what_ended_before_the_range_is_left_out() {
     let logs = logs(|number| (80..90).contains(&number).then(|| "disk full".to_owned()));
     let found_from = |start: i64| {
         let request = FindingsRequest { range: TimeRange { start: Timestamp(start), end: NOW }, limit: 10 };
-        let result = findings(FindingsSources::of(&logs, &spans), &request, &unlimited_guard()).unwrap();
+        let result = findings(FindingsSources::new(&logs, &spans), &request, &unlimited_guard()).unwrap();
         (result.faults.len(), result.patterns.len())
     };
     assert_eq!(found_from(minute(89)), (1, 1));
@@ -217,7 +221,8 @@ fn with_breaker() -> Snapshot {
     let mut all = Vec::new();
     for number in 0..1_200i64 {
         let at = minute(0) + number * MINUTE / 10;
-        let (fails, is_refused) = (number >= 900, number >= 920 && number % 10 != 0);
+        let fails = number >= 900;
+        let is_refused = number >= 920 && number % 10 != 0;
         let mut add = |record: Record| {
             let mut record = if fails { failed(record) } else { record };
             let mut id = [0; 16];
@@ -225,8 +230,8 @@ fn with_breaker() -> Snapshot {
             record.trace_id = model::TraceId::new(id);
             all.push(record);
         };
-        add(of_kind(SpanKind::Server, span("checkout", "POST /orders", (1, 1, 0), at, 9 * MILLISECOND)));
-        let call = of_kind(SpanKind::Client, span("checkout", "POST", (1, 2, 1), at + 1, 7 * MILLISECOND));
+        add(with_kind(SpanKind::Server, span("checkout", "POST /orders", (1, 1, 0), at, 9 * MILLISECOND)));
+        let call = with_kind(SpanKind::Client, span("checkout", "POST", (1, 2, 1), at + 1, 7 * MILLISECOND));
         let status = if is_refused {
             "503"
         } else if fails {
@@ -236,7 +241,7 @@ fn with_breaker() -> Snapshot {
         };
         add(with(with(call, "server.address", "stock"), "http.response.status_code", status));
         if !is_refused {
-            add(of_kind(SpanKind::Server, span("stock", "POST /stock", (1, 3, 2), at + 2, 5 * MILLISECOND)));
+            add(with_kind(SpanKind::Server, span("stock", "POST /stock", (1, 3, 2), at + 2, 5 * MILLISECOND)));
         }
     }
     stored(&all)
@@ -275,12 +280,13 @@ fn what_was_wrong_all_along_is_no_finding() {
 
 #[test]
 fn nothing_is_called_new_because_the_time_was_too_short_to_read_what_is_old() {
-    let (logs, spans) =
-        (logs(|number| (number >= 95).then(|| "disk full".to_owned())), spans(|minute| (minute >= 91, 5)));
-    for looks in 0..40 {
-        let result = findings(FindingsSources::of(&logs, &spans), &last_hour(), &guard_of(looks, 1 << 40)).unwrap();
-        assert!(result.cut_short.is_some() || result.faults.len() == 1, "{looks}: {result:#?}");
-        assert!(result.faults.len() <= 1 && result.patterns.len() <= 1, "{looks}: {result:#?}");
+    let logs = logs(|number| (number >= 95).then(|| "disk full".to_owned()));
+    let spans = spans(|minute| (minute >= 91, 5));
+    for checks in 0..40 {
+        let result =
+            findings(FindingsSources::new(&logs, &spans), &last_hour(), &build_guard(checks, 1 << 40)).unwrap();
+        assert!(result.cut_short.is_some() || result.faults.len() == 1, "{checks}: {result:#?}");
+        assert!(result.faults.len() <= 1 && result.patterns.len() <= 1, "{checks}: {result:#?}");
     }
     let empty = RecordStore::new(Signal::Logs).snapshot(TENANT);
     let nothing = RecordStore::new(Signal::Spans).snapshot(TENANT);
@@ -294,8 +300,8 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
     // After 13 good requests all fail. That is just enough evidence at the gateway, and too little without the newest spans.
     for number in 1..=100_u8 {
         let at = minute(19 + i64::from(number));
-        let call = of_kind(SpanKind::Client, span("gateway", "POST", (number, 1, 0), at, 9));
-        let result = of_kind(SpanKind::Server, span("pay", "POST /", (number, 2, 1), at + 1, 5));
+        let call = with_kind(SpanKind::Client, span("gateway", "POST", (number, 1, 0), at, 9));
+        let result = with_kind(SpanKind::Server, span("pay", "POST /", (number, 2, 1), at + 1, 5));
         let exported = [call, result].into_iter().take(if number > 80 { 1 } else { 2 });
         all.extend(exported.map(|record| if number > 13 { failed(record) } else { record }));
     }
@@ -311,8 +317,8 @@ mod suite_properties {
         let logs = logs(|_| None);
         for (fails, took) in [(true, 5), (false, 900)] {
             let spans = spans_from(100, |minute| if minute < 105 { (false, 5) } else { (fails, took) });
-            let looks = (0..15 * 60).step_by(7).map(|seconds| minute(105) + seconds * 1_000_000_000);
-            let named: Vec<bool> = looks
+            let checks = (0..15 * 60).step_by(7).map(|seconds| minute(105) + seconds * 1_000_000_000);
+            let named: Vec<bool> = checks
                 .map(|now| {
                     run_query_at(now, &logs, &spans)
                         .faults

@@ -4,7 +4,7 @@
 //! usual own time, and is never the origin. The own time of a call is the time between caller and callee.
 
 use crate::fault::{Detail, DetailKind};
-use crate::operations::{Courses, Operation, spread};
+use crate::operations::{Operation, TimeSeriesSet, spread};
 use crate::origin::{Origin, call_of_step, counted, request_of_attempt};
 use crate::sample::Sample;
 use basics::Timestamp;
@@ -24,7 +24,7 @@ const REPEATS_TIMES: usize = 3;
 /// What is usual before an episode.
 pub(crate) struct Usual<'a> {
     sample: &'a Sample,
-    courses: &'a Courses,
+    time_series: &'a TimeSeriesSet,
     /// When the episode began, and its first cell.
     since: Timestamp,
     from_cell: usize,
@@ -34,7 +34,7 @@ pub(crate) struct Usual<'a> {
 
 /// Who spent some time.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Place<'a> {
+enum Spender<'a> {
     Within(&'a str),
     /// A service, and its callee, which sends spans.
     Between(&'a str, &'a str),
@@ -43,22 +43,27 @@ enum Place<'a> {
 }
 
 impl<'a> Usual<'a> {
-    pub(crate) fn before(sample: &'a Sample, courses: &'a Courses, since: Timestamp, from_cell: usize) -> Usual<'a> {
-        Usual { sample, courses, since, from_cell, own_nanos: RefCell::default() }
+    pub(crate) fn before(
+        sample: &'a Sample,
+        time_series: &'a TimeSeriesSet,
+        since: Timestamp,
+        from_cell: usize,
+    ) -> Usual<'a> {
+        Usual { sample, time_series, since, from_cell, own_nanos: RefCell::default() }
     }
 
     /// Whole spans of an operation from the earlier half of the time before, which a drift has not changed much.
     fn spans(&self, operation: &Operation) -> Vec<usize> {
-        let before = self.sample.spans_of(operation, TimeRange { start: Timestamp::MIN, end: self.since });
+        let before = self.sample.spans(operation, TimeRange { start: Timestamp::MIN, end: self.since });
         let earlier = &before[..before.len().div_ceil(2).max(USUAL_SPANS).min(before.len())];
         spread(earlier.iter().copied().filter(|at| self.sample.spans[*at].is_whole).collect(), USUAL_SPANS)
     }
 
     /// The median duration of an operation; `None` if it is new.
     pub(crate) fn nanos(&self, operation: &Operation) -> Option<i64> {
-        let course = self.courses.of(operation)?;
-        let (before, _) = course.percentile(0..self.from_cell, 50)?;
-        Some(course.usual([50]).map_or(before, |[usual]| usual.min(before)))
+        let series = self.time_series.get(operation)?;
+        let (before, _) = series.percentile(0..self.from_cell, 50)?;
+        Some(series.usual([50]).map_or(before, |[usual]| usual.min(before)))
     }
 
     /// The median own time of a span's operation, or its duration where the sample has none; `None` if it is new.
@@ -85,33 +90,35 @@ pub(crate) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
         return Some(origin);
     }
     // The additional time of each place, and that of its span with the most.
-    let mut places: BTreeMap<Place<'_>, (i64, (i64, usize))> = BTreeMap::new();
+    let mut positions: BTreeMap<Spender<'_>, (i64, (i64, usize))> = BTreeMap::new();
     // A span with too little time to matter is not worth looking up.
-    for (at, own) in members.into_iter().filter(|(_, own)| *own >= additional / 200) {
-        let more = own - usual.own_nanos(at).unwrap_or(0);
+    for (at, spent) in members.into_iter().filter(|(_, spent)| *spent >= additional / 200) {
+        let more = spent - usual.own_nanos(at).unwrap_or(0);
         if more > 0 {
-            let (sum, most) = places.entry(place_of(sample, at)).or_default();
-            (*sum, *most) = (sum.saturating_add(more), (more, at).max(*most));
+            let (sum, most) = positions.entry(span_spender(sample, at)).or_default();
+            *sum = sum.saturating_add(more);
+            *most = (more, at).max(*most);
         }
     }
     // If self times have hardly grown, the request only took a path that is always slow.
-    if places.values().map(|(sum, _)| *sum as f64).sum::<f64>() < enough {
+    if positions.values().map(|(sum, _)| *sum as f64).sum::<f64>() < enough {
         return None;
     }
-    let (place, (_, (_, at))) = places.into_iter().max_by_key(|(_, (sum, _))| *sum)?;
+    let (index, (_, (_, at))) = positions.into_iter().max_by_key(|(_, (sum, _))| *sum)?;
     let at = counted(sample, call_of_step(sample, at));
     let at = request_of_attempt(sample, at).unwrap_or(at);
-    let (operation, request) = (sample.operation(at), sample.request(at));
+    let operation = sample.operation(at);
+    let request = sample.request(at);
     let is_new = usual.nanos(operation).is_none();
     // A new call has no baseline to be counted against, so it is reported at the request that makes it.
-    Some(match place {
-        Place::Between(_, callee) if !is_new => Origin { callee: Some(callee.into()), ..Origin::at(at) },
-        Place::Call(..) if !is_new => Origin::at(at),
+    Some(match index {
+        Spender::Between(_, callee) if !is_new => Origin { callee: Some(callee.into()), ..Origin::at(at) },
+        Spender::Call(..) if !is_new => Origin::at(at),
         // People know the route better than the spans within it, unless the route takes long anyway.
         _ if request != at && (is_new || is_slower(usual, request)) => {
-            Origin { detail: Some(DetailKind::Span.of([operation.name.clone()])), ..Origin::at(request) }
+            Origin { detail: Some(DetailKind::Span.describe([operation.name.clone()])), ..Origin::at(request) }
         }
-        Place::Within(_) | Place::Between(..) | Place::Call(..) => Origin::at(at),
+        Spender::Within(_) | Spender::Between(..) | Spender::Call(..) => Origin::at(at),
     })
 }
 
@@ -135,15 +142,15 @@ fn waited_for(sample: &Sample, slow: usize) -> Vec<usize> {
     tops.flat_map(|top| sample.walk(top, is_waited_for)).collect()
 }
 
-fn place_of(sample: &Sample, at: usize) -> Place<'_> {
+fn span_spender(sample: &Sample, at: usize) -> Spender<'_> {
     let at = call_of_step(sample, at);
     let operation = sample.operation(at);
     if !operation.is_outgoing() {
-        return Place::Within(&operation.service);
+        return Spender::Within(&operation.service);
     }
     match sample.answers(at).pop() {
-        Some(answer) => Place::Between(&operation.service, &sample.operation(answer).service),
-        None => Place::Call(&operation.service, operation.peer.as_ref().map_or(&operation.name, |peer| &peer.name)),
+        Some(response) => Spender::Between(&operation.service, &sample.operation(response).service),
+        None => Spender::Call(&operation.service, operation.peer.as_ref().map_or(&operation.name, |peer| &peer.name)),
     }
 }
 
@@ -160,11 +167,14 @@ fn repeated(usual: &Usual<'_>, slow: usize, members: &[(usize, i64)], enough: f6
     if calls.len() < REPEATS_MIN {
         return None;
     }
-    let count_in =
-        |span: usize| waited_for(sample, span).iter().filter(|at| sample.operation(**at) == operation).count();
-    let mut counts: Vec<usize> = usual.spans(sample.operation(slow)).into_iter().map(count_in).collect();
+    let mut counts: Vec<usize> = usual
+        .spans(sample.operation(slow))
+        .into_iter()
+        .map(|span| waited_for(sample, span).iter().filter(|at| sample.operation(**at) == operation).count())
+        .collect();
     counts.sort_unstable();
-    let (median, most) = (*counts.get(counts.len() / 2)?, *counts.last()?);
+    let median = *counts.get(counts.len() / 2)?;
+    let most = *counts.last()?;
     // The application's work between the calls is part of their cost.
     let spans = || calls.iter().map(|at| &sample.spans[*at]);
     let each =
@@ -184,6 +194,6 @@ fn repeated(usual: &Usual<'_>, slow: usize, members: &[(usize, i64)], enough: f6
         .peer
         .as_ref()
         .map_or_else(|| operation.name.clone(), |peer| format!("{} {}", peer.name, operation.name).into());
-    let detail = Detail { value: calls.len() as f64, before: median as f64, ..DetailKind::Repeats.of([name]) };
+    let detail = Detail { value: calls.len() as f64, before: median as f64, ..DetailKind::Repeats.describe([name]) };
     Some(Origin { detail: Some(detail), ..Origin::at(request) })
 }

@@ -6,22 +6,22 @@
 //!
 //! Start at [`merge`]. [`super::life`] decides what is tracked.
 
-use crate::context::{Inquiry, QUIET_CASES};
+use crate::context::{FindingsContext, QUIET_CASES};
 use crate::described::sample;
 use crate::episodes::{Cell, LIKELIER_CONFIRMING, is_confirmed};
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
 use crate::finding::{Finding, NewPattern};
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::{count_matches, measure};
-use crate::messages::end_of;
+use crate::messages::range_tail;
 use crate::readings::Readings;
 use crate::sources::FindingsSources;
 use crate::stops::count_sent;
 use crate::waits::median_wait;
 use basics::Timestamp;
 use executor::QueryError;
-use insights::query_text::of_service;
+use insights::query_text::for_service;
 use model::{Signal, TimeRange};
 use std::time::Duration;
 
@@ -56,26 +56,36 @@ pub(crate) struct Checks<'a> {
 }
 
 /// Adds the tracked findings of the range to those that were detected. One that is both keeps its tracked state.
-pub(crate) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
-    let range = inquiry.request.range;
+pub(crate) fn merge(
+    context: &mut FindingsContext<'_>,
+    checks: Checks<'_>,
+    found: &mut Vec<RelatedFinding>,
+) -> Result<(), QueryError> {
+    let range = context.request.range;
     // What an open incident has already must not reopen a closed one.
-    let (open, closed): (Vec<_>, Vec<_>) = checks.sources.tracked.iter().partition(|one| one.closed.is_none());
-    for (incident, tracked) in
-        open.into_iter().chain(closed).flat_map(|one| one.findings.iter().map(move |finding| (one, finding)))
+    let (open, closed): (Vec<_>, Vec<_>) =
+        checks.sources.tracked.iter().partition(|incident| incident.closed.is_none());
+    for (incident, tracked) in open
+        .into_iter()
+        .chain(closed)
+        .flat_map(|incident| incident.findings.iter().map(move |finding| (incident, finding)))
     {
         // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
         let overlaps = |other: &Finding| !other.times().intersect(tracked.times()).is_empty();
-        let is_new = |one: &Found| one.finding.incident().is_empty() && overlaps(&one.finding);
-        let is_same = |one: &Found| is_new(one) && one.finding.is_same_as(tracked);
+        let is_new = |found: &RelatedFinding| found.finding.incident().is_empty() && overlaps(&found.finding);
+        let is_same = |found: &RelatedFinding| is_new(found) && found.finding.is_same_as(tracked);
         // It takes a minute to see that a fault is limited to one value. The narrower finding then takes over the
         // tracked one, but only if it is the sole match.
-        let is_refined =
-            |one: &Found| is_new(one) && one.fault().zip(tracked.fault()).is_some_and(|(own, old)| own.refines(old));
-        let may_refine = found.iter().filter(|one| is_same(one) || is_refined(one)).count() == 1;
-        let is_it = |one: &mut Found| is_same(one) || (may_refine && is_refined(one));
-        let detected =
-            found.extract_if(.., is_it).collect::<Vec<Found>>().into_iter().max_by_key(|one| one.finding.times().end);
-        let goes_on = detected.as_ref().is_some_and(|one| one.finding.until().is_none());
+        let is_refined = |found: &RelatedFinding| {
+            is_new(found) && found.fault().zip(tracked.fault()).is_some_and(|(new, old)| new.refines(old))
+        };
+        let may_refine = found.iter().filter(|candidate| is_same(candidate) || is_refined(candidate)).count() == 1;
+        let detected = found
+            .extract_if(.., |candidate| is_same(candidate) || (may_refine && is_refined(candidate)))
+            .collect::<Vec<RelatedFinding>>()
+            .into_iter()
+            .max_by_key(|candidate| candidate.finding.times().end);
+        let goes_on = detected.as_ref().is_some_and(|candidate| candidate.finding.until().is_none());
         let calm = CALM[usize::from(incident.recurrences).min(CALM.len() - 1)];
         let is_silence = tracked.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
         // Decide when the finding ended; `None` means that it is ongoing.
@@ -84,21 +94,27 @@ pub(crate) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
             Some(until) if until >= range.end => None,
             // An ended finding is back only if it is clearly bad again. One that a person closed must also have paused
             // since, or it would reopen at once.
-            Some(until) if goes_on && (!incident.is_dismissed || has_paused(inquiry, checks, tracked, until)?) => {
-                Some(until).filter(|_| !matches!(health(inquiry, checks, tracked, CALM[0]), Ok(Health::Bad)))
+            Some(until) if goes_on && (!incident.is_dismissed || has_paused(context, checks, tracked, until)?) => {
+                if !matches!(health(context, checks, tracked, CALM[0]), Ok(Health::Bad)) { Some(until) } else { None }
             }
             Some(until) => Some(until),
             // The first request ends a silence.
-            None if is_silence && detected.is_some() => detected.as_ref().and_then(|one| one.finding.until()),
+            None if is_silence && detected.is_some() => {
+                detected.as_ref().and_then(|candidate| candidate.finding.until())
+            }
             // Apart from that, only a watcher's check may end a finding, so that an ordinary query agrees with the
             // alert.
             None if goes_on || checks.sources.watch.is_none() => None,
             // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
             // against the stored baseline (decision 0052).
-            None => match health(inquiry, checks, tracked, calm)? {
-                Health::Good(since) => {
-                    Some(detected.as_ref().and_then(|one| one.finding.until()).unwrap_or(since).max(tracked.since()))
-                }
+            None => match health(context, checks, tracked, calm)? {
+                Health::Good(since) => Some(
+                    detected
+                        .as_ref()
+                        .and_then(|candidate| candidate.finding.until())
+                        .unwrap_or(since)
+                        .max(tracked.since()),
+                ),
                 Health::Bad | Health::Unknown => None,
             },
         };
@@ -110,27 +126,31 @@ pub(crate) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
         }
         // The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
         // statistics are counted again for the right times.
-        let sees_beginning = |one: &Found| {
-            one.finding.since() <= tracked.since() || begin_together(one.finding.since(), tracked.since())
+        let sees_beginning = |found: &RelatedFinding| {
+            found.finding.since() <= tracked.since() || begin_together(found.finding.since(), tracked.since())
         };
         let mut current = match detected {
-            Some(one) if sees_beginning(&one) && one.finding.until() == until => one,
+            Some(candidate) if sees_beginning(&candidate) && candidate.finding.until() == until => candidate,
             detected => {
-                let mut finding =
-                    detected.as_ref().filter(|one| sees_beginning(one)).map_or(tracked, |one| &one.finding).clone();
+                let mut finding = detected
+                    .as_ref()
+                    .filter(|candidate| sees_beginning(candidate))
+                    .map_or(tracked, |candidate| &candidate.finding)
+                    .clone();
                 *finding.state().2 = until;
-                let finding = recounted(inquiry, checks, finding)?;
-                detected.map_or_else(|| finding.clone().into(), |one| one.with(finding.clone()))
+                let finding = recounted(context, checks, finding)?;
+                detected.map_or_else(|| finding.clone().into(), |candidate| candidate.with(finding.clone()))
             }
         };
         // The steps of a metric depend on the length of the range.
         if let Finding::Fault(fault) = &mut current.finding
-            && fault.detail_of(DetailKind::Metric).is_some()
+            && fault.detail(DetailKind::Metric).is_some()
         {
             fault.since = tracked.since();
         }
         let (id, of_incident, _) = current.finding.state();
-        (*id, *of_incident) = (tracked.id().to_owned(), incident.id.clone());
+        *id = tracked.id().to_owned();
+        *of_incident = incident.id.clone();
         found.push(current);
     }
     Ok(())
@@ -140,15 +160,15 @@ impl Finding {
     /// Whether two findings are about the same trouble, apart from their times.
     pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
         match (self, other) {
-            (Finding::Fault(own), Finding::Fault(other)) => {
-                let exceptions = own.detail_of(DetailKind::Exception).zip(other.detail_of(DetailKind::Exception));
-                own.place() == other.place()
-                    && own.shares_operation(other)
-                    && exceptions.is_none_or(|(own, other)| own.names == other.names)
+            (Finding::Fault(ours), Finding::Fault(other)) => {
+                let exceptions = ours.detail(DetailKind::Exception).zip(other.detail(DetailKind::Exception));
+                ours.location() == other.location()
+                    && ours.shares_operation(other)
+                    && exceptions.is_none_or(|(ours, other)| ours.names == other.names)
             }
             // A pattern changes as more shapes join it.
-            (Finding::Pattern(own), Finding::Pattern(other)) => {
-                own.service == other.service && (own.pattern == other.pattern || own.since == other.since)
+            (Finding::Pattern(ours), Finding::Pattern(other)) => {
+                ours.service == other.service && (ours.pattern == other.pattern || ours.since == other.since)
             }
             (Finding::Fault(_), Finding::Pattern(_)) | (Finding::Pattern(_), Finding::Fault(_)) => false,
         }
@@ -157,16 +177,17 @@ impl Finding {
 
 /// A finding with the figures of its time within the examined time, and its old baseline. It stays as it is if they cannot be
 /// counted.
-fn recounted(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, finding: Finding) -> Result<Finding, QueryError> {
-    let times = finding.times().intersect(inquiry.window());
+fn recounted(context: &mut FindingsContext<'_>, checks: Checks<'_>, finding: Finding) -> Result<Finding, QueryError> {
+    let times = finding.times().intersect(context.window());
     if times.is_empty() {
         return Ok(finding);
     }
     Ok(match finding {
         Finding::Fault(mut fault) => {
-            if let Some(now) = measure(inquiry, checks.evidence, &fault, times, times)? {
-                (fault.during, fault.counted) = (now.during.figures(), times);
-                count_sent(inquiry, checks.evidence, &mut fault)?;
+            if let Some(now) = measure(context, checks.evidence, &fault, times, times)? {
+                fault.during = now.during.stats();
+                fault.counted = times;
+                count_sent(context, checks.evidence, &mut fault)?;
             }
             if fault.until.is_none() {
                 checks.readings.is_good(&mut fault, times.start);
@@ -174,11 +195,12 @@ fn recounted(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, finding: Finding) ->
             Finding::Fault(fault)
         }
         Finding::Pattern(mut pattern) => {
-            if let Some((records, _)) = count_matches(inquiry, checks.sources.logs, &pattern.query, times)? {
-                (pattern.records, pattern.counted) = (records, times);
+            if let Some((records, _)) = count_matches(context, checks.sources.logs, &pattern.query, times)? {
+                pattern.records = records;
+                pattern.counted = times;
             }
-            if let Some(filter) = inquiry.parse(&pattern.query, Signal::Logs) {
-                pattern.record = inquiry.newest(checks.sources.logs, filter, times, 1)?.records.pop();
+            if let Some(filter) = context.parse(&pattern.query, Signal::Logs) {
+                pattern.record = context.newest(checks.sources.logs, filter, times, 1)?.records.pop();
             }
             Finding::Pattern(pattern)
         }
@@ -186,12 +208,12 @@ fn recounted(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, finding: Finding) ->
 }
 
 fn health(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     finding: &Finding,
     calm: Duration,
 ) -> Result<Health, QueryError> {
-    let end = inquiry.request.range.end.saturating_sub(SETTLE);
+    let end = context.request.range.end.saturating_sub(SETTLE);
     // An instance that keeps crashing is healthy most of the time.
     let calm = if finding.fault().is_some_and(|fault| fault.episodes > 1) { calm.max(CALM[2]) } else { calm };
     for times in CALM_TIMES {
@@ -201,7 +223,7 @@ fn health(
         if recent.start < finding.since() && finding.fault().is_none_or(|fault| fault.kind != FaultKind::Silence) {
             break;
         }
-        let health = health_in(inquiry, checks, finding, recent)?;
+        let health = health_in(context, checks, finding, recent)?;
         if health != Health::Unknown {
             return Ok(health);
         }
@@ -211,16 +233,17 @@ fn health(
 
 /// Whether a finding has gone well for one of the last minutes, after a person closed it.
 fn has_paused(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     finding: &Finding,
     closed: Timestamp,
 ) -> Result<bool, QueryError> {
-    let (range, minute) = (inquiry.request.range, Duration::from_secs(60));
+    let range = context.request.range;
+    let minute = Duration::from_secs(60);
     let ends = (0..PAUSE_MINUTES).map(|number| range.end.saturating_sub(SETTLE + minute * number));
     for time in ends.map(|end| TimeRange { start: end.saturating_sub(minute), end }).filter(|time| time.start >= closed)
     {
-        if let Health::Good(_) = health_in(inquiry, checks, finding, time)? {
+        if let Health::Good(_) = health_in(context, checks, finding, time)? {
             return Ok(true);
         }
     }
@@ -228,19 +251,19 @@ fn has_paused(
 }
 
 fn health_in(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     finding: &Finding,
     time: TimeRange,
 ) -> Result<Health, QueryError> {
     match finding {
-        Finding::Fault(fault) => health_of_fault(inquiry, checks, fault, time),
-        Finding::Pattern(pattern) => health_of_pattern(inquiry, checks, pattern, time),
+        Finding::Fault(fault) => health_of_fault(context, checks, fault, time),
+        Finding::Pattern(pattern) => health_of_pattern(context, checks, pattern, time),
     }
 }
 
 fn health_of_fault(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     fault: &Fault,
     recent: TimeRange,
@@ -250,7 +273,7 @@ fn health_of_fault(
         is_good.map_or(Health::Unknown, |is_good| if is_good { Health::Good(recent.start) } else { Health::Bad })
     };
     let per_second = |spans: u64, time: TimeRange| spans as f64 / time.end.since(time.start).as_secs_f64().max(1.0);
-    let mut count = |query_text: &str, range| count_matches(inquiry, evidence.spans, query_text, range);
+    let mut count = |query_text: &str, range| count_matches(context, evidence.spans, query_text, range);
     // Each kind has its own test. A wait must have lost three quarters of its increase. A missing log line has no query
     // to count it with, so it always passes, and ends as soon as the detector stops reporting it.
     Ok(match fault.kind {
@@ -273,19 +296,19 @@ fn health_of_fault(
             good_if(count(&fault.query, recent)?.map(|(spans, _)| per_second(spans, recent) >= BACK_PART * usual))
         }
         FaultKind::Missing => {
-            let Some(step) = fault.detail_of(DetailKind::MissingSpans) else { return Ok(Health::Good(recent.start)) };
+            let Some(step) = fault.detail(DetailKind::MissingSpans) else { return Ok(Health::Good(recent.start)) };
             let counts = count(&fault.query, recent)?
                 .zip(count(&step.query, recent)?)
                 .filter(|((requests, _), _)| *requests >= 5);
             good_if(counts.map(|((requests, _), (steps, _))| steps as f64 >= BACK_PART * step.before * requests as f64))
         }
         FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals => {
-            let Some(now) = measure(inquiry, evidence, fault, recent, recent)?.map(|now| now.during.unmasked()) else {
+            let Some(now) = measure(context, evidence, fault, recent, recent)?.map(|now| now.during.unmasked()) else {
                 return Ok(Health::Unknown);
             };
             // A canary that was rolled back has no more spans, while its service goes on.
             if now.all == 0 && fault.only.is_some() && recent.end.since(recent.start) >= CALM[1] {
-                let others = sample(inquiry, evidence, &of_service(fault.reporter()), recent, 1)?;
+                let others = sample(context, evidence, &for_service(fault.reporter()), recent, 1)?;
                 return Ok(good_if((!others.is_empty()).then_some(true)));
             }
             good_if(is_like_before(fault, now))
@@ -295,7 +318,7 @@ fn health_of_fault(
 
 /// Whether recent spans are more like those before a fault than like those during it; `None` if they are too few to tell.
 fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
-    let [before, during] = [&fault.before, &fault.during].map(|of| Cell { all: of.figures.requests, bad: of.affected });
+    let [before, during] = [&fault.before, &fault.during].map(|of| Cell { all: of.stats.requests, bad: of.affected });
     // The figures of a fault that is ending already are diluted.
     let low = if before.all == 0 { during.smoothed_share() / 20.0 } else { before.smoothed_share() };
     let high = during.smoothed_share().max(low * 1.4).min(0.9);
@@ -310,12 +333,12 @@ fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
 }
 
 fn health_of_pattern(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     pattern: &NewPattern,
     recent: TimeRange,
 ) -> Result<Health, QueryError> {
-    let Some((records, _)) = count_matches(inquiry, checks.sources.logs, &pattern.query, recent)? else {
+    let Some((records, _)) = count_matches(context, checks.sources.logs, &pattern.query, recent)? else {
         return Ok(Health::Unknown);
     };
     let seconds = |time: TimeRange| time.end.since(time.start).as_secs_f64().max(1.0);
@@ -327,11 +350,12 @@ fn health_of_pattern(
         return Ok(if records >= 3 { Health::Bad } else { Health::Unknown });
     }
     // A service that has died logs nothing either.
-    let (mut is_alive, latest) = (false, end_of(recent, CALM[0]));
+    let mut is_alive = false;
+    let latest = range_tail(recent, CALM[0]);
     for snapshot in [checks.sources.spans, checks.sources.logs] {
-        let filter = inquiry.parse(&of_service(&pattern.service), snapshot.signal()).filter(|_| !is_alive);
+        let filter = if !is_alive { context.parse(&for_service(&pattern.service), snapshot.signal()) } else { None };
         is_alive |= filter.map_or(Ok(false), |filter| {
-            inquiry.newest(snapshot, filter, latest, 1).map(|found| !found.records.is_empty())
+            context.newest(snapshot, filter, latest, 1).map(|found| !found.records.is_empty())
         })?;
     }
     // A rare message may be absent by chance. Several records must have been due, or the longest calm time must have

@@ -7,16 +7,16 @@
 //! A new value of a resource, such as the version of a canary, has no past. It took over work from others, so the past
 //! of that work counts.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::described::{described, measure_episode, sample};
 use crate::draft::Draft;
 use crate::episodes::{Cell, Episode, is_apart};
 use crate::evidence::Evidence;
 use crate::fault::{Fault, Only};
-use crate::incidents::Found;
+use crate::incidents::RelatedFinding;
 use crate::measured::measure;
-use crate::messages::end_of;
-use crate::shared::{SAMPLE_RECORDS, text_of};
+use crate::messages::range_tail;
+use crate::shared::{SAMPLE_RECORDS, value_text};
 use executor::QueryError;
 use model::{Field, Filter, Record, Signal, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,28 +57,29 @@ struct Suspect<'a> {
 
 /// The faults of single values in the work of a draft, or else in the requests that waited for it.
 pub(crate) fn faults_by_value(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
-) -> Result<Vec<Found>, QueryError> {
+) -> Result<Vec<RelatedFinding>, QueryError> {
     for work in [draft].into_iter().chain(&draft.requests) {
         let work =
             Draft { episode: draft.episode, bursts: draft.bursts, has_failures: draft.has_failures, ..work.clone() };
-        let (during, query_text) = (inquiry.times_of(work.episode), evidence.courses.query_of(&work.operations));
+        let during = context.times(work.episode);
+        let query_text = evidence.time_series.query(&work.operations);
         let (bad, good) = work.bad_and_good(&query_text);
-        let those = sample(inquiry, evidence, &bad, during, SAMPLE_RECORDS)?;
+        let those = sample(context, evidence, &bad, during, SAMPLE_RECORDS)?;
         if those.len() < SUGGESTING_MIN {
             continue;
         }
         // Samples only suggest values. Each suggestion is confirmed by exact counts.
-        let others = sample(inquiry, evidence, &good, during, SAMPLE_RECORDS)?;
+        let others = sample(context, evidence, &good, during, SAMPLE_RECORDS)?;
         let mut found: Vec<Fault> = Vec::new();
         for suspect in suspects(&those, &others).iter().take(TRIED_MAX) {
             // Other fields would name the same spans again.
             if found.iter().filter_map(|fault| fault.only.as_ref()).any(|only| *only.field != *suspect.field) {
                 continue;
             }
-            found.extend(confirmed(inquiry, evidence, &work, suspect)?);
+            found.extend(confirmed(context, evidence, &work, suspect)?);
             // One order that keeps failing is not a fault of its tenant.
             if found.is_empty() && suspect.is_id && suspect.of_bad > 50 {
                 return Ok(Vec::new());
@@ -96,10 +97,14 @@ pub(crate) fn faults_by_value(
 fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
     let mut counts: BTreeMap<(&str, Box<str>), (usize, bool)> = BTreeMap::new();
     for record in bad {
-        let own = record.attributes.iter().chain(&record.stream.scope).map(|attribute| (attribute, false));
+        let attributes = record.attributes.iter().chain(&record.stream.scope).map(|attribute| (attribute, false));
         let mut seen = BTreeSet::new();
-        for ((key, value), is_of_resource) in own.chain(record.stream.resource.iter().map(|one| (one, true))) {
-            if let Some(text) = text_of(value).filter(|_| seen.insert(key)) {
+        for ((key, value), is_of_resource) in
+            attributes.chain(record.stream.resource.iter().map(|attribute| (attribute, true)))
+        {
+            if let Some(text) = value_text(value)
+                && seen.insert(key)
+            {
                 counts.entry((key, text)).or_insert((0, is_of_resource)).0 += 1;
             }
         }
@@ -107,7 +112,8 @@ fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
     counts.retain(|_, (count, _)| *count >= SUGGESTING_MIN && *count * 100 >= bad.len() * SUGGESTING_SHARE);
     let mut found = Vec::new();
     for ((field, value), (count, is_of_resource)) in counts {
-        let good_values: Vec<Box<str>> = good.iter().filter_map(|record| text_of(record.attribute(field)?)).collect();
+        let good_values: Vec<Box<str>> =
+            good.iter().filter_map(|record| value_text(record.attribute(field)?)).collect();
         // A field that only bad spans have describes the failure.
         if good_values.is_empty() {
             continue;
@@ -126,73 +132,78 @@ fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
 
 /// Counts the spans with a value and those without it.
 fn confirmed(
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     work: &Draft,
     suspect: &Suspect<'_>,
 ) -> Result<Option<Fault>, QueryError> {
     let has_value = Filter::Equals { field: Field::Attribute(suspect.field.into()), value: (*suspect.value).into() };
     let Some(condition) = search_lang::render(&has_value, Signal::Spans) else { return Ok(None) };
-    let all = evidence.courses.query_of(&work.operations);
-    let (with, without) = (format!("{all} {condition}"), format!("{all} NOT {condition}"));
-    let Some(episode) = episode_of(inquiry, evidence, work, &with, suspect)? else { return Ok(None) };
+    let all = evidence.time_series.query(&work.operations);
+    let with = format!("{all} {condition}");
+    let without = format!("{all} NOT {condition}");
+    let Some(episode) = find_episode(context, evidence, work, &with, suspect)? else { return Ok(None) };
     let work = &Draft { episode, ..work.clone() };
-    let window = inquiry.window();
+    let window = context.window();
     let counted = evidence.searched.saturating_mul(COUNTED_SEARCHES);
     let evidence = Evidence { searched: counted, ..evidence };
-    let over = TimeRange { end: inquiry.times_of(episode).end, ..window };
-    let Some((fault, own)) = measure_episode(inquiry, evidence, work, &with, over)? else { return Ok(None) };
-    let (during, recent) = (own.counted, end_of(own.counted, counted));
+    let over = TimeRange { end: context.times(episode).end, ..window };
+    let Some((fault, measured)) = measure_episode(context, evidence, work, &with, over)? else { return Ok(None) };
+    let during = measured.counted;
+    let recent = range_tail(measured.counted, counted);
     let mut count = |query_text: &str, during: TimeRange| {
-        let fault = work.fault(evidence.courses, query_text, during.start);
-        Ok::<_, QueryError>(measure(inquiry, evidence, &fault, during, during)?.map(|measured| measured.during))
+        let fault = work.fault(evidence.time_series, query_text, during.start);
+        Ok::<_, QueryError>(measure(context, evidence, &fault, during, during)?.map(|measured| measured.during))
     };
     let Some(others) = count(&without, recent)? else { return Ok(None) };
     // A new version or instance has no past, so it is compared with the work that it took over. A new tenant keeps its
     // empty past and fails the comparison, since nothing shows that it should do better.
-    let past = match own.before.cell() {
-        Cell { all: 0, .. } if suspect.is_of_resource => count(&all, own.baseline)?.unwrap_or_default().cell(),
+    let past = match measured.before.cell() {
+        Cell { all: 0, .. } if suspect.is_of_resource => count(&all, measured.baseline)?.unwrap_or_default().cell(),
         past => past,
     };
     // The two may have been counted over different times.
     let rate = |spans: Cell, range: TimeRange| spans.all as f64 / range.end.since(range.start).as_secs_f64();
-    let within = own.during.cell();
-    let (own_rate, other_rate) = (rate(within, during), rate(others.cell(), recent));
+    let within = measured.during.cell();
+    let own_rate = rate(within, during);
+    let other_rate = rate(others.cell(), recent);
     // The value is compared twice (decision 0030). Its own past rules out a tenant that was always slow. The other
     // spans at the same time rule out trouble that hits everyone.
     let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
         && within.bad * 100 >= within.all * BAD_SHARE_MIN
-        && during.end.min(inquiry.times_of(episode).end).since(during.start) >= LASTS_MIN
+        && during.end.min(context.times(episode).end).since(during.start) >= LASTS_MIN
         && is_apart(within.divided_by(work.per_trace), past.divided_by(work.per_trace))
         && is_apart(within.divided_by(work.per_trace), others.cell().divided_by(work.per_trace));
     if !is_fault {
         return Ok(None);
     }
-    let only = Some(Only { field: suspect.field.into(), value: suspect.value.clone(), others: others.figures() });
-    described(inquiry, evidence, work, Fault { only, ..fault }, own)
+    let only = Some(Only { field: suspect.field.into(), value: suspect.value.clone(), others: others.stats() });
+    described(context, evidence, work, Fault { only, ..fault }, measured)
 }
 
 /// Fits the work's episode to the spans with a value, whose edges are sharper. `None` if they are not worth counting,
 /// because they have no past or were bad in it.
-fn episode_of(
-    inquiry: &mut Inquiry<'_>,
+fn find_episode(
+    context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     work: &Draft,
     query_text: &str,
     suspect: &Suspect<'_>,
 ) -> Result<Option<Episode>, QueryError> {
-    let (grid, window, during) = (inquiry.grid, inquiry.window(), inquiry.times_of(work.episode));
+    let grid = context.grid;
+    let window = context.window();
+    let during = context.times(work.episode);
     let are_bad =
         |records: &[Record]| records.iter().filter(|record| work.is_bad_record(record)).count() * 2 > records.len();
-    let cell_of = |record: &Record| grid.cell_of(record.position.time.0);
-    let earlier = sample(inquiry, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
+    let cell_of = |record: &Record| grid.cell(record.position.time.0);
+    let earlier = sample(context, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
     // The spans come newest first. An unbroken run of bad ones just before the episode is its real start, and the rest
     // is the value's past.
     let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad_record(record)).count());
     if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
         return Ok(None);
     }
-    let later = sample(inquiry, evidence, query_text, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
+    let later = sample(context, evidence, query_text, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
     let last = later.iter().find(|record| work.is_bad_record(record)).filter(|_| are_bad(&later));
     Ok(Some(Episode {
         from: begun.last().and_then(cell_of).unwrap_or(work.episode.from),

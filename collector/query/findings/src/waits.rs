@@ -2,11 +2,11 @@
 //!
 //! That compares two clocks, so only a wait of a second more counts.
 
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use crate::episodes::{Cell, shift};
 use crate::evidence::Evidence;
-use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::Found;
+use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::RelatedFinding;
 use crate::measured::counted;
 use crate::operations::{Operation, rounded_up};
 use crate::sample::Sample;
@@ -23,25 +23,29 @@ const LONGER_NANOS: i64 = 1_000_000_000;
 /// The share of messages that must wait long.
 const SHARE_MIN: f64 = 0.5;
 
-pub(crate) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
-    let (sample, mut found) = (evidence.sample, Vec::new());
+pub(crate) fn long_waits(
+    context: &mut FindingsContext<'_>,
+    evidence: Evidence<'_>,
+) -> Result<Vec<RelatedFinding>, QueryError> {
+    let sample = evidence.sample;
+    let mut found = Vec::new();
     let mut by_queue: BTreeMap<(&str, &Option<Peer>), Vec<&Operation>> = BTreeMap::new();
     for operation in sample.operations.iter().filter(|operation| operation.kind == SpanKind::Consumer) {
         by_queue.entry((&operation.service, &operation.peer)).or_default().push(operation);
     }
     for ((service, queue), mut operations) in by_queue {
         operations.sort();
-        let waits = waits_of(sample, &operations, inquiry.window());
+        let waits = collect_waits(sample, &operations, context.window());
         // The baseline is the first quarter of the messages, and at least five, so that a lasting delay does not become
         // the norm.
         let Some(usual) = percentile(&waits[..waits.len().div_ceil(4).max(5).min(waits.len())], 90) else { continue };
         let long = rounded_up(usual.saturating_mul(TIMES_LONGER).max(usual.saturating_add(LONGER_NANOS)));
-        let cell_of = |(at, _): &(usize, i64)| inquiry.grid.cell_of(sample.spans[*at].start).unwrap_or(0);
+        let cell_of = |(at, _): &(usize, i64)| context.grid.cell(sample.spans[*at].start).unwrap_or(0);
         let mut cells = vec![Cell::default(); CELLS];
-        waits.iter().for_each(|wait| {
-            cells[cell_of(wait)] = cells[cell_of(wait)].and(Cell { all: 1, bad: u64::from(wait.1 >= long) })
-        });
-        let Some((episode, _)) = shift(cells, inquiry.range_from(), SHARE_MIN, inquiry.likelier_min) else { continue };
+        for wait in waits.iter() {
+            cells[cell_of(wait)] = cells[cell_of(wait)].and(Cell { all: 1, bad: u64::from(wait.1 >= long) });
+        }
+        let Some((episode, _)) = shift(cells, context.range_from(), SHARE_MIN, context.likelier_min) else { continue };
         let [from, until] =
             [episode.from, episode.until].map(|cell| waits.partition_point(|wait| cell_of(wait) < cell));
         let late: Vec<usize> =
@@ -52,17 +56,17 @@ pub(crate) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> R
             [&waits[from..until], &waits[..from]].map(|waits| percentile(waits, 50).unwrap_or(0) as f64);
         // The wait has ended only once three messages have followed the episode.
         let fault = Fault {
-            called: queue.clone().map(|queue| Called { name: queue.name, kind: queue.kind.into() }),
+            called: queue.clone().map(|queue| CallTarget { name: queue.name, kind: queue.kind.into() }),
             operations: operations.iter().map(|operation| operation.name.clone()).collect(),
-            until: Some(last).filter(|_| waits.len() - until >= 3),
-            detail: Some(Detail { value, before, ..DetailKind::Wait.of([]) }),
-            ..Fault::new(FaultKind::Wait, service, evidence.courses.query_of(operations.iter().copied()), since)
+            until: if waits.len() - until >= 3 { Some(last) } else { None },
+            detail: Some(Detail { value, before, ..DetailKind::Wait.describe([]) }),
+            ..Fault::new(FaultKind::Wait, service, evidence.time_series.query(operations.iter().copied()), since)
         };
         // One batch that is worked off at once is no fault.
         if last.since(since).as_secs() >= 10
-            && let Some(fault) = counted(inquiry, evidence, fault)?
+            && let Some(fault) = counted(context, evidence, fault)?
         {
-            found.push(Found::of_requests(fault, late.iter().map(|at| &sample.spans[*at])));
+            found.push(RelatedFinding::from_requests(fault, late.iter().map(|at| &sample.spans[*at])));
         }
     }
     Ok(found)
@@ -70,20 +74,24 @@ pub(crate) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> R
 
 /// The median wait of a service's sampled messages in a range, in nanoseconds; `None` with fewer than three.
 pub(crate) fn median_wait(sample: &Sample, fault: &Fault, range: TimeRange) -> Option<i64> {
-    let is_its = |one: &&Operation| {
-        one.kind == SpanKind::Consumer && one.service == fault.service && fault.operations.contains(&one.name)
+    let is_its = |operation: &&Operation| {
+        operation.kind == SpanKind::Consumer
+            && operation.service == fault.service
+            && fault.operations.contains(&operation.name)
     };
-    let waits = waits_of(sample, &sample.operations.iter().filter(is_its).collect::<Vec<_>>(), range);
-    percentile(&waits, 50).filter(|_| waits.len() >= 3)
+    let waits = collect_waits(sample, &sample.operations.iter().filter(is_its).collect::<Vec<_>>(), range);
+    if waits.len() >= 3 { percentile(&waits, 50) } else { None }
 }
 
 /// The spans of consumers with their waits, the earliest first.
-fn waits_of(sample: &Sample, operations: &[&Operation], range: TimeRange) -> Vec<(usize, i64)> {
-    let spans = operations.iter().flat_map(|operation| sample.spans_of(operation, range)).copied();
+fn collect_waits(sample: &Sample, operations: &[&Operation], range: TimeRange) -> Vec<(usize, i64)> {
+    let spans = operations.iter().flat_map(|operation| sample.spans(operation, range)).copied();
     let spans = spans.filter(|at| sample.spans[*at].is_in_slice && !sample.spans[*at].is_scheduled);
-    let wait =
-        |at: usize| Some((at, sample.spans[at].start.saturating_sub(sample.spans[sample.producer(at)?].end()).max(0)));
-    let mut waits: Vec<(usize, i64)> = spans.filter_map(wait).collect();
+    let mut waits: Vec<(usize, i64)> = spans
+        .filter_map(|at| {
+            Some((at, sample.spans[at].start.saturating_sub(sample.spans[sample.producer(at)?].end()).max(0)))
+        })
+        .collect();
     waits.sort_by_key(|(at, _)| sample.spans[*at].start);
     // A message that is delivered again has waited for its retry, on purpose.
     let mut seen = std::collections::HashSet::new();

@@ -21,7 +21,7 @@ pub use traces::{ComparedStep, ComparedTraces, ExampleTrace};
 use crate::limits::COMPARED_RECORDS;
 use executor::{CutShort, QueryError, QueryGuard, SampleRequest, Work};
 use model::{Field, Filter, Record, Signal, TimeRange};
-use ranking::Known;
+use ranking::KnownFacts;
 use record_store::Snapshot;
 use table::{Table, Unit};
 
@@ -156,14 +156,14 @@ enum Side {
 }
 
 impl<T> Sides<T> {
-    fn of(&self, side: Side) -> &T {
+    fn get(&self, side: Side) -> &T {
         match side {
             Side::Selected => &self.selected,
             Side::Others => &self.others,
         }
     }
 
-    fn of_mut(&mut self, side: Side) -> &mut T {
+    fn get_mut(&mut self, side: Side) -> &mut T {
         match side {
             Side::Selected => &mut self.selected,
             Side::Others => &mut self.others,
@@ -180,17 +180,18 @@ const SIDES: [Side; 2] = [Side::Selected, Side::Others];
 
 impl CompareRequest {
     /// Compares the records of `among` that match `selected` with its other records.
-    pub fn of_selection(among: &RecordSet, selected: Filter) -> CompareRequest {
-        let side = |own| RecordSet { filter: Filter::And(vec![among.filter.clone(), own]), range: among.range };
+    pub fn from_selection(among: &RecordSet, selected: Filter) -> CompareRequest {
+        let side =
+            |condition| RecordSet { filter: Filter::And(vec![among.filter.clone(), condition]), range: among.range };
         let others = side(Filter::Not(Box::new(selected.clone())));
         CompareRequest { sides: Sides { selected: side(selected.clone()), others }, divided_by: selected }
     }
 }
 
 /// The filter for the records of a service, or for its spans of one name.
-pub fn of_operation(service: &str, name: Option<&str>) -> Filter {
+pub fn operation_filter(service: &str, name: Option<&str>) -> Filter {
     let named = name.map(|name| Filter::Equals { field: Field::Record(model::RecordField::Name), value: name.into() });
-    Filter::And([insights::of_service(service)].into_iter().chain(named).collect())
+    Filter::And([insights::service_filter(service)].into_iter().chain(named).collect())
 }
 
 /// Compares two sets of records.
@@ -200,15 +201,15 @@ pub fn compare(snapshot: &Snapshot, request: &CompareRequest, guard: &QueryGuard
     let mut result = CompareResult::default();
     let mut table = Table::new(snapshot.signal())?;
     for side in SIDES {
-        let RecordSet { filter, range } = request.sides.of(side);
+        let RecordSet { filter, range } = request.sides.get(side);
         let sampling = SampleRequest { filter, range: *range, records_max: COMPARED_RECORDS };
         let read =
             executor::sample(snapshot, sampling, guard, &mut |record, guard| table.add_record(side, record, guard))?;
-        *result.matched.of_mut(side) = read.matched;
+        *result.matched.get_mut(side) = read.matched;
         result.note(read.scanned, read.cut_short, read.work);
     }
-    let known = Known::of(&request.divided_by);
-    result.records = ranking::judge(&table, &known);
+    let known = KnownFacts::new(&request.divided_by);
+    result.records = ranking::evaluate(&table, &known);
     result.main_operation = main_operation(&table);
     if snapshot.signal() == Signal::Spans {
         result.traces = Some(traces::compare(snapshot, &table, &known, &mut result, guard)?);
@@ -225,11 +226,11 @@ pub fn compare_records(
     let has_spans = records.selected.iter().any(|record| record.span.is_some());
     let mut table = Table::new(if has_spans { Signal::Spans } else { Signal::Logs })?;
     for side in SIDES {
-        if let Err(stop) = records.of(side).iter().try_for_each(|record| table.add_record(side, record, guard)) {
+        if let Err(stop) = records.get(side).iter().try_for_each(|record| table.add_record(side, record, guard)) {
             return stop.cut_short().map(|_| Comparison::default());
         }
     }
-    Ok(ranking::judge(&table, &Known::of(divided_by)))
+    Ok(ranking::evaluate(&table, &KnownFacts::new(divided_by)))
 }
 
 impl CompareResult {
@@ -243,19 +244,25 @@ impl CompareResult {
 
 /// The most frequent operation of the selection, if the others have it too, but with a much smaller share.
 fn main_operation(table: &Table) -> Option<MainOperation> {
-    let (sizes, all) = (table.sizes(), table.operation_sizes());
+    let sizes = table.sizes();
+    let all = table.operation_sizes();
     let operations = table.operations().map(|(operation, number)| (operation, all[number]));
     let ((service, name), counts) =
         operations.max_by_key(|(operation, counts)| (counts.selected, std::cmp::Reverse(*operation)))?;
     let is_rarer_in_others = counts.others * sizes.selected * 3 < counts.selected * sizes.others * 2;
-    let main = || MainOperation { service: service.clone(), name: name.clone(), counts };
-    (counts.others > 0 && is_rarer_in_others).then(main)
+    (counts.others > 0 && is_rarer_in_others).then(|| MainOperation {
+        service: service.clone(),
+        name: name.clone(),
+        counts,
+    })
 }
 
 /// How many of these units are on each side.
 fn count_sides<'a>(units: impl IntoIterator<Item = &'a Unit>) -> Sides<u64> {
     let mut counts = Sides::default();
-    units.into_iter().for_each(|unit| *counts.of_mut(unit.side) += 1);
+    for unit in units {
+        *counts.get_mut(unit.side) += 1;
+    }
     counts
 }
 

@@ -15,12 +15,14 @@ pub use changes::{Change, ChangeKind, Effect};
 pub use evidence::Count;
 pub use profile::{Histogram, Profile, Step, StepRole, StepTally};
 
-use crate::limits::{GATE_BASELINE, GATE_JUDGED_MAX, GATE_LAST_PART_MAX, GATE_LOOKBACK, GATE_SETTLE, GATE_WARM_UP_MAX};
+use crate::limits::{
+    GATE_BASELINE, GATE_EVALUATED_MAX, GATE_LAST_PART_MAX, GATE_LOOKBACK, GATE_SETTLE, GATE_WARM_UP_MAX,
+};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, search};
-use insights::Answering;
+use insights::ServicesByAddress;
 use insights::grid::Grid;
-use insights::query_text::{equals, of_service};
+use insights::query_text::{equals, for_service};
 use insights::versions::{FirstTimes, VERSION_FIELD, keep_earlier, scan_versions};
 use model::{Filter, Present, Record, Signal, TimeRange, Value};
 use neighbours::{Neighbours, Surroundings};
@@ -73,7 +75,7 @@ impl Side {
     /// A service at a time, or one of its versions. `field` must be valid in a query.
     pub fn new(service: &str, field: &str, version: Option<&str>, range: TimeRange) -> Side {
         let of_version = version.map(|version| format!(" {}", equals(field, version))).unwrap_or_default();
-        Side { version: version.map(Box::from), query: of_service(service) + &of_version, range }
+        Side { version: version.map(Box::from), query: for_service(service) + &of_version, range }
     }
 
     fn filter(&self, more: &str, signal: Signal) -> Filter {
@@ -126,12 +128,12 @@ pub enum Verdict {
     /// The new version is clearly worse.
     Worse,
     /// Neither can be said.
-    Inconclusive(Doubt),
+    Inconclusive(InconclusiveReason),
 }
 
 /// Why there is no judgement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Doubt {
+pub enum InconclusiveReason {
     /// The version has sent nothing.
     NotSeen,
     /// The service states no version, and the request names one, or no time.
@@ -152,7 +154,7 @@ pub enum Doubt {
 
 /// What was compared.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Compared {
+pub struct ComparedSides {
     /// When the new version came.
     pub since: Timestamp,
     /// The new side and the old one, each with its stored requests, or else its log records.
@@ -169,7 +171,7 @@ pub struct GateResult {
     /// Waiting longer is of no use.
     pub is_final: bool,
     /// `None` if there was nothing to compare.
-    pub compared: Option<Compared>,
+    pub compared: Option<ComparedSides>,
     /// The changes, the worst first.
     pub changes: Vec<Change>,
     /// What it took.
@@ -208,8 +210,12 @@ impl Change {
 /// Judges a deployment.
 pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, QueryError> {
     let mut effort = Effort::default();
-    let undecided = |doubt, effort: Effort| GateResult {
-        verdict: Verdict::Inconclusive(if effort.cut_short.is_some() { Doubt::CutShort } else { doubt }),
+    let undecided = |inconclusive_reason, effort: Effort| GateResult {
+        verdict: Verdict::Inconclusive(if effort.cut_short.is_some() {
+            InconclusiveReason::CutShort
+        } else {
+            inconclusive_reason
+        }),
         is_final: false,
         compared: None,
         changes: Vec::new(),
@@ -217,24 +223,24 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     };
     let (version, since) = match arrival(sources, request, &mut effort)? {
         Ok(found) => found,
-        Err(doubt) => return Ok(undecided(doubt, effort)),
+        Err(inconclusive_reason) => return Ok(undecided(inconclusive_reason, effort)),
     };
     // Spans are exported in batches, and slow ones last.
     let settled = request.at.saturating_sub(GATE_SETTLE);
     let planned_end = request.length.map(|length| since.saturating_add(length));
     let end = planned_end.map_or(settled, |end| end.min(settled));
     let warm_up = request.warm_up.unwrap_or(request.length.map_or(GATE_WARM_UP_MAX, |it| GATE_WARM_UP_MAX.min(it / 5)));
-    let start = since.saturating_add(warm_up).max(end.saturating_sub(GATE_JUDGED_MAX));
-    let judged = TimeRange { start, end: end.max(start) };
+    let start = since.saturating_add(warm_up).max(end.saturating_sub(GATE_EVALUATED_MAX));
+    let evaluated = TimeRange { start, end: end.max(start) };
     let before = TimeRange { start: since.saturating_sub(GATE_BASELINE), end: since };
 
-    let new_side = Side::new(&request.service, &request.field, version.as_deref(), judged);
+    let new_side = Side::new(&request.service, &request.field, version.as_deref(), evaluated);
     let new = profile::read(sources, &new_side, &mut effort)?;
     let mut old_side = previous(sources, request, version.as_deref(), before, &mut effort)?;
     // Without a version, an earlier canary must not be taken for the one that is being rolled out.
     let is_guessed = request.version.is_none() && request.since.is_none();
-    let last_end = if is_guessed { settled } else { judged.end };
-    let last_start = last_end.saturating_sub(GATE_LAST_PART_MAX.min(judged.end.since(judged.start) / 4));
+    let last_end = if is_guessed { settled } else { evaluated.end };
+    let last_start = last_end.saturating_sub(GATE_LAST_PART_MAX.min(evaluated.end.since(evaluated.start) / 4));
     let mut last_of = |side: &Side| {
         let side = Side { range: TimeRange { start: last_start, end: last_end }, ..side.clone() };
         side.newest(sources, 1, &mut effort).map(|mut records| records.pop())
@@ -243,29 +249,29 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     let new_runs = last_of(&new_side)?.is_some_and(|last| last.span.is_some() || new.requests().seen == 0);
     let still_runs = version.is_some() && last_of(&old_side)?.is_some();
     if is_guessed && !(new_runs && still_runs) {
-        return Ok(undecided(Doubt::NoCanary, effort));
+        return Ok(undecided(InconclusiveReason::NoCanary, effort));
     }
     let mut beside = None;
     if still_runs {
-        let old = profile::read(sources, &Side { range: judged, ..old_side.clone() }, &mut effort)?;
+        let old = profile::read(sources, &Side { range: evaluated, ..old_side.clone() }, &mut effort)?;
         // A last instance that only serves health checks is no comparison.
         beside = Some(old).filter(|old| old.observations() * 20 >= new.observations());
     }
     let is_beside = beside.is_some();
-    old_side.range = if is_beside { judged } else { before };
+    old_side.range = if is_beside { evaluated } else { before };
     let old = beside.map_or_else(|| profile::read(sources, &old_side, &mut effort), Ok)?;
-    let mut answering = Answering::default();
+    let mut answering = ServicesByAddress::default();
     let mut neighbours = |range| Neighbours::read(sources, &request.service, range, &mut answering, &mut effort);
     // The time before tells who answered at an address that has gone silent.
     let earlier = neighbours(before)?;
-    let times = [neighbours(judged)?, earlier];
+    let times = [neighbours(evaluated)?, earlier];
     let mut changes = blamed([&new, &old], &Surroundings { service: &request.service, times }, is_beside);
     let has_enough_traffic = changes::has_enough_traffic(&new, &old);
     let mut seconds = None;
     if has_enough_traffic && !is_beside {
         // The old version may be younger than the time before.
         let came = first_seen(sources, &request.service, before, &mut effort)?.remove(&old_side.version);
-        let lengths = [judged.end.since(judged.start), before.end.since(came.unwrap_or(before.start))];
+        let lengths = [evaluated.end.since(evaluated.start), before.end.since(came.unwrap_or(before.start))];
         seconds = Some(lengths.map(|length| length.as_secs_f64()));
     }
     changes.extend(changes::missing_work([&new, &old], seconds).filter(|_| has_enough_traffic));
@@ -278,17 +284,17 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     let is_warm = request.length.is_none_or(|length| end.since(since) >= length / 2);
     let is_worse = changes.iter().any(|it| it.effect == Effect::Worse && (is_warm || it.kind != ChangeKind::Duration));
     let verdict = match () {
-        () if effort.cut_short.is_some() => Verdict::Inconclusive(Doubt::CutShort),
+        () if effort.cut_short.is_some() => Verdict::Inconclusive(InconclusiveReason::CutShort),
         () if is_worse => Verdict::Worse,
-        () if !is_over => Verdict::Inconclusive(Doubt::TooEarly),
-        () if !has_enough_traffic => Verdict::Inconclusive(Doubt::TooLittleTraffic),
-        () if !new_runs => Verdict::Inconclusive(Doubt::Silent),
-        () if has(Effect::Unclear) => Verdict::Inconclusive(Doubt::Unclear),
+        () if !is_over => Verdict::Inconclusive(InconclusiveReason::TooEarly),
+        () if !has_enough_traffic => Verdict::Inconclusive(InconclusiveReason::TooLittleTraffic),
+        () if !new_runs => Verdict::Inconclusive(InconclusiveReason::Silent),
+        () if has(Effect::Unclear) => Verdict::Inconclusive(InconclusiveReason::Unclear),
         () => Verdict::NoWorse,
     };
     let sides = [(new_side, new.observations()), (old_side, old.observations())];
     let is_final = effort.cut_short.is_none() && (is_worse || is_over);
-    Ok(GateResult { verdict, is_final, compared: Some(Compared { since, sides, is_beside }), changes, effort })
+    Ok(GateResult { verdict, is_final, compared: Some(ComparedSides { since, sides, is_beside }), changes, effort })
 }
 
 /// The version that is judged, if the sides are told apart by one, and when it came.
@@ -298,8 +304,10 @@ fn arrival(
     sources: Sources<'_>,
     request: &GateRequest,
     effort: &mut Effort,
-) -> Result<Result<Arrival, Doubt>, QueryError> {
-    if let Some(since) = request.since.filter(|_| request.version.is_none() || *request.field != *VERSION_FIELD) {
+) -> Result<Result<Arrival, InconclusiveReason>, QueryError> {
+    if let Some(since) = request.since
+        && (request.version.is_none() || *request.field != *VERSION_FIELD)
+    {
         return Ok(Ok((request.version.clone(), since)));
     }
     // A version that ran before warms up again from its first record after `since`.
@@ -313,12 +321,12 @@ fn arrival(
     let seen = first_seen(sources, &request.service, range, effort)?;
     if !seen.is_empty() && seen.keys().all(Option::is_none) {
         // The old version may go on without stating one while the new one never starts, so times cannot stand in for it.
-        return Ok(Err(Doubt::NoVersion));
+        return Ok(Err(InconclusiveReason::NoVersion));
     }
     let requested = seen
         .into_iter()
         .filter(|(version, _)| version.is_some() && request.version.iter().all(|it| Some(it) == version.as_ref()));
-    let newest = requested.max_by_key(|(_, first)| *first).ok_or(Doubt::NotSeen);
+    let newest = requested.max_by_key(|(_, first)| *first).ok_or(InconclusiveReason::NotSeen);
     Ok(newest.map(|(version, first)| (version, request.since.map_or(first, |since| since.max(first)))))
 }
 
@@ -354,10 +362,13 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
     changes.extend(surroundings.callers(is_beside, changes::threshold(new)));
     changes.extend(surroundings.waiting_callers(is_beside, changes::threshold(new)));
     // A callee that gets new or more calls may suffer from them.
-    let is_load = |change: &&Change| {
-        matches!(change.kind, ChangeKind::NewCall | ChangeKind::CallsPerRequest) && change.effect != Effect::Better
-    };
-    let loaded: Vec<Option<Box<str>>> = changes.iter().filter(is_load).map(|change| change.peer.clone()).collect();
+    let loaded: Vec<Option<Box<str>>> = changes
+        .iter()
+        .filter(|change| {
+            matches!(change.kind, ChangeKind::NewCall | ChangeKind::CallsPerRequest) && change.effect != Effect::Better
+        })
+        .map(|change| change.peer.clone())
+        .collect();
     let mut excused: Vec<(Option<Box<str>>, Effect)> = Vec::new();
     let is_bad = |change: &Change| matches!(change.effect, Effect::Worse | Effect::Unclear);
     for change in changes.iter_mut().filter(|it| !is_beside && is_bad(it) && !loaded.contains(&it.peer)) {
@@ -367,7 +378,7 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
             excused.push((change.operation.clone(), effect));
         }
     }
-    let old_failed = Count::sum(old.of_role(StepRole::Request).map(|(_, tally)| tally.failed));
+    let old_failed = Count::sum(old.for_role(StepRole::Request).map(|(_, tally)| tally.failed));
     let old_share = old_failed.weight / old.requests().weight.max(1.0);
     // Where a callee is the cause, the service's own part of the work is judged in place of the whole.
     changes.retain_mut(|change| {
@@ -377,7 +388,10 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
         if change.is_own {
             return excuse.is_some();
         }
-        if let Some(effect) = excuse.filter(|_| is_consequence && is_bad(change)) {
+        if let Some(effect) = excuse
+            && is_consequence
+            && is_bad(change)
+        {
             change.effect = effect.max(change.effect);
         } else if is_beside && change.kind == ChangeKind::Callers && old_share * 2.0 >= change.new {
             change.effect = Effect::Elsewhere;
@@ -396,7 +410,7 @@ fn first_seen(
     effort: &mut Effort,
 ) -> Result<BTreeMap<Option<Box<str>>, Timestamp>, QueryError> {
     let grid = Grid::over_summaries(range);
-    let window = TimeRange { start: grid.time_of(0), end: range.end };
+    let window = TimeRange { start: grid.time(0), end: range.end };
     let mut senders = FirstTimes::new();
     for snapshot in [sources.logs, sources.spans] {
         let scan = scan_versions(snapshot, grid, window, &mut senders, sources.guard)?;

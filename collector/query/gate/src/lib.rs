@@ -11,11 +11,11 @@ mod limits;
 pub use compare::{
     CompareRequest, CompareResult, ComparedStep, ComparedTraces, Comparison, Difference, DurationsRequest,
     DurationsResult, ExampleTrace, Explanation, MainOperation, RecordSet, Relation, Sides, SlowOperation, compare,
-    compare_records, duration_bound, durations, of_operation, slow_operations,
+    compare_records, duration_bound, durations, operation_filter, slow_operations,
 };
 pub use gate::{
-    Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateRequest, GateResult, Histogram, Profile, Side,
-    Sources, Step, StepRole, StepTally, Verdict, diff, gate, profile,
+    Change, ChangeKind, ComparedSides, Count, Effect, Effort, GateRequest, GateResult, Histogram, InconclusiveReason,
+    Profile, Side, Sources, Step, StepRole, StepTally, Verdict, diff, gate, profile,
 };
 
 #[cfg(test)]

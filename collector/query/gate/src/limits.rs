@@ -36,7 +36,7 @@ pub(crate) const GATE_LOOKBACK: Duration = Duration::from_secs(24 * 3_600);
 /// A full rollout is compared with this much time before it.
 pub(crate) const GATE_BASELINE: Duration = Duration::from_secs(30 * 60);
 /// Of a longer time, only the end is judged.
-pub(crate) const GATE_JUDGED_MAX: Duration = Duration::from_secs(6 * 3_600);
+pub(crate) const GATE_EVALUATED_MAX: Duration = Duration::from_secs(6 * 3_600);
 /// The warm-up that is left out by default: a fifth of the time, and at most this.
 pub(crate) const GATE_WARM_UP_MAX: Duration = Duration::from_secs(60);
 /// A version still runs if it sent something in the last quarter of the judged time, and at most this long before its end.

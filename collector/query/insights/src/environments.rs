@@ -1,6 +1,6 @@
 //! The deployment environments that have sent records, and the services in each.
 //!
-//! Start at [`Environments::of`].
+//! Start at [`Environments::new`].
 
 use crate::query_text::equals;
 use basics::Timestamp;
@@ -32,7 +32,7 @@ pub struct EnvironmentSenders {
 }
 
 impl EnvironmentSenders {
-    fn signals_of(&self, service: &str) -> [bool; 2] {
+    fn signals(&self, service: &str) -> [bool; 2] {
         self.by_signal.each_ref().map(|services| services.contains(service))
     }
 }
@@ -42,17 +42,18 @@ impl Environments {
     ///
     /// The log file of a service often lacks the environment that its spans have, or the reverse. That is one deployment, so the
     /// service is not counted among those without an environment.
-    pub fn of(snapshots: [&Snapshot; 2], range: TimeRange, guard: &QueryGuard) -> Environments {
+    pub fn new(snapshots: [&Snapshot; 2], range: TimeRange, guard: &QueryGuard) -> Environments {
         let mut all: Vec<(Box<str>, EnvironmentSenders)> = Vec::new();
         for snapshot in snapshots {
             crate::for_each_stream(&snapshot.in_environment(None), range, guard, &mut |stream| {
-                let (name, service) = (stream.environment(), stream.service().unwrap_or(UNNAMED_SERVICE));
-                let place = all.iter().position(|(known, _)| **known == *name).unwrap_or(all.len());
-                if place == all.len() && place < ENVIRONMENTS_MAX * if Environment::is_production(name) { 2 } else { 1 }
+                let name = stream.environment();
+                let service = stream.service().unwrap_or(UNNAMED_SERVICE);
+                let index = all.iter().position(|(known, _)| **known == *name).unwrap_or(all.len());
+                if index == all.len() && index < ENVIRONMENTS_MAX * if Environment::is_production(name) { 2 } else { 1 }
                 {
                     all.push((name.into(), EnvironmentSenders::default()));
                 }
-                let Some((_, senders)) = all.get_mut(place) else { return };
+                let Some((_, senders)) = all.get_mut(index) else { return };
                 if let Some(key) = ENVIRONMENT_KEYS.iter().position(|key| stream.resource_text(key).is_some()) {
                     senders.uses_key[key] = true;
                 }
@@ -65,32 +66,37 @@ impl Environments {
         let is_same_deployment = |service: &str, unlabelled: &EnvironmentSenders| {
             let mut others = all
                 .iter()
-                .filter(|(name, senders)| **name != *Environment::NONE && senders.signals_of(service) != [false; 2])
+                .filter(|(name, senders)| **name != *Environment::NONE && senders.signals(service) != [false; 2])
                 .peekable();
             others.peek().is_some()
                 && others.all(|(name, senders)| {
                     let [both_log, both_trace] =
-                        [0, 1].map(|at| senders.signals_of(service)[at] && unlabelled.signals_of(service)[at]);
+                        [0, 1].map(|at| senders.signals(service)[at] && unlabelled.signals(service)[at]);
                     !both_trace && (!both_log || Environment::is_production(name))
                 })
         };
-        let services_of = |(name, senders): &(Box<str>, EnvironmentSenders)| {
-            let own = senders.by_signal.iter().flatten();
-            own.filter(|service| **name != *Environment::NONE || !is_same_deployment(service, senders))
-                .cloned()
-                .collect()
-        };
-        let services: Vec<BTreeSet<Box<str>>> = all.iter().map(services_of).collect();
-        all.iter_mut().zip(services).for_each(|((_, senders), services)| senders.services = services);
+        let services: Vec<BTreeSet<Box<str>>> = all
+            .iter()
+            .map(|(name, senders)| {
+                let own_senders = senders.by_signal.iter().flatten();
+                own_senders
+                    .filter(|service| **name != *Environment::NONE || !is_same_deployment(service, senders))
+                    .cloned()
+                    .collect()
+            })
+            .collect();
+        for ((_, senders), services) in all.iter_mut().zip(services) {
+            senders.services = services;
+        }
         Environments(all.into_iter().map(|(name, senders)| (Environment(name), senders)).collect())
     }
 
     /// The environments in which a service runs.
-    pub fn of_service<'a>(&'a self, label: &'a str) -> impl Iterator<Item = &'a Environment> {
+    pub fn for_service<'a>(&'a self, label: &'a str) -> impl Iterator<Item = &'a Environment> {
         // A label is a name, which may have dots itself, followed by namespaces.
         let names = move || label.match_indices('.').map(move |(at, _)| &label[..at]).chain([label]);
-        let own = self.0.iter().filter(move |(_, senders)| names().any(|name| senders.services.contains(name)));
-        own.map(|(environment, _)| environment)
+        let matching = self.0.iter().filter(move |(_, senders)| names().any(|name| senders.services.contains(name)));
+        matching.map(|(environment, _)| environment)
     }
 
     /// Whether some service runs in several of them, so that its figures mix them.
@@ -103,19 +109,22 @@ impl Environments {
 
     /// The one to show first: production, else the senders without an environment, else the largest.
     pub fn primary(&self) -> Option<&Environment> {
-        let rank = |(Environment(name), senders): &(&Environment, &EnvironmentSenders)| {
-            (
-                Environment::is_production(name),
-                **name == *Environment::NONE && !senders.services.is_empty(),
-                senders.services.len(),
-            )
-        };
-        self.0.iter().rev().max_by_key(rank).map(|(environment, _)| environment)
+        self.0
+            .iter()
+            .rev()
+            .max_by_key(|(Environment(name), senders)| {
+                (
+                    Environment::is_production(name),
+                    **name == *Environment::NONE && !senders.services.is_empty(),
+                    senders.services.len(),
+                )
+            })
+            .map(|(environment, _)| environment)
     }
 
     /// The condition for the records of an environment, in the search language.
-    pub fn query_of(&self, environment: &Environment) -> String {
-        let [current, former, either] = queries_of(environment);
+    pub fn query(&self, environment: &Environment) -> String {
+        let [current, former, either] = environment_queries(environment);
         match self.0.get(environment).map_or([true; 2], |senders| senders.uses_key) {
             [true, false] => current,
             [false, true] => former,
@@ -125,7 +134,7 @@ impl Environments {
 }
 
 /// The conditions for an environment that is named by the current key, by the former one, and by either.
-pub fn queries_of(environment: &Environment) -> [String; 3] {
+pub fn environment_queries(environment: &Environment) -> [String; 3] {
     if *environment.0 == *Environment::NONE {
         return [(); 3].map(|()| ENVIRONMENT_KEYS.map(|key| format!("NOT {key}:*")).join(" "));
     }

@@ -11,10 +11,10 @@ mod reader;
 mod search;
 
 pub use frames::Frame;
-pub use reader::Noted;
+pub use reader::GroupNotes;
 
 use crate::baseline::compared_from;
-use crate::query_text::of_service;
+use crate::query_text::for_service;
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::scanning::scan_all;
@@ -89,7 +89,7 @@ pub struct ExceptionGroup {
     pub surprise: f64,
     /// A log record at the level error or above has it.
     pub is_logged_error: bool,
-    /// The names of the failed spans that have it, if they were [`Noted`].
+    /// The names of the failed spans that have it, if they were [`GroupNotes`].
     pub failed_operations: Vec<Box<str>>,
 }
 
@@ -116,7 +116,7 @@ pub fn exceptions(
     request: &ExceptionsRequest,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
-    exceptions_since(snapshots, request, compared_from(request.range), Noted::Nothing, guard)
+    exceptions_since(snapshots, request, compared_from(request.range), GroupNotes::Nothing, guard)
 }
 
 /// Like [`exceptions`], reading from `start` on.
@@ -124,7 +124,7 @@ pub fn exceptions_since(
     snapshots: [&Snapshot; 2],
     request: &ExceptionsRequest,
     start: Timestamp,
-    noted: Noted,
+    noted: GroupNotes,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
     let window = TimeRange { start, end: request.range.end };
@@ -139,7 +139,7 @@ pub fn exceptions_since(
             Signal::Spans => snapshot.has_external().then(|| has(model::AddedAttribute::Events.key())),
         };
         let conditions: Vec<Filter> =
-            logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
+            logged.into_iter().chain(request.service.as_deref().map(crate::service_filter)).collect();
         let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
         let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::new(noted)))?;
         result.scanned += scan.scanned;
@@ -156,14 +156,16 @@ pub fn exceptions_since(
     drop_partial_reports(&mut tallies);
     let mut names = model::ServiceNames::default();
     for snapshot in snapshots.into_iter().filter(|_| !tallies.is_empty()) {
-        Senders::of(snapshot, window, guard).ids.iter().for_each(|id| names.add(id));
+        for id in Senders::new(snapshot, window, guard).ids.iter() {
+            names.add(id);
+        }
     }
     // What was not read may have had any group.
     let calm_from = if result.cut_short.is_some() { Timestamp::MAX } else { known_from };
     let mut searches = search::searches(&tallies);
     let groups = tallies.into_iter().filter_map(|(id, tally)| {
         let service = names.label(&tally.service);
-        group_of(id, service, tally, searches.remove(&id)?, (calm_from, request.range))
+        build_group(id, service, tally, searches.remove(&id)?, (calm_from, request.range))
     });
     result.groups = groups.collect();
     result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
@@ -178,12 +180,16 @@ fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
         (tally.service.clone(), tally.types.iter().flatten().next().map(|kind| short_type(kind).to_owned()))
     };
     let mut full: HashMap<_, Vec<Report>> =
-        tallies.values().filter(|one| !is_full(one)).map(|one| (kind_of(one), Vec::new())).collect();
-    for tally in tallies.values().filter(|one| is_full(one)) {
-        full.get_mut(&kind_of(tally)).into_iter().for_each(|reports| reports.extend(&tally.reports));
+        tallies.values().filter(|tally| !is_full(tally)).map(|tally| (kind_of(tally), Vec::new())).collect();
+    for tally in tallies.values().filter(|tally| is_full(tally)) {
+        for reports in full.get_mut(&kind_of(tally)) {
+            reports.extend(&tally.reports);
+        }
     }
-    full.values_mut().for_each(|reports| reports.sort_unstable());
-    for tally in tallies.values_mut().filter(|one| !is_full(one)) {
+    for reports in full.values_mut() {
+        reports.sort_unstable();
+    }
+    for tally in tallies.values_mut().filter(|tally| !is_full(tally)) {
         let others = &full[&kind_of(tally)];
         tally.reports.retain(|&Report { trace, time }| {
             let next = others
@@ -194,7 +200,7 @@ fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
 }
 
 /// `None` if it did not occur in the range.
-fn group_of(
+fn build_group(
     id: u64,
     service: Box<str>,
     mut tally: Tally,
@@ -202,10 +208,12 @@ fn group_of(
     (known_from, range): (Timestamp, TimeRange),
 ) -> Option<ExceptionGroup> {
     tally.reports.sort_unstable();
-    let is_same = |one: &Report, next: &Report| {
-        one.trace != 0 && one.trace == next.trace && next.time.saturating_sub(one.time) <= SAME_NANOS
-    };
-    let all = tally.reports.chunk_by(is_same).map(|reports| (Timestamp(reports[0].time), reports[0].trace));
+    let all = tally
+        .reports
+        .chunk_by(|current, next| {
+            current.trace != 0 && current.trace == next.trace && next.time.saturating_sub(current.time) <= SAME_NANOS
+        })
+        .map(|reports| (Timestamp(reports[0].time), reports[0].trace));
     let mut occurrences: Vec<(Timestamp, u64)> = all.collect();
     occurrences.sort_unstable();
     let first = occurrences.first()?.0;
@@ -217,7 +225,7 @@ fn group_of(
         tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
     versions.sort_unstable();
     let [logs_query, spans_query] =
-        searches.map(|conditions| Some(format!("{} {}", of_service(&service), conditions?.join(" "))));
+        searches.map(|conditions| Some(format!("{} {}", for_service(&service), conditions?.join(" "))));
     Some(ExceptionGroup {
         id,
         kind: tally.types.iter().flatten().max_by_key(|kind| kind.len())?.clone(),
@@ -246,7 +254,7 @@ impl ExceptionGroup {
         let Some(frame) = &self.frame else { return kind.to_owned() };
         match (&*frame.function, frame.file_name(), frame.line) {
             ("", file, Some(line)) => format!("{kind} in {file}:{line}"),
-            ("", place, None) | (place, "", _) => format!("{kind} in {place}"),
+            ("", location, None) | (location, "", _) => format!("{kind} in {location}"),
             (function, file, _) => format!("{kind} in {function} ({file})"),
         }
     }

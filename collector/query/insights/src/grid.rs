@@ -28,17 +28,18 @@ pub struct Grid {
 impl Grid {
     /// The whole cells of a range, and the partial last one.
     pub fn over(range: TimeRange) -> Grid {
-        Grid::of_least_width(range, 0)
+        Grid::for_least_width(range, 0)
     }
 
     /// Like [`Grid::over`], with cells that hold whole slots of summaries, so that few records need to be read.
     pub fn over_summaries(range: TimeRange) -> Grid {
         let is_long = i128::from(range.end.0) - i128::from(range.start.0) >= 10 * 60 * SECOND;
-        Grid::of_least_width(range, if is_long { 60 * SECOND } else { 30 * SECOND })
+        Grid::for_least_width(range, if is_long { 60 * SECOND } else { 30 * SECOND })
     }
 
-    fn of_least_width(range: TimeRange, least: i128) -> Grid {
-        let (start, end) = (i128::from(range.start.0), i128::from(range.end.0));
+    fn for_least_width(range: TimeRange, least: i128) -> Grid {
+        let start = i128::from(range.start.0);
+        let end = i128::from(range.end.0);
         // A range that ends just after now does not get wider cells for that.
         let least = least.max((end - start) / CELLS as i128);
         let width = WIDTHS.into_iter().map(|seconds| seconds * SECOND).find(|width| *width >= least);
@@ -68,7 +69,7 @@ impl Grid {
 
     /// The cell that contains a time, unless the time is outside the grid.
     #[inline]
-    pub fn cell_of(&self, time: i64) -> Option<usize> {
+    pub fn cell(&self, time: i64) -> Option<usize> {
         let cell = usize::try_from((i128::from(time) - self.start).div_euclid(self.width)).ok()?;
         // That moment belongs to the last cell.
         (cell <= CELLS).then_some(cell.min(CELLS - 1))
@@ -76,18 +77,18 @@ impl Grid {
 
     /// The cells, for a database that counts.
     pub fn slots(&self) -> record_store::TimeSlots {
-        record_store::TimeSlots::Even { origin: self.time_of(0).0, width: self.width() }
+        record_store::TimeSlots::Even { origin: self.time(0).0, width: self.width() }
     }
 
     /// The start of a cell.
     #[inline]
-    pub fn time_of(&self, cell: usize) -> Timestamp {
+    pub fn time(&self, cell: usize) -> Timestamp {
         i64::try_from(self.start + cell as i128 * self.width).map_or(Timestamp::MAX, Timestamp)
     }
 
     /// The time that a cell covers, as a fraction of a whole cell.
     #[inline]
-    pub fn weight_of(&self, cell: usize) -> u64 {
+    pub fn weight(&self, cell: usize) -> u64 {
         let passed = (self.end - self.start - cell as i128 * self.width).clamp(0, self.width);
         u64::try_from((passed * WHOLE / self.width).max(1)).unwrap_or(1)
     }

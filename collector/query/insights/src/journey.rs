@@ -12,7 +12,7 @@
 //!
 //! Start at [`journey`].
 
-use crate::services::{peer_of, proxy_facts_of};
+use crate::services::{read_proxy_facts, record_peer};
 use basics::Timestamp;
 use model::{
     AddedAttribute, Level, Peer, PeerKind, ProxyRefusal, ProxyRole, Record, ServiceId, ServiceNames, SpanId, SpanKind,
@@ -110,7 +110,7 @@ pub fn journey(spans: &[Record], logs: &[Record]) -> Vec<RequestStep> {
 }
 
 /// A span as far as a journey needs it.
-struct Seen<'a> {
+struct JourneySpan<'a> {
     record: &'a Record,
     /// The label of its service.
     service: Box<str>,
@@ -121,14 +121,14 @@ struct Seen<'a> {
     kind: SpanKind,
 }
 
-impl Seen<'_> {
+impl JourneySpan<'_> {
     fn is_uncounted(&self) -> bool {
         self.record.span.is_some_and(|span| span.added.has(AddedAttribute::Uncounted))
     }
 }
 
 struct Way<'a> {
-    spans: Vec<Seen<'a>>,
+    spans: Vec<JourneySpan<'a>>,
     children: HashMap<usize, Vec<usize>>,
     roots: Vec<usize>,
     /// Log records and warnings by service.
@@ -139,7 +139,7 @@ struct Way<'a> {
 type StepKey = (StepKind, Box<str>);
 
 #[derive(Default)]
-struct Gathered {
+struct GatheredStep {
     members: Vec<usize>,
     below: Vec<usize>,
 }
@@ -148,29 +148,34 @@ impl<'a> Way<'a> {
     fn new(records: &'a [Record], logs: &'a [Record]) -> Way<'a> {
         let ids: Vec<ServiceId> = records.iter().chain(logs).map(|record| record.stream.service_id()).collect();
         let names: ServiceNames = ids.iter().collect();
-        let seen = |(record, id): (&'a Record, &ServiceId)| {
-            let span = record.span?;
-            let start = record.position.time.0;
-            let end = start.saturating_add(span.duration_nanos.max(0));
-            let (service, proxy) = (names.label(id), record.stream.proxy());
-            Some(Seen { record, service, proxy, parent: None, start, end, kind: span.kind })
-        };
-        let mut spans: Vec<Seen<'a>> = records.iter().zip(&ids).filter_map(seen).collect();
-        let places: HashMap<SpanId, usize> =
-            spans.iter().enumerate().filter_map(|(place, span)| Some((span.record.span_id?, place))).collect();
-        let (mut children, mut roots) = (HashMap::<usize, Vec<usize>>::new(), Vec::new());
-        for place in 0..spans.len() {
-            let parent = spans[place].record.span.and_then(|span| places.get(&span.parent_span_id?).copied());
-            let Some(parent) = parent.filter(|parent| *parent != place) else {
-                roots.push(place);
+        let mut spans: Vec<JourneySpan<'a>> = records
+            .iter()
+            .zip(&ids)
+            .filter_map(|(record, id)| {
+                let span = record.span?;
+                let start = record.position.time.0;
+                let end = start.saturating_add(span.duration_nanos.max(0));
+                let service = names.label(id);
+                let proxy = record.stream.proxy();
+                Some(JourneySpan { record, service, proxy, parent: None, start, end, kind: span.kind })
+            })
+            .collect();
+        let positions: HashMap<SpanId, usize> =
+            spans.iter().enumerate().filter_map(|(index, span)| Some((span.record.span_id?, index))).collect();
+        let mut children = HashMap::<usize, Vec<usize>>::new();
+        let mut roots = Vec::new();
+        for index in 0..spans.len() {
+            let parent = spans[index].record.span.and_then(|span| positions.get(&span.parent_span_id?).copied());
+            let Some(parent) = parent.filter(|parent| *parent != index) else {
+                roots.push(index);
                 continue;
             };
-            children.entry(parent).or_default().push(place);
-            spans[place].parent = Some(parent);
+            children.entry(parent).or_default().push(index);
+            spans[index].parent = Some(parent);
             // An SDK that states no namespace is in that of its sidecar.
-            let name = spans[place].record.stream.service();
-            if name == Some(&spans[place].service) && name == spans[parent].record.stream.service() {
-                spans[place].service = spans[parent].service.clone();
+            let name = spans[index].record.stream.service();
+            if name == Some(&spans[index].service) && name == spans[parent].record.stream.service() {
+                spans[index].service = spans[parent].service.clone();
             }
         }
         let mut counted = HashMap::<Box<str>, (u32, u32)>::new();
@@ -182,13 +187,13 @@ impl<'a> Way<'a> {
         Way { spans, children, roots, logs: counted }
     }
 
-    fn below(&self, place: usize) -> &[usize] {
-        self.children.get(&place).map_or(&[], Vec::as_slice)
+    fn below(&self, index: usize) -> &[usize] {
+        self.children.get(&index).map_or(&[], Vec::as_slice)
     }
 
     /// The step that a span belongs to; `None` for work within its service.
-    fn place_of(&self, place: usize, of: Option<&str>) -> Option<StepKey> {
-        let span = &self.spans[place];
+    fn position(&self, index: usize, of: Option<&str>) -> Option<StepKey> {
+        let span = &self.spans[index];
         if let Some(topic) = waited_in(span.record) {
             return Some((StepKind::Waiting, topic.into()));
         }
@@ -202,17 +207,17 @@ impl<'a> Way<'a> {
         }
         let is_call = is_outbound || (span.kind.is_call() && span.proxy != Some(ProxyRole::Inbound));
         // A span around or within the one that counts is part of the same call.
-        let is_nested = span.parent.iter().chain(self.below(place)).any(|other| self.spans[*other].kind.is_call());
+        let is_nested = span.parent.iter().chain(self.below(index)).any(|other| self.spans[*other].kind.is_call());
         if !is_call || (span.is_uncounted() && is_nested) {
             return None;
         }
-        let (proxies, is_served) = self.way_out(place);
+        let (proxies, is_served) = self.way_out(index);
         // The callee's span describes the call better.
         if is_served {
             return None;
         }
-        let upstream = proxies.iter().find_map(|proxy| proxy_facts_of(self.spans[*proxy].record).upstream);
-        let named = peer_of(span.record);
+        let upstream = proxies.iter().find_map(|proxy| read_proxy_facts(self.spans[*proxy].record).upstream);
+        let named = record_peer(span.record);
         let peer = match upstream {
             Some(name) if named.as_ref().is_none_or(|peer| peer.kind == PeerKind::External) => {
                 Peer { kind: PeerKind::External, name }
@@ -235,8 +240,9 @@ impl<'a> Way<'a> {
         // A proxy has a span for the request, and below it one for each attempt.
         let mut level = 0..1;
         for _ in 0..3 {
-            let below: Vec<usize> = way[level].iter().flat_map(|place| self.below(*place)).copied().collect();
-            let is_callee = |child: &Seen<'_>| child.service != *service || child.proxy == Some(ProxyRole::Inbound);
+            let below: Vec<usize> = way[level].iter().flat_map(|index| self.below(*index)).copied().collect();
+            let is_callee =
+                |child: &JourneySpan<'_>| child.service != *service || child.proxy == Some(ProxyRole::Inbound);
             if below.iter().any(|child| is_callee(&self.spans[*child])) {
                 return (Vec::new(), true);
             }
@@ -244,7 +250,7 @@ impl<'a> Way<'a> {
             way.extend(below.into_iter().filter(|child| self.spans[*child].proxy.is_some()));
             level = first..way.len();
         }
-        way.retain(|place| self.spans[*place].proxy.is_some());
+        way.retain(|index| self.spans[*index].proxy.is_some());
         (way, false)
     }
 
@@ -252,33 +258,36 @@ impl<'a> Way<'a> {
     fn within(&self, members: &[usize], kind: StepKind) -> Vec<usize> {
         let mut all = members.to_vec();
         let mut next = 0;
-        while let Some(place) = all.get(next).copied() {
-            let service = &self.spans[place].service;
+        while let Some(index) = all.get(next).copied() {
+            let service = &self.spans[index].service;
             let is_within = |child: &&usize| match kind {
-                StepKind::Service | StepKind::Consumer => self.place_of(**child, Some(service)).is_none(),
+                StepKind::Service | StepKind::Consumer => self.position(**child, Some(service)).is_none(),
                 StepKind::Cache | StepKind::Database | StepKind::Queue | StepKind::Waiting | StepKind::External => {
                     self.is_outbound_of(**child, service)
                 }
             };
-            all.extend(self.below(place).iter().filter(is_within));
+            all.extend(self.below(index).iter().filter(is_within));
             next += 1;
         }
         all
     }
 
-    fn is_outbound_of(&self, place: usize, service: &str) -> bool {
-        self.spans[place].proxy == Some(ProxyRole::Outbound) && *self.spans[place].service == *service
+    fn is_outbound_of(&self, index: usize, service: &str) -> bool {
+        self.spans[index].proxy == Some(ProxyRole::Outbound) && *self.spans[index].service == *service
     }
 
-    fn proxy_of(&self, spans: &[usize]) -> Option<StepProxy> {
+    fn proxy(&self, spans: &[usize]) -> Option<StepProxy> {
         let mut found: Option<StepProxy> = None;
-        for place in spans.iter().filter(|place| self.spans[**place].proxy.is_some()) {
-            let (span, proxy) = (&self.spans[*place], found.get_or_insert_default());
-            proxy.refusal = proxy.refusal.or_else(|| proxy_facts_of(span.record).refusal);
+        for index in spans.iter().filter(|index| self.spans[**index].proxy.is_some()) {
+            let span = &self.spans[*index];
+            let proxy = found.get_or_insert_default();
+            proxy.refusal = proxy.refusal.or_else(|| read_proxy_facts(span.record).refusal);
             // What a service without an SDK calls is not what its sidecar waited for.
-            let is_passed_on =
-                |child: &&Seen<'_>| span.proxy != Some(ProxyRole::Inbound) || child.proxy != Some(ProxyRole::Outbound);
-            let children = self.below(*place).iter().map(|child| &self.spans[*child]).filter(is_passed_on);
+            let children = self
+                .below(*index)
+                .iter()
+                .map(|child| &self.spans[*child])
+                .filter(|child| span.proxy != Some(ProxyRole::Inbound) || child.proxy != Some(ProxyRole::Outbound));
             let passed_on: Vec<(i64, i64)> = children.map(|child| (child.start, child.end)).collect();
             if let Some(retries) = passed_on.len().checked_sub(1) {
                 proxy.nanos = proxy.nanos.saturating_add(covered(vec![(span.start, span.end)], &passed_on));
@@ -289,21 +298,21 @@ impl<'a> Way<'a> {
     }
 
     /// Finds the steps among spans and their descendants within the same service.
-    fn gather(&self, spans: &[usize], of: Option<&str>, found: &mut BTreeMap<StepKey, Gathered>) {
+    fn gather(&self, spans: &[usize], of: Option<&str>, found: &mut BTreeMap<StepKey, GatheredStep>) {
         let mut left: Vec<usize> = spans.to_vec();
-        while let Some(place) = left.pop() {
-            match self.place_of(place, of) {
+        while let Some(index) = left.pop() {
+            match self.position(index, of) {
                 Some(step) => {
                     let is_work = matches!(step.0, StepKind::Service | StepKind::Consumer);
                     let gathered = found.entry(step).or_default();
-                    gathered.members.push(place);
+                    gathered.members.push(index);
                     // The proxy's spans of an unanswered call belong to that call.
-                    let service = &self.spans[place].service;
+                    let service = &self.spans[index].service;
                     let below =
-                        self.below(place).iter().filter(|child| is_work || !self.is_outbound_of(**child, service));
+                        self.below(index).iter().filter(|child| is_work || !self.is_outbound_of(**child, service));
                     gathered.below.extend(below);
                 }
-                None => left.extend(self.below(place)),
+                None => left.extend(self.below(index)),
             }
         }
     }
@@ -318,10 +327,10 @@ impl<'a> Way<'a> {
         }
         let mut found = BTreeMap::new();
         self.gather(spans, of, &mut found);
-        let mut found: Vec<(StepKey, Gathered)> = found.into_iter().collect();
+        let mut found: Vec<(StepKey, GatheredStep)> = found.into_iter().collect();
         found.sort_by_key(|(_, gathered)| gathered.members.iter().map(|member| self.spans[*member].start).min());
         let has_wait = found.iter().any(|((kind, _), _)| *kind == StepKind::Waiting);
-        for ((kind, name), Gathered { members, below }) in found {
+        for ((kind, name), GatheredStep { members, below }) in found {
             let service = &*self.spans[members[0]].service;
             let inner = if kind == StepKind::Waiting { None } else { Some(service) };
             steps.extend(self.wait_before(&members, depth).filter(|_| kind == StepKind::Consumer && !has_wait));
@@ -332,13 +341,13 @@ impl<'a> Way<'a> {
 
     /// The time from the end of a producer to the start of its first consumer.
     fn wait_before(&self, consumers: &[usize], depth: u32) -> Option<RequestStep> {
-        let first = consumers.iter().map(|place| &self.spans[*place]).min_by_key(|span| span.start)?;
+        let first = consumers.iter().map(|index| &self.spans[*index]).min_by_key(|span| span.start)?;
         let producer = first.parent.map(|parent| &self.spans[parent]).filter(|span| span.kind == SpanKind::Producer)?;
         let nanos = Some(first.start.saturating_sub(producer.end)).filter(|nanos| *nanos >= WAIT_NANOS_MIN)?;
         Some(RequestStep {
             kind: StepKind::Waiting,
-            name: peer_of(first.record)
-                .or_else(|| peer_of(producer.record))
+            name: record_peer(first.record)
+                .or_else(|| record_peer(producer.record))
                 .map_or_else(|| first.service.clone(), |queue| queue.name),
             work: Box::default(),
             depth,
@@ -364,16 +373,16 @@ impl<'a> Way<'a> {
         elsewhere.retain(|(kind, _), _| !matches!(kind, StepKind::Waiting | StepKind::Consumer));
         let waits = elsewhere.values().flat_map(|gathered| &gathered.members).map(|member| &self.spans[*member]);
         let waits: Vec<(i64, i64)> = waits.map(|span| (span.start, span.end)).collect();
-        let own = covered(spans().map(|span| (span.start, span.end)).collect(), &waits);
+        let covered_time = covered(spans().map(|span| (span.start, span.end)).collect(), &waits);
         let (logs, warnings) = match kind {
             StepKind::Service | StepKind::Consumer => self.logs.get(&first.service).copied().unwrap_or_default(),
             StepKind::Cache | StepKind::Database | StepKind::Queue | StepKind::Waiting | StepKind::External => (0, 0),
         };
-        let is_error = |span: &&Seen<'_>| span.record.span.is_some_and(|span| span.status == SpanStatus::Error);
+        let is_error = |span: &&JourneySpan<'_>| span.record.span.is_some_and(|span| span.status == SpanStatus::Error);
         let within = self.within(members, kind);
         // A service names a request better than its sidecar does, and knows better whether it failed.
-        let is_own_request = |span: &&Seen<'_>| span.proxy.is_none() && span.kind == SpanKind::Server;
-        let own_requests = || within.iter().map(|place| &self.spans[*place]).filter(is_own_request);
+        let is_own_request = |span: &&JourneySpan<'_>| span.proxy.is_none() && span.kind == SpanKind::Server;
+        let own_requests = || within.iter().map(|index| &self.spans[*index]).filter(is_own_request);
         let counted = || spans().filter(|span| !span.is_uncounted());
         let is_call = !matches!(kind, StepKind::Service | StepKind::Consumer);
         let telling =
@@ -395,12 +404,12 @@ impl<'a> Way<'a> {
             depth,
             start: Timestamp(first.start),
             duration_nanos: end.saturating_sub(first.start),
-            own_nanos: own,
+            own_nanos: covered_time,
             times: u32::try_from(counted().count().max(1)).unwrap_or(u32::MAX),
             errors: u32::try_from(errors).unwrap_or(u32::MAX),
             warnings,
             logs,
-            proxy: self.proxy_of(&within),
+            proxy: self.proxy(&within),
         }
     }
 }
@@ -419,7 +428,8 @@ fn waited_in(record: &Record) -> Option<&str> {
 pub fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
     let total = |stretches: &mut Vec<(i64, i64)>| {
         stretches.sort_unstable();
-        let (mut sum, mut reached) = (0i64, i64::MIN);
+        let mut sum = 0i64;
+        let mut reached = i64::MIN;
         for (start, end) in stretches.iter() {
             sum = sum.saturating_add(end.saturating_sub((*start).max(reached)).max(0));
             reached = reached.max(*end);
@@ -427,8 +437,8 @@ pub fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
         sum
     };
     let whole = total(&mut stretches);
-    let (first, last) =
-        (stretches.first().map_or(0, |one| one.0), stretches.iter().map(|one| one.1).max().unwrap_or(0));
+    let first = stretches.first().map_or(0, |stretch| stretch.0);
+    let last = stretches.iter().map(|stretch| stretch.1).max().unwrap_or(0);
     let mut waited: Vec<(i64, i64)> =
         without.iter().map(|(start, end)| ((*start).clamp(first, last), (*end).clamp(first, last))).collect();
     whole.saturating_sub(total(&mut waited)).max(0)

@@ -21,16 +21,19 @@ pub mod traffic;
 pub mod versions;
 
 pub use baseline::compared_from;
-pub use environments::{EnvironmentSenders, Environments, first_match, known_from, newest, oldest, queries_of};
+pub use environments::{
+    EnvironmentSenders, Environments, environment_queries, first_match, known_from, newest, oldest,
+};
 pub use exceptions::{
-    ExceptionExample, ExceptionGroup, ExceptionsRequest, ExceptionsResult, Frame, Noted, exceptions, exceptions_since,
-    short_type,
+    ExceptionExample, ExceptionGroup, ExceptionsRequest, ExceptionsResult, Frame, GroupNotes, exceptions,
+    exceptions_since, short_type,
 };
 pub use journey::{RequestStep, StepKind, StepProxy, covered, journey};
 pub use services::{
-    Answering, Dependency, Edge, Figures, GraphResult, GroupFigures, Node, NodeKind, Operation, ProxyFigures, Requests,
-    SeriesResult, SeriesShape, ServiceBucket, ServicesRequest, ServicesResult, of_service, operations, peer_of_class,
-    qualified_services, service_graph, service_labels, service_series, services, target_of, time_with_data,
+    Dependency, Edge, GraphResult, GroupStats, Node, NodeKind, Operation, ProxyStats, Requests, SeriesResult,
+    SeriesShape, ServiceBucket, ServicesByAddress, ServicesRequest, ServicesResult, Stats, call_target, operations,
+    peer_of_class, qualified_services, service_filter, service_graph, service_labels, service_series, services,
+    time_with_data,
 };
 pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsResult, statements};
 pub use trace_key::trace_key;

@@ -7,12 +7,12 @@ use text_index::PLACEHOLDER;
 const FIXED_CHARACTERS_MAX: usize = 160;
 
 /// The records of a service.
-pub fn of_service(service: &str) -> String {
+pub fn for_service(service: &str) -> String {
     let named = equals("service", service);
     if service == UNNAMED_SERVICE { format!("(NOT service:* OR {named})") } else { named }
 }
 
-/// Whether [`of_service`] selects this service.
+/// Whether [`for_service`] selects this service.
 pub fn is_meant(id: &model::ServiceId, service: &str) -> bool {
     *id.name == *service || id.qualified_names().iter().any(|name| name == service)
 }
@@ -57,18 +57,18 @@ pub(crate) fn push_literally(regex: &mut String, text: &str) {
 }
 
 /// The messages of a shape: the text between its variables, piece by piece.
-pub fn of_shape(shape: &str) -> String {
-    of_texts("body", &texts_of(shape))
+pub fn for_shape(shape: &str) -> String {
+    for_texts("body", &shape_texts(shape))
 }
 
 /// The records whose field has all these texts.
-pub fn of_texts(field: &str, texts: &[String]) -> String {
+pub fn for_texts(field: &str, texts: &[String]) -> String {
     let phrases: Vec<String> = texts.iter().map(|text| phrase(field, text)).collect();
     if phrases.is_empty() { format!("{field}:*") } else { phrases.join(" ") }
 }
 
 /// The texts between the variables of a shape that a query names.
-pub fn texts_of(shape: &str) -> Vec<String> {
+pub fn shape_texts(shape: &str) -> Vec<String> {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.

@@ -10,13 +10,13 @@ mod graph;
 mod peers;
 mod series;
 
-pub use graph::{Answering, target_of};
 pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
+pub use graph::{ServicesByAddress, call_target};
 pub use peers::peer_of_class;
-pub(crate) use peers::{peer_of, proxy_facts_of};
+pub(crate) use peers::{read_proxy_facts, record_peer};
 pub use series::{SeriesResult, SeriesShape, ServiceBucket, service_series};
 
-use crate::traffic::{Selection, Senders, Wanted, count};
+use crate::traffic::{CountScope, Selection, Senders, count};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use graph::Graph;
@@ -35,14 +35,14 @@ pub struct ServicesRequest {
 }
 
 impl ServicesRequest {
-    fn of<'a>(&'a self, snapshot: &'a Snapshot) -> Selection<'a> {
+    fn for_snapshot<'a>(&'a self, snapshot: &'a Snapshot) -> Selection<'a> {
         Selection { snapshot, filter: &self.filter, range: self.range }
     }
 }
 
 /// How requests went.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Figures {
+pub struct Stats {
     /// How many there were.
     pub requests: u64,
     /// How many of them failed.
@@ -57,7 +57,7 @@ pub struct Figures {
 
 /// What the proxy of a service did, or the proxies between two services.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct ProxyFigures {
+pub struct ProxyStats {
     /// Requests that it handled: to its service, and from it.
     pub requests: u64,
     /// Repeated attempts.
@@ -74,15 +74,15 @@ pub struct ProxyFigures {
 
 /// The requests of a service, or of one of its operations.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GroupFigures {
+pub struct GroupStats {
     /// The service.
     pub service: Box<str>,
     /// The operation, where these were requested.
     pub operation: Option<Operation>,
     /// How its requests went.
-    pub figures: Figures,
+    pub stats: Stats,
     /// What the proxy of a service did.
-    pub proxy: Option<ProxyFigures>,
+    pub proxy: Option<ProxyStats>,
     /// All of its spans, requests or not.
     pub spans: u64,
     /// When the last of them began.
@@ -102,7 +102,7 @@ pub struct Operation {
 #[derive(Debug, Default)]
 pub struct ServicesResult {
     /// The groups, by service and name.
-    pub groups: Vec<GroupFigures>,
+    pub groups: Vec<GroupStats>,
     /// How many spans were looked at.
     pub scanned: u64,
     /// Why not all spans were read.
@@ -117,25 +117,30 @@ pub fn services(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<ServicesResult, QueryError> {
-    let senders = Senders::of(snapshot, request.range, guard);
+    let senders = Senders::new(snapshot, request.range, guard);
     // Only pairs of spans tell which requests of a proxy its service has reported too.
-    let traffic =
-        count(request.of(snapshot), if senders.has_proxies { Wanted::Calls } else { Wanted::Requests }, guard)?;
-    let names = traffic.names(request.of(snapshot), guard);
-    let groups = Graph::of(&traffic.counts, &names, Answering::default()).nodes.into_iter().filter_map(
+    let traffic = count(
+        request.for_snapshot(snapshot),
+        if senders.has_proxies { CountScope::Calls } else { CountScope::Requests },
+        guard,
+    )?;
+    let names = traffic.names(request.for_snapshot(snapshot), guard);
+    let groups = Graph::new(&traffic.counts, &names, ServicesByAddress::default()).nodes.into_iter().filter_map(
         |((_, service), tally)| {
-            let (figures, proxy) = tally.figures();
-            Some(GroupFigures {
+            let (stats, proxy) = tally.stats();
+            Some(GroupStats {
                 service,
                 operation: None,
-                figures,
+                stats,
                 proxy,
                 spans: tally.spans.rounded(),
                 last: Timestamp(tally.last?),
             })
         },
     );
-    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    let scanned = traffic.scanned;
+    let cut_short = traffic.cut_short;
+    let work = traffic.work;
     Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
 
@@ -150,8 +155,13 @@ pub fn service_labels(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<(Vec<Box<str>>, Option<CutShort>), QueryError> {
-    let traffic = count(request.of(snapshot), Wanted::Requests, guard)?;
-    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot), guard), Answering::default()).nodes;
+    let traffic = count(request.for_snapshot(snapshot), CountScope::Requests, guard)?;
+    let nodes = Graph::new(
+        &traffic.counts,
+        &traffic.names(request.for_snapshot(snapshot), guard),
+        ServicesByAddress::default(),
+    )
+    .nodes;
     let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
     Ok((labels.collect(), traffic.cut_short))
 }
@@ -162,13 +172,13 @@ pub fn qualified_services(
     range: TimeRange,
     guard: &QueryGuard,
 ) -> BTreeMap<model::ServiceId, Box<str>> {
-    let Senders { names, ids, .. } = Senders::of(snapshot, range, guard);
+    let Senders { names, ids, .. } = Senders::new(snapshot, range, guard);
     let labelled = ids.into_iter().map(|id| (names.label(&id), id));
     labelled.filter(|(label, id)| *label != id.name).map(|(label, id)| (id, label)).collect()
 }
 
 /// Matches the records of a service. `unknown_service` also stands for senders without a name.
-pub fn of_service(service: &str) -> Filter {
+pub fn service_filter(service: &str) -> Filter {
     let named = Filter::Equals { field: Field::Service, value: service.into() };
     match service {
         UNNAMED_SERVICE => Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(Field::Service))), named]),
@@ -183,8 +193,8 @@ pub fn operations(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<ServicesResult, QueryError> {
-    let traffic = count(request.of(snapshot), Wanted::Operations(service), guard)?;
-    let names = Senders::of(snapshot, request.range, guard).names;
+    let traffic = count(request.for_snapshot(snapshot), CountScope::Operations(service), guard)?;
+    let names = Senders::new(snapshot, request.range, guard).names;
     let mut found: BTreeMap<(Box<str>, &str, u8), (Requests, i64)> = BTreeMap::new();
     for (class, total) in traffic.counts.totals.iter() {
         let class = &traffic.counts.classes()[class];
@@ -195,10 +205,12 @@ pub fn operations(
     }
     let groups = found.into_iter().map(|((service, name, kind), (requests, last))| {
         let operation = Some(Operation { name: name.into(), kind: SpanKind::from_number(kind.into()) });
-        let figures = requests.figures();
-        GroupFigures { service, operation, figures, proxy: None, spans: figures.requests, last: Timestamp(last) }
+        let stats = requests.stats();
+        GroupStats { service, operation, stats, proxy: None, spans: stats.requests, last: Timestamp(last) }
     });
-    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    let scanned = traffic.scanned;
+    let cut_short = traffic.cut_short;
+    let work = traffic.work;
     Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
 
@@ -220,7 +232,7 @@ impl Requests {
     #[inline]
     pub(crate) fn add_weighted(&mut self, nanos: i64, weight: Weight, is_error: bool) -> u64 {
         self.errors += weight.times(is_error.into());
-        self.durations.of_weight(weight).add(nanos)
+        self.durations.for_weight(weight).add(nanos)
     }
 
     /// Counts requests that all failed, or all did not.
@@ -231,7 +243,7 @@ impl Requests {
     /// Like [`Requests::absorb`], for sampled requests.
     fn absorb_weighted(&mut self, durations: &Durations, weight: Weight, are_errors: bool) {
         self.errors += weight.times(if are_errors { durations.count() } else { 0 });
-        self.durations.of_weight(weight).absorb(durations);
+        self.durations.for_weight(weight).absorb(durations);
     }
 
     /// Adds the counts of another worker.
@@ -241,9 +253,9 @@ impl Requests {
     }
 
     /// The counts and percentiles so far.
-    pub fn figures(&self) -> Figures {
+    pub fn stats(&self) -> Stats {
         let [p50_nanos, p95_nanos, p99_nanos] = self.durations.percentiles([50, 95, 99]);
-        Figures {
+        Stats {
             requests: self.durations.count().rounded(),
             errors: self.errors.rounded(),
             p50_nanos,

@@ -12,12 +12,12 @@ mod catalog;
 mod normal_form;
 mod quoting;
 
-use crate::query_text::{equals, of_service};
-use crate::services::{Figures, Requests};
+use crate::query_text::{equals, for_service};
+use crate::services::{Requests, Stats};
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use catalog::{Catalog, Entry, StatementColumns, TEXT_KEYS};
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{AddedAttribute, Filter, ServiceId, ServiceNames, SpanStatus, Stream, TimeRange, TraceId};
 use record_store::Snapshot;
@@ -74,7 +74,7 @@ pub struct Statement {
     /// With `?` for each value.
     pub text: Box<str>,
     /// Its calls.
-    pub figures: Figures,
+    pub stats: Stats,
     /// The sum of their durations.
     pub total_nanos: u64,
     /// The services that ran it, each with its calls; the busiest first.
@@ -119,7 +119,7 @@ pub fn statements(
     request: &StatementsRequest,
     guard: &QueryGuard,
 ) -> Result<StatementsResult, QueryError> {
-    let filter = request.service.as_deref().map_or(Filter::All, crate::of_service);
+    let filter = request.service.as_deref().map_or(Filter::All, crate::service_filter);
     let scan = scan_all(snapshot, &filter, request.range, guard, || Ok(Reader::default()))?;
     let mut all: HashMap<u64, (Entry, Tally), TextHash> = HashMap::default();
     for (entry, tally) in scan.outputs.into_iter().flatten() {
@@ -132,9 +132,9 @@ pub fn statements(
     }
     let mut all: Vec<(Entry, Tally)> = all.into_values().collect();
     all.sort_by_key(|(entry, tally)| (Reverse(tally.nanos.rounded()), entry.id));
-    let names = Senders::of(snapshot, request.range, guard).names;
+    let names = Senders::new(snapshot, request.range, guard).names;
     let mut result = StatementsResult {
-        statements: all.iter().take(request.limit).map(|one| statement_of(one, &all, &names, request)).collect(),
+        statements: all.iter().take(request.limit).map(|entry| build_statement(entry, &all, &names, request)).collect(),
         count: all.len(),
         total_nanos: all.iter().fold(0, |sum, (_, tally)| tally.nanos.rounded().saturating_add(sum)),
         is_sampled: false,
@@ -143,7 +143,8 @@ pub fn statements(
         work: scan.work,
         _memory: scan.memory,
     };
-    let times = all.iter().map(|(_, tally)| tally.times).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+    let times =
+        all.iter().map(|(_, tally)| tally.times).reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
     if let Some((first, last)) = times {
         // A request begins before its first statement.
         let start = Timestamp(first).saturating_sub(REQUEST_LEAD).max(request.range.start);
@@ -162,19 +163,24 @@ fn spans_within(snapshot: &Snapshot, range: TimeRange) -> u64 {
     let parts = snapshot.parts().iter().map(|part| (part.time_range(), part.entry().records));
     let batches = snapshot.batches().iter().map(|batch| (batch.time_range(), batch.len() as u64));
     let nanos = |times: TimeRange| times.end.since(times.start).as_nanos();
-    let share =
-        |(times, spans): (TimeRange, u64)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1);
-    parts.chain(batches).map(share).sum::<u128>().try_into().unwrap_or(u64::MAX)
+    parts
+        .chain(batches)
+        .map(|(times, spans)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1))
+        .sum::<u128>()
+        .try_into()
+        .unwrap_or(u64::MAX)
 }
 
-fn statement_of(
+fn build_statement(
     (entry, tally): &(Entry, Tally),
     all: &[(Entry, Tally)],
     names: &ServiceNames,
     request: &StatementsRequest,
 ) -> Statement {
     let mut by_label: BTreeMap<Box<str>, AdjustedCount> = BTreeMap::new();
-    tally.services.iter().for_each(|(id, calls)| *by_label.entry(names.label(id)).or_default() += *calls);
+    for (id, calls) in tally.services.iter() {
+        *by_label.entry(names.label(id)).or_default() += *calls;
+    }
     let mut services: Vec<(Box<str>, u64)> =
         by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
@@ -184,11 +190,11 @@ fn statement_of(
         .filter(|(_, is_used)| *is_used)
         .map(|(key, _)| condition_on(key, entry))
         .collect();
-    let mut conditions: Vec<String> = request.service.as_deref().map(of_service).into_iter().collect();
+    let mut conditions: Vec<String> = request.service.as_deref().map(for_service).into_iter().collect();
     conditions.push(if ways.len() == 1 { ways.concat() } else { format!("({})", ways.join(" OR ")) });
     let is_shared = request.database.is_some()
         || all.iter().any(|(other, _)| other.id != entry.id && other.form.text == entry.form.text);
-    let namespace = entry.namespace.as_deref().filter(|_| is_shared);
+    let namespace = if is_shared { entry.namespace.as_deref() } else { None };
     conditions
         .extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
     conditions.push(format!("NOT {}:*", AddedAttribute::Uncounted.key()));
@@ -196,7 +202,7 @@ fn statement_of(
         id: entry.id,
         database: entry.database.clone(),
         text: entry.form.text.as_str().into(),
-        figures: tally.calls.figures(),
+        stats: tally.calls.stats(),
         total_nanos: tally.nanos.rounded(),
         services,
         callers: Vec::new(),
@@ -257,11 +263,11 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         guard.spend(matches.count() * 64)?;
-        let statements = columns.read(StatementColumns::of)?;
+        let statements = columns.read(StatementColumns::new)?;
         let trace_states = spans.added(AddedAttribute::TraceState)?;
         let times = columns.times()?;
         let durations = spans.durations()?;
@@ -269,14 +275,16 @@ impl Accumulator for Reader {
         let stream_indexes = columns.stream_indexes()?;
         let streams = columns.streams();
         for row in matches.rows() {
-            let Some(number) = self.catalog.number_of(&statements, row, held, guard)? else { continue };
-            let (time, nanos, weight) =
-                (times[row], durations[row].max(0), trace_states.text(row).map_or(Weight::ONE, Weight::of));
+            let Some(number) = self.catalog.number(&statements, row, held, guard)? else { continue };
+            let time = times[row];
+            let nanos = durations[row].max(0);
+            let weight = trace_states.text(row).map_or(Weight::ONE, Weight::from_trace_state);
             if number == self.tallies.len() {
                 let (calls, nanos) = Default::default();
                 self.tallies.push(Tally { calls, nanos, times: (time, time), services: Vec::new(), slowest: None });
             }
-            let (tally, stream) = (&mut self.tallies[number], &streams[stream_indexes[row] as usize]);
+            let tally = &mut self.tallies[number];
+            let stream = &streams[stream_indexes[row] as usize];
             let mut more = tally.calls.add_weighted(nanos, weight, statuses[row] == SpanStatus::Error.number());
             tally.nanos += weight.times(nanos.unsigned_abs());
             tally.times = (tally.times.0.min(time), tally.times.1.max(time));

@@ -13,8 +13,10 @@ pub(crate) struct TextAttributes<'a, const N: usize> {
 
 impl<'a, const N: usize> TextAttributes<'a, N> {
     /// Reads the columns.
-    pub(crate) fn of(batch: &'a Batch, keys: [&'static str; N]) -> TextAttributes<'a, N> {
-        let columns = |(number, key): (usize, &'static str)| batch.attribute_columns(key).map(move |one| (number, one));
+    pub(crate) fn new(batch: &'a Batch, keys: [&'static str; N]) -> TextAttributes<'a, N> {
+        let columns = |(number, key): (usize, &'static str)| {
+            batch.attribute_columns(key).map(move |attribute_column| (number, attribute_column))
+        };
         TextAttributes { keys, typed: keys.into_iter().enumerate().flat_map(columns).collect(), rest: batch.rest() }
     }
 

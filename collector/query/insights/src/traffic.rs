@@ -12,12 +12,12 @@ pub use operations::OperationTables;
 
 use basics::Reservation;
 use executor::scanning::{
-    Accumulator, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, Window, scan_with_summaries,
+    Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, Window, scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Environment, Field, Filter, RecordField, ServiceNames, Stream, TimeRange};
 use record_store::traffic::{
-    CallColumns, Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals,
+    CallColumns, Calls, ChildrenByParent, Classes, Classifier, Detail, Names, Share, Table, TimeSeriesSet, Totals,
 };
 use record_store::{FetchError, Snapshot, SpanCounts, TimeSlots};
 use std::collections::HashSet;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 /// What is counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted<'a> {
+pub enum CountScope<'a> {
     /// The totals of each service.
     Requests,
     /// These, and the links between spans.
@@ -33,9 +33,9 @@ pub enum Wanted<'a> {
     /// The totals of each operation of this service.
     Operations(&'a str),
     /// The course of each operation, in slots of this many nanoseconds.
-    Courses(i64),
+    TimeSeriesSet(i64),
     /// The same, with the calls to each peer apart.
-    CoursesByPeer(i64),
+    TimeSeriesByPeer(i64),
 }
 
 /// Which spans are counted.
@@ -71,7 +71,7 @@ pub struct Counts {
     /// The totals of each class.
     pub totals: Totals,
     /// The time series of each class.
-    pub courses: Courses,
+    pub time_series: TimeSeriesSet,
     /// The links between spans.
     pub calls: Calls,
 }
@@ -84,9 +84,9 @@ const COUNTED_GROUP_BYTES: u64 = 40;
 const UNUSABLE_SUMMARY: Stop = Stop::CutShort(CutShort::Damaged);
 
 /// Counts spans. Summaries are used when the selection has no filter.
-pub fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
+pub fn count(selection: Selection<'_>, wanted: CountScope<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
     let mut counter = Counter { selection, wanted, guard, uses_summaries: *selection.filter == Filter::All };
-    let mut shares = SHARES.into_iter().take(if wanted == Wanted::Calls { SHARES.len() } else { 1 }).peekable();
+    let mut shares = SHARES.into_iter().take(if wanted == CountScope::Calls { SHARES.len() } else { 1 }).peekable();
     let mut work = Work::default();
     loop {
         let of = *shares.peek().expect("the last attempt returns");
@@ -97,7 +97,8 @@ pub fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -
         } else if stop != Some(Stop::OUT_OF_MEMORY) || shares.next().and(shares.peek()).is_none() {
             let stopped = stop.map(Stop::cut_short).transpose()?;
             traffic.counts.keep_environment(selection.snapshot.environment());
-            (traffic.cut_short, traffic.work) = (traffic.cut_short.into_iter().chain(stopped).min(), work);
+            traffic.cut_short = traffic.cut_short.into_iter().chain(stopped).min();
+            traffic.work = work;
             return Ok(traffic);
         }
     }
@@ -106,7 +107,7 @@ pub fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -
 /// One attempt to count.
 struct Counter<'a> {
     selection: Selection<'a>,
-    wanted: Wanted<'a>,
+    wanted: CountScope<'a>,
     guard: &'a QueryGuard,
     uses_summaries: bool,
 }
@@ -131,13 +132,14 @@ impl Counter<'_> {
 
     fn add_share(&self, traffic: &mut Traffic, share: Share) -> Result<Option<Stop>, QueryError> {
         let Counter { selection: Selection { snapshot, filter, range }, wanted, guard, uses_summaries } = *self;
-        let of_service = if let Wanted::Operations(service) = wanted { Some(crate::of_service(service)) } else { None };
+        let of_service =
+            if let CountScope::Operations(service) = wanted { Some(crate::service_filter(service)) } else { None };
         let mut operations = of_service.clone().map(|filter| OperationTables::new(filter, snapshot));
         let filter = of_service.map_or_else(|| filter.clone(), |service| Filter::And(vec![service, filter.clone()]));
         traffic.counts.calls.begin_share(share);
         // A course has each span in the slot of its start.
-        let window = if matches!(wanted, Wanted::Courses(_) | Wanted::CoursesByPeer(_)) {
-            Window::of(range)
+        let window = if matches!(wanted, CountScope::TimeSeriesSet(_) | CountScope::TimeSeriesByPeer(_)) {
+            Window::from_range(range)
         } else {
             Window::overlapping(range)
         };
@@ -145,7 +147,8 @@ impl Counter<'_> {
         let (counted, mut stop) =
             if share == Share::ALL { traffic.add_counted(&mut scan, wanted, guard) } else { (0, None) };
         if stop.is_some() {
-            (traffic.scanned, traffic.cut_short) = (counted, scan.flaw());
+            traffic.scanned = counted;
+            traffic.cut_short = scan.flaw();
             return Ok(stop);
         }
         let mut pieces = Vec::new();
@@ -157,8 +160,9 @@ impl Counter<'_> {
             pieces.extend((accepted == Ok(true)).then(|| piece.clone()));
             accepted.inspect_err(|error| stop = Some(*error))
         };
-        let make = || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 });
-        let scan = scan_with_summaries(scan, guard, accept, make)?;
+        let scan = scan_with_summaries(scan, guard, accept, || {
+            Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 })
+        })?;
         traffic.scanned = traffic.scanned.max(scan.scanned + counted);
         traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
         traffic.work = traffic.work.and(scan.work);
@@ -168,25 +172,31 @@ impl Counter<'_> {
         if stop.is_some() && share.number > 0 {
             return Ok(stop);
         }
-        scan.memory.into_iter().for_each(|memory| traffic.memory.absorb(memory));
-        scan.outputs.into_iter().for_each(|counts| traffic.counts.absorb(counts));
-        let paired = traffic.pair(if stop.is_none() && wanted == Wanted::Calls { &pieces } else { &[] }, guard);
+        for memory in scan.memory {
+            traffic.memory.absorb(memory);
+        }
+        for counts in scan.outputs {
+            traffic.counts.absorb(counts);
+        }
+        let paired = traffic.pair(if stop.is_none() && wanted == CountScope::Calls { &pieces } else { &[] }, guard);
         Ok(stop.or(paired.and_then(|()| traffic.charge()).err()))
     }
 }
 
 impl Traffic {
     /// Adds the spans that a database counts, before any others. Returns their number, and why the counts are incomplete.
-    fn add_counted(&mut self, scan: &mut Scan, wanted: Wanted<'_>, guard: &QueryGuard) -> (u64, Option<Stop>) {
+    fn add_counted(&mut self, scan: &mut Scan, wanted: CountScope<'_>, guard: &QueryGuard) -> (u64, Option<Stop>) {
         let (slots, spans) = match wanted {
-            Wanted::Requests | Wanted::Operations(_) => (TimeSlots::ONE, SpanCounts::Classes),
-            Wanted::Calls => (TimeSlots::ONE, SpanCounts::Calls),
-            Wanted::Courses(width) | Wanted::CoursesByPeer(width) => {
-                (TimeSlots::Even { origin: 0, width }, SpanCounts::Courses)
+            CountScope::Requests | CountScope::Operations(_) => (TimeSlots::ONE, SpanCounts::Classes),
+            CountScope::Calls => (TimeSlots::ONE, SpanCounts::Calls),
+            CountScope::TimeSeriesSet(width) | CountScope::TimeSeriesByPeer(width) => {
+                (TimeSlots::Even { origin: 0, width }, SpanCounts::TimeSeriesSet)
             }
         };
         let fields = Vec::from_iter(self.counts.classifier.has_names().then_some(Field::Record(RecordField::Name)));
-        let (mut numbers, mut counted, mut stop) = (Vec::new(), 0, None);
+        let mut numbers = Vec::new();
+        let mut counted = 0;
+        let mut stop = None;
         let passed = scan.pass_counts((&fields, &slots, spans), guard, &mut |portion| {
             let memory = guard.reserve(portion.memory_bytes() + numbers.len() as u64 * COUNTED_GROUP_BYTES);
             let added = memory.and_then(|_memory| self.counts.add_portion(&portion, spans, &mut numbers));
@@ -205,33 +215,35 @@ impl Traffic {
     fn add_piece(
         &mut self,
         piece: &SummarizedPiece,
-        (wanted, share): (Wanted<'_>, Share),
+        (wanted, share): (CountScope<'_>, Share),
         operations: Option<&mut OperationTables>,
         guard: &QueryGuard,
     ) -> Result<bool, Stop> {
-        let Counts { classifier: Classifier { classes, .. }, totals, courses, calls } = &mut self.counts;
+        let Counts { classifier: Classifier { classes, .. }, totals, time_series, calls } = &mut self.counts;
         let read = |table: Table<'_>| piece.table_of_all_environments(table.number(), guard);
         if piece.is_mixed() && !names_environments(piece, guard)? {
             return Ok(false);
         }
         let added = match (wanted, operations) {
-            (Wanted::Operations(service), Some(operations)) => {
+            (CountScope::Operations(service), Some(operations)) => {
                 let Some(found) = operations.read(piece, service, classes, guard)? else { return Ok(false) };
-                found.iter().for_each(|(class, total)| totals.absorb_one(*class, total));
+                for (class, total) in found.iter() {
+                    totals.absorb_one(*class, total);
+                }
                 Some(())
             }
-            (Wanted::Courses(_) | Wanted::CoursesByPeer(_), _) => {
-                let table = read(Table::Courses)?.filter(|table| courses.can_absorb(&table.bytes));
+            (CountScope::TimeSeriesSet(_) | CountScope::TimeSeriesByPeer(_), _) => {
+                let table = read(Table::TimeSeriesSet)?.filter(|table| time_series.can_absorb(&table.bytes));
                 let Some(table) = table else { return Ok(false) };
-                courses.absorb_table(&table.bytes, classes)
+                time_series.absorb_table(&table.bytes, classes)
             }
-            (Wanted::Requests | Wanted::Operations(_), _) => {
+            (CountScope::Requests | CountScope::Operations(_), _) => {
                 let Some(table) = read(Table::Requests)? else { return Ok(false) };
                 totals.absorb_table(&table.bytes, classes)
             }
-            (Wanted::Calls, _) if !piece.has_table(Table::Requests.number()) => return Ok(false),
+            (CountScope::Calls, _) if !piece.has_table(Table::Requests.number()) => return Ok(false),
             // Every share must accept the same pieces, so none is declined for its damage.
-            (Wanted::Calls, _) => {
+            (CountScope::Calls, _) => {
                 let read = |table| read(table)?.ok_or(UNUSABLE_SUMMARY);
                 if share.number == 0 {
                     totals.absorb_table(&read(Table::Requests)?.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
@@ -247,7 +259,7 @@ impl Traffic {
     /// Pairs the spans that were read with each other and with the open spans of these pieces.
     fn pair(&mut self, pieces: &[SummarizedPiece], guard: &QueryGuard) -> Result<(), Stop> {
         let Counts { classifier: Classifier { classes, .. }, calls, .. } = &mut self.counts;
-        let mut pairing = Pairing::begin(calls, classes);
+        let mut pairing = ChildrenByParent::begin(calls, classes);
         for table in [Table::OpenParents, Table::OpenInbound] {
             let is_wanted = if table == Table::OpenParents {
                 pairing.wants_parents()
@@ -273,7 +285,7 @@ impl Traffic {
     /// The names of the services. Without a filter the counts have exactly those of the range.
     pub fn names(&self, selection: Selection<'_>, guard: &QueryGuard) -> ServiceNames {
         if *selection.filter != Filter::All {
-            return Senders::of(selection.snapshot, selection.range, guard).names;
+            return Senders::new(selection.snapshot, selection.range, guard).names;
         }
         let classes = self.counts.classes();
         let all = (0..).take(classes.len()).map(|class| &classes[class]);
@@ -289,7 +301,7 @@ impl Traffic {
 /// Whether the classes of a piece name their environments. Those of an earlier version do not.
 fn names_environments(piece: &SummarizedPiece, guard: &QueryGuard) -> Result<bool, Stop> {
     let Some(table) = piece.table_of_all_environments(Table::Requests.number(), guard)? else { return Ok(false) };
-    Ok(Classes::first_of(&table.bytes).is_some_and(|class| class.environment.is_some()))
+    Ok(Classes::first_for(&table.bytes).is_some_and(|class| class.environment.is_some()))
 }
 
 /// The extra memory of a class or a link when it is shown, as JSON and as text. Span names that contain an id make as many classes
@@ -297,19 +309,19 @@ fn names_environments(piece: &SummarizedPiece, guard: &QueryGuard) -> Result<boo
 const SHOWN_BYTES: u64 = 1_024;
 
 impl Counts {
-    fn new(wanted: Wanted<'_>, share: Share) -> Counts {
+    fn new(wanted: CountScope<'_>, share: Share) -> Counts {
         let (names, width) = match wanted {
-            Wanted::Requests | Wanted::Calls => (Names::None, 1),
-            Wanted::Operations(_) => (Names::All, 1),
-            Wanted::Courses(width) | Wanted::CoursesByPeer(width) => (Names::Frequent, width),
+            CountScope::Requests | CountScope::Calls => (Names::None, 1),
+            CountScope::Operations(_) => (Names::All, 1),
+            CountScope::TimeSeriesSet(width) | CountScope::TimeSeriesByPeer(width) => (Names::Frequent, width),
         };
         Counts {
             classifier: Classifier::new(Detail {
                 names,
-                has_attributes: matches!(wanted, Wanted::Calls | Wanted::CoursesByPeer(_)),
+                has_attributes: matches!(wanted, CountScope::Calls | CountScope::TimeSeriesByPeer(_)),
             }),
             totals: Totals::default(),
-            courses: Courses::new(width),
+            time_series: TimeSeriesSet::new(width),
             calls: Calls::new(share),
         }
     }
@@ -326,20 +338,22 @@ impl Counts {
         spans: SpanCounts,
         numbers: &mut Vec<u32>,
     ) -> Result<(), Stop> {
-        let Counts { classifier, totals, courses, calls } = self;
+        let Counts { classifier, totals, time_series, calls } = self;
         for (columns, row, group) in portion.groups() {
             let class = classifier.class_of_stored(&group.class, columns.body().value(row)).ok_or(UNUSABLE_SUMMARY)?;
             numbers.push(class);
             for slot in &group.slots {
-                if spans == SpanCounts::Courses {
-                    courses.add_counted(class, slot)
+                if spans == SpanCounts::TimeSeriesSet {
+                    time_series.add_counted(class, slot)
                 } else {
                     totals.add_counted(class, slot)
                 }
                 calls.add_unpaired((class, group.roles), &slot.durations, &classifier.classes);
             }
         }
-        portion.families.iter().for_each(|family| calls.add_family(family, numbers, &classifier.classes));
+        for family in portion.families.iter() {
+            calls.add_family(family, numbers, &classifier.classes);
+        }
         Ok(())
     }
 
@@ -348,7 +362,7 @@ impl Counts {
         if environment.is_some() {
             let is_kept = |class: u32| self.classifier.classes[class].is_in(environment);
             self.totals.retain(is_kept);
-            self.courses.retain(is_kept);
+            self.time_series.retain(is_kept);
             self.calls.retain(is_kept);
         }
     }
@@ -356,12 +370,12 @@ impl Counts {
     fn absorb(&mut self, other: Counts) {
         let numbers = self.classifier.classes.absorb(other.classes());
         self.totals.absorb(&other.totals, &numbers);
-        self.courses.absorb(&other.courses, &numbers);
+        self.time_series.absorb(&other.time_series, &numbers);
         self.calls.absorb(other.calls, &numbers);
     }
 
     fn memory_bytes(&self) -> u64 {
-        let counts = self.totals.memory_bytes() + self.courses.memory_bytes() + self.calls.memory_bytes();
+        let counts = self.totals.memory_bytes() + self.time_series.memory_bytes() + self.calls.memory_bytes();
         counts + self.classifier.memory_bytes() + (self.classes().len() + self.calls.link_count()) as u64 * SHOWN_BYTES
     }
 }
@@ -369,7 +383,7 @@ impl Counts {
 /// Counts the spans that one worker reads.
 struct Reader<'a> {
     counts: Counts,
-    wanted: Wanted<'a>,
+    wanted: CountScope<'a>,
     /// Later shares only pair spans.
     is_first: bool,
     held: u64,
@@ -384,18 +398,19 @@ impl ParallelAccumulator for Reader<'_> {
 }
 
 impl Accumulator for Reader<'_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 64)?;
-        let (columns, Counts { classifier, totals, courses, calls }) = (matches.columns(), &mut self.counts);
+        let columns = matches.columns();
+        let Counts { classifier, totals, time_series, calls } = &mut self.counts;
         let Some(class_columns) = columns.read(|columns| classifier.read_columns(columns))? else { return Ok(()) };
         match self.wanted {
-            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => {
+            CountScope::TimeSeriesSet(_) | CountScope::TimeSeriesByPeer(_) => {
                 let trace_ids = columns.trace_ids()?;
                 let rows = classifier.classify(&class_columns, matches.rows());
-                courses.add(&class_columns, trace_ids, &classifier.classes, &rows);
+                time_series.add(&class_columns, trace_ids, &classifier.classes, &rows);
             }
-            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) => {
-                let ids = if self.wanted == Wanted::Calls { columns.read(CallColumns::read)? } else { None };
+            CountScope::Requests | CountScope::Calls | CountScope::Operations(_) => {
+                let ids = if self.wanted == CountScope::Calls { columns.read(CallColumns::read)? } else { None };
                 let rows = classifier.classify(&class_columns, matches.rows());
                 if self.is_first {
                     totals.add(&class_columns, &rows);
@@ -424,7 +439,7 @@ pub struct Senders {
 
 impl Senders {
     /// Collects the senders from the streams of a range.
-    pub fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
+    pub fn new(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
         let mut senders = Senders::default();
         for_each_stream(snapshot, range, guard, &mut |stream| {
             senders.has_proxies |= stream.proxy().is_some();

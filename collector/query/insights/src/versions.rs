@@ -5,7 +5,8 @@
 use crate::grid::{CELLS, Grid};
 use engine::Activity;
 use executor::scanning::{
-    Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_with_summaries,
+    Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece,
+    scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{AttributeScope, Field, Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
@@ -48,7 +49,7 @@ pub fn scan_versions(
     let counts = scan.take_counts((&fields, &slots, SpanCounts::Plain), guard);
     for (columns, row, group) in counts.iter().flat_map(|(counts, _)| counts.groups()) {
         let stream = &columns.batch().streams()[columns.batch().stream_indexes()[row] as usize];
-        let first = senders.entry((stream.service_id(), version_of(stream))).or_insert(i64::MAX);
+        let first = senders.entry((stream.service_id(), stream_version(stream))).or_insert(i64::MAX);
         for slot in &group.slots {
             keep_earlier(first, slot.times.start.0);
             summarized.hear(slot.times.start.0);
@@ -62,7 +63,9 @@ pub fn scan_versions(
         let first_times = activity.first_times.into_iter();
         summarized.note(piece.streams(), first_times, |bytes| guard.reserve(bytes).map(|more| memory.push(more)))?;
         // Cells are whole seconds.
-        activity.seconds.iter().for_each(|second| summarized.hear(*second));
+        for second in activity.seconds.iter() {
+            summarized.hear(*second);
+        }
         Ok(true)
     };
     let scan = scan_with_summaries(scan, guard, accept, || Ok(Streams::new(grid)))?;
@@ -77,18 +80,22 @@ pub fn scan_versions(
         return Ok(result);
     }
     for streams in scan.outputs.iter().chain([&summarized]) {
-        result.heard.iter_mut().zip(streams.heard).for_each(|(own, other)| *own |= other);
+        for (total, other) in result.heard.iter_mut().zip(streams.heard) {
+            *total |= other;
+        }
         let first_times =
             streams.by_list.values().flatten().filter_map(|(stream, time)| Some((stream.as_ref()?, *time)));
-        for (stream, time) in first_times.filter(|(one, _)| snapshot.environment().is_none_or(|own| own.has(one))) {
-            keep_earlier(senders.entry((stream.service_id(), version_of(stream))).or_insert(time), time);
+        for (stream, time) in
+            first_times.filter(|(stream, _)| snapshot.environment().is_none_or(|environment| environment.has(stream)))
+        {
+            keep_earlier(senders.entry((stream.service_id(), stream_version(stream))).or_insert(time), time);
         }
     }
     Ok(result)
 }
 
 /// The version of a stream's service. That of a sidecar is the proxy's own.
-fn version_of(stream: &Stream) -> Option<Box<str>> {
+fn stream_version(stream: &Stream) -> Option<Box<str>> {
     let is_sidecar = matches!(stream.proxy(), Some(ProxyRole::Inbound | ProxyRole::Outbound));
     match stream.attribute(VERSION_FIELD) {
         Some(Value::Str(version)) if stream.service().is_some() && !is_sidecar => Some(version.clone()),
@@ -142,10 +149,10 @@ impl Streams {
 
     fn hear(&mut self, time: i64) {
         if !self.last_heard.contains(&time)
-            && let Some(cell) = self.grid.cell_of(time)
+            && let Some(cell) = self.grid.cell(time)
         {
             self.heard[cell] = true;
-            self.last_heard = self.grid.time_of(cell).0..self.grid.time_of(cell + 1).0;
+            self.last_heard = self.grid.time(cell).0..self.grid.time(cell + 1).0;
         }
     }
 }
@@ -159,12 +166,14 @@ impl ParallelAccumulator for Streams {
 }
 
 impl Accumulator for Streams {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let times = columns.times()?;
         let streams = columns.stream_indexes()?;
         guard.spend(matches.count())?;
-        matches.rows().for_each(|row| self.hear(times[row]));
+        for row in matches.rows() {
+            self.hear(times[row]);
+        }
         self.note(columns.streams(), matches.rows().map(|row| (streams[row], times[row])), |bytes| held.take(bytes))
     }
 }

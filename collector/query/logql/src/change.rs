@@ -197,13 +197,13 @@ impl Conversion {
                 let duration = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
                 duration.map(|duration| duration.quantity / 1e9)
             }
-            Conversion::Bytes => bytes_of(text),
+            Conversion::Bytes => parse_bytes(text),
         }
     }
 }
 
 /// Reads a size with a unit in any case (`5MB`, `1.5 kib`), or a number of bytes.
-pub(crate) fn bytes_of(text: &str) -> Option<f64> {
+pub(crate) fn parse_bytes(text: &str) -> Option<f64> {
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let unit = unit.to_ascii_lowercase();
     let prefix = unit.strip_suffix('b').unwrap_or(&unit);

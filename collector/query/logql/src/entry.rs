@@ -54,20 +54,20 @@ pub struct Entry<'r> {
     pub(crate) time: Timestamp,
     pub(crate) labels: BTreeMap<Cow<'r, str>, (Cow<'r, str>, LabelKind)>,
     /// How much the stages may still add.
-    pub(crate) room: usize,
+    pub(crate) capacity: usize,
     /// The longest text that a template may make.
     pub(crate) text_bytes_max: usize,
 }
 
 /// The labels of a stream. A name may come twice; the first counts.
 pub fn stream_labels(stream: &Stream) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
-    let own = [(SERVICE_NAME, stream.service().unwrap_or(UNNAMED_SERVICE))];
+    let built_in = [(SERVICE_NAME, stream.service().unwrap_or(UNNAMED_SERVICE))];
     let resource = stream.resource.iter().filter(|(key, _)| **key != *"service.name");
-    let own = own.into_iter().map(|(name, value)| (name.into(), value.into()));
-    own.chain(resource.map(|(key, value)| (label_name(key), text_of(value))))
+    let built_in = built_in.into_iter().map(|(name, value)| (name.into(), value.into()));
+    built_in.chain(resource.map(|(key, value)| (label_name(key), value_text(value))))
 }
 
-fn text_of(value: &Value) -> Cow<'_, str> {
+fn value_text(value: &Value) -> Cow<'_, str> {
     if let Value::Str(text) = value {
         return Cow::Borrowed(text);
     }
@@ -78,17 +78,17 @@ fn text_of(value: &Value) -> Cow<'_, str> {
 
 impl<'r> Entry<'r> {
     /// The entry of a record, before any stage.
-    pub fn of(record: &'r Record) -> Entry<'r> {
-        let own: [Cow<'r, str>; _] = [
+    pub fn from_record(record: &'r Record) -> Entry<'r> {
+        let record_labels: [Cow<'r, str>; _] = [
             record.trace_id.map(|id| id.to_string()).unwrap_or_default().into(),
             record.span_id.map(|id| id.to_string()).unwrap_or_default().into(),
             Cow::Borrowed(&record.event_name),
             Cow::Borrowed(&record.severity_text),
             if record.severity.0 == 0 { "".into() } else { record.severity.0.to_string().into() },
         ];
-        let entry = Entry::labelled(&record.stream, record.severity.level(), own, &record.attributes);
+        let entry = Entry::labelled(&record.stream, record.severity.level(), record_labels, &record.attributes);
         let mut entry =
-            Entry { line: text_of(&record.body), time: record.position.time, now: record.position.time, ..entry };
+            Entry { line: value_text(&record.body), time: record.position.time, now: record.position.time, ..entry };
         entry.mark_derived(record);
         Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
     }
@@ -112,21 +112,22 @@ impl<'r> Entry<'r> {
     }
 
     /// The entry of a line without labels.
-    pub(crate) fn of_line(line: &'r str) -> Entry<'r> {
-        let (time, now) = (Timestamp(0), Timestamp(0));
+    pub(crate) fn from_line(line: &'r str) -> Entry<'r> {
+        let time = Timestamp(0);
+        let now = Timestamp(0);
         Entry {
             line: line.into(),
             sample: None,
             time,
             now,
             labels: BTreeMap::new(),
-            room: MADE_BYTES_MAX,
+            capacity: MADE_BYTES_MAX,
             text_bytes_max: 0,
         }
     }
 
     /// The entry of a record that has nothing but a stream and a level.
-    pub(crate) fn of_stream(stream: &'r Stream, level: Option<Level>) -> Entry<'r> {
+    pub(crate) fn from_stream(stream: &'r Stream, level: Option<Level>) -> Entry<'r> {
         Entry::labelled(stream, level, Default::default(), &[])
     }
 
@@ -134,29 +135,31 @@ impl<'r> Entry<'r> {
     fn labelled(
         stream: &'r Stream,
         level: Option<Level>,
-        own: [Cow<'r, str>; RECORD_LABELS.len()],
+        record_labels: [Cow<'r, str>; RECORD_LABELS.len()],
         attributes: &'r [(Box<str>, Value)],
     ) -> Entry<'r> {
         let shared = [(DETECTED_LEVEL, level.map_or(UNKNOWN_LEVEL, Level::name)), ("scope_name", &stream.scope_name)];
-        let own = RECORD_LABELS.into_iter().zip(own).chain(shared.map(|(name, value)| (name, value.into())));
-        let own = own.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value));
+        let record_labels =
+            RECORD_LABELS.into_iter().zip(record_labels).chain(shared.map(|(name, value)| (name, value.into())));
+        let record_labels =
+            record_labels.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value));
         let attributes = attributes.iter().chain(&stream.scope);
         let attributes = attributes.filter(|(key, _)| **key != *"service.name");
         let mut labels = BTreeMap::new();
         // The first of a name wins, in the order in which filters look an attribute up.
-        for (name, value) in own.chain(attributes.map(|(key, value)| (label_name(key), text_of(value)))) {
+        for (name, value) in record_labels.chain(attributes.map(|(key, value)| (label_name(key), value_text(value)))) {
             labels.entry(name).or_insert((value, LabelKind::Metadata));
         }
         for (name, value) in stream_labels(stream) {
             labels.entry(name).or_insert((value, LabelKind::Stream));
         }
         labels.retain(|_, (value, _)| !value.is_empty());
-        Entry { labels, ..Entry::of_line("") }
+        Entry { labels, ..Entry::from_line("") }
     }
 
     /// True when the parsers would also have room for the longest values that a line with these keys can have.
     pub(crate) fn has_room_for_any_values(&self) -> bool {
-        self.room > 3 * model::limits::STRUCTURED_BODY_BYTES_MAX
+        self.capacity > 3 * model::limits::STRUCTURED_BODY_BYTES_MAX
     }
 
     /// The value of a label; empty if there is none.
@@ -197,19 +200,19 @@ impl<'r> Entry<'r> {
     pub(crate) fn set(&mut self, name: String, value: &str) {
         if value.is_empty() {
             self.labels.remove(&*name);
-        } else if self.take_room(LABEL_BYTES + name.len() + value.len()) {
+        } else if self.reserve_capacity(LABEL_BYTES + name.len() + value.len()) {
             self.labels.insert(name.into(), (value.to_owned().into(), LabelKind::Parsed));
         }
     }
 
     /// Counts bytes that a stage makes. Without room for them it marks the entry, and returns false.
-    pub(crate) fn take_room(&mut self, bytes: usize) -> bool {
-        let room = self.room.checked_sub(bytes);
-        self.room = room.unwrap_or(0);
-        if room.is_none() {
+    pub(crate) fn reserve_capacity(&mut self, bytes: usize) -> bool {
+        let available = self.capacity.checked_sub(bytes);
+        self.capacity = available.unwrap_or(0);
+        if available.is_none() {
             self.fail("TooLargeErr", "the stages exceeded the size limit for one line and its labels");
         }
-        room.is_some()
+        available.is_some()
     }
 
     /// Marks the entry as one on which a stage failed.

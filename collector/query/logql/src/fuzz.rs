@@ -11,16 +11,20 @@ pub fn logql(data: &[u8]) {
     let (text, line) = text.split_once('\0').unwrap_or((&text, "a=1 {\"b\":[2]}"));
     match crate::parse(text, |expression| Ok(expression.to_owned())).map(|parsed| parsed.query) {
         Ok(Query::Logs(logs)) => apply(&logs, line),
-        Ok(Query::Metric(metric)) => metric.ranges.iter().for_each(|range| apply(&range.logs, line)),
+        Ok(Query::Metric(metric)) => {
+            for range in metric.ranges.iter() {
+                apply(&range.logs, line);
+            }
+        }
         Err(error) => assert!(error.line <= text.len() + 1 && !error.message.is_empty(), "{error:?}"),
     }
 }
 
 fn apply(logs: &LogQuery, line: &str) {
     let record = record(line);
-    let mut entry = Entry::of(&record);
+    let mut entry = Entry::from_record(&record);
     let before = entry.bytes();
-    for step in logs.plan(&Keys::of(logs.stored_labels())).steps {
+    for step in logs.plan(&Keys::from_names(logs.stored_labels())).steps {
         if let Step::Change(change) = step {
             let Ok(()) = change.apply::<std::convert::Infallible>(&mut entry, &|_| Ok(()));
         }

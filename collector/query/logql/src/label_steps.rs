@@ -51,7 +51,7 @@ impl StreamLabel {
 
 impl LabelSteps {
     /// `None` when the plan does not begin with such steps. `grouping` is that of a metric query.
-    pub fn of(plan: &Plan, grouping: Option<&Grouping>) -> Option<LabelSteps> {
+    pub fn new(plan: &Plan, grouping: Option<&Grouping>) -> Option<LabelSteps> {
         let action = |index: usize| match plan.steps.get(index)? {
             Step::Change(change) => Some(&change.0),
             Step::Filter(_) => None,
@@ -70,7 +70,9 @@ impl LabelSteps {
         let mut steps = LabelSteps { parsers, ..LabelSteps::default() };
         let rest: Vec<&Step> = plan.steps[parser_count..].iter().skip_while(|step| steps.add(step).is_some()).collect();
         steps.has_all_filters = rest.iter().all(|step| matches!(step, Step::Change(_)));
-        if let (Some(Grouping::By(names)), []) = (grouping, &rest[..]) {
+        if let Some(Grouping::By(names)) = grouping
+            && let [] = &rest[..]
+        {
             steps.grouped = steps.visible(names.iter().map(|name| &**name));
         }
         (steps.grouped.is_some() || !steps.filters.is_empty()).then_some(steps)
@@ -110,8 +112,8 @@ impl LabelSteps {
     }
 
     /// Each label of a record that has this stream and level, and no attribute that is read.
-    pub fn of_stream(&self, stream: &Stream, level: Option<Level>) -> Vec<StreamLabel> {
-        let entry = Entry::of_stream(stream, level);
+    pub fn for_stream(&self, stream: &Stream, level: Option<Level>) -> Vec<StreamLabel> {
+        let entry = Entry::from_stream(stream, level);
         let label = |name: &str| match entry.label(name) {
             "" if parsed_name(name) == name || !entry.label(parsed_name(name)).is_empty() => StreamLabel::Parsed,
             value => StreamLabel::Fixed(value.into()),
@@ -123,9 +125,11 @@ impl LabelSteps {
     /// record, or on more than the line's fields.
     pub fn parse<E>(&self, line: &str, spend: Spend<'_, E>) -> Result<Option<Vec<String>>, E> {
         let is_logfmt_first = matches!(self.parsers[0].0, Action::Logfmt { .. });
-        let mut entry = Entry::of_line(line);
-        self.parsers.iter().try_for_each(|parser| parser.apply(&mut entry, spend))?;
-        let is_certain = (!is_logfmt_first || LineSyntax::of(line.as_bytes()) == LineSyntax::Logfmt)
+        let mut entry = Entry::from_line(line);
+        for parser in self.parsers.iter() {
+            parser.apply(&mut entry, spend)?;
+        }
+        let is_certain = (!is_logfmt_first || LineSyntax::new(line.as_bytes()) == LineSyntax::Logfmt)
             && entry.has_room_for_any_values()
             && self.labels.iter().all(|name| parsed_name(name) == &**name || entry.label(name).is_empty());
         Ok(is_certain.then(|| self.labels.iter().map(|name| entry.label(parsed_name(name)).to_owned()).collect()))
@@ -136,7 +140,7 @@ impl LabelSteps {
         match step {
             Step::Filter(filter) => {
                 let mut names = Vec::new();
-                labels_of(filter, &mut names)?;
+                collect_labels(filter, &mut names)?;
                 let labels = self.visible(names.into_iter())?;
                 self.filters.push((filter.clone(), labels));
             }
@@ -175,10 +179,14 @@ fn parsed_name(label: &str) -> &str {
 }
 
 /// Adds the labels that the filter of a step tests; `None` if it tests the line.
-fn labels_of<'f>(filter: &'f Filter, names: &mut Vec<&'f str>) -> Option<()> {
+fn collect_labels<'f>(filter: &'f Filter, names: &mut Vec<&'f str>) -> Option<()> {
     match filter {
-        Filter::And(parts) | Filter::Or(parts) => parts.iter().try_for_each(|part| labels_of(part, names))?,
-        Filter::Not(inner) => labels_of(inner, names)?,
+        Filter::And(parts) | Filter::Or(parts) => {
+            for part in parts.iter() {
+                collect_labels(part, names)?;
+            }
+        }
+        Filter::Not(inner) => collect_labels(inner, names)?,
         Filter::Equals { field: Field::Attribute(name), .. }
         | Filter::OneOf { field: Field::Attribute(name), .. }
         | Filter::Compare { field: Field::Attribute(name), .. }

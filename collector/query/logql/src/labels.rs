@@ -37,7 +37,7 @@ pub struct Keys {
 
 impl Keys {
     /// Prepares to collect the keys of these labels.
-    pub fn of<'n>(names: impl IntoIterator<Item = &'n str>) -> Keys {
+    pub fn from_names<'n>(names: impl IntoIterator<Item = &'n str>) -> Keys {
         let mut names: Vec<&str> = names.into_iter().filter(|name| name.contains('_') && !is_reserved(name)).collect();
         names.sort_unstable();
         names.dedup();
@@ -57,8 +57,8 @@ impl Keys {
             return;
         }
         let name = label_name(key);
-        if let Ok(place) = self.labels.binary_search_by(|(label, _)| (**label).cmp(&name)) {
-            let keys = &mut self.labels[place].1;
+        if let Ok(index) = self.labels.binary_search_by(|(label, _)| (**label).cmp(&name)) {
+            let keys = &mut self.labels[index].1;
             if keys.len() <= KEYS_PER_LABEL_MAX && !keys.iter().any(|known| **known == *key) {
                 keys.push(key.into());
             }
@@ -72,7 +72,7 @@ impl Keys {
 
     /// Where a label's value is.
     pub fn source(&self, name: &str) -> LabelSource {
-        let own = match name {
+        let built_in = match name {
             SERVICE_NAME => return LabelSource::Service,
             DETECTED_LEVEL => return LabelSource::Level,
             "trace_id" => Some(Field::TraceId),
@@ -84,10 +84,10 @@ impl Keys {
             _ => None,
         };
         let keys = match self.labels.binary_search_by(|(label, _)| (**label).cmp(name)) {
-            Ok(place) => self.labels[place].1.clone(),
+            Ok(index) => self.labels[index].1.clone(),
             Err(_) => vec![name.into()],
         };
-        LabelSource::Fields(own.into_iter().chain(keys.into_iter().map(Field::Attribute)).collect())
+        LabelSource::Fields(built_in.into_iter().chain(keys.into_iter().map(Field::Attribute)).collect())
     }
 }
 

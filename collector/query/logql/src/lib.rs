@@ -36,7 +36,7 @@ pub use label_steps::{LabelSteps, StreamLabel};
 pub use labels::{DETECTED_LEVEL, Keys, LabelSource, SERVICE_NAME, UNKNOWN_LEVEL, sanitized};
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};
-pub use query::{Grouping, LogQuery, MetricQuery, Parsed, Query, RangeFunction, RangeQuery, Statistic};
+pub use query::{Grouping, LogQuery, MetricQuery, ParsedQuery, Query, RangeFunction, RangeQuery, Statistic};
 pub use range_results::{RangeResults, RangeSeries};
 
 #[cfg(test)]

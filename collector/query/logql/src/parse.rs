@@ -7,7 +7,7 @@ mod stages;
 use crate::error::LogqlError;
 use crate::labels::sanitized;
 use crate::limits::{DEPTH_MAX, ITEMS_MAX, TEXT_BYTES_MAX};
-use crate::query::{Parsed, Query};
+use crate::query::{ParsedQuery, Query};
 use crate::tokens::{Kind, Token, tokens};
 use model::RegexSyntaxError;
 
@@ -16,7 +16,7 @@ use model::RegexSyntaxError;
 pub type Re2 = fn(&str) -> Result<String, RegexSyntaxError>;
 
 /// Reads a log query or a metric query.
-pub fn parse(text: &str, re2: Re2) -> Result<Parsed, LogqlError> {
+pub fn parse(text: &str, re2: Re2) -> Result<ParsedQuery, LogqlError> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(LogqlError::at(
             text,
@@ -32,7 +32,7 @@ pub fn parse(text: &str, re2: Re2) -> Result<Parsed, LogqlError> {
             parser.expected("a line filter such as |= \"text\", a stage such as | json, or the end of the query")
         );
     }
-    Ok(Parsed { query, regex_bytes: parser.regexes.bytes })
+    Ok(ParsedQuery { query, regex_bytes: parser.regexes.bytes })
 }
 
 struct Parser<'t> {

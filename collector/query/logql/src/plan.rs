@@ -31,7 +31,9 @@ impl LogQuery {
     pub fn stored_labels(&self) -> Vec<&str> {
         let mut names = Vec::new();
         for (stage, is_on_stored) in self.placed_stages() {
-            if let (Stage::Filter(condition), true) = (stage, is_on_stored) {
+            if let Stage::Filter(condition) = stage
+                && is_on_stored
+            {
                 condition.labels(&mut names);
             }
         }
@@ -40,16 +42,17 @@ impl LogQuery {
 
     /// Plans the query for a store that has these keys.
     pub fn plan(&self, keys: &Keys) -> Plan {
-        let (mut filters, mut steps) = (Vec::new(), Vec::new());
+        let mut filters = Vec::new();
+        let mut steps = Vec::new();
         for (stage, is_on_stored) in self.placed_stages() {
             match stage {
                 Stage::Filter(condition) if is_on_stored => {
-                    filters.push(filter_of(condition, &|name| keys.source(name)))
+                    filters.push(filter_from_condition(condition, &|name| keys.source(name)))
                 }
                 Stage::Filter(condition) => {
                     let keeps_labels = |step: &Step| !matches!(step, Step::Change(change) if !change.is_parser());
                     filters.extend(by_trace_id(condition).filter(|_| steps.iter().all(keeps_labels)));
-                    steps.push(Step::Filter(filter_of(condition, &source_in_entry)));
+                    steps.push(Step::Filter(filter_from_condition(condition, &source_in_entry)));
                 }
                 Stage::Change(change) => steps.push(Step::Change(change.clone())),
             }
@@ -99,12 +102,12 @@ fn source_in_entry(name: &str) -> LabelSource {
     LabelSource::Fields(vec![Field::Attribute(name.into())])
 }
 
-fn filter_of(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Filter {
-    let each = |parts: &[Condition]| parts.iter().map(|part| filter_of(part, source)).collect();
+fn filter_from_condition(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Filter {
+    let each = |parts: &[Condition]| parts.iter().map(|part| filter_from_condition(part, source)).collect();
     match condition {
         Condition::And(parts) => Filter::And(each(parts)),
         Condition::Or(parts) => Filter::Or(each(parts)),
-        Condition::Not(inner) => not(filter_of(inner, source)),
+        Condition::Not(inner) => not(filter_from_condition(inner, source)),
         Condition::Line(regex) => Filter::Regex { target: TextTarget::Printed(Field::Body), regex: regex.clone() },
         Condition::LineIp(range) => Filter::InIpRange { field: Field::Body, range: *range },
         Condition::Label(name, test) => label_filter(&source(name), test),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// A query, and what its regular expressions cost.
 #[derive(Debug, Clone)]
-pub struct Parsed {
+pub struct ParsedQuery {
     /// The query.
     pub query: Query,
     /// The memory to reserve while it runs, estimated.
@@ -177,7 +177,11 @@ impl Condition {
     /// Adds the names of the labels that it tests.
     pub(crate) fn labels<'c>(&'c self, names: &mut Vec<&'c str>) {
         match self {
-            Condition::And(parts) | Condition::Or(parts) => parts.iter().for_each(|part| part.labels(names)),
+            Condition::And(parts) | Condition::Or(parts) => {
+                for part in parts.iter() {
+                    part.labels(names);
+                }
+            }
             Condition::Not(inner) => inner.labels(names),
             Condition::Line(_) | Condition::LineIp(_) => {}
             Condition::Label(name, _) => names.push(name),

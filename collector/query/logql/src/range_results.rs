@@ -22,8 +22,7 @@ pub struct RangeResults<'a> {
 impl RangeResults<'_> {
     fn selected(&self, selection: &SeriesSelection) -> Option<&[RangeSeries]> {
         let name = selection.matchers.iter().find(|matcher| *matcher.name == *NAME_LABEL)?;
-        let is_selected = |index: &usize| name.matches(&format!("_{index}"));
-        (0..self.ranges.len()).find(is_selected).map(|index| self.ranges[index])
+        (0..self.ranges.len()).find(|index| name.matches(&format!("_{index}"))).map(|index| self.ranges[index])
     }
 }
 
@@ -31,7 +30,7 @@ impl SeriesSource for RangeResults<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let series = self.selected(selection).unwrap_or_default();
         watch.worked(series.len())?;
-        Ok((0..).zip(series).map(|(place, (labels, _))| FoundSeries { labels: labels.clone(), place }).collect())
+        Ok((0..).zip(series).map(|(position, (labels, _))| FoundSeries { labels: labels.clone(), position }).collect())
     }
 
     fn read(
@@ -44,7 +43,7 @@ impl SeriesSource for RangeResults<'_> {
         let Some(counted) = self.selected(selection) else { return Ok(()) };
         let mut samples = Samples::default();
         for (index, found) in series.iter().enumerate() {
-            let Some((_, values)) = usize::try_from(found.place).ok().and_then(|place| counted.get(place)) else {
+            let Some((_, values)) = usize::try_from(found.position).ok().and_then(|index| counted.get(index)) else {
                 continue;
             };
             watch.worked(values.len())?;

@@ -23,7 +23,7 @@ fn metric(text: &str) -> MetricQuery {
 #[track_caller]
 fn check(stages: &str, line: &str, want: &str) {
     let record = record(line);
-    let mut entry = Entry::of(&record);
+    let mut entry = Entry::from_record(&record);
     for step in logs(&format!("{{}} {stages}")).plan(&Keys::default()).steps {
         let Step::Change(change) = step else { panic!("{stages} has a filter") };
         change.apply::<()>(&mut entry, &|_| Ok(())).unwrap();
@@ -147,7 +147,8 @@ fn a_template_reports_its_work_and_copies_only_the_labels_that_it_uses() {
         ("{{ len . }}", Err(())),
         ("{{ range 1000 }}{{ end }}", Err(())),
     ] {
-        let (mut entry, left) = (Entry::of(&record), std::cell::Cell::new(10_000usize));
+        let mut entry = Entry::from_record(&record);
+        let left = std::cell::Cell::new(10_000usize);
         let spend = |work| left.get().checked_sub(work).map(|rest| left.set(rest)).ok_or(());
         let plan = logs(&format!("{{}} | logfmt | line_format `{template}`")).plan(&Keys::default());
         let [Step::Change(parser), Step::Change(format)] = &plan.steps[..] else { panic!("{plan:?}") };
@@ -181,8 +182,10 @@ fn conditions_go_to_the_store_unless_a_stage_may_have_changed_their_subject() {
 
 #[test]
 fn a_label_finds_every_key_that_is_written_like_it() {
-    let mut keys = Keys::of(["a_b_c", "detected_level_extracted", "_5xx", "user"]);
-    ["a.b_c", "a-b/c", "a.b_c", "a.b", "detected.level", "5xx"].into_iter().for_each(|key| keys.note(key));
+    let mut keys = Keys::from_names(["a_b_c", "detected_level_extracted", "_5xx", "user"]);
+    for key in ["a.b_c", "a-b/c", "a.b_c", "a.b", "detected.level", "5xx"] {
+        keys.note(key);
+    }
     let fields = |keys: &[&str]| LabelSource::Fields(keys.iter().map(|key| Field::Attribute((*key).into())).collect());
     assert_eq!(keys.source("a_b_c"), fields(&["a.b_c", "a-b/c"]));
     assert_eq!(keys.source("detected_level_extracted"), fields(&["detected.level"]));
@@ -255,7 +258,7 @@ fn a_range_may_have_years() {
 fn a_stage_with_a_costly_regular_expression_can_be_stopped() {
     let record = record(&format!("a={}", "ab".repeat(50_000)));
     for stage in ["regexp `(?P<x>a)[ab]{1000}c`", "drop a=~`.*a[ab]{1000}c`", "keep a!~`.*a[ab]{1000}c`"] {
-        let mut entry = Entry::of(&record);
+        let mut entry = Entry::from_record(&record);
         let steps = logs(&format!("{{}} | logfmt | {stage}")).plan(&Keys::default()).steps;
         let applied = steps.iter().map(|step| {
             let Step::Change(change) = step else { panic!("{stage} is a filter") };
@@ -270,12 +273,14 @@ fn json_reports_the_work_of_each_path() {
     let line = format!(r#"{{"a":{{"b":"{}"}}}}"#, "x".repeat(1_000));
     let plan = logs(r#"{} | json one="a.c", two="a.d""#).plan(&Keys::default());
     let [Step::Change(change)] = &plan.steps[..] else { panic!("{plan:?}") };
-    let (record, work) = (record(&line), std::cell::Cell::new(0));
-    let spend = |more: usize| {
-        work.set(work.get() + more);
-        Ok::<(), ()>(())
-    };
-    change.apply(&mut Entry::of(&record), &spend).unwrap();
+    let record = record(&line);
+    let work = std::cell::Cell::new(0);
+    change
+        .apply(&mut Entry::from_record(&record), &|more: usize| {
+            work.set(work.get() + more);
+            Ok::<(), ()>(())
+        })
+        .unwrap();
     assert_eq!(work.get(), 4 * line.len());
 }
 

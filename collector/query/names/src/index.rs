@@ -176,7 +176,7 @@ impl TenantNames {
         sources: &NameSources<'_>,
         guard: &QueryGuard,
     ) -> Result<(Option<CutShort>, bool), QueryError> {
-        let mut unread: Vec<_> = sources.records.iter().flat_map(records::sources_of).collect();
+        let mut unread: Vec<_> = sources.records.iter().flat_map(records::snapshot_sources).collect();
         let present: HashSet<&SourceId> = unread.iter().map(|source| &source.id).collect();
         self.catalog.retain(|id| !id.has_records() || present.contains(id));
         unread.retain(|source| !self.catalog.contains(&source.id));
@@ -218,7 +218,7 @@ impl TenantNames {
                 return Ok(None);
             }
         }
-        let Some(built) = BuiltIndex::of(self.catalog.names(), guard)? else { return Ok(Some(CutShort::Memory)) };
+        let Some(built) = BuiltIndex::new(self.catalog.names(), guard)? else { return Ok(Some(CutShort::Memory)) };
         self.builds.finished(started, clock.monotonic(), INDEX_PAUSE_MAX);
         self.index = self.catalog.charge_index(built.index.memory_bytes()).then_some(built);
         Ok(self.index.is_none().then_some(CutShort::Memory))
@@ -239,7 +239,8 @@ impl TenantNames {
         // It is stopped only when the caller has gone, so an incomplete result is never shown.
         let matches =
             index.search(&request.text, &is_wanted, &|| guard.may_continue())?.into_iter().filter_map(|found| {
-                let (name, totals) = (&shown[found.number].0, totals(found.number)?);
+                let name = &shown[found.number].0;
+                let totals = totals(found.number)?;
                 // `cart` is the whole name of `cart.shop`.
                 let is_whole =
                     name.kind == NameKind::Service && *names[shown[found.number].1.start].text == *request.text;
@@ -272,7 +273,7 @@ impl BuiltIndex {
     ///
     /// The build yields to other queries but ignores cancellation: each keystroke cancels the previous search, so a
     /// large index would never be finished. The number of names bounds the time.
-    fn of(names: Vec<Arc<Name>>, guard: &QueryGuard) -> Result<Option<BuiltIndex>, NameIndexError> {
+    fn new(names: Vec<Arc<Name>>, guard: &QueryGuard) -> Result<Option<BuiltIndex>, NameIndexError> {
         let Ok(mut memory) = guard.reserve(0) else { return Ok(None) };
         let mut builder = NameIndexBuilder::new()?;
         let services: ServiceNames = names.iter().filter_map(|name| name.service.as_deref()).collect();
@@ -287,7 +288,9 @@ impl BuiltIndex {
         let names = labelled.into_iter().map(|(_, name)| name).collect();
         for step in shown.chunks(INDEX_BUILD_STEP) {
             guard.may_continue();
-            step.iter().try_for_each(|(name, _)| builder.add(&name.text, &name.help))?;
+            for (name, _) in step.iter() {
+                builder.add(&name.text, &name.help)?;
+            }
             if !memory.try_grow_to(builder.memory_bytes()) {
                 return Ok(None);
             }

@@ -10,4 +10,4 @@ pub use index::{
     FoundName, MetricSources, Name, NameKind, NameSources, NamesError, NamesRequest, NamesResult, TenantNames,
 };
 pub use limits::NAME_BYTES_MAX;
-pub use no_results::{CountedFilter, Near, NoResultsReport, NoResultsRequest, field_of, nothing};
+pub use no_results::{CountedFilter, Near, NoResultsReport, NoResultsRequest, filter_field, nothing};

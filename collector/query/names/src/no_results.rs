@@ -14,7 +14,7 @@ use crate::limits::{
     NEAR_PER_CONDITION_MAX, NEAR_SAMPLE_RECORDS, NOTHING_CONDITIONS_MAX, NOTHING_COUNT_MAX, NOTHING_TIME,
 };
 use basics::Timestamp;
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, Newest, Scan, Stop, Window, collect_matches};
 use executor::{CutShort, FieldsRequest, MatchingResult, QueryError, QueryGuard, fields};
 use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use record_store::Snapshot;
@@ -85,22 +85,22 @@ pub fn nothing(
     let mut reader = SnapshotReader { snapshot, guard, flaw: None };
     let stopped = match diagnose(&mut reader, request, &mut result) {
         Ok(()) => None,
-        Err(Interrupted::Stopped(stop)) => Some(stop.cut_short()?),
-        Err(Interrupted::Failed(error)) => return Err(error),
+        Err(Interruption::Stopped(stop)) => Some(stop.cut_short()?),
+        Err(Interruption::Failed(error)) => return Err(error),
     };
     result.cut_short = CutShort::first(snapshot.is_replaying(), reader.flaw, stopped);
     Ok(result)
 }
 
 /// Why the result was not completed.
-enum Interrupted {
+enum Interruption {
     Stopped(Stop),
     Failed(QueryError),
 }
 
-impl From<QueryError> for Interrupted {
-    fn from(error: QueryError) -> Interrupted {
-        Interrupted::Failed(error)
+impl From<QueryError> for Interruption {
+    fn from(error: QueryError) -> Interruption {
+        Interruption::Failed(error)
     }
 }
 
@@ -115,7 +115,7 @@ fn diagnose(
     reader: &mut SnapshotReader<'_>,
     request: &NoResultsRequest,
     result: &mut NoResultsReport,
-) -> Result<(), Interrupted> {
+) -> Result<(), Interruption> {
     let parts = conditions(&request.filter);
     for part in &parts {
         let counted = reader.count(part, request.range)?;
@@ -123,8 +123,8 @@ fn diagnose(
     }
     let are_all_met = result.conditions.iter().all(|counted| counted.records > 0);
     if are_all_met && parts.len() > 1 {
-        for place in 0..parts.len() {
-            let counted = reader.count(&with(&parts, place, None), request.range)?;
+        for index in 0..parts.len() {
+            let counted = reader.count(&with(&parts, index, None), request.range)?;
             result.without.push(counted);
         }
     }
@@ -158,18 +158,22 @@ fn conditions(filter: &Filter) -> Vec<Filter> {
 
 fn flatten(filter: &Filter, parts: &mut Vec<Filter>) {
     match filter {
-        Filter::And(inner) => inner.iter().for_each(|part| flatten(part, parts)),
+        Filter::And(inner) => {
+            for part in inner.iter() {
+                flatten(part, parts);
+            }
+        }
         Filter::All => {}
         other => parts.push(other.clone()),
     }
 }
 
 /// The filter with the condition at `place` replaced or removed.
-fn with(parts: &[Filter], place: usize, instead: Option<Filter>) -> Filter {
+fn with(parts: &[Filter], index: usize, instead: Option<Filter>) -> Filter {
     let mut parts = parts.to_vec();
     match instead {
-        Some(filter) => parts[place] = filter,
-        None => drop(parts.remove(place)),
+        Some(filter) => parts[index] = filter,
+        None => drop(parts.remove(index)),
     }
     match parts.len() {
         0 => Filter::All,
@@ -183,14 +187,14 @@ const FIRST_SPAN: Duration = Duration::from_secs(60);
 const GROWTH: u32 = 16;
 
 impl SnapshotReader<'_> {
-    fn count(&mut self, filter: &Filter, range: TimeRange) -> Result<CountedFilter, Interrupted> {
+    fn count(&mut self, filter: &Filter, range: TimeRange) -> Result<CountedFilter, Interruption> {
         let found = self.matching(filter, range, Some(NOTHING_COUNT_MAX))?;
         Ok(CountedFilter { filter: filter.clone(), records: found.matched, is_more: found.has_more })
     }
 
     /// The time of the newest match in a range.
-    fn newest(&mut self, filter: &Filter, range: TimeRange) -> Result<Option<Timestamp>, Interrupted> {
-        let scan = Scan::new(self.snapshot, filter, Window::of(range), self.guard)?;
+    fn newest(&mut self, filter: &Filter, range: TimeRange) -> Result<Option<Timestamp>, Interruption> {
+        let scan = Scan::new(self.snapshot, filter, Window::from_range(range), self.guard)?;
         let mut newest = Newest::new(1);
         let progress = scan.newest_first(&mut newest, self.guard);
         self.check(&scan, progress.stop)?;
@@ -198,7 +202,7 @@ impl SnapshotReader<'_> {
     }
 
     /// The oldest match from a moment on. The span that is read grows from there, so that a near one is found soon.
-    fn oldest_from(&mut self, filter: &Filter, start: Timestamp) -> Result<Option<Timestamp>, Interrupted> {
+    fn oldest_from(&mut self, filter: &Filter, start: Timestamp) -> Result<Option<Timestamp>, Interruption> {
         let end = self.snapshot.times().end;
         let mut range = TimeRange { start, end: start.saturating_add(FIRST_SPAN) };
         let mut span = FIRST_SPAN;
@@ -212,7 +216,11 @@ impl SnapshotReader<'_> {
         Ok(None)
     }
 
-    fn sample<'a>(&mut self, range: TimeRange, searched: &'a [(usize, SearchTerm)]) -> Result<Sample<'a>, Interrupted> {
+    fn sample<'a>(
+        &mut self,
+        range: TimeRange,
+        searched: &'a [(usize, SearchTerm)],
+    ) -> Result<Sample<'a>, Interruption> {
         let mut sample = Sample { searched, words: vec![HashMap::new(); searched.len()], records: 0 };
         if !searched.is_empty() {
             let scan = Scan::unfiltered(self.snapshot, range, self.guard);
@@ -227,16 +235,16 @@ impl SnapshotReader<'_> {
         filter: &Filter,
         range: TimeRange,
         records_max: Option<usize>,
-    ) -> Result<MatchingResult, Interrupted> {
-        let scan = Scan::new(self.snapshot, filter, Window::of(range), self.guard)?;
-        let (result, stop) = matches_of(&scan, records_max, self.guard)?;
+    ) -> Result<MatchingResult, Interruption> {
+        let scan = Scan::new(self.snapshot, filter, Window::from_range(range), self.guard)?;
+        let (result, stop) = collect_matches(&scan, records_max, self.guard)?;
         self.check(&scan, stop)?;
         Ok(result)
     }
 
-    fn check(&mut self, scan: &Scan, stop: Option<Stop>) -> Result<(), Interrupted> {
+    fn check(&mut self, scan: &Scan, stop: Option<Stop>) -> Result<(), Interruption> {
         self.flaw = self.flaw.or(scan.flaw());
-        stop.map_or(Ok(()), |stop| Err(Interrupted::Stopped(stop)))
+        stop.map_or(Ok(()), |stop| Err(Interruption::Stopped(stop)))
     }
 }
 
@@ -262,7 +270,7 @@ fn searched(filter: &Filter) -> Option<SearchTerm> {
 }
 
 /// The field that a condition is about.
-pub fn field_of(filter: &Filter) -> Option<&Field> {
+pub fn filter_field(filter: &Filter) -> Option<&Field> {
     match filter {
         Filter::Text { target: TextTarget::Field(field), .. }
         | Filter::Exact { target: TextTarget::Field(field), .. }
@@ -300,22 +308,22 @@ fn near(
     request: &NoResultsRequest,
     parts: &[Filter],
     result: &mut NoResultsReport,
-) -> Result<(), Interrupted> {
-    let unmet: Vec<usize> = (0..parts.len()).filter(|place| result.conditions[*place].records == 0).collect();
-    for place in &unmet {
-        result.near.extend(rewritten::all(parts, *place));
+) -> Result<(), Interruption> {
+    let unmet: Vec<usize> = (0..parts.len()).filter(|index| result.conditions[*index].records == 0).collect();
+    for index in &unmet {
+        result.near.extend(rewritten::all(parts, *index));
     }
     let of_values: Vec<(usize, SearchTerm)> =
-        unmet.iter().filter_map(|place| Some((*place, searched(&parts[*place])?))).collect();
+        unmet.iter().filter_map(|index| Some((*index, searched(&parts[*index])?))).collect();
     let sample = reader.sample(request.range, &of_values)?;
-    for ((place, searched), words) in of_values.iter().zip(&sample.words) {
+    for ((index, searched), words) in of_values.iter().zip(&sample.words) {
         for (wanted, found) in nearest_words(searched, words) {
             let text: Box<str> = match searched.is_whole {
                 true => found.clone(),
                 false => replaced(&searched.text, &wanted, &found).into(),
             };
-            let filter = with(parts, *place, Some(saying(&parts[*place], &text)));
-            result.near.push(Near { condition: *place, asked: wanted, found, filter });
+            let filter = with(parts, *index, Some(saying(&parts[*index], &text)));
+            result.near.push(Near { condition: *index, asked: wanted, found, filter });
         }
     }
     let names = FieldsRequest { filter: Filter::All, range: request.range, records_max: NEAR_SAMPLE_RECORDS / 10 };
@@ -323,30 +331,30 @@ fn near(
     reader.flaw =
         reader.flaw.or(names.cut_short.filter(|reason| matches!(reason, CutShort::Damaged | CutShort::Unreachable)));
     if let Some(reason @ (CutShort::Deadline | CutShort::Memory)) = names.cut_short {
-        return Err(Interrupted::Stopped(Stop::CutShort(reason)));
+        return Err(Interruption::Stopped(Stop::CutShort(reason)));
     }
-    for place in unmet {
-        let Some(field @ (Field::Attribute(_) | Field::BodyPath(_))) = field_of(&parts[place]) else { continue };
+    for index in unmet {
+        let Some(field @ (Field::Attribute(_) | Field::BodyPath(_))) = filter_field(&parts[index]) else { continue };
         let is_known = names.fields.iter().any(|facts| facts.field == *field);
         if is_known {
             continue;
         }
-        let own = field.column_name();
+        let column_name = field.column_name();
         let mut close: Vec<(usize, u64, &Field)> = names
             .fields
             .iter()
             .filter_map(|facts| {
-                Some((distance_of_near(&last_name(&own), &last_name(&facts.field.column_name()))?, facts))
+                Some((distance_of_near(&last_name(&column_name), &last_name(&facts.field.column_name()))?, facts))
             })
             .map(|(distance, facts)| (distance, u64::MAX - facts.records, &facts.field))
             .collect();
         close.sort_by_cached_key(|(distance, rarity, field)| (*distance, *rarity, field.column_name()));
         for (_, _, other) in close.into_iter().take(NEAR_PER_CONDITION_MAX) {
             result.near.push(Near {
-                condition: place,
-                asked: own.as_str().into(),
+                condition: index,
+                asked: column_name.as_str().into(),
                 found: other.column_name().into(),
-                filter: with(parts, place, Some(about(&parts[place], other))),
+                filter: with(parts, index, Some(about(&parts[index], other))),
             });
         }
     }
@@ -395,7 +403,7 @@ struct Sample<'a> {
 }
 
 impl Accumulator for Sample<'_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         for row in matches.rows_backwards().take(NEAR_SAMPLE_RECORDS - self.records) {
             let record = matches.columns().record(row)?;
             for ((_, searched), words) in self.searched.iter().zip(&mut self.words) {
@@ -421,12 +429,14 @@ fn note_words(
     let mut texts = Vec::new();
     match &searched.target {
         TextTarget::Anywhere => {
-            strings_of(&record.body, &mut texts);
-            record.attributes.iter().for_each(|(_, value)| strings_of(value, &mut texts));
+            collect_strings(&record.body, &mut texts);
+            for (_, value) in record.attributes.iter() {
+                collect_strings(value, &mut texts);
+            }
         }
         TextTarget::Field(field) | TextTarget::Printed(field) => {
             if let Some(value) = executor::scanning::first_value(record, field, guard)? {
-                strings_of(&value, &mut texts);
+                collect_strings(&value, &mut texts);
             }
         }
     }
@@ -450,11 +460,19 @@ fn note_words(
     Ok(bytes)
 }
 
-fn strings_of(value: &Value, out: &mut Vec<String>) {
+fn collect_strings(value: &Value, out: &mut Vec<String>) {
     match value {
         Value::Str(text) => out.push(text.to_string()),
-        Value::Array(values) => values.iter().for_each(|value| strings_of(value, out)),
-        Value::Map(entries) => entries.iter().for_each(|(_, value)| strings_of(value, out)),
+        Value::Array(values) => {
+            for value in values.iter() {
+                collect_strings(value, out);
+            }
+        }
+        Value::Map(entries) => {
+            for (_, value) in entries.iter() {
+                collect_strings(value, out);
+            }
+        }
         Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
     }
 }
@@ -467,11 +485,11 @@ fn nearest_words(searched: &SearchTerm, words: &HashMap<Box<str>, u64>) -> Vec<(
     };
     let mut found = Vec::new();
     for wanted in wanted.iter().filter(|wanted| !words.contains_key(&***wanted)) {
-        let own = text_index::fold(wanted);
+        let folded = text_index::fold(wanted);
         let mut close: Vec<(usize, u64, &Box<str>)> = words
             .iter()
             .filter_map(|(word, count)| {
-                Some((distance_of_near(&own, &text_index::fold(word))?, u64::MAX - count, word))
+                Some((distance_of_near(&folded, &text_index::fold(word))?, u64::MAX - count, word))
             })
             .collect();
         close.sort_unstable();
@@ -494,8 +512,10 @@ fn distance_of_near(left: &str, right: &str) -> Option<usize> {
     if left == right {
         return Some(0);
     }
-    let (left, right) = ((left.chars().count(), left), (right.chars().count(), right));
-    let ((shorter_letters, shorter), (longer_letters, longer)) = (left.min(right), left.max(right));
+    let left = (left.chars().count(), left);
+    let right = (right.chars().count(), right);
+    let (shorter_letters, shorter) = left.min(right);
+    let (longer_letters, longer) = left.max(right);
     let extra_letters = longer_letters - shorter_letters;
     let most = if longer_letters >= LONG_WORD { 2 } else { 1 };
     if extra_letters <= most && longer_letters <= LETTERS_MAX {

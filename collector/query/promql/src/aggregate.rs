@@ -12,7 +12,7 @@ mod simple;
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::meter::{Borrowed, Meter, Size};
+use crate::meter::{BorrowedMemory, Meter, Size};
 use crate::plan::{Aggregate, AggregateOperator, LabelChoice, Node};
 use crate::rows::{Grid, Numbers, Row, chosen, size_of_labels};
 use model::LabelSet;
@@ -24,7 +24,7 @@ pub(crate) use quantile::warn_of_shares;
 pub(crate) fn rows(
     evaluator: &Evaluator<'_>,
     aggregate: &Aggregate,
-    place: usize,
+    position: usize,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     match aggregate.operator {
@@ -37,43 +37,43 @@ pub(crate) fn rows(
         AggregateOperator::Stddev => fold::rows::<simple::Deviation>(evaluator, aggregate, grid),
         AggregateOperator::Stdvar => fold::rows::<simple::Variance>(evaluator, aggregate, grid),
         AggregateOperator::Quantile => quantile::rows(evaluator, aggregate, grid),
-        AggregateOperator::Topk | AggregateOperator::Bottomk => ranking::rows(evaluator, aggregate, place, grid),
+        AggregateOperator::Topk | AggregateOperator::Bottomk => ranking::rows(evaluator, aggregate, position, grid),
         AggregateOperator::Limitk => choice::first_rows(evaluator, aggregate, grid),
         AggregateOperator::LimitRatio => choice::share_of_rows(evaluator, aggregate, grid),
-        AggregateOperator::CountValues => count_values::rows(evaluator, aggregate, place, grid),
+        AggregateOperator::CountValues => count_values::rows(evaluator, aggregate, position, grid),
     }
 }
 
 /// Indexes of rows by the labels of their group, in order of first appearance.
-struct Grouped<'m> {
+struct GroupedRows<'m> {
     groups: Vec<(LabelSet, Vec<usize>)>,
     /// Holds their memory.
-    _held: Borrowed<'m>,
+    _held: BorrowedMemory<'m>,
 }
 
 /// The memory of a row in its group.
 const MEMBER_BYTES: usize = 16;
 
-fn grouped<'m>(meter: &'m Meter<'m>, rows: &[Row], grouping: &LabelChoice) -> Result<Grouped<'m>, PromqlError> {
-    let mut held = meter.borrow(Size::of_bytes(rows.len() * MEMBER_BYTES))?;
-    let mut places: HashMap<LabelSet, usize> = HashMap::new();
+fn grouped<'m>(meter: &'m Meter<'m>, rows: &[Row], grouping: &LabelChoice) -> Result<GroupedRows<'m>, PromqlError> {
+    let mut held = meter.borrow(Size::from_bytes(rows.len() * MEMBER_BYTES))?;
+    let mut positions: HashMap<LabelSet, usize> = HashMap::new();
     let mut groups: Vec<(LabelSet, Vec<usize>)> = Vec::new();
     for (index, row) in rows.iter().enumerate() {
         let labels = chosen(&row.labels, grouping);
         let size = size_of_labels(&labels);
         meter.worked(size / 8)?;
-        let place = match places.get(&labels) {
-            Some(&place) => place,
+        let position = match positions.get(&labels) {
+            Some(&index) => index,
             None => {
-                held.grow(Size::of_bytes(size))?;
-                places.insert(labels.clone(), groups.len());
+                held.grow(Size::from_bytes(size))?;
+                positions.insert(labels.clone(), groups.len());
                 groups.push((labels, Vec::new()));
                 groups.len() - 1
             }
         };
-        groups[place].1.push(index);
+        groups[position].1.push(index);
     }
-    Ok(Grouped { groups, _held: held })
+    Ok(GroupedRows { groups, _held: held })
 }
 
 /// The parser guarantees that there is one.

@@ -6,7 +6,7 @@ use crate::meter::Size;
 use crate::output::{Point, QueryOutput, Series, Value};
 use crate::parse::Extent;
 use crate::plan::{Kind, Node, Range, ValueKind};
-use crate::ranges::Extended;
+use crate::ranges::ExtendedRanges;
 use crate::rows::{Grid, Numbers, Row, Stretch, is_gap, size_of_histograms, size_of_labels, without_name};
 use crate::{PromqlError, Query, Settings, WorkerThreads};
 use model::{LabelSet, QueryWatch, Samples, SeriesSource, is_stale};
@@ -68,14 +68,14 @@ impl Engine<'_> {
 
     /// The values of a query at each step; always a matrix.
     pub fn range(&self, query: &Query, steps: Steps) -> Result<QueryOutput, PromqlError> {
-        let grid = grid_of(steps)?;
+        let grid = grid_from_steps(steps)?;
         let extent = Extent { step_ms: steps.step_ms, range_ms: steps.last_ms - steps.first_ms };
         let query = &query.for_extent(extent, self.watch)?;
         let kind = query.plan().value_kind();
         if matches!(kind, ValueKind::Range | ValueKind::Text) {
             let kind = if kind == ValueKind::Text { "string" } else { "range vector" };
             let message = format!("invalid expression type {kind:?} for range query, must be Scalar or instant Vector");
-            return Err(PromqlError::Text { place: None, message });
+            return Err(PromqlError::Text { position: None, message });
         }
         let evaluator = Evaluator::new(self, query.plan(), grid, steps.last_ms);
         let series = evaluator.series(query.plan(), grid)?;
@@ -83,7 +83,7 @@ impl Engine<'_> {
     }
 }
 
-fn grid_of(steps: Steps) -> Result<Grid, PromqlError> {
+fn grid_from_steps(steps: Steps) -> Result<Grid, PromqlError> {
     let Steps { first_ms, last_ms, step_ms } = steps;
     let refuse = |message: &str| Err(PromqlError::Evaluation(message.to_owned()));
     if first_ms.abs() > TIME_MS_MAX || last_ms.abs() > TIME_MS_MAX {
@@ -120,7 +120,8 @@ impl Evaluator<'_> {
         for row in rows.iter_mut().filter(|row| row.loses_name) {
             self.meter.worked(1)?;
             let before = row.size();
-            (row.labels, row.loses_name) = (without_name(&row.labels), false);
+            row.labels = without_name(&row.labels);
+            row.loses_name = false;
             self.meter.release_size(before)?;
             self.meter.hold_size(row.size())?;
         }
@@ -138,40 +139,45 @@ impl Evaluator<'_> {
                 };
                 self.meter.hold(grid.count * 2)?;
                 let row = Row::new(LabelSet::default(), false, values);
-                vec![Series { samples: samples_of(&row, grid, grid.count), labels: row.labels }]
+                vec![Series { samples: row_samples(&row, grid, grid.count), labels: row.labels }]
             }
             Outcome::Rows(rows) => {
                 let rows = self.with_final_names(rows)?;
                 // One after the other, so that values and samples of all of them are never there at once.
-                let series = |row: Row| {
-                    self.meter.worked(row.values.len())?;
-                    // A time and a value each.
-                    let count = row.values.iter().filter(|value| !is_gap(**value)).count();
-                    self.meter.hold(count * 2)?;
-                    let samples = samples_of(&row, grid, count);
-                    self.meter.release_size(Size { bytes: 0, ..row.size() })?;
-                    self.meter.hold(size_of_histograms(&samples.histograms))?;
-                    Ok(Series { samples, labels: row.labels })
-                };
-                rows.into_iter().map(series).collect::<Result<_, PromqlError>>()?
+                rows.into_iter()
+                    .map(|row| {
+                        self.meter.worked(row.values.len())?;
+                        // A time and a value each.
+                        let count = row.values.iter().filter(|value| !is_gap(**value)).count();
+                        self.meter.hold(count * 2)?;
+                        let samples = row_samples(&row, grid, count);
+                        self.meter.release_size(Size { bytes: 0, ..row.size() })?;
+                        self.meter.hold(size_of_histograms(&samples.histograms))?;
+                        Ok(Series { samples, labels: row.labels })
+                    })
+                    .collect::<Result<_, PromqlError>>()?
             }
         };
-        series.sort_by(|one, other| one.labels.cmp(&other.labels));
+        series.sort_by(|left, right| left.labels.cmp(&right.labels));
         Ok(series)
     }
 
     /// The stored samples: the result to `x[5m]`.
     fn raw_samples(&self, range: &Range, grid: Grid) -> Result<Vec<Series>, PromqlError> {
         let frame = self.frame(range.selector.moment, range.range_ms, grid);
-        let extended = Extended::of(range.selector.edges, frame, self.engine.settings.lookback_ms);
-        let frame = extended.map_or(frame, Extended::reach);
+        let extended = ExtendedRanges::new(range.selector.edges, frame, self.engine.settings.lookback_ms);
+        let frame = extended.map_or(frame, ExtendedRanges::reach);
         let times = (frame.first_ms(), frame.last_ms());
         self.each_series(&range.selector, times, &Vec::new, None, &|series: &mut Vec<Series>, labels, samples| {
             self.meter.worked(samples.values.len())?;
             self.meter.hold_size(Size { samples: samples.size(), bytes: size_of_labels(labels) })?;
-            let mut kept = samples.filtered(|place| !is_stale(samples.values[place]));
+            let mut kept = samples.filtered(|index| !is_stale(samples.values[index]));
             if let Some(extended) = extended {
-                kept = extended.samples(Stretch::of(&kept), &self.meter, &mut self.notes.remarks(0, Some(labels)))?;
+                kept = extended.samples(
+                    Stretch::from_samples(&kept),
+                    &self.meter,
+                    &mut self.notes.remarks(0, Some(labels)),
+                )?;
             }
             if !kept.values.is_empty() {
                 series.push(Series { labels: labels.clone(), samples: kept });
@@ -182,7 +188,7 @@ impl Evaluator<'_> {
 }
 
 /// The values that are not gaps; `count` is an upper bound for their number.
-pub(crate) fn samples_of(row: &Row, grid: Grid, count: usize) -> Samples {
+pub(crate) fn row_samples(row: &Row, grid: Grid, count: usize) -> Samples {
     let mut samples = Samples::floats(Vec::with_capacity(count), Vec::with_capacity(count));
     for (step, &value) in row.values.iter().enumerate().filter(|(_, value)| !is_gap(**value)) {
         samples.times_ms.push(grid.time(step));

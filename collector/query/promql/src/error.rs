@@ -8,10 +8,10 @@ use std::fmt;
 #[derive(Debug, thiserror::Error)]
 pub enum PromqlError {
     /// The text is not a valid query. Prometheus calls that `bad_data`.
-    #[error("{}parse error: {message}", Prefix(*place))]
+    #[error("{}parse error: {message}", Prefix(*position))]
     Text {
         /// Where in the text, when that is known.
-        place: Option<Location>,
+        position: Option<Location>,
         /// What is wrong there.
         message: String,
     },
@@ -57,7 +57,7 @@ struct Prefix(Option<Location>);
 impl fmt::Display for Prefix {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Some(place) => write!(out, "{place}: "),
+            Some(index) => write!(out, "{index}: "),
             None => Ok(()),
         }
     }

@@ -49,7 +49,8 @@ pub(crate) enum Outcome {
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(engine: &'a Engine<'a>, plan: &'a Node, whole: Grid, end_ms: i64) -> Evaluator<'a> {
         let meter = Meter::new(engine.watch, engine.settings.samples_max);
-        let (shared, bucketless) = (SharedSelectors::of(plan), Bucketless::of(plan));
+        let shared = SharedSelectors::from_plan(plan);
+        let bucketless = Bucketless::from_plan(plan);
         Evaluator { engine, whole, end_ms, notes: Notes::default(), meter, shared, bucketless }
     }
 
@@ -72,7 +73,7 @@ impl<'a> Evaluator<'a> {
             Kind::Binary(binary) => {
                 let left = self.numbers(&binary.left, grid)?;
                 let right = self.numbers(&binary.right, grid)?;
-                Ok(left.combine(right, |left, right| crate::operators::of_scalars(binary.operator, left, right)))
+                Ok(left.combine(right, |left, right| crate::operators::apply_to_scalars(binary.operator, left, right)))
             }
             Kind::Call(function, arguments) => calls::numbers(self, *function, arguments, grid),
             Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) | Kind::Subquery(_) | Kind::Aggregate(_) => {
@@ -87,13 +88,15 @@ impl<'a> Evaluator<'a> {
             return self.repeated(self.rows(node, Grid::one(grid.first_ms))?, grid);
         }
         match &node.kind {
-            Kind::Binary(binary) if binary::is_between_vectors(binary) => binary::rows(self, binary, node.place, grid),
-            Kind::Aggregate(aggregate) => crate::aggregate::rows(self, aggregate, node.place, grid),
+            Kind::Binary(binary) if binary::is_between_vectors(binary) => {
+                binary::rows(self, binary, node.position, grid)
+            }
+            Kind::Aggregate(aggregate) => crate::aggregate::rows(self, aggregate, node.position, grid),
             Kind::Call(function, arguments) if !flow::is_for_each_series(*function, arguments) => {
-                calls::rows(self, *function, arguments, node.place, grid)
+                calls::rows(self, *function, arguments, node.position, grid)
             }
             Kind::Selector(_) | Kind::Negated(_) | Kind::Binary(_) | Kind::Call(_, _) => {
-                flow::Flow::of(self, node, grid)?.rows(self)
+                flow::Flow::new(self, node, grid)?.rows(self)
             }
             Kind::Number(_) | Kind::Text(_) | Kind::Range(_) | Kind::Subquery(_) => {
                 Err(PromqlError::Evaluation("expected an instant vector".to_owned()))
@@ -134,7 +137,9 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn filled_steps(rows: &[Row], grid: Grid) -> Vec<bool> {
         let mut filled = vec![false; grid.count];
         for row in rows {
-            filled.iter_mut().zip(&row.values).for_each(|(filled, value)| *filled |= !is_gap(*value));
+            for (filled, value) in filled.iter_mut().zip(&row.values) {
+                *filled |= !is_gap(*value);
+            }
         }
         filled
     }

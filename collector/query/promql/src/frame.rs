@@ -48,7 +48,7 @@ impl Frame {
     }
 
     /// The windows of some steps.
-    pub(crate) fn of_steps(self, steps: std::ops::Range<usize>) -> Frame {
+    pub(crate) fn for_steps(self, steps: std::ops::Range<usize>) -> Frame {
         let grid = Grid { first_ms: self.grid.time(steps.start), count: steps.len(), ..self.grid };
         Frame { grid, first_end_ms: self.end_ms(steps.start), ..self }
     }
@@ -68,12 +68,13 @@ impl Frame {
 
     /// Calls `each` for every step, in order. Both ends of the windows only go forward, so all steps together look at each sample once.
     pub(crate) fn each_window(&self, samples: Stretch<'_>, mut each: impl FnMut(Window)) {
-        let (mut low, mut high) = (Edge::default(), Edge::default());
+        let mut low = Edge::default();
+        let mut high = Edge::default();
         let mut end_ms = self.first_end_ms;
         for step in 0..self.grid.count {
             high.pass(samples.times_ms, end_ms);
             low.pass(samples.times_ms, end_ms - self.range_ms);
-            each(Window { step, low: low.place, high: high.place, end_ms });
+            each(Window { step, low: low.position, high: high.position, end_ms });
             end_ms += self.advance_ms;
         }
     }
@@ -81,7 +82,7 @@ impl Frame {
 
 impl Frame {
     /// The values of a function that looks at every sample of each range: it may be ended between two steps.
-    pub(crate) fn of_whole_ranges(
+    pub(crate) fn for_whole_ranges(
         &self,
         samples: Stretch<'_>,
         meter: &Meter<'_>,
@@ -102,7 +103,7 @@ impl Frame {
 /// The first sample after some time, which goes forward.
 #[derive(Default)]
 struct Edge {
-    place: usize,
+    position: usize,
     /// How many samples it passed last time; usually it passes as many again.
     stride: usize,
 }
@@ -110,17 +111,17 @@ struct Edge {
 impl Edge {
     #[inline]
     fn pass(&mut self, times_ms: &[i64], time_ms: i64) {
-        let guess = self.place + self.stride;
-        let is_passed = guess == self.place || times_ms.get(guess - 1).is_some_and(|&last| last <= time_ms);
+        let guess = self.position + self.stride;
+        let is_passed = guess == self.position || times_ms.get(guess - 1).is_some_and(|&last| last <= time_ms);
         if is_passed && times_ms.get(guess).is_some_and(|&next| next > time_ms) {
-            self.place = guess;
+            self.position = guess;
             return;
         }
-        let rest = &times_ms[self.place..];
+        let rest = &times_ms[self.position..];
         self.stride = match self.stride {
             0..16 => rest.iter().take_while(|&&time| time <= time_ms).count(),
             _ => rest.partition_point(|&time| time <= time_ms),
         };
-        self.place += self.stride;
+        self.position += self.stride;
     }
 }

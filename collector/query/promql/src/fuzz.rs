@@ -14,9 +14,9 @@ pub fn promql(data: &[u8]) {
         let settings = Settings { are_names_dropped_late, ..Settings::default() };
         match Query::parse(&text) {
             Ok(query) => evaluate(&query, &settings),
-            Err(PromqlError::Text { place, message }) => {
+            Err(PromqlError::Text { position, message }) => {
                 assert!(!message.is_empty(), "a mistake is said");
-                assert!(place.is_none_or(|place| text.is_char_boundary(place.offset)), "{place:?} is no place");
+                assert!(position.is_none_or(|index| text.is_char_boundary(index.offset)), "{position:?} is no place");
             }
             Err(error) => panic!("reading evaluates nothing: {error:?}"),
         }
@@ -24,7 +24,8 @@ pub fn promql(data: &[u8]) {
 }
 
 fn evaluate(query: &Query, settings: &Settings) {
-    let (dataset, watch) = (Dataset::new(), WorkLimit::default());
+    let dataset = Dataset::new();
+    let watch = WorkLimit::default();
     let engine = Engine { source: &dataset, watch: &watch, workers: &Alone, settings };
     if let Ok(result) = engine.instant(query, 400_000) {
         check(&result.value);
@@ -87,7 +88,8 @@ impl Dataset {
 fn native_samples(kind: &str) -> Samples {
     let mut samples = Samples::default();
     for sample in 0..20u8 {
-        let (time_ms, count) = (i64::from(sample) * 30_000, f64::from(1 + sample % 11));
+        let time_ms = i64::from(sample) * 30_000;
+        let count = f64::from(1 + sample % 11);
         let exponential = |scale, zero_threshold| BucketLayout::Exponential { scale, zero_threshold };
         let (layout, indexes, reset_hint) = match (kind, sample % 4) {
             ("mixed", 0) => {
@@ -115,7 +117,8 @@ fn native_samples(kind: &str) -> Samples {
 
 impl SeriesSource for Dataset {
     fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let series = self.0.iter().zip(0..).map(|((labels, _), place)| FoundSeries { labels: labels.clone(), place });
+        let series =
+            self.0.iter().zip(0..).map(|((labels, _), position)| FoundSeries { labels: labels.clone(), position });
         let fits = |found: &FoundSeries| {
             selection.matchers.iter().all(|matcher| matcher.matches(found.labels.get(&matcher.name)))
         };
@@ -130,8 +133,8 @@ impl SeriesSource for Dataset {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {
-            let place = usize::try_from(found.place).expect("places are counted from 0");
-            each(index, &self.0[place].1)?;
+            let position = usize::try_from(found.position).expect("places are counted from 0");
+            each(index, &self.0[position].1)?;
         }
         Ok(())
     }

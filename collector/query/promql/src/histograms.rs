@@ -13,7 +13,7 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 /// The custom bounds of a layout; none if it is exponential.
-pub(crate) fn bounds_of(layout: &BucketLayout) -> &[f64] {
+pub(crate) fn layout_bounds(layout: &BucketLayout) -> &[f64] {
     match layout {
         BucketLayout::Exponential { .. } => &[],
         BucketLayout::Custom(bounds) => bounds,
@@ -22,7 +22,7 @@ pub(crate) fn bounds_of(layout: &BucketLayout) -> &[f64] {
 
 /// The cost of one pass over a histogram, in samples.
 pub(crate) fn work(histogram: &NativeHistogram) -> usize {
-    1 + histogram.bucket_count() + bounds_of(&histogram.layout).len()
+    1 + histogram.bucket_count() + layout_bounds(&histogram.layout).len()
 }
 
 /// Whether a counter began again between two samples. Nothing continues a delta.
@@ -31,13 +31,13 @@ pub(crate) fn is_reset(before: &NativeHistogram, later: &NativeHistogram) -> boo
 }
 
 /// Whether layout and all numbers are identical. NaN equals NaN, and the reset hint does not count.
-pub(crate) fn is_same(one: &NativeHistogram, other: &NativeHistogram) -> bool {
-    let figures = |of: &NativeHistogram| [of.count, of.sum, of.zero_count].map(f64::to_bits);
+pub(crate) fn is_same(histogram: &NativeHistogram, other: &NativeHistogram) -> bool {
+    let stats = |of: &NativeHistogram| [of.count, of.sum, of.zero_count].map(f64::to_bits);
     let bits = |bucket: &Bucket| (bucket.index, bucket.count.to_bits());
-    figures(one) == figures(other)
-        && one.layout == other.layout
-        && one.positive.iter().map(bits).eq(other.positive.iter().map(bits))
-        && one.negative.iter().map(bits).eq(other.negative.iter().map(bits))
+    stats(histogram) == stats(other)
+        && histogram.layout == other.layout
+        && histogram.positive.iter().map(bits).eq(other.positive.iter().map(bits))
+        && histogram.negative.iter().map(bits).eq(other.negative.iter().map(bits))
 }
 
 /// Adds `other`, and keeps the reset hint. `None`, with a warning, if the layouts cannot be combined.
@@ -71,13 +71,15 @@ pub(crate) fn times(histogram: NativeHistogram, factor: f64) -> NativeHistogram 
 /// Like [`times`], but divides. Division by zero leaves no buckets.
 pub(crate) fn divided(mut histogram: NativeHistogram, divisor: f64) -> NativeHistogram {
     if divisor == 0.0 {
-        (histogram.positive, histogram.negative) = (Vec::new(), Vec::new());
+        histogram.positive = Vec::new();
+        histogram.negative = Vec::new();
     }
     scaled(histogram, divisor, |number| number / divisor)
 }
 
 fn scaled(mut histogram: NativeHistogram, operand: f64, of: impl Fn(f64) -> f64) -> NativeHistogram {
-    (histogram.count, histogram.sum) = (of(histogram.count), of(histogram.sum));
+    histogram.count = of(histogram.count);
+    histogram.sum = of(histogram.sum);
     if matches!(histogram.layout, BucketLayout::Exponential { .. }) {
         histogram.zero_count = of(histogram.zero_count);
     }
@@ -94,9 +96,9 @@ fn scaled(mut histogram: NativeHistogram, operand: f64, of: impl Fn(f64) -> f64)
 }
 
 /// The reset hint of a sum.
-pub(crate) fn joined_hint(one: ResetHint, other: ResetHint) -> ResetHint {
-    match (one, other) {
-        _ if one == other => one,
+pub(crate) fn joined_hint(hint: ResetHint, other: ResetHint) -> ResetHint {
+    match (hint, other) {
+        _ if hint == other => hint,
         (ResetHint::Gauge, _) | (_, ResetHint::Gauge) => ResetHint::Gauge,
         _ => ResetHint::Unknown,
     }
@@ -119,7 +121,8 @@ pub(crate) fn text(histogram: &NativeHistogram) -> String {
     let mut text = format!("{{count:{}, sum:{}", number::short(histogram.count), number::short(histogram.sum));
     for range in histogram.ranges() {
         let (has_lower, has_upper) = included_bounds(&histogram.layout, range);
-        let (open, close) = (if has_lower { '[' } else { '(' }, if has_upper { ']' } else { ')' });
+        let open = if has_lower { '[' } else { '(' };
+        let close = if has_upper { ']' } else { ')' };
         let [lower, upper, count] = [range.lower, range.upper, range.count].map(number::short);
         write!(text, ", {open}{lower},{upper}{close}:{count}").expect("a String takes everything");
     }

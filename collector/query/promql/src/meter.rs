@@ -29,7 +29,7 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    pub(crate) fn of_bytes(bytes: usize) -> Size {
+    pub(crate) fn from_bytes(bytes: usize) -> Size {
         Size { samples: 0, bytes }
     }
 
@@ -54,12 +54,12 @@ impl Sum for Size {
 
 /// Memory that is needed for a while.
 #[must_use = "it is given back when this is gone"]
-pub(crate) struct Borrowed<'m> {
+pub(crate) struct BorrowedMemory<'m> {
     meter: &'m Meter<'m>,
     size: Size,
 }
 
-impl Borrowed<'_> {
+impl BorrowedMemory<'_> {
     /// Takes more.
     pub(crate) fn grow(&mut self, size: Size) -> Result<(), PromqlError> {
         self.meter.hold_size(size)?;
@@ -68,7 +68,7 @@ impl Borrowed<'_> {
     }
 }
 
-impl Drop for Borrowed<'_> {
+impl Drop for BorrowedMemory<'_> {
     fn drop(&mut self) {
         ignore_error(self.meter.release_size(self.size), "less memory is never refused");
     }
@@ -77,7 +77,7 @@ impl Drop for Borrowed<'_> {
 /// Memory and work that change often and in small amounts, as they do with histograms. It reports to the meter in
 /// batches, memory in advance, and releases the memory when it is dropped.
 pub(crate) struct Tally<'m> {
-    held: Borrowed<'m>,
+    held: BorrowedMemory<'m>,
     used_bytes: usize,
     unreported_work: usize,
 }
@@ -87,7 +87,8 @@ impl Tally<'_> {
     pub(crate) fn resize(&mut self, before: usize, after: usize) -> Result<(), PromqlError> {
         debug_assert!(self.used_bytes >= before, "{before} bytes are given back of {}", self.used_bytes);
         self.used_bytes = (self.used_bytes + after).saturating_sub(before);
-        let (used, held) = (self.used_bytes.div_ceil(size_of::<f64>()), self.held.size.samples);
+        let used = self.used_bytes.div_ceil(size_of::<f64>());
+        let held = self.held.size.samples;
         if used > held {
             self.held.grow(Size { samples: used + TALLY_BATCH - held, bytes: 0 })?;
         } else if held > used + 2 * TALLY_BATCH {
@@ -141,13 +142,13 @@ impl<'a> Meter<'a> {
     }
 
     /// Charges memory until the result is dropped.
-    pub(crate) fn borrow(&self, size: Size) -> Result<Borrowed<'_>, PromqlError> {
+    pub(crate) fn borrow(&self, size: Size) -> Result<BorrowedMemory<'_>, PromqlError> {
         self.hold_size(size)?;
-        Ok(Borrowed { meter: self, size })
+        Ok(BorrowedMemory { meter: self, size })
     }
 
     pub(crate) fn tally(&self) -> Tally<'_> {
-        Tally { held: Borrowed { meter: self, size: Size::default() }, used_bytes: 0, unreported_work: 0 }
+        Tally { held: BorrowedMemory { meter: self, size: Size::default() }, used_bytes: 0, unreported_work: 0 }
     }
 
     /// Releases values.

@@ -9,7 +9,7 @@ pub(crate) struct Moments {
 }
 
 impl Moments {
-    pub(crate) fn of(value: f64) -> Moments {
+    pub(crate) fn from_value(value: f64) -> Moments {
         // 0, or NaN for a value that is not finite.
         Moments { count: 1.0, mean: value, squares: value * 0.0 }
     }

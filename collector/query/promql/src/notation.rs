@@ -41,8 +41,8 @@ pub fn labels(text: &str) -> Option<(LabelSet, &str)> {
         if let Some(after) = rest.strip_prefix('}') {
             return Some((LabelSet::new(pairs), after));
         }
-        let plain = || rest.find(['=', ' ']).map(|end| (rest[..end].to_owned(), &rest[end..]));
-        let (name, after) = go_string::parse_lossy(rest).or_else(plain)?;
+        let (name, after) = go_string::parse_lossy(rest)
+            .or_else(|| rest.find(['=', ' ']).map(|end| (rest[..end].to_owned(), &rest[end..])))?;
         let (name, (value, after)) = match after.trim_start().strip_prefix('=') {
             Some(value) => (name, go_string::parse_lossy(value.trim_start())?),
             None => (NAME_LABEL.to_owned(), (name, after)),
@@ -62,13 +62,15 @@ pub struct ItemError {
 
 /// Reads the values of a series.
 pub fn items(text: &str) -> Result<Vec<Item>, ItemError> {
-    let (mut items, mut room, mut rest) = (Vec::new(), ITEMS_MAX, text.trim_start());
+    let mut items = Vec::new();
+    let mut available = ITEMS_MAX;
+    let mut rest = text.trim_start();
     while !rest.is_empty() {
         let after = if rest.starts_with("{{") {
-            histograms(rest, &mut items, &mut room)
+            histograms(rest, &mut items, &mut available)
         } else {
             let (word, after) = first_word(rest);
-            sequence(word, &mut items, &mut room).map(|()| after)
+            sequence(word, &mut items, &mut available).map(|()| after)
         };
         rest = after.ok_or_else(|| ItemError { excerpt: rest.chars().take(40).collect() })?.trim_start();
     }
@@ -80,18 +82,20 @@ fn first_word(text: &str) -> (&str, &str) {
 }
 
 /// Reads `{{..}}`, `{{..}}x4` or `{{..}}+{{..}}x4`, and returns the text after it.
-fn histograms<'t>(text: &'t str, items: &mut Vec<Item>, room: &mut usize) -> Option<&'t str> {
+fn histograms<'t>(text: &'t str, items: &mut Vec<Item>, available: &mut usize) -> Option<&'t str> {
     let (first, mut rest) = text[2..].split_once("}}")?;
-    let (mut value, mut step) = (histogram(first)?, None);
+    let mut value = histogram(first)?;
+    let mut step = None;
     let is_falling = rest.starts_with('-');
     if rest.starts_with("+{{") || rest.starts_with("-{{") {
         let (second, after) = rest[3..].split_once("}}")?;
-        (step, rest) = (Some(histogram(second)?), after);
+        step = Some(histogram(second)?);
+        rest = after;
     }
     let has_hint = text[..text.len() - rest.len()].contains("counter_reset_hint");
     let (repeats, rest) = first_word(rest);
     for _ in 0..=if repeats.is_empty() { 0 } else { repeats.strip_prefix('x')?.parse::<usize>().ok()? } {
-        *room = room.checked_sub(1 + value.bucket_count())?;
+        *available = available.checked_sub(1 + value.bucket_count())?;
         items.push(Item::Histogram(Arc::new(value.clone()), has_hint));
         if let Some(step) = &step {
             if is_falling { value.subtract(step) } else { value.add(step) }.ok()?;
@@ -103,7 +107,8 @@ fn histograms<'t>(text: &'t str, items: &mut Vec<Item>, room: &mut usize) -> Opt
 
 /// `schema:0 sum:5 count:4 buckets:[1 2 1]`.
 fn histogram(text: &str) -> Option<NativeHistogram> {
-    let (mut fields, mut rest) = (std::collections::BTreeMap::new(), text);
+    let mut fields = std::collections::BTreeMap::new();
+    let mut rest = text;
     while let Some((key, after)) = rest.split_once(':') {
         let after = after.trim_start();
         let (value, after) = after.strip_prefix('[').map_or(Some(first_word(after)), |list| list.split_once(']'))?;
@@ -112,13 +117,14 @@ fn histogram(text: &str) -> Option<NativeHistogram> {
     }
     let mut field = |key: &str| fields.remove(key);
     let list = |value: Option<&str>| value.unwrap_or("").split_whitespace().map(number).collect::<Option<Vec<f64>>>();
-    let figure = |value: Option<&str>| value.map_or(Some(0.0), number);
+    let statistic = |value: Option<&str>| value.map_or(Some(0.0), number);
     let buckets = |counts: Option<&str>, offset: Option<&str>| {
         let indexes = offset.map_or(Some(0), |offset| offset.parse().ok())?..i32::MAX;
         let buckets = indexes.zip(list(counts)?).map(|(index, count)| Bucket { index, count });
         Some(buckets.filter(|bucket| bucket.count != 0.0).collect())
     };
-    let (bounds, zero_threshold) = (list(field("custom_values"))?, figure(field("z_bucket_w"))?);
+    let bounds = list(field("custom_values"))?;
+    let zero_threshold = statistic(field("z_bucket_w"))?;
     let histogram = NativeHistogram {
         reset_hint: match field("counter_reset_hint") {
             None | Some("unknown") => ResetHint::Unknown,
@@ -134,9 +140,9 @@ fn histogram(text: &str) -> Option<NativeHistogram> {
             scale @ -10..=20 => BucketLayout::Exponential { scale, zero_threshold },
             _ => return None,
         },
-        count: figure(field("count"))?,
-        sum: figure(field("sum"))?,
-        zero_count: figure(field("z_bucket"))?,
+        count: statistic(field("count"))?,
+        sum: statistic(field("sum"))?,
+        zero_count: statistic(field("z_bucket"))?,
         positive: buckets(field("buckets"), field("offset"))?,
         negative: buckets(field("n_buckets"), field("n_offset"))?,
     };
@@ -144,22 +150,25 @@ fn histogram(text: &str) -> Option<NativeHistogram> {
 }
 
 /// `1`, `1x3`, `1+2x3`, `_`, `_x3` or `stale`.
-fn sequence(word: &str, items: &mut Vec<Item>, room: &mut usize) -> Option<()> {
+fn sequence(word: &str, items: &mut Vec<Item>, available: &mut usize) -> Option<()> {
     let (values, repeats) = match word.rsplit_once('x') {
         Some((values, count)) => (values, Some(count.parse::<usize>().ok()?)),
         None => (word, None),
     };
     let count = if values == "_" { repeats.unwrap_or(1) } else { repeats.unwrap_or(0).checked_add(1)? };
-    *room = room.checked_sub(count)?;
+    *available = available.checked_sub(count)?;
     if values == "_" {
         items.extend(std::iter::repeat_n(Item::Gap, count));
     } else if let Some(value) = if word == "stale" { Some(STALE) } else { number(values) } {
         items.extend(std::iter::repeat_n(Item::Value(value), count));
     } else {
         // The sign of the step is the last one that does not belong to an exponent.
-        let is_step = |place: &usize| *place > 0 && !values[..*place].ends_with(['e', 'E', '+', '-']);
-        let place = values.rmatch_indices(['+', '-']).map(|(place, _)| place).find(is_step)?;
-        let (start, step) = (number(&values[..place])?, repeats.and(number(&values[place..]))?);
+        let index = values
+            .rmatch_indices(['+', '-'])
+            .map(|(index, _)| index)
+            .find(|index| *index > 0 && !values[..*index].ends_with(['e', 'E', '+', '-']))?;
+        let start = number(&values[..index])?;
+        let step = repeats.and(number(&values[index..]))?;
         items.extend(std::iter::successors(Some(start), |value| Some(value + step)).take(count).map(Item::Value));
     }
     Some(())

@@ -17,14 +17,14 @@ pub(crate) struct Notes(Mutex<Vec<Note>>);
 struct Note {
     is_warning: bool,
     text: String,
-    place: usize,
+    position: usize,
     /// What is known of buckets that had to be repaired.
-    mended: Option<Mended>,
+    repaired: Option<RepairedBuckets>,
 }
 
 /// Histogram buckets whose counts were not monotonic.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Mended {
+pub(crate) struct RepairedBuckets {
     /// The least and the greatest bound of a bucket that was changed.
     pub(crate) bounds: (f64, f64),
     pub(crate) difference_max: f64,
@@ -33,8 +33,8 @@ pub(crate) struct Mended {
     pub(crate) count: usize,
 }
 
-impl Mended {
-    fn join(&mut self, other: &Mended) {
+impl RepairedBuckets {
+    fn join(&mut self, other: &RepairedBuckets) {
         self.bounds = (self.bounds.0.min(other.bounds.0), self.bounds.1.max(other.bounds.1));
         self.difference_max = self.difference_max.max(other.difference_max);
         self.times_ms = (self.times_ms.0.min(other.times_ms.0), self.times_ms.1.max(other.times_ms.1));
@@ -44,24 +44,26 @@ impl Mended {
 
 impl Notes {
     /// A reason to doubt the result.
-    pub(crate) fn warn(&self, place: usize, text: impl Into<String>) {
-        self.add(Note { is_warning: true, text: text.into(), place, mended: None });
+    pub(crate) fn warn(&self, position: usize, text: impl Into<String>) {
+        self.add(Note { is_warning: true, text: text.into(), position, repaired: None });
     }
 
     /// A hint about the query.
-    pub(crate) fn inform(&self, place: usize, text: impl Into<String>) {
-        self.add(Note { is_warning: false, text: text.into(), place, mended: None });
+    pub(crate) fn inform(&self, position: usize, text: impl Into<String>) {
+        self.add(Note { is_warning: false, text: text.into(), position, repaired: None });
     }
 
-    pub(crate) fn mended(&self, place: usize, text: impl Into<String>, mended: Mended) {
-        self.add(Note { is_warning: false, text: text.into(), place, mended: Some(mended) });
+    pub(crate) fn repaired(&self, position: usize, text: impl Into<String>, repaired: RepairedBuckets) {
+        self.add(Note { is_warning: false, text: text.into(), position, repaired: Some(repaired) });
     }
 
     fn add(&self, note: Note) {
         let mut notes = self.0.lock();
         let same = notes.iter_mut().find(|known| known.is_warning == note.is_warning && known.text == note.text);
         if let Some(known) = same {
-            if let (Some(known), Some(more)) = (&mut known.mended, &note.mended) {
+            if let Some(known) = &mut known.repaired
+                && let Some(more) = &note.repaired
+            {
                 known.join(more);
             }
             return;
@@ -75,7 +77,7 @@ impl Notes {
     pub(crate) fn texts(self, query: &str) -> (Vec<String>, Vec<String>) {
         let mut notes = self.0.into_inner();
         // Threads find them in any order.
-        notes.sort_by(|one, other| (one.place, &one.text).cmp(&(other.place, &other.text)));
+        notes.sort_by(|left, right| (left.position, &left.text).cmp(&(right.position, &right.text)));
         let (warnings, infos): (Vec<_>, Vec<_>) = notes.into_iter().partition(|note| note.is_warning);
         let written = |notes: Vec<Note>| notes.iter().map(|note| note.written(query)).collect();
         (written(warnings), written(infos))
@@ -85,17 +87,17 @@ impl Notes {
 impl Note {
     fn written(&self, query: &str) -> String {
         let kind = if self.is_warning { "warning" } else { "info" };
-        let place = Location::in_text(query, self.place);
-        let Some(mended) = &self.mended else { return format!("PromQL {kind}: {} ({place})", self.text) };
+        let location = Location::in_text(query, self.position);
+        let Some(repaired) = &self.repaired else { return format!("PromQL {kind}: {} ({location})", self.text) };
         format!(
-            "PromQL {kind}: {}, from buckets {} to {}, with a max diff of {}, over {} samples from {} to {} ({place})",
+            "PromQL {kind}: {}, from buckets {} to {}, with a max diff of {}, over {} samples from {} to {} ({location})",
             self.text,
-            number::short(mended.bounds.0),
-            number::short(mended.bounds.1),
-            number::rough(mended.difference_max),
-            mended.count,
-            date(mended.times_ms.0),
-            date(mended.times_ms.1),
+            number::short(repaired.bounds.0),
+            number::short(repaired.bounds.1),
+            number::rough(repaired.difference_max),
+            repaired.count,
+            date(repaired.times_ms.0),
+            date(repaired.times_ms.1),
         )
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn holds(operator: Comparison, left: f64, right: f64) -> bool {
 }
 
 /// Between scalars a comparison is 0 or 1.
-pub(crate) fn of_scalars(operator: BinaryOperator, left: f64, right: f64) -> f64 {
+pub(crate) fn apply_to_scalars(operator: BinaryOperator, left: f64, right: f64) -> f64 {
     match operator {
         BinaryOperator::Arithmetic(operator) => calculate(operator, left, right),
         BinaryOperator::Comparison(operator) => f64::from(u8::from(holds(operator, left, right))),
@@ -41,7 +41,7 @@ pub(crate) fn of_scalars(operator: BinaryOperator, left: f64, right: f64) -> f64
 }
 
 /// The result for two floats; a gap where a comparison leaves the element out.
-pub(crate) fn of_floats(binary: &Binary, left: f64, right: f64) -> f64 {
+pub(crate) fn apply_to_floats(binary: &Binary, left: f64, right: f64) -> f64 {
     match binary.operator {
         BinaryOperator::Comparison(operator) if !binary.is_bool => {
             if holds(operator, left, right) {
@@ -50,12 +50,12 @@ pub(crate) fn of_floats(binary: &Binary, left: f64, right: f64) -> f64 {
                 GAP
             }
         }
-        operator => of_scalars(operator, left, right),
+        operator => apply_to_scalars(operator, left, right),
     }
 }
 
-/// The cost of [`of_any`] for one side, in samples.
-pub(crate) fn work_of(value: SampleValue<'_>) -> usize {
+/// The cost of [`apply_to_any`] for one side, in samples.
+pub(crate) fn value_work(value: SampleValue<'_>) -> usize {
     match value {
         SampleValue::Float(_) => 0,
         SampleValue::Histogram(histogram) => work(histogram),
@@ -63,7 +63,7 @@ pub(crate) fn work_of(value: SampleValue<'_>) -> usize {
 }
 
 /// The result for values of any kinds. Where the operator does not take them, it is a gap with an info.
-pub(crate) fn of_any(
+pub(crate) fn apply_to_any(
     binary: &Binary,
     left: SampleValue<'_>,
     right: SampleValue<'_>,
@@ -74,7 +74,7 @@ pub(crate) fn of_any(
     use SampleValue::{Float, Histogram};
     match (left, binary.operator, right) {
         (Float(left), Operator::Arithmetic(_) | Operator::Comparison(_), Float(right)) => {
-            Element::Float(of_floats(binary, left, right))
+            Element::Float(apply_to_floats(binary, left, right))
         }
         (Histogram(histogram), Operator::Arithmetic(Multiply), Float(factor))
         | (Float(factor), Operator::Arithmetic(Multiply), Histogram(histogram)) => {
@@ -87,13 +87,15 @@ pub(crate) fn of_any(
         (Histogram(left), Operator::Arithmetic(operator @ (Add | Subtract)), Histogram(right)) => {
             combined(operator, left, right, remarks).into()
         }
-        (Histogram(one), Operator::Comparison(test @ (Comparison::Equal | Comparison::NotEqual)), Histogram(other)) => {
-            match is_same(one, other) == (test == Comparison::Equal) {
-                holds if binary.is_bool => Element::Float(f64::from(u8::from(holds))),
-                true => left.into(),
-                false => Element::Float(GAP),
-            }
-        }
+        (
+            Histogram(histogram),
+            Operator::Comparison(test @ (Comparison::Equal | Comparison::NotEqual)),
+            Histogram(other),
+        ) => match is_same(histogram, other) == (test == Comparison::Equal) {
+            holds if binary.is_bool => Element::Float(f64::from(u8::from(holds))),
+            true => left.into(),
+            false => Element::Float(GAP),
+        },
         _ => {
             let kind = |value| if matches!(value, Float(_)) { "float" } else { "histogram" };
             remarks.add(Remark::Incompatible(kind(left), symbol(binary.operator), kind(right)));

@@ -28,16 +28,20 @@ pub(crate) use times::Extent;
 const RESERVED: [&str; 6] = ["bool", "on", "ignoring", "group_left", "group_right", "atan2"];
 const DOTTED: &str = "write a name with dots as";
 
-pub(crate) struct Parsed {
+pub(crate) struct ParsedQuery {
     pub(crate) plan: Node,
     /// A duration uses `step()` or `range()`. Without an [`Extent`] such a plan is checked, but cannot be evaluated.
     pub(crate) needs_extent: bool,
 }
 
-pub(crate) fn parse(text: &str, extent: Option<Extent>, patterns: &mut Patterns<'_>) -> Result<Parsed, PromqlError> {
+pub(crate) fn parse(
+    text: &str,
+    extent: Option<Extent>,
+    patterns: &mut Patterns<'_>,
+) -> Result<ParsedQuery, PromqlError> {
     if text.len() > TEXT_BYTES_MAX {
         let message = format!("the query is {} bytes long, which exceeds the limit of {TEXT_BYTES_MAX}", text.len());
-        return Err(PromqlError::Text { place: None, message });
+        return Err(PromqlError::Text { position: None, message });
     }
     let (tokens, unclosed) = tokens::tokens(text)?;
     let mut parser = Parser { text, tokens, unclosed, next: 0, level: 0, extent, needs_extent: false, patterns };
@@ -53,7 +57,7 @@ pub(crate) fn parse(text: &str, extent: Option<Extent>, patterns: &mut Patterns<
     }
     parser.check_depth(&plan, 1)?;
     plan.mark_fixed();
-    Ok(Parsed { plan, needs_extent: parser.needs_extent })
+    Ok(ParsedQuery { plan, needs_extent: parser.needs_extent })
 }
 
 struct Parser<'q, 'w> {
@@ -73,7 +77,8 @@ struct Parser<'q, 'w> {
 impl<'q> Parser<'q, '_> {
     /// A literal, a selector, a call or an expression in parentheses, without the modifiers after it.
     fn primary(&mut self) -> Result<Node, PromqlError> {
-        let (token, after) = (self.peek(), self.ahead(1));
+        let token = self.peek();
+        let after = self.ahead(1);
         let kind = match token.kind {
             TokenKind::End => return self.fail(token.start, "unexpected end of query, expected an expression"),
             TokenKind::Quoted => Kind::Text(self.quoted()?),
@@ -148,13 +153,16 @@ impl<'q> Parser<'q, '_> {
 
     /// A chain of operators is read by a loop, so the plan may be deeper than the parser's recursion.
     fn check_depth(&self, node: &Node, level: usize) -> Result<(), PromqlError> {
-        self.check_level(node.place, level)?;
-        node.children().try_for_each(|child| self.check_depth(child, level + 1))
+        self.check_level(node.position, level)?;
+        for child in node.children() {
+            self.check_depth(child, level + 1)?;
+        }
+        Ok(())
     }
 
-    fn check_level(&self, place: usize, level: usize) -> Result<(), PromqlError> {
+    fn check_level(&self, position: usize, level: usize) -> Result<(), PromqlError> {
         if level > LEVELS_MAX {
-            return self.fail(place, format!("the query is nested more than {LEVELS_MAX} levels deep"));
+            return self.fail(position, format!("the query is nested more than {LEVELS_MAX} levels deep"));
         }
         Ok(())
     }
@@ -201,8 +209,8 @@ impl<'q> Parser<'q, '_> {
         }
     }
 
-    fn fail<T>(&self, place: usize, message: impl Into<String>) -> Result<T, PromqlError> {
-        Err(at(self.text, place, message))
+    fn fail<T>(&self, position: usize, message: impl Into<String>) -> Result<T, PromqlError> {
+        Err(at(self.text, position, message))
     }
 }
 

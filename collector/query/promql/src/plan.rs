@@ -13,7 +13,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
     /// Where its text begins, in bytes.
-    pub(crate) place: usize,
+    pub(crate) position: usize,
     pub(crate) kind: Kind,
     /// Its value is the same at every step, so that one is calculated: all that it selects is pinned by `@`.
     pub(crate) is_fixed: bool,
@@ -43,8 +43,8 @@ pub(crate) enum ValueKind {
 }
 
 impl Node {
-    pub(crate) fn new(place: usize, kind: Kind) -> Node {
-        Node { place, kind, is_fixed: false }
+    pub(crate) fn new(position: usize, kind: Kind) -> Node {
+        Node { position, kind, is_fixed: false }
     }
 
     pub(crate) fn value_kind(&self) -> ValueKind {
@@ -252,6 +252,8 @@ impl Node {
         if let Kind::Selector(selector) | Kind::Range(Range { selector, .. }) = &self.kind {
             each(selector);
         }
-        self.children().for_each(|child| child.each_selector(each));
+        for child in self.children() {
+            child.each_selector(each);
+        }
     }
 }

@@ -3,12 +3,12 @@
 use std::cmp::Ordering;
 
 /// Ascending, with NaN first.
-pub(crate) fn order(one: f64, other: f64) -> Ordering {
-    one.partial_cmp(&other).unwrap_or_else(|| other.is_nan().cmp(&one.is_nan()))
+pub(crate) fn order(left: f64, right: f64) -> Ordering {
+    left.partial_cmp(&right).unwrap_or_else(|| right.is_nan().cmp(&left.is_nan()))
 }
 
 /// The quantile of sorted values, interpolated linearly.
-pub(crate) fn of_sorted(share: f64, values: &[f64]) -> f64 {
+pub(crate) fn from_sorted(share: f64, values: &[f64]) -> f64 {
     if values.is_empty() || share.is_nan() {
         return f64::NAN;
     }

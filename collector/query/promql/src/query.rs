@@ -1,6 +1,6 @@
 //! The text of a query, checked and planned; it can be evaluated as often as wanted.
 
-use crate::parse::{Extent, Parsed, Patterns};
+use crate::parse::{Extent, ParsedQuery, Patterns};
 use crate::plan::{Edges, Kind, Moment, Node, ValueKind};
 use crate::{Location, PromqlError, parse};
 use model::{LabelMatcher, QueryWatch, SeriesError};
@@ -36,20 +36,20 @@ impl Default for Settings {
 pub struct Query {
     text: Arc<str>,
     plan: Arc<Node>,
-    /// See [`Parsed::needs_extent`].
+    /// See [`ParsedQuery::needs_extent`].
     needs_extent: bool,
 }
 
 impl Query {
     /// Parses a query from the operator. Errors are reported with their location.
     pub fn parse(text: &str) -> Result<Query, PromqlError> {
-        Query::parse_under(text, &Unwatched)
+        Query::parse_under(text, &NoWatch)
     }
 
     /// Parses a query from any caller. Its regular expressions take time, and memory that `watch` holds as long as it
     /// lives.
     pub fn parse_under(text: &str, watch: &dyn QueryWatch) -> Result<Query, PromqlError> {
-        let Parsed { plan, needs_extent } = parse::parse(text, None, &mut Patterns::new(watch))?;
+        let ParsedQuery { plan, needs_extent } = parse::parse(text, None, &mut Patterns::new(watch))?;
         Ok(Query { text: text.into(), plan: Arc::new(plan), needs_extent })
     }
 
@@ -74,10 +74,10 @@ impl Query {
     /// The depth of its tree, which its evaluation needs stack for. A caller that evaluates one query inside another
     /// must keep their sum within [`crate::LEVELS_MAX`].
     pub fn levels(&self) -> usize {
-        fn levels_of(node: &Node) -> usize {
-            1 + node.children().map(levels_of).max().unwrap_or(0)
+        fn node_depth(node: &Node) -> usize {
+            1 + node.children().map(node_depth).max().unwrap_or(0)
         }
-        levels_of(&self.plan)
+        node_depth(&self.plan)
     }
 
     /// The label matchers of each selector, in the order of the text: for exemplars, and for callers that prepare
@@ -113,24 +113,25 @@ pub fn matchers<'t>(
     watch: &dyn QueryWatch,
 ) -> Result<Vec<Vec<LabelMatcher>>, PromqlError> {
     let mut patterns = Patterns::new(watch);
-    let selector = |text: &str| match parse::parse(text, None, &mut patterns)? {
-        Parsed { plan: Node { kind: Kind::Selector(selector), .. }, needs_extent: false }
-            if selector.moment == Moment::default() && selector.edges == Edges::Plain =>
-        {
-            Ok(selector.matchers)
-        }
-        _ => Err(PromqlError::Text {
-            place: Some(Location::in_text(text, 0)),
-            message: "expected a series selector, such as `up{job=\"api\"}`".to_owned(),
-        }),
-    };
-    texts.map(selector).collect()
+    texts
+        .map(|text| match parse::parse(text, None, &mut patterns)? {
+            ParsedQuery { plan: Node { kind: Kind::Selector(selector), .. }, needs_extent: false }
+                if selector.moment == Moment::default() && selector.edges == Edges::Plain =>
+            {
+                Ok(selector.matchers)
+            }
+            _ => Err(PromqlError::Text {
+                position: Some(Location::in_text(text, 0)),
+                message: "expected a series selector, such as `up{job=\"api\"}`".to_owned(),
+            }),
+        })
+        .collect()
 }
 
 /// For texts of the operator: they have limits all the same.
-struct Unwatched;
+struct NoWatch;
 
-impl QueryWatch for Unwatched {
+impl QueryWatch for NoWatch {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         Ok(())
     }

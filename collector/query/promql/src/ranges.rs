@@ -28,7 +28,7 @@ use crate::plan::function::OverRange;
 use crate::rows::{Grid, Numbers, Stretch, Values};
 use std::ops::Range;
 
-pub(crate) use edges::Extended;
+pub(crate) use edges::ExtendedRanges;
 
 /// Refuses numbers that a function cannot work with.
 pub(crate) fn check(function: OverRange, numbers: &[Numbers], grid: Grid) -> Result<(), PromqlError> {
@@ -52,13 +52,13 @@ pub(crate) fn evaluate(
         starts::warn_of_overlaps(samples, frame, remarks);
     }
     if samples.histograms.is_empty() {
-        of_floats(function, samples, frame, numbers, meter).map(Values::from)
+        over_floats(function, samples, frame, numbers, meter).map(Values::from)
     } else {
         mixed::evaluate(function, samples, frame, numbers, meter, remarks)
     }
 }
 
-fn of_floats(
+fn over_floats(
     function: OverRange,
     samples: Stretch<'_>,
     frame: &Frame,
@@ -69,8 +69,8 @@ fn of_floats(
         OverRange::Rate | OverRange::Increase | OverRange::Delta => rates::over_range(function, samples, frame),
         OverRange::Irate => rates::between_last_two(samples, frame, true),
         OverRange::Idelta => rates::between_last_two(samples, frame, false),
-        OverRange::Resets => changes::count(samples, frame, |place| changes::is_float_reset(samples, place)),
-        OverRange::Changes => changes::count(samples, frame, |place| changes::is_float_change(samples, place)),
+        OverRange::Resets => changes::count(samples, frame, |index| changes::is_float_reset(samples, index)),
+        OverRange::Changes => changes::count(samples, frame, |index| changes::is_float_change(samples, index)),
         OverRange::Deriv => trends::slope(samples, frame),
         OverRange::PredictLinear => trends::prediction(samples, frame, &numbers[0]),
         OverRange::DoubleExponentialSmoothing => smoothing::smoothed(samples, frame, &numbers[0], &numbers[1], meter)?,
@@ -85,11 +85,15 @@ fn of_floats(
         OverRange::Stddev => spread::variance(samples, frame, f64::sqrt),
         OverRange::Stdvar => spread::variance(samples, frame, |variance| variance),
         OverRange::Count => counting::count(samples, frame),
-        OverRange::Present => counting::of_one(samples, frame, |_| 1.0),
-        OverRange::First => counting::of_one(samples, frame, |window| samples.values[window.low]),
-        OverRange::Last => counting::of_one(samples, frame, |window| samples.values[window.high - 1]),
-        OverRange::TimeOfFirst => counting::of_one(samples, frame, |window| seconds(samples.times_ms[window.low])),
-        OverRange::TimeOfLast => counting::of_one(samples, frame, |window| seconds(samples.times_ms[window.high - 1])),
+        OverRange::Present => counting::over_one_series(samples, frame, |_| 1.0),
+        OverRange::First => counting::over_one_series(samples, frame, |window| samples.values[window.low]),
+        OverRange::Last => counting::over_one_series(samples, frame, |window| samples.values[window.high - 1]),
+        OverRange::TimeOfFirst => {
+            counting::over_one_series(samples, frame, |window| seconds(samples.times_ms[window.low]))
+        }
+        OverRange::TimeOfLast => {
+            counting::over_one_series(samples, frame, |window| seconds(samples.times_ms[window.high - 1]))
+        }
     })
 }
 
@@ -104,9 +108,9 @@ fn size(count: usize) -> f64 {
 }
 
 /// The part of an ascending list of places that lies in a range of them.
-fn within(places: &[usize], range: Range<usize>) -> Range<usize> {
-    let start = places.partition_point(|&place| place < range.start);
-    start..places.partition_point(|&place| place < range.end).max(start)
+fn within(positions: &[usize], range: Range<usize>) -> Range<usize> {
+    let start = positions.partition_point(|&index| index < range.start);
+    start..positions.partition_point(|&index| index < range.end).max(start)
 }
 
 #[cfg(test)]

@@ -49,12 +49,14 @@ impl Row {
     }
 
     pub(crate) fn set_values(&mut self, values: Values) {
-        (self.values, self.histograms) = (values.floats, values.histograms);
+        self.values = values.floats;
+        self.histograms = values.histograms;
     }
 
     /// Moves its values into a row with the same labels.
     pub(crate) fn take(&mut self) -> Row {
-        let (values, histograms) = (std::mem::take(&mut self.values), std::mem::take(&mut self.histograms));
+        let values = std::mem::take(&mut self.values);
+        let histograms = std::mem::take(&mut self.histograms);
         Row { labels: self.labels.clone(), loses_name: self.loses_name, values, histograms }
     }
 
@@ -113,7 +115,7 @@ pub(crate) struct Stretch<'s> {
 }
 
 impl<'s> Stretch<'s> {
-    pub(crate) fn of(samples: &'s Samples) -> Stretch<'s> {
+    pub(crate) fn from_samples(samples: &'s Samples) -> Stretch<'s> {
         let Samples { times_ms, values, histograms, starts_ms, delta_times_ms } = samples;
         Stretch { times_ms, values, histograms, starts_ms, delta_times_ms }
     }
@@ -131,27 +133,27 @@ impl<'s> Stretch<'s> {
         }
     }
 
-    pub(crate) fn get(self, place: usize) -> Sample<'s> {
-        let histogram = self.histograms.get(place).and_then(Option::as_ref);
-        let value = histogram.map_or(SampleValue::Float(self.values[place]), SampleValue::Histogram);
-        Sample { time_ms: self.times_ms[place], start_ms: self.start_ms(place), value }
+    pub(crate) fn get(self, position: usize) -> Sample<'s> {
+        let histogram = self.histograms.get(position).and_then(Option::as_ref);
+        let value = histogram.map_or(SampleValue::Float(self.values[position]), SampleValue::Histogram);
+        Sample { time_ms: self.times_ms[position], start_ms: self.start_ms(position), value }
     }
 
     /// `None` where the sample is a float.
-    pub(crate) fn histogram(self, place: usize) -> Option<&'s NativeHistogram> {
-        self.histograms.get(place)?.as_deref()
+    pub(crate) fn histogram(self, position: usize) -> Option<&'s NativeHistogram> {
+        self.histograms.get(position)?.as_deref()
     }
 
     /// 0 where it is not known.
-    pub(crate) fn start_ms(self, place: usize) -> i64 {
-        self.starts_ms.get(place).copied().unwrap_or(0)
+    pub(crate) fn start_ms(self, position: usize) -> i64 {
+        self.starts_ms.get(position).copied().unwrap_or(0)
     }
 
     /// Whether a sample holds only what was added since the one before it.
-    pub(crate) fn is_delta(self, place: usize) -> bool {
-        match self.histogram(place) {
+    pub(crate) fn is_delta(self, position: usize) -> bool {
+        match self.histogram(position) {
             Some(histogram) => histogram.reset_hint == ResetHint::Delta,
-            None => self.delta_times_ms.binary_search(&self.times_ms[place]).is_ok(),
+            None => self.delta_times_ms.binary_search(&self.times_ms[position]).is_ok(),
         }
     }
 
@@ -169,7 +171,7 @@ impl<'s> Stretch<'s> {
     pub(crate) fn filtered(self, keeps: impl Fn(usize) -> bool) -> Samples {
         fn kept<T: Clone>(all: &[T], keeps: impl Fn(usize) -> bool) -> Vec<T> {
             let mut kept = Vec::with_capacity(all.len());
-            kept.extend(all.iter().enumerate().filter(|(place, _)| keeps(*place)).map(|(_, one)| one.clone()));
+            kept.extend(all.iter().enumerate().filter(|(index, _)| keeps(*index)).map(|(_, element)| element.clone()));
             kept
         }
         Samples {
@@ -188,7 +190,7 @@ impl<'s> Stretch<'s> {
 
     /// The samples without the marks that end a series, if it has any: ranges do not see them.
     pub(crate) fn without_stale(self) -> Option<Samples> {
-        self.has_stale().then(|| self.filtered(|place| !is_stale(self.values[place])))
+        self.has_stale().then(|| self.filtered(|index| !is_stale(self.values[index])))
     }
 }
 
@@ -232,13 +234,17 @@ impl Numbers {
 
     pub(crate) fn combine(self, other: Numbers, of: impl Fn(f64, f64) -> f64) -> Numbers {
         match (self, other) {
-            (Numbers::Same(one), Numbers::Same(other)) => Numbers::Same(of(one, other)),
+            (Numbers::Same(left), Numbers::Same(right)) => Numbers::Same(of(left, right)),
             (Numbers::Each(mut values), other) => {
-                values.iter_mut().enumerate().for_each(|(step, value)| *value = of(*value, other.at(step)));
+                for (step, value) in values.iter_mut().enumerate() {
+                    *value = of(*value, other.at(step));
+                }
                 Numbers::Each(values)
             }
-            (one, Numbers::Each(mut values)) => {
-                values.iter_mut().enumerate().for_each(|(step, value)| *value = of(one.at(step), *value));
+            (left, Numbers::Each(mut values)) => {
+                for (step, value) in values.iter_mut().enumerate() {
+                    *value = of(left.at(step), *value);
+                }
                 Numbers::Each(values)
             }
         }

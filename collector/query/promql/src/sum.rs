@@ -8,7 +8,7 @@ pub(crate) struct Sum {
 }
 
 impl Sum {
-    pub(crate) const fn of(value: f64) -> Sum {
+    pub(crate) const fn new(value: f64) -> Sum {
         Sum { total: value, rest: 0.0 }
     }
 
@@ -49,13 +49,13 @@ pub(crate) struct FineSum {
 }
 
 impl FineSum {
-    pub(crate) fn of(value: f64) -> FineSum {
+    pub(crate) fn from_value(value: f64) -> FineSum {
         FineSum { total: value, rest: Sum::default() }
     }
 
     pub(crate) fn plus(self, other: FineSum) -> FineSum {
-        let Sum { total, rest } = Sum::of(self.total).plus(Sum::of(other.total));
-        FineSum { total, rest: self.rest.plus(other.rest).plus(Sum::of(rest)) }
+        let Sum { total, rest } = Sum::new(self.total).plus(Sum::new(other.total));
+        FineSum { total, rest: self.rest.plus(other.rest).plus(Sum::new(rest)) }
     }
 
     pub(crate) fn times(self, factor: f64) -> FineSum {
@@ -63,6 +63,6 @@ impl FineSum {
     }
 
     pub(crate) fn value(self) -> f64 {
-        Sum::of(self.total).plus(self.rest).value()
+        Sum::new(self.total).plus(self.rest).value()
     }
 }

@@ -46,7 +46,7 @@ pub fn dataset() -> impl Strategy<Value = Dataset> {
                 kept.push(record);
             }
             let is_whole = ordinals.last().is_none_or(|last| *last as usize + 1 == ordinals.len());
-            let ordinals = Some(ordinals).filter(|_| !is_whole);
+            let ordinals = if !is_whole { Some(ordinals) } else { None };
             store.append(vec![NewRecords { tenant, ..new_logs(position, &kept, ordinals) }]);
             records.extend(kept.into_iter().filter(|_| tenant == TENANT));
             if is_sealed && store.freeze() {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use testkit::faulty_disk::{Chance, FaultyDisk};
-use testkit::spans::{failed, of_kind, span, span_batch_of, with};
+use testkit::spans::{failed, span, to_span_batch, with, with_kind};
 
 /// A second in nanoseconds.
 pub const SECOND: i64 = 1_000_000_000;
@@ -54,11 +54,13 @@ pub struct Fleet {
 
 impl Fleet {
     /// Generates this many traces, spread over an hour.
-    pub fn of(seed: u64, traces: u64) -> Fleet {
-        let (chance, slow_from) = (Chance::new(seed), START + 2_400 * SECOND);
+    pub fn new(seed: u64, traces: u64) -> Fleet {
+        let chance = Chance::new(seed);
+        let slow_from = START + 2_400 * SECOND;
         let mut fleet = Fleet { chance, spans: Vec::new(), counts: Counts::new(), trace: 0, time: 0, slow_from };
         for trace in 0..traces {
-            (fleet.trace, fleet.time) = (trace + 1, START + (trace * 3_600 / traces).cast_signed() * SECOND);
+            fleet.trace = trace + 1;
+            fleet.time = START + (trace * 3_600 / traces).cast_signed() * SECOND;
             fleet.request();
         }
         fleet
@@ -70,8 +72,9 @@ impl Fleet {
 
     fn count(&mut self, what: String, is_error: bool, is_refused: bool) {
         let [requests, errors, refused] = self.counts.entry(what).or_default();
-        (*requests, *errors, *refused) =
-            (*requests + 1, *errors + u64::from(is_error), *refused + u64::from(is_refused));
+        *requests = *requests + 1;
+        *errors = *errors + u64::from(is_error);
+        *refused = *refused + u64::from(is_refused);
     }
 
     /// Adds a span, and returns its id.
@@ -94,7 +97,7 @@ impl Fleet {
     pub fn span(&mut self, kind: SpanKind, name: &str, is_error: bool) -> Record {
         self.time += MILLISECOND;
         let nanos = MILLISECOND + (self.chance.number() % 9_000_000).cast_signed();
-        let record = of_kind(kind, span("", name, (1, 1, 0), self.time, nanos));
+        let record = with_kind(kind, span("", name, (1, 1, 0), self.time, nanos));
         if is_error { failed(record) } else { record }
     }
 
@@ -131,9 +134,9 @@ impl Fleet {
             let message = self.add(service.id, "", parent, record);
             let record = self.span(SpanKind::Consumer, "take", false);
             self.add(("mail", ""), "", message, record);
-            ["pay > kafka", "kafka", "kafka > mail", "mail"]
-                .iter()
-                .for_each(|what| self.count((*what).into(), false, false));
+            for what in ["pay > kafka", "kafka", "kafka > mail", "mail"].iter() {
+                self.count((*what).into(), false, false);
+            }
         }
         let callee = number + 1 + usize::try_from(self.chance.number()).unwrap() % (SERVICES.len() - number - 1);
         self.call(service, callee, parent);
@@ -174,7 +177,8 @@ impl Fleet {
 
 /// The spans as one request at this position of the write-ahead log.
 pub fn new_spans(position: u64, spans: &[Record]) -> Vec<NewRecords> {
-    let (batch, received) = (span_batch_of(spans), Timestamp(0));
+    let batch = to_span_batch(spans);
+    let received = Timestamp(0);
     vec![NewRecords { tenant: TENANT, position, received, batch, ordinals: None, reservation: None }]
 }
 

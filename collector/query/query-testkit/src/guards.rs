@@ -10,9 +10,9 @@ use std::time::Duration;
 /// A clock that advances a second on each read, and calls a hook each time.
 pub struct SteppingClock {
     /// How often the clock was read.
-    pub looks: AtomicU64,
+    pub checks: AtomicU64,
     /// The hook, which gets the number of the read.
-    pub at_look: Box<dyn Fn(u64) + Send + Sync>,
+    pub at_check: Box<dyn Fn(u64) + Send + Sync>,
 }
 
 impl Clock for SteppingClock {
@@ -21,21 +21,21 @@ impl Clock for SteppingClock {
     }
 
     fn monotonic(&self) -> Duration {
-        let look = self.looks.fetch_add(1, Ordering::Relaxed) + 1;
-        (self.at_look)(look);
-        Duration::from_secs(look)
+        let check = self.checks.fetch_add(1, Ordering::Relaxed) + 1;
+        (self.at_check)(check);
+        Duration::from_secs(check)
     }
 }
 
 /// A guard that stops a query at its look of this number, and has so much memory.
-pub fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
-    let clock = SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) };
+pub fn build_guard(checks: u64, memory_bytes: u64) -> QueryGuard {
+    let clock = SteppingClock { checks: AtomicU64::new(0), at_check: Box::new(|_| ()) };
     let memory = MemoryBudget::new(memory_bytes);
-    QueryGuard::new(Arc::new(clock), Duration::from_secs(looks), Arc::new(AtomicBool::new(false)), memory)
+    QueryGuard::new(Arc::new(clock), Duration::from_secs(checks), Arc::new(AtomicBool::new(false)), memory)
 }
 
-/// Like [`guard_of`], but a look takes a microsecond, so the grace period after the deadline is long enough for a sort.
-pub fn guard_with_grace(looks: u64, memory_bytes: u64) -> QueryGuard {
+/// Like [`build_guard`], but a look takes a microsecond, so the grace period after the deadline is long enough for a sort.
+pub fn guard_with_grace(checks: u64, memory_bytes: u64) -> QueryGuard {
     struct MicrosecondClock(AtomicU64);
 
     impl Clock for MicrosecondClock {
@@ -48,18 +48,18 @@ pub fn guard_with_grace(looks: u64, memory_bytes: u64) -> QueryGuard {
         }
     }
     let clock = Arc::new(MicrosecondClock(AtomicU64::new(0)));
-    QueryGuard::new(clock, Duration::from_micros(looks), Arc::default(), MemoryBudget::new(memory_bytes))
+    QueryGuard::new(clock, Duration::from_micros(checks), Arc::default(), MemoryBudget::new(memory_bytes))
 }
 
 /// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
 pub fn unlimited_guard() -> QueryGuard {
-    guard_of(u64::from(u32::MAX), 1 << 40).with_worker_pool(Arc::new(ThreeWorkers)).with_worker_per_group()
+    build_guard(u64::from(u32::MAX), 1 << 40).with_worker_pool(Arc::new(ThreeWorkers)).with_worker_per_group()
 }
 
 /// A clock that does not move.
-pub struct Standing;
+pub struct StoppedClock;
 
-impl Clock for Standing {
+impl Clock for StoppedClock {
     fn now(&self) -> Timestamp {
         NOW
     }
@@ -72,7 +72,7 @@ impl Clock for Standing {
 /// A guard whose clock stands, and whose query is shared among three workers: for what gives itself some seconds.
 pub fn standing_guard() -> QueryGuard {
     let memory = MemoryBudget::new(1 << 40);
-    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory)
+    QueryGuard::new(Arc::new(StoppedClock), Duration::MAX, Arc::default(), memory)
         .with_worker_pool(Arc::new(ThreeWorkers))
         .with_worker_per_group()
 }
@@ -88,6 +88,10 @@ impl WorkerPool for ThreeWorkers {
     fn pause(&self, _now: Duration) {}
 
     fn run<'a>(&self, pieces: Vec<Job<'a>>) {
-        std::thread::scope(|scope| pieces.into_iter().for_each(|piece| drop(scope.spawn(piece))));
+        std::thread::scope(|scope| {
+            for piece in pieces {
+                drop(scope.spawn(piece));
+            }
+        });
     }
 }

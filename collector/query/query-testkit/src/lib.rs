@@ -11,6 +11,6 @@ mod records;
 mod stores;
 
 pub use datasets::{Dataset, dataset, range};
-pub use guards::{Standing, SteppingClock, guard_of, guard_with_grace, standing_guard, unlimited_guard};
+pub use guards::{SteppingClock, StoppedClock, build_guard, guard_with_grace, standing_guard, unlimited_guard};
 pub use records::{NOW, TENANT, exact, record, record_with, text};
-pub use stores::{check_search, new_logs, sealed_snapshot_of, snapshot_of, store_with_parts};
+pub use stores::{build_sealed_snapshot, build_snapshot, check_search, new_logs, store_with_parts};

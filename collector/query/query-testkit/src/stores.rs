@@ -5,11 +5,11 @@ use model::{Filter, Record};
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::FaultyDisk;
 
 /// A store with one request of these records.
-pub fn snapshot_of(records: &[Record]) -> Snapshot {
+pub fn build_snapshot(records: &[Record]) -> Snapshot {
     let store = RecordStore::new(model::Signal::Logs);
     store.append(vec![new_logs(1, records, None)]);
     store.snapshot(TENANT)
@@ -23,7 +23,7 @@ pub fn store_with_parts() -> RecordStore {
 }
 
 /// A store with one request of these records, all of them in a part.
-pub fn sealed_snapshot_of(records: &[Record]) -> Snapshot {
+pub fn build_sealed_snapshot(records: &[Record]) -> Snapshot {
     let store = store_with_parts();
     store.append(vec![new_logs(1, records, None)]);
     assert!(store.freeze());
@@ -33,7 +33,7 @@ pub fn sealed_snapshot_of(records: &[Record]) -> Snapshot {
 
 /// The records as one request at this position of the write-ahead log.
 pub fn new_logs(position: u64, records: &[Record], ordinals: Option<Vec<u32>>) -> NewRecords {
-    let batch = log_batch_of(records);
+    let batch = to_log_batch(records);
     NewRecords { tenant: TENANT, position, received: NOW, batch, ordinals, reservation: None }
 }
 
@@ -41,16 +41,16 @@ pub fn new_logs(position: u64, records: &[Record], ordinals: Option<Vec<u32>>) -
 #[track_caller]
 pub fn check_search(query: &str, records: &[Record], want: &[usize], search: fn(&Snapshot, Filter) -> Vec<Record>) {
     let filter = search_lang::parse(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
-    for (place, snapshot) in [("head", snapshot_of(records)), ("part", sealed_snapshot_of(records))] {
-        let mut found: Vec<usize> = search(&snapshot, filter.clone()).iter().map(index_of).collect();
+    for (index, snapshot) in [("head", build_snapshot(records)), ("part", build_sealed_snapshot(records))] {
+        let mut found: Vec<usize> = search(&snapshot, filter.clone()).iter().map(record_index).collect();
         found.sort_unstable();
-        assert_eq!(found, want, "in the {place}, query: {query}");
+        assert_eq!(found, want, "in the {index}, query: {query}");
     }
     let naive: Vec<usize> =
         (0..records.len()).filter(|index| testkit::naive::matches(&filter, &records[*index])).collect();
     assert_eq!(naive, want, "the reference, query: {query}");
 }
 
-fn index_of(record: &Record) -> usize {
+fn record_index(record: &Record) -> usize {
     usize::try_from(record.position.sequence & 0xf_ffff).unwrap()
 }

@@ -52,7 +52,7 @@ pub struct JobSpec<'a> {
 }
 
 /// A query that has got its first turn.
-struct Begun {
+struct StartedQuery {
     job: Arc<QueryJob>,
     clock: Arc<dyn Clock>,
     deadline: Duration,
@@ -79,7 +79,7 @@ struct SharedQuery<R> {
 /// the result.
 type ResponseSlot<R> = Mutex<Option<Result<R, ApiError>>>;
 
-impl Begun {
+impl StartedQuery {
     fn guard(&self, memory: MemoryBudget) -> QueryGuard {
         let guard = QueryGuard::new(self.clock.clone(), self.deadline, self.is_cancelled.clone(), memory);
         guard.with_worker_pool(Arc::new(Helpers(self.job.clone())))
@@ -88,7 +88,7 @@ impl Begun {
     /// Runs `work`, and retries if it was refused memory that it would get alone. Parked queries keep their memory, so
     /// a dashboard's queries may not fit together although each fits alone.
     fn retrying<T>(&self, work: impl Fn(&QueryGuard) -> T) -> T {
-        let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.room_for(0);
+        let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.available_for(0);
         // A later retry would hardly finish in time, and a partial result is better than none.
         let half_time = self.deadline - self.deadline.saturating_sub(self.clock.monotonic()) / 2;
         let mut tries = 0;
@@ -135,12 +135,12 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
 
     /// What the texts of a tenant's answers are reserved from.
     pub fn text_memory(&self, tenant: &TenantName) -> MemoryBudget {
-        self.text_memory.of(tenant)
+        self.text_memory.for_tenant(tenant)
     }
 
     /// What the texts of a tenant's exports are reserved from.
     pub fn export_memory(&self, tenant: &TenantName) -> MemoryBudget {
-        self.export_memory.of(tenant)
+        self.export_memory.for_tenant(tenant)
     }
 
     /// The memory of all tenants' exports, in bytes.
@@ -166,7 +166,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     ) -> Result<T, ApiError> {
         let (sender, mut receiver) = oneshot::channel();
         let is_cancelled = Arc::new(AtomicBool::new(false));
-        let work = Box::new(move |begun: &Begun| {
+        let work = Box::new(move |begun: &StartedQuery| {
             // The caller may have gone.
             drop(sender.send(work(&begun.guard(begun.memory.clone()))));
         });
@@ -216,7 +216,8 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         key: String,
         work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
     ) -> Result<Arc<SharedQuery<R>>, ApiError> {
-        let (now, key) = (self.clock.monotonic(), (tenant.clone(), key));
+        let now = self.clock.monotonic();
+        let key = (tenant.clone(), key);
         let mut unbegun = self.unbegun.lock();
         if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.submitted) < JOIN_WITHIN) {
             known.callers.fetch_add(1, Ordering::AcqRel);
@@ -224,11 +225,14 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         }
         let (sender, is_answered) = watch::channel(false);
         let response = Arc::new(ResponseSlot::default());
-        let place = response.clone();
-        let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-        let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
+        let index = response.clone();
+        let is_cancelled = Arc::new(AtomicBool::new(false));
+        let has_begun = Arc::new(AtomicBool::new(false));
+        let all = self.unbegun.clone();
+        let begins = has_begun.clone();
+        let own_key = key.clone();
         let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
-        let work = Box::new(move |begun: &Begun| {
+        let work = Box::new(move |begun: &StartedQuery| {
             let mut unbegun = all.lock();
             begins.store(true, Ordering::Release);
             if unbegun.get(&own_key).is_some_and(|known| Arc::ptr_eq(&known.has_begun, &begins)) {
@@ -236,7 +240,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
             }
             drop(unbegun);
             let made = begun.retrying(work);
-            *place.lock() = Some(made);
+            *index.lock() = Some(made);
             sender.send_replace(true);
         });
         // It cannot start before it is registered, because the registry's lock is held.
@@ -254,18 +258,20 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         job_spec: JobSpec<'_>,
         text_bytes: u64,
         is_cancelled: &Arc<AtomicBool>,
-        work: Box<dyn FnOnce(&Begun) + Send>,
+        work: Box<dyn FnOnce(&StartedQuery) + Send>,
     ) -> Result<u64, ApiError> {
-        let waiting = self.text_memory.of(job_spec.tenant).try_reserve(WAITING_BYTES + text_bytes);
+        let waiting = self.text_memory.for_tenant(job_spec.tenant).try_reserve(WAITING_BYTES + text_bytes);
         let waiting = waiting.ok_or_else(|| {
             let message = "query memory is exhausted by queued queries and unread responses; try again";
             ApiError::new(ErrorClass::Overloaded, message)
         })?;
         let deadline = self.clock.monotonic().saturating_add(job_spec.within);
-        let (clock, is_cancelled, memory) = (self.clock.clone(), is_cancelled.clone(), self.memory.of(job_spec.tenant));
+        let clock = self.clock.clone();
+        let is_cancelled = is_cancelled.clone();
+        let memory = self.memory.for_tenant(job_spec.tenant);
         Ok(self.turns.submit(job_spec.tenant, job_spec.worked, move |job| {
             drop(waiting);
-            work(&Begun { job, clock, deadline, is_cancelled, memory });
+            work(&StartedQuery { job, clock, deadline, is_cancelled, memory });
         }))
     }
 }

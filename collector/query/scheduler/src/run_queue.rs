@@ -24,7 +24,7 @@ const OLDEST_EVERY: u32 = 4;
 
 /// A query that waits for a turn.
 #[derive(Debug)]
-pub(crate) struct Waiting<W> {
+pub(crate) struct WaitingQuery<W> {
     /// Queries are numbered in order of arrival.
     pub(crate) number: u64,
     /// Its place in that order: its number, or a later one when it starts over.
@@ -53,7 +53,7 @@ pub(crate) struct Scheduler<W> {
 #[derive(Debug)]
 struct TenantQueue<W> {
     tenant: TenantName,
-    waiting: Vec<Waiting<W>>,
+    waiting: Vec<WaitingQuery<W>>,
     begun: usize,
     working: usize,
     turns: u32,
@@ -71,15 +71,15 @@ impl<W> Scheduler<W> {
     }
 
     /// Enqueues a query.
-    pub(crate) fn wait(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
-        let index = self.index_of(tenant);
+    pub(crate) fn wait(&mut self, tenant: &TenantName, waiting: WaitingQuery<W>) {
+        let index = self.index(tenant);
         self.tenants[index].waiting.push(waiting);
     }
 
     /// Requeues a query whose turn has ended, and moves its tenant behind the others.
-    pub(crate) fn wait_again(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
+    pub(crate) fn wait_again(&mut self, tenant: &TenantName, waiting: WaitingQuery<W>) {
         self.give_back(tenant);
-        let index = self.index_of(tenant);
+        let index = self.index(tenant);
         if let Some(mut of) = self.tenants.remove(index) {
             of.waiting.push(waiting);
             self.tenants.push_back(of);
@@ -96,7 +96,7 @@ impl<W> Scheduler<W> {
         if self.free() == 0 {
             return false;
         }
-        let index = self.index_of(tenant);
+        let index = self.index(tenant);
         self.tenants[index].working += 1;
         self.working += 1;
         true
@@ -104,28 +104,28 @@ impl<W> Scheduler<W> {
 
     /// A turn is over.
     pub(crate) fn give_back(&mut self, tenant: &TenantName) {
-        let index = self.index_of(tenant);
+        let index = self.index(tenant);
         self.tenants[index].working -= 1;
         self.working -= 1;
     }
 
     /// Assigns the next turn, if one is free and a query is eligible.
-    pub(crate) fn next(&mut self) -> Option<Waiting<W>> {
+    pub(crate) fn next(&mut self) -> Option<WaitingQuery<W>> {
         if self.working > self.turns {
             return None;
         }
         let is_spare = self.working == self.turns;
         // A tenant may start only as many queries as it leaves to others, so a tenant with none can always start one.
         let left = self.begun_max.saturating_sub(self.begun);
-        let may_go = |of: &TenantQueue<W>, waiting: &Waiting<W>| waiting.has_begun || of.begun < left;
-        let is_next = |of: &TenantQueue<W>| {
-            (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting))
-        };
-        let index = self.tenants.iter().position(is_next)?;
+        let may_go = |of: &TenantQueue<W>, waiting: &WaitingQuery<W>| waiting.has_begun || of.begun < left;
+        let index = self
+            .tenants
+            .iter()
+            .position(|of| (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting)))?;
         let mut of = self.tenants.remove(index)?;
         of.turns = of.turns.wrapping_add(1);
         let is_for_oldest = of.turns.is_multiple_of(OLDEST_EVERY);
-        let order = |waiting: &Waiting<W>| (if is_for_oldest { 0 } else { level(waiting.worked) }, waiting.rank);
+        let order = |waiting: &WaitingQuery<W>| (if is_for_oldest { 0 } else { level(waiting.worked) }, waiting.rank);
         let those = of.waiting.iter().enumerate().filter(|(_, waiting)| may_go(&of, waiting));
         let chosen = those.min_by_key(|(_, waiting)| order(waiting)).map(|(chosen, _)| chosen);
         let next = chosen.map(|chosen| of.waiting.remove(chosen));
@@ -142,7 +142,7 @@ impl<W> Scheduler<W> {
     /// A query that had begun has ended, and gives its turn back.
     pub(crate) fn end(&mut self, tenant: &TenantName) {
         self.give_back(tenant);
-        let index = self.index_of(tenant);
+        let index = self.index(tenant);
         let of = &mut self.tenants[index];
         of.begun = of.begun.saturating_sub(1);
         self.begun = self.begun.saturating_sub(1);
@@ -150,20 +150,21 @@ impl<W> Scheduler<W> {
     }
 
     /// Cancels a query. It is removed from the queue or, if it has begun, runs next to release what it holds.
-    pub(crate) fn leave(&mut self, number: u64) -> Option<Waiting<W>> {
+    pub(crate) fn leave(&mut self, number: u64) -> Option<WaitingQuery<W>> {
         for of in &mut self.tenants {
             let Some(index) = of.waiting.iter().position(|waiting| waiting.number == number) else { continue };
             if !of.waiting[index].has_begun {
                 return Some(of.waiting.remove(index));
             }
-            of.waiting.iter_mut().filter(|waiting| waiting.number == number).for_each(|waiting| {
-                (waiting.rank, waiting.worked) = (0, Duration::ZERO);
-            });
+            for waiting in of.waiting.iter_mut().filter(|waiting| waiting.number == number) {
+                waiting.rank = 0;
+                waiting.worked = Duration::ZERO;
+            }
         }
         None
     }
 
-    fn index_of(&mut self, tenant: &TenantName) -> usize {
+    fn index(&mut self, tenant: &TenantName) -> usize {
         self.tenants.iter().position(|of| of.tenant == *tenant).unwrap_or_else(|| {
             self.tenants.push_back(TenantQueue {
                 tenant: tenant.clone(),

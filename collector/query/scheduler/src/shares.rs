@@ -21,7 +21,7 @@ impl Shares {
     }
 
     /// Returns the share of a tenant.
-    pub fn of(&self, tenant: &TenantName) -> MemoryBudget {
+    pub fn for_tenant(&self, tenant: &TenantName) -> MemoryBudget {
         let mut of_tenants = self.of_tenants.lock();
         if let Some(share) = of_tenants.get(tenant) {
             return share.clone();

@@ -30,11 +30,11 @@ impl Slots {
     /// `None` when the tenant has its share, or all are taken.
     pub fn take(self: &Arc<Slots>, tenant: &TenantName) -> Option<Slot> {
         let mut taken = self.taken.lock();
-        let own = taken.get(tenant).copied().unwrap_or(0);
-        if taken.values().sum::<usize>() >= self.all_max || own >= self.per_tenant_max {
+        let count = taken.get(tenant).copied().unwrap_or(0);
+        if taken.values().sum::<usize>() >= self.all_max || count >= self.per_tenant_max {
             return None;
         }
-        taken.insert(tenant.clone(), own + 1);
+        taken.insert(tenant.clone(), count + 1);
         Some(Slot { slots: self.clone(), tenant: tenant.clone() })
     }
 }
@@ -42,9 +42,9 @@ impl Slots {
 impl Drop for Slot {
     fn drop(&mut self) {
         let mut taken = self.slots.taken.lock();
-        if let Some(own) = taken.get_mut(&self.tenant) {
-            *own -= 1;
-            if *own == 0 {
+        if let Some(count) = taken.get_mut(&self.tenant) {
+            *count -= 1;
+            if *count == 0 {
                 taken.remove(&self.tenant);
             }
         }

@@ -11,7 +11,7 @@
 //! Start at [`Turns::submit`].
 
 use crate::limits::QUERIES_STARTED_MAX;
-use crate::run_queue::{LONG, SLICE, Scheduler, Waiting};
+use crate::run_queue::{LONG, SLICE, Scheduler, WaitingQuery};
 use basics::{Clock, TenantName};
 use executor::{Job, WorkerPool};
 use parking_lot::Mutex;
@@ -36,13 +36,13 @@ pub(crate) struct Turns {
 /// How a query is started or resumed when it gets a turn.
 enum Wake {
     Begin(Arc<QueryJob>, Work),
-    GoOn(Arc<Parked>),
+    GoOn(Arc<ParkedThread>),
 }
 
 type Work = Box<dyn FnOnce(Arc<QueryJob>) + Send>;
 
 /// A thread without a turn.
-struct Parked {
+struct ParkedThread {
     thread: Thread,
     has_turn: AtomicBool,
 }
@@ -96,11 +96,12 @@ impl Turns {
         work: impl FnOnce(Arc<QueryJob>) + Send + 'static,
     ) -> u64 {
         let number = self.submitted.fetch_add(1, Ordering::Relaxed);
-        let (rank, worked_micros) = (AtomicU64::new(number), AtomicU64::new(micros(worked)));
+        let rank = AtomicU64::new(number);
+        let worked_micros = AtomicU64::new(micros(worked));
         let job = Arc::new(QueryJob { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
         let wake = Wake::Begin(job, Box::new(work));
         self.change(|scheduler| {
-            scheduler.wait(tenant, Waiting { number, rank: number, worked, has_begun: false, wake })
+            scheduler.wait(tenant, WaitingQuery { number, rank: number, worked, has_begun: false, wake })
         });
         number
     }
@@ -157,11 +158,12 @@ impl QueryJob {
     }
 
     /// Waits for the next turn. `enter` enqueues the thread.
-    fn wait(&self, worked: Duration, enter: impl FnOnce(&mut Scheduler<Wake>, &TenantName, Waiting<Wake>)) {
-        let parked = Arc::new(Parked { thread: thread::current(), has_turn: AtomicBool::new(false) });
-        let (wake, rank) = (Wake::GoOn(parked.clone()), self.rank.load(Ordering::Relaxed));
+    fn wait(&self, worked: Duration, enter: impl FnOnce(&mut Scheduler<Wake>, &TenantName, WaitingQuery<Wake>)) {
+        let parked = Arc::new(ParkedThread { thread: thread::current(), has_turn: AtomicBool::new(false) });
+        let wake = Wake::GoOn(parked.clone());
+        let rank = self.rank.load(Ordering::Relaxed);
         self.turns.change(|scheduler| {
-            enter(scheduler, &self.tenant, Waiting { number: self.number, rank, worked, has_begun: true, wake });
+            enter(scheduler, &self.tenant, WaitingQuery { number: self.number, rank, worked, has_begun: true, wake });
         });
         while !parked.has_turn.load(Ordering::Acquire) {
             thread::park();
@@ -215,12 +217,16 @@ impl WorkerPool for Helpers {
     }
 
     fn pause(&self, now: Duration) {
-        TURN.with_borrow_mut(|turn| turn.iter_mut().for_each(|turn| turn.pause(now)));
+        TURN.with_borrow_mut(|turn| {
+            for turn in turn.iter_mut() {
+                turn.pause(now);
+            }
+        });
     }
 
     fn run<'a>(&self, pieces: Vec<Job<'a>>) {
         let mut pieces = pieces.into_iter();
-        let Some(own) = pieces.next() else { return };
+        let Some(first) = pieces.next() else { return };
         let others: Vec<Mutex<Option<Job<'a>>>> = pieces.map(|piece| Mutex::new(Some(piece))).collect();
         let job = &self.0;
         thread::scope(|scope| {
@@ -242,9 +248,11 @@ impl WorkerPool for Helpers {
                     }
                 }
             }
-            own();
+            first();
             // Runs the items for which no thread was free.
-            others.iter().for_each(do_once);
+            for other in others.iter() {
+                do_once(other);
+            }
             if helpers.iter().all(thread::ScopedJoinHandle::is_finished) {
                 return;
             }

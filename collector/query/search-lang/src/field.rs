@@ -131,7 +131,7 @@ fn name<'a>(scanner: &mut Scanner<'a>) -> Result<Option<Name<'a>>, SearchLangErr
 
 /// The field of a bare name; `None` for a path of too many names.
 fn named(name: &str, signal: Signal) -> Option<Field> {
-    let of_record = RecordField::of(signal).iter().find(|field| field.name() == name);
+    let of_record = RecordField::from_signal(signal).iter().find(|field| field.name() == name);
     Some(match (name, signal) {
         ("time", _) => Field::Time,
         ("service", _) => Field::Service,
@@ -150,7 +150,7 @@ fn named(name: &str, signal: Signal) -> Option<Field> {
 }
 
 /// The name of a field as it is written in a query.
-pub fn name_of(field: &Field, signal: Signal) -> String {
+pub fn spell_field(field: &Field, signal: Signal) -> String {
     let name = field.column_name();
     match field {
         Field::Attribute(key) | Field::Scoped(_, key) => {

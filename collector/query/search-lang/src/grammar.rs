@@ -15,7 +15,7 @@
 use crate::error::SearchLangError;
 use crate::field::{self, FoundField, Link};
 use crate::limits::{CLAUSES_MAX, DEPTH_MAX, TEXT_BYTES_MAX};
-use crate::scanner::{Keyword, Operator, Scanner, Slashed, Word, quote};
+use crate::scanner::{Keyword, Operator, Scanner, SlashedRegex, Word, quote};
 use crate::{list, pipes, range, regex, value};
 use model::limits::REGEXES_MAX;
 use model::{Field, Filter, Present, TextTarget};
@@ -68,11 +68,11 @@ pub(crate) enum HasPipes {
 fn foreign_selector(text: &str) -> Option<std::ops::Range<usize>> {
     let (before, rest) = text.split_once('{')?;
     let (inside, _) = rest.split_once('}')?;
-    let is_name = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.' | ':');
     let is_call = |letter: char| letter.is_ascii_alphanumeric() || "_(), ".contains(letter);
     let is_first = before.trim().is_empty() || (before.trim_end().ends_with('(') && before.chars().all(is_call));
     let name = inside.trim_start();
-    let operator = name.trim_start_matches(is_name);
+    let operator =
+        name.trim_start_matches(|letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.' | ':'));
     let value = operator.trim_start().trim_start_matches(['=', '!', '~', '<', '>']);
     let has_condition = operator.len() < name.len() && value.len() < operator.trim_start().len();
     (is_first && has_condition && value.starts_with([' ', '"', '`']))
@@ -152,7 +152,8 @@ impl<'a> Parser<'a> {
     fn joint(&mut self) -> Result<(), SearchLangError> {
         let start = self.scanner.at();
         self.scanner.advance(self.scanner.peek_bare().len());
-        let (span, word) = (start..self.scanner.at(), self.scanner.since(start));
+        let span = start..self.scanner.at();
+        let word = self.scanner.since(start);
         self.scanner.skip_white_space();
         let is_last = self.scanner.is_at_border() || self.is_at_pipe();
         if is_last || matches!(self.scanner.peek_keyword(), Some(Keyword::And | Keyword::Or)) {
@@ -277,7 +278,7 @@ impl<'a> Parser<'a> {
         value::text(TextTarget::Anywhere, &word)
     }
 
-    fn regex(&mut self, target: TextTarget, slashed: Slashed) -> Result<Filter, SearchLangError> {
+    fn regex(&mut self, target: TextTarget, slashed: SlashedRegex) -> Result<Filter, SearchLangError> {
         if target == TextTarget::Field(Field::Time) {
             let message = "time cannot be matched with a regular expression; use a comparison, as in time>=-1h";
             return Err(SearchLangError::new(slashed.span, message));

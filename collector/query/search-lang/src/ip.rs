@@ -16,7 +16,10 @@ pub(crate) struct Sides<'w> {
 
 /// Reads `10.0.0.0/8`. `None` unless the word is an address, a slash and digits.
 pub(crate) fn network(word: &Word) -> Result<Option<IpRange>, SearchLangError> {
-    let Some((address, prefix)) = word.text.split_once('/').filter(|_| !word.is_quoted()) else { return Ok(None) };
+    let Some((address, prefix)) = word.text.split_once('/') else { return Ok(None) };
+    if word.is_quoted() {
+        return Ok(None);
+    }
     let Ok(address) = address.parse::<IpAddr>() else { return Ok(None) };
     if prefix.is_empty() || !prefix.bytes().all(|digit| digit.is_ascii_digit()) {
         return Ok(None);
@@ -46,7 +49,8 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
         | Field::Scoped(..)
         | Field::BodyPath(_) => {}
     }
-    let (from, to) = (address(sides.from), address(sides.to));
+    let from = address(sides.from);
+    let to = address(sides.to);
     if from.is_none() && to.is_none()
         || from.is_none() && !sides.from.is_everything()
         || to.is_none() && !sides.to.is_everything()

@@ -34,7 +34,7 @@ pub mod traceql;
 mod value;
 
 pub use error::SearchLangError;
-pub use field::{name_of as field_name, parse_field, parse_fields};
+pub use field::{parse_field, parse_fields, spell_field as field_name};
 pub use render::render;
 pub use time::parse_time;
 

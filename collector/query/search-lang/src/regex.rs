@@ -4,7 +4,7 @@
 //! of the program is only estimated here, and never underestimated.
 
 use crate::error::SearchLangError;
-use crate::scanner::{Slashed, quote};
+use crate::scanner::{SlashedRegex, quote};
 use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
 use regex_syntax::hir::{Class, Hir, HirKind};
 use regex_syntax::utf8::Utf8Sequences;
@@ -19,7 +19,7 @@ pub(crate) struct Cost {
 }
 
 /// Checks an expression and adds it to the `cost` of its query. Returns its named groups in order.
-pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
+pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
     let refused = |message: String| {
         let text = quote(&format!("/{}/", slashed.text));
         SearchLangError::new(slashed.span.clone(), message).suggest(text)
@@ -40,14 +40,14 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
     let hir = match parsed {
         Ok(hir) => hir,
         Err(regex_syntax::Error::Parse(error)) => {
-            let place = error.span().start.offset..error.span().end.offset;
-            return Err(refused(message_of(error.kind())).at(slashed.span_of(place)));
+            let location = error.span().start.offset..error.span().end.offset;
+            return Err(refused(error_message(error.kind())).at(slashed.span(location)));
         }
         Err(regex_syntax::Error::Translate(error)) => {
-            let place = error.span().start.offset..error.span().end.offset;
-            return Err(refused(message_of(error.kind())).at(slashed.span_of(place)));
+            let location = error.span().start.offset..error.span().end.offset;
+            return Err(refused(error_message(error.kind())).at(slashed.span(location)));
         }
-        Err(other) => return Err(refused(message_of(&other))),
+        Err(other) => return Err(refused(error_message(&other))),
     };
     let program = program_bytes(&hir);
     if program > REGEX_PROGRAM_BYTES_MAX {
@@ -65,7 +65,7 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
 /// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
-fn message_of(error: &impl std::fmt::Display) -> String {
+fn error_message(error: &impl std::fmt::Display) -> String {
     format!("invalid regular expression: {error}; quote it to search for the text")
 }
 
@@ -108,7 +108,9 @@ fn named_groups(hir: &Hir, names: &mut Vec<Box<str>>) {
             named_groups(&capture.sub, names);
         }
         HirKind::Concat(parts) | HirKind::Alternation(parts) => {
-            parts.iter().for_each(|part| named_groups(part, names));
+            for part in parts.iter() {
+                named_groups(part, names);
+            }
         }
     }
 }

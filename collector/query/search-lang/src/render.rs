@@ -1,6 +1,6 @@
 //! Renders a filter as a query, for showing users a reworded search.
 
-use crate::field::name_of;
+use crate::field::spell_field;
 use crate::scanner::quote;
 use basics::Timestamp;
 use model::{Comparison, Field, Filter, Level, Literal, Present, RecordField, Signal, Term, TextTarget};
@@ -13,47 +13,48 @@ pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
         Filter::Or(parts) => joined(parts, signal, " OR ", "NOT *"),
         Filter::Not(inner) => Some(format!("NOT ({})", render(inner, signal)?)),
         Filter::Text { target, term } => {
-            let place = place(target, signal, |field| has_words(field, term))?;
-            let bare = format!("{place}{}", with_stars(term));
+            let location = location(target, signal, |field| has_words(field, term))?;
+            let bare = format!("{location}{}", with_stars(term));
             // A text that would not parse as this term is quoted.
             let is_plain = is_word(&term.text) && is_read_as(&bare, filter, signal);
-            Some(if is_plain { bare } else { format!("{place}{}", starred(term)) })
+            Some(if is_plain { bare } else { format!("{location}{}", starred(term)) })
         }
         Filter::Exact { target, term } => {
             let term = Term { text: single_quoted(&term.text).into(), ..term.clone() };
-            Some(format!("{}{}", place(target, signal, takes_words)?, with_stars(&term)))
+            Some(format!("{}{}", location(target, signal, takes_words)?, with_stars(&term)))
         }
         Filter::Wildcard { target, wildcard } => {
             // A query has no quotes within a word, so its pieces hold nothing that ends one.
             let text = wildcard.pieces.join("*");
             let is_plain = |next: char| next.is_alphanumeric() && !matches!(next, '*');
             let is_bare = text.split('*').all(|piece| !piece.is_empty() && piece.chars().all(is_plain));
-            let (is_open_start, is_open_end) = (wildcard.is_open_start, wildcard.is_open_end);
+            let is_open_start = wildcard.is_open_start;
+            let is_open_end = wildcard.is_open_end;
             let term = Term { text: text.into(), is_open_start, is_open_end };
-            is_bare.then(|| Some(format!("{}{}", place(target, signal, takes_words)?, with_stars(&term)))).flatten()
+            is_bare.then(|| Some(format!("{}{}", location(target, signal, takes_words)?, with_stars(&term)))).flatten()
         }
         Filter::Regex { target, regex } => {
             let slashed = slashed(regex)?;
-            Some(format!("{}{slashed}", place(target, signal, |_| true)?))
+            Some(format!("{}{slashed}", location(target, signal, |_| true)?))
         }
         Filter::OneOf { field, values } => {
             let is_askable = !values.is_empty() && values.iter().all(|value| is_askable(field, value));
             let values: Vec<String> = values.iter().map(|value| quote(value)).collect();
-            is_askable.then(|| format!("{} in ({})", name_of(field, signal), values.join(", ")))
+            is_askable.then(|| format!("{} in ({})", spell_field(field, signal), values.join(", ")))
         }
         Filter::InIpRange { field, range } => match field {
             Field::Level | Field::TraceId | Field::SpanId | Field::Record(RecordField::ObservedTime) => None,
-            _ => Some(format!("{}:[{} TO {}]", name_of(field, signal), range.first(), range.last())),
+            _ => Some(format!("{}:[{} TO {}]", spell_field(field, signal), range.first(), range.last())),
         },
         Filter::Equals { field, value } => {
-            let bare = format!("{}={value}", name_of(field, signal));
+            let bare = format!("{}={value}", spell_field(field, signal));
             let is_plain = is_word(value) && is_read_as(&bare, filter, signal);
-            let quoted = || if is_plain { bare } else { format!("{}={}", name_of(field, signal), quote(value)) };
-            is_askable(field, value).then(quoted)
+            is_askable(field, value)
+                .then(|| if is_plain { bare } else { format!("{}={}", spell_field(field, signal), quote(value)) })
         }
-        Filter::Exists(field) => Some(format!("{}:*", name_of(field, signal))),
+        Filter::Exists(field) => Some(format!("{}:*", spell_field(field, signal))),
         Filter::Compare { field, comparison, literal } => {
-            Some(format!("{}{}{}", name_of(field, signal), sign(*comparison), render_literal(*comparison, literal)))
+            Some(format!("{}{}{}", spell_field(field, signal), sign(*comparison), render_literal(*comparison, literal)))
         }
     }
 }
@@ -73,19 +74,21 @@ fn joined(parts: &[Filter], signal: Signal, between: &str, empty: &str) -> Optio
     if parts.is_empty() {
         return Some(empty.to_owned());
     }
-    let inner = |part: &Filter| {
-        let text = render(part, signal)?;
-        Some(if matches!(part, Filter::And(_) | Filter::Or(_)) { format!("({text})") } else { text })
-    };
-    let parts: Option<Vec<String>> = parts.iter().map(inner).collect();
+    let parts: Option<Vec<String>> = parts
+        .iter()
+        .map(|part| {
+            let text = render(part, signal)?;
+            Some(if matches!(part, Filter::And(_) | Filter::Or(_)) { format!("({text})") } else { text })
+        })
+        .collect();
     Some(parts?.join(between))
 }
 
-fn place(target: &TextTarget, signal: Signal, is_sayable: impl Fn(&Field) -> bool) -> Option<String> {
+fn location(target: &TextTarget, signal: Signal, is_sayable: impl Fn(&Field) -> bool) -> Option<String> {
     match target {
         TextTarget::Anywhere => Some(String::new()),
         TextTarget::Printed(_) => None,
-        TextTarget::Field(field) => is_sayable(field).then(|| format!("{}:", name_of(field, signal))),
+        TextTarget::Field(field) => is_sayable(field).then(|| format!("{}:", spell_field(field, signal))),
     }
 }
 

@@ -61,7 +61,7 @@ impl Word {
 
 /// A regular expression between slashes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Slashed {
+pub(crate) struct SlashedRegex {
     /// The text between them, with `\/` as `/`.
     pub(crate) text: String,
     /// The slashes included.
@@ -70,11 +70,11 @@ pub(crate) struct Slashed {
     pub(crate) bared: Vec<usize>,
 }
 
-impl Slashed {
+impl SlashedRegex {
     /// The span in the query of a piece of the text.
-    pub(crate) fn span_of(&self, piece: Range<usize>) -> Range<usize> {
-        let place = |at: usize| self.span.start + 1 + at + self.bared.iter().filter(|slash| **slash < at).count();
-        place(piece.start)..place(piece.end)
+    pub(crate) fn span(&self, piece: Range<usize>) -> Range<usize> {
+        let index = |at: usize| self.span.start + 1 + at + self.bared.iter().filter(|slash| **slash < at).count();
+        index(piece.start)..index(piece.end)
     }
 }
 
@@ -239,7 +239,7 @@ impl<'a> Scanner<'a> {
     /// Reads a regular expression, if one begins here: a slash, a character other than white space, and everything up
     /// to the next unescaped slash. That slash must follow a character other than white space and end a word.
     /// `/api/v1`, `//x` and `a / b` are text.
-    pub(crate) fn slashed(&mut self) -> Option<Slashed> {
+    pub(crate) fn slashed(&mut self) -> Option<SlashedRegex> {
         let start = self.at;
         let slashed = self.slashed_anywhere()?;
         let inside = &self.text[start + 1..slashed.span.end - 1];
@@ -252,17 +252,18 @@ impl<'a> Scanner<'a> {
     }
 
     /// Like [`Scanner::slashed`], where only a regular expression is allowed.
-    pub(crate) fn slashed_anywhere(&mut self) -> Option<Slashed> {
+    pub(crate) fn slashed_anywhere(&mut self) -> Option<SlashedRegex> {
         let start = self.at;
         let inside = self.rest().strip_prefix('/')?;
-        let (mut text, mut bared) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut bared = Vec::new();
         let mut characters = inside.char_indices();
         while let Some((index, character)) = characters.next() {
             match character {
                 '/' if index == 0 => return None,
                 '/' => {
                     self.at = start + 1 + index + 1;
-                    return Some(Slashed { text, span: start..self.at, bared });
+                    return Some(SlashedRegex { text, span: start..self.at, bared });
                 }
                 '\\' => {
                     let (_, next) = characters.next()?;

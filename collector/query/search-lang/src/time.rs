@@ -88,14 +88,14 @@ fn relative(text: &str, now: Timestamp) -> Option<Timestamp> {
 fn moment(text: &str, zone: Zone) -> Option<Span> {
     let (_, time_of_day) = text.split_at_checked("2026-11-24".len())?;
     if time_of_day.is_empty() {
-        return Some(Span::day(zone.moment_of(Timestamp::parse_rfc3339(text)?), zone));
+        return Some(Span::day(zone.moment(Timestamp::parse_rfc3339(text)?), zone));
     }
     let has_zone = time_of_day.ends_with(['Z', 'z']) || time_of_day.contains(['+', '-']);
     let (minutes, rest) = text.split_at_checked("2026-11-24T10:30".len())?;
     let has_seconds = rest.starts_with(':');
     let whole = format!("{minutes}{}{rest}{}", if has_seconds { "" } else { ":00" }, if has_zone { "" } else { "Z" });
     let time = Timestamp::parse_rfc3339(&whole)?;
-    let start = if has_zone { time } else { zone.moment_of(time) };
+    let start = if has_zone { time } else { zone.moment(time) };
     let fraction = rest.split_once('.').map_or("", |(_, fraction)| fraction);
     let digits = fraction.bytes().take_while(u8::is_ascii_digit).count().min(9);
     let width = match (has_seconds, u32::try_from(digits)) {

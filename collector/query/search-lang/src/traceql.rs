@@ -51,7 +51,8 @@ pub fn parse(text: &str) -> Result<TraceQuery, SearchLangError> {
     let (attributes, cost) = Default::default();
     let mut parser =
         Parser { text, tokens, end: 0, depth: 0, clauses: 0, operators: 0, is_of_set: false, attributes, cost };
-    let (spanset, metric) = (parser.pipeline()?, parser.metric()?);
+    let spanset = parser.pipeline()?;
+    let metric = parser.metric()?;
     parser.hints()?;
     if !parser.tokens.is_empty() {
         return Err(parser.unexpected("the end of the query"));
@@ -83,7 +84,7 @@ struct Parser<'t> {
     cost: Cost,
 }
 
-type Parsed<T> = Result<T, SearchLangError>;
+type ParseResult<T> = Result<T, SearchLangError>;
 
 /// The structural operators without `!` or `&`.
 const RELATIONS: [(&str, RelationKind); 5] = [
@@ -96,7 +97,7 @@ const RELATIONS: [(&str, RelationKind); 5] = [
 
 impl<'t> Parser<'t> {
     /// Ends before the `|` of a metrics function.
-    fn pipeline(&mut self) -> Parsed<Spanset> {
+    fn pipeline(&mut self) -> ParseResult<Spanset> {
         let mut stages = Vec::new();
         loop {
             match (stages.pop(), self.stage()?) {
@@ -114,7 +115,7 @@ impl<'t> Parser<'t> {
     }
 
     /// `None` for `select`, which changes no span set.
-    fn stage(&mut self) -> Parsed<Option<Spanset>> {
+    fn stage(&mut self) -> ParseResult<Option<Spanset>> {
         if self.take_word("select") {
             return self.select().map(|()| None);
         }
@@ -122,8 +123,11 @@ impl<'t> Parser<'t> {
             return self.expect("(").and_then(|()| self.expect(")")).map(|()| Some(Spanset::Coalesce));
         }
         if self.take_word("by") {
-            let by = |(name, value)| Spanset::By(format!("by({name})").into(), value);
-            let mut all: Vec<Spanset> = self.labels()?.into_iter().map(by).collect();
+            let mut all: Vec<Spanset> = self
+                .labels()?
+                .into_iter()
+                .map(|(name, value)| Spanset::By(format!("by({name})").into(), value))
+                .collect();
             return Ok(Some(if all.len() == 1 { all.remove(0) } else { Spanset::Pipeline(all) }));
         }
         let first = self.tokens.iter().rev().map(|(token, _)| token).find(|token| **token != Token::Sign("("));
@@ -133,7 +137,7 @@ impl<'t> Parser<'t> {
         self.test_of_set().map(|test| Some(Spanset::Test(test)))
     }
 
-    fn select(&mut self) -> Parsed<()> {
+    fn select(&mut self) -> ParseResult<()> {
         self.expect("(")?;
         loop {
             let Some((Token::Word(name), span)) = self.tokens.last().cloned() else {
@@ -148,7 +152,7 @@ impl<'t> Parser<'t> {
     }
 
     /// Hints such as `with (most_recent=true)` change nothing: the newest traces are always returned.
-    fn hints(&mut self) -> Parsed<()> {
+    fn hints(&mut self) -> ParseResult<()> {
         if !self.take_word("with") {
             return Ok(());
         }
@@ -157,7 +161,7 @@ impl<'t> Parser<'t> {
         self.expect(")")
     }
 
-    fn spansets(&mut self) -> Parsed<Spanset> {
+    fn spansets(&mut self) -> ParseResult<Spanset> {
         let mut left = self.related()?;
         while let Some(join) =
             self.take("&&").then_some(Spanset::And as fn(_, _) -> _).or_else(|| self.take("||").then_some(Spanset::Or))
@@ -168,7 +172,7 @@ impl<'t> Parser<'t> {
         Ok(left)
     }
 
-    fn related(&mut self) -> Parsed<Spanset> {
+    fn related(&mut self) -> ParseResult<Spanset> {
         let mut left = self.spanset()?;
         while let Some((Token::Sign(sign), _)) = self.tokens.last()
             && let Some((_, kind)) = RELATIONS.iter().find(|(plain, _)| *plain == sign.trim_start_matches(['!', '&']))
@@ -181,7 +185,7 @@ impl<'t> Parser<'t> {
         Ok(left)
     }
 
-    fn spanset(&mut self) -> Parsed<Spanset> {
+    fn spanset(&mut self) -> ParseResult<Spanset> {
         self.count_clause()?;
         if self.take("(") {
             let spanset = self.nested(Self::pipeline)?;
@@ -203,7 +207,7 @@ impl<'t> Parser<'t> {
         self.expect("}").map(|()| Spanset::Select(condition))
     }
 
-    fn attribute(&mut self, name: &str, span: Range<usize>) -> Parsed<Attribute> {
+    fn attribute(&mut self, name: &str, span: Range<usize>) -> ParseResult<Attribute> {
         let attribute = Attribute::named(name).ok_or_else(|| {
             let what =
                 format!("`{name}` (attributes begin with `.`, `span.` or `resource.`, and strings must be quoted)");
@@ -218,7 +222,7 @@ impl<'t> Parser<'t> {
         Ok(attribute)
     }
 
-    fn nested<T>(&mut self, inner: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
+    fn nested<T>(&mut self, inner: impl FnOnce(&mut Self) -> ParseResult<T>) -> ParseResult<T> {
         if self.depth == DEPTH_MAX {
             return Err(SearchLangError::new(
                 self.span(),
@@ -231,7 +235,7 @@ impl<'t> Parser<'t> {
         parsed
     }
 
-    fn count_clause(&mut self) -> Parsed<()> {
+    fn count_clause(&mut self) -> ParseResult<()> {
         self.clauses += 1;
         if self.clauses > CLAUSES_MAX {
             return Err(SearchLangError::new(
@@ -242,7 +246,7 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
-    fn count_operator(&mut self) -> Parsed<()> {
+    fn count_operator(&mut self) -> ParseResult<()> {
         self.operators += 1;
         if self.operators > TRACEQL_OPERATORS_MAX {
             let message =
@@ -266,7 +270,7 @@ impl<'t> Parser<'t> {
         is_next.then(|| self.advance()).is_some()
     }
 
-    fn expect(&mut self, sign: &str) -> Parsed<()> {
+    fn expect(&mut self, sign: &str) -> ParseResult<()> {
         if self.take(sign) { Ok(()) } else { Err(self.unexpected(&format!("`{sign}`"))) }
     }
 

@@ -1,7 +1,7 @@
 //! What a value means for each kind of field.
 
 use crate::error::SearchLangError;
-use crate::field::name_of;
+use crate::field::spell_field;
 use crate::ip;
 use crate::nearest::nearest;
 use crate::scanner::{Quotes, Word, quote};
@@ -54,7 +54,8 @@ pub(crate) fn text(target: TextTarget, word: &Word) -> Result<Filter, SearchLang
     if word.text.is_empty() {
         return Err(SearchLangError::new(word.span.clone(), "empty quotes"));
     }
-    let (is_open_start, is_open_end) = (word.is_open_start, word.is_open_end);
+    let is_open_start = word.is_open_start;
+    let is_open_end = word.is_open_end;
     if word.has_inner_star() {
         let pieces: Vec<Box<str>> =
             word.text.split('*').filter(|piece| !piece.is_empty()).map(|piece| piece.into()).collect();
@@ -140,9 +141,10 @@ pub(crate) fn compare(
         | Field::Attribute(_)
         | Field::Scoped(..)
         | Field::BodyPath(_) => {
-            let amount = || Amount::parse(&word.text).map(Literal::Amount);
-            let literal = Literal::number(&word.text).or_else(amount);
-            if let (None, Some(meant)) = (&literal, unit_meant(&word.text)) {
+            let literal = Literal::number(&word.text).or_else(|| Amount::parse(&word.text).map(Literal::Amount));
+            if literal.is_none()
+                && let Some(meant) = unit_meant(&word.text)
+            {
                 let message = "unknown unit: expected a duration such as 900ms or 1.5s, or a size such as 3MB or \
                     3MiB; quote the value to compare it as text";
                 return Err(SearchLangError::new(word.span.clone(), message).suggest(meant));
@@ -308,7 +310,7 @@ fn id_digits(field: &Field, word: &Word, digits: usize, signal: Signal) -> Resul
     if is_id {
         return Ok(word.text.to_ascii_lowercase().into());
     }
-    let name = name_of(field, signal);
+    let name = spell_field(field, signal);
     let message = format!("{name} must have {digits} hexadecimal digits; use * to match a partial id");
     let error = SearchLangError::new(word.span.clone(), message);
     let is_beginning = word.text.len() < digits && word.text.bytes().all(|byte| byte.is_ascii_hexdigit());

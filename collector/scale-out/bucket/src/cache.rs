@@ -18,8 +18,8 @@ use crate::client::Bucket;
 use crate::error::BucketError;
 use crate::key::Key;
 use crate::limits::{
-    AWAY_RETRY_INTERVAL, BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_FREE_BYTES_MIN, FETCHES_AT_ONCE, MEMORY_BYTES_MAX,
-    PENDING_BLOCKS_MAX, PREFETCHES_AT_ONCE, READ_AHEAD_BLOCKS_MAX, SMALL_FILE_BYTES_MAX, TAIL_SHARE,
+    BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_FREE_BYTES_MIN, FETCHES_AT_ONCE, MEMORY_BYTES_MAX, PENDING_BLOCKS_MAX,
+    PREFETCHES_AT_ONCE, READ_AHEAD_BLOCKS_MAX, SMALL_FILE_BYTES_MAX, TAIL_SHARE, UNREACHABLE_RETRY_INTERVAL,
 };
 use basics::{Disk, DiskFile, OpenMode, error_chain, ignore_error};
 use blocks::{BlockId, Blocks, OnDisk};
@@ -73,7 +73,7 @@ struct State {
     on_disk: Blocks<OnDisk>,
     /// Blocks that are being written, and those that the disk has no room for.
     in_memory: Blocks<Bytes>,
-    pending: HashMap<BlockId, Arc<Pending>>,
+    pending: HashMap<BlockId, Arc<PendingBlock>>,
     is_disk_failing: bool,
     /// When a reader last tried a bucket that is away.
     tried_at: Option<Instant>,
@@ -82,7 +82,7 @@ struct State {
 
 /// A block on its way.
 #[derive(Default)]
-struct Pending {
+struct PendingBlock {
     outcome: Mutex<Option<Result<Bytes, String>>>,
     is_done: Condvar,
     /// A reader waits for it, so it overtakes the blocks that are read ahead.
@@ -112,7 +112,8 @@ impl FileCache {
     pub fn open(dir: &Path, bytes_max: u64, bucket: Bucket, disk: Arc<dyn Disk>) -> Result<FileCache, BucketError> {
         let entries = disk.create_dir_all(dir).and_then(|()| disk.list(dir));
         let entries = entries.map_err(|source| BucketError::Disk { action: "open", path: dir.to_owned(), source })?;
-        let (fetches, prefetches) = (Semaphore::new(FETCHES_AT_ONCE), Semaphore::new(PREFETCHES_AT_ONCE));
+        let fetches = Semaphore::new(FETCHES_AT_ONCE);
+        let prefetches = Semaphore::new(PREFETCHES_AT_ONCE);
         let cache =
             Cache { dir: dir.to_owned(), bytes_max, bucket, disk, state: Mutex::default(), fetches, prefetches };
         for entry in entries {
@@ -163,7 +164,7 @@ impl Object {
         (self.bytes - (self.bytes / TAIL_SHARE).min(READ_AHEAD_BLOCKS_MAX * BLOCK_BYTES)) / BLOCK_BYTES
     }
 
-    fn range_of(&self, number: u64) -> Range<u64> {
+    fn range(&self, number: u64) -> Range<u64> {
         number * BLOCK_BYTES..self.bytes.min((number + 1).saturating_mul(BLOCK_BYTES))
     }
 }
@@ -181,15 +182,15 @@ impl Cache {
     }
 
     fn fetch_first_blocks(self: &Arc<Self>, object: &Object, fetch: Fetch) {
-        let room = if self.state().is_disk_failing { 0 } else { self.bytes_max }.max(MEMORY_BYTES_MAX);
+        let available = if self.state().is_disk_failing { 0 } else { self.bytes_max }.max(MEMORY_BYTES_MAX);
         // A file that fills much of the cache would evict its own start, and be fetched again at every opening.
-        let is_whole = object.bytes <= SMALL_FILE_BYTES_MAX || (fetch == Fetch::Whole && object.bytes <= room / 4);
+        let is_whole = object.bytes <= SMALL_FILE_BYTES_MAX || (fetch == Fetch::Whole && object.bytes <= available / 4);
         let first = if is_whole { 0 } else { object.first_of_tail() };
         self.read_ahead(object, (first..object.blocks()).rev());
     }
 
     fn read_ahead(self: &Arc<Self>, object: &Object, numbers: impl Iterator<Item = u64>) {
-        if self.bucket.is_away() {
+        if self.bucket.is_unreachable() {
             return;
         }
         let mut state = self.state();
@@ -210,7 +211,7 @@ impl Cache {
         if let Some(known) = state.on_disk.get(id) {
             state.stats.hits += 1;
             drop(state);
-            match self.open_block(id, known, object.range_of(number)) {
+            match self.open_block(id, known, object.range(number)) {
                 Ok(block) => return Ok(block),
                 Err(_) => self.drop_block(id),
             }
@@ -222,9 +223,9 @@ impl Cache {
             return Ok(Block::Memory(bytes));
         }
         state.stats.misses += 1;
-        if self.bucket.is_away() {
-            if state.tried_at.is_some_and(|at| at.elapsed() < 4 * AWAY_RETRY_INTERVAL) {
-                return Err(self.away());
+        if self.bucket.is_unreachable() {
+            if state.tried_at.is_some_and(|at| at.elapsed() < 4 * UNREACHABLE_RETRY_INTERVAL) {
+                return Err(self.unreachable());
             }
             state.tried_at = Some(Instant::now());
         }
@@ -235,34 +236,39 @@ impl Cache {
         self.wait_for(&pending).map(Block::Memory)
     }
 
-    fn wait_for(&self, pending: &Pending) -> io::Result<Bytes> {
+    fn wait_for(&self, pending: &PendingBlock) -> io::Result<Bytes> {
         let begun = Instant::now();
         let mut outcome = pending.outcome.lock();
         loop {
-            pending.is_done.wait_while_for(&mut outcome, |outcome| outcome.is_none(), AWAY_RETRY_INTERVAL);
+            pending.is_done.wait_while_for(&mut outcome, |outcome| outcome.is_none(), UNREACHABLE_RETRY_INTERVAL);
             match &*outcome {
                 Some(outcome) => return outcome.clone().map_err(io::Error::other),
-                None if self.bucket.is_away() || begun.elapsed() > BLOCK_WAIT_MAX => return Err(self.away()),
+                None if self.bucket.is_unreachable() || begun.elapsed() > BLOCK_WAIT_MAX => {
+                    return Err(self.unreachable());
+                }
                 None => {}
             }
         }
     }
 
-    fn away(&self) -> io::Error {
+    fn unreachable(&self) -> io::Error {
         io::Error::other(format!("the bucket {} is not responding", self.bucket.url()))
     }
 
-    fn start_fetch(self: &Arc<Self>, state: &mut State, object: &Object, number: u64) -> Arc<Pending> {
-        let start = || {
-            let pending = Arc::<Pending>::default();
-            // The task ends by the deadlines of its request, or with the client's runtime.
-            drop(self.bucket.handle().spawn(self.clone().fetch(object.clone(), number, pending.clone())));
-            pending
-        };
-        state.pending.entry(object.block(number)).or_insert_with(start).clone()
+    fn start_fetch(self: &Arc<Self>, state: &mut State, object: &Object, number: u64) -> Arc<PendingBlock> {
+        state
+            .pending
+            .entry(object.block(number))
+            .or_insert_with(|| {
+                let pending = Arc::<PendingBlock>::default();
+                // The task ends by the deadlines of its request, or with the client's runtime.
+                drop(self.bucket.handle().spawn(self.clone().fetch(object.clone(), number, pending.clone())));
+                pending
+            })
+            .clone()
     }
 
-    async fn fetch(self: Arc<Self>, object: Object, number: u64, pending: Arc<Pending>) {
+    async fn fetch(self: Arc<Self>, object: Object, number: u64, pending: Arc<PendingBlock>) {
         let wanted = async {
             pending.is_wanted.notified().await;
             self.fetches.acquire().await
@@ -272,7 +278,7 @@ impl Cache {
             turn = self.prefetches.acquire() => turn,
         };
         let id = object.block(number);
-        let fetched = self.bucket.client.get_range(&object.key, object.range_of(number)).await;
+        let fetched = self.bucket.client.get_range(&object.key, object.range(number)).await;
         {
             let mut state = self.state();
             state.pending.remove(&id);
@@ -294,7 +300,8 @@ impl Cache {
 
     /// Moves a block from memory to the disk, if there is room.
     fn keep(&self, id: BlockId, bytes: &[u8]) {
-        let (length, block) = (bytes.len() as u64, OnDisk { crc: crc32c::crc32c(bytes), is_verified: true });
+        let length = bytes.len() as u64;
+        let block = OnDisk { crc: crc32c::crc32c(bytes), is_verified: true };
         if length > self.bytes_max {
             return;
         }

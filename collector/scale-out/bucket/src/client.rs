@@ -45,7 +45,7 @@ pub struct Bucket {
 /// The outcome of [`Bucket::create`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use]
-pub enum Created {
+pub enum CreateOutcome {
     /// The object has the bytes that were given.
     Yes,
     /// The object has these other bytes.
@@ -91,7 +91,7 @@ pub(crate) struct Client {
     pub(crate) uploads: Semaphore,
     /// Set when a probe found that the store ignores conditions.
     pub(crate) is_unsafe: AtomicBool,
-    is_away: AtomicBool,
+    is_unreachable: AtomicBool,
     responses: AtomicU64,
     /// Requests, failures and bytes of each operation.
     counters: [[AtomicU64; 3]; 4],
@@ -136,7 +136,7 @@ impl Bucket {
             url: settings.url.clone(),
             uploads: Semaphore::new(UPLOADS_AT_ONCE),
             is_unsafe: AtomicBool::new(false),
-            is_away: AtomicBool::new(false),
+            is_unreachable: AtomicBool::new(false),
             responses: AtomicU64::new(0),
             counters: Default::default(),
         };
@@ -157,7 +157,7 @@ impl Bucket {
     ///
     /// # Errors
     /// The object may have been created all the same. A repeated call with the same bytes finds out.
-    pub async fn create(&self, key: &Key, bytes: Bytes) -> Result<Created, BucketError> {
+    pub async fn create(&self, key: &Key, bytes: Bytes) -> Result<CreateOutcome, BucketError> {
         if self.client.is_unsafe.load(Relaxed) {
             return Err(BucketError::IgnoresConditions { url: self.url().to_string() });
         }
@@ -184,19 +184,20 @@ impl Bucket {
 
     /// The objects below a folder at any depth, sorted by name. The newest may be missing.
     pub async fn list(&self, folder: &Key) -> Result<Vec<ObjectInfo>, BucketError> {
-        let found = self.run(folder, |client, key| async move { client.list(&key, Listed::Objects).await }).await?;
+        let found = self.run(folder, |client, key| async move { client.list(&key, ListKind::Objects).await }).await?;
         Ok(found.into_iter().map(|(name, bytes)| ObjectInfo { name, bytes }).collect())
     }
 
     /// The names of the folders directly below a folder, sorted. The newest may be missing.
     pub async fn folders(&self, folder: &Key) -> Result<Vec<String>, BucketError> {
-        let found = self.run(folder, |client, key| async move { client.list(&key, Listed::Folders).await }).await?;
+        let found = self.run(folder, |client, key| async move { client.list(&key, ListKind::Folders).await }).await?;
         Ok(found.into_keys().collect())
     }
 
     /// Deletes objects, in any order. Missing ones are fine.
     pub async fn delete(&self, keys: &[Key]) -> Result<(), BucketError> {
-        let (client, keys) = (self.client.clone(), keys.to_vec());
+        let client = self.client.clone();
+        let keys = keys.to_vec();
         // One request each: not every store deletes many at once, and deletes cost nothing.
         let deletes = stream::iter(keys).map(move |key| {
             let client = client.clone();
@@ -225,8 +226,8 @@ impl Bucket {
     }
 
     /// Tells whether the last request failed for a reason that may pass, with no response to another one meanwhile.
-    pub fn is_away(&self) -> bool {
-        self.client.is_away()
+    pub fn is_unreachable(&self) -> bool {
+        self.client.is_unreachable()
     }
 
     /// The counters of an operation since the start.
@@ -313,31 +314,32 @@ fn check_endpoint(endpoint: &str) -> Result<(), BucketError> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Listed {
+pub(crate) enum ListKind {
     Objects,
     Folders,
 }
 
 impl Client {
     pub(crate) fn path(&self, key: &Key) -> Path {
-        Path::from(self.url.path_of(key))
+        Path::from(self.url.path(key))
     }
 
-    pub(crate) fn is_away(&self) -> bool {
-        self.is_away.load(Relaxed)
+    pub(crate) fn is_unreachable(&self) -> bool {
+        self.is_unreachable.load(Relaxed)
     }
 
-    pub(crate) fn url_of(&self, key: &Key) -> String {
+    pub(crate) fn url(&self, key: &Key) -> String {
         format!("{}/{key}", self.url)
     }
 
-    pub(crate) async fn create(&self, key: &Key, bytes: Bytes) -> Result<Created, BucketError> {
-        let (path, mut attempts) = (self.path(key), Attempts::new());
+    pub(crate) async fn create(&self, key: &Key, bytes: Bytes) -> Result<CreateOutcome, BucketError> {
+        let path = self.path(key);
+        let mut attempts = Attempts::new();
         loop {
             let request = self.store.put_opts(&path, bytes.clone().into(), PutMode::Create.into());
             let Err(error) = self.once(Operation::Write, key, request).await else {
                 self.count_bytes(Operation::Write, bytes.len());
-                return Ok(Created::Yes);
+                return Ok(CreateOutcome::Yes);
             };
             let is_taken = matches!(error.status(), Some(304 | 412));
             if !is_taken && !error.class().is_retryable() {
@@ -345,11 +347,13 @@ impl Client {
             }
             // The name may be taken by this very request, whose response was lost. A 409 says nothing about it.
             match self.get(key, None, OBJECT_BYTES_MAX).await {
-                Ok(Some(found)) => return Ok(if found == bytes { Created::Yes } else { Created::Taken(found) }),
+                Ok(Some(found)) => {
+                    return Ok(if found == bytes { CreateOutcome::Yes } else { CreateOutcome::Taken(found) });
+                }
                 Ok(None) if attempts.pause().await => {}
                 Ok(None) if is_taken => {
                     let reason = "the store reports that the object exists, but does not return it".to_owned();
-                    return Err(BucketError::Unreachable { action: "create", url: self.url_of(key), reason });
+                    return Err(BucketError::Unreachable { action: "create", url: self.url(key), reason });
                 }
                 Err(unread) if is_taken => return Err(unread),
                 Ok(None) | Err(_) => return Err(error),
@@ -390,21 +394,24 @@ impl Client {
         }
         let length = range.end - range.start;
         let found = self.get(key, Some(range), length).await?;
-        found.filter(|bytes| bytes.len() as u64 == length).ok_or_else(|| BucketError::Missing { url: self.url_of(key) })
+        found.filter(|bytes| bytes.len() as u64 == length).ok_or_else(|| BucketError::Missing { url: self.url(key) })
     }
 
     /// Stores list in different orders, so only the store's own token continues a list, and the names are sorted here.
-    pub(crate) async fn list(&self, folder: &Key, listed: Listed) -> Result<BTreeMap<String, u64>, BucketError> {
-        let prefix = format!("{}/", self.url.path_of(folder));
-        let delimiter = (listed == Listed::Folders).then_some("/".into());
+    pub(crate) async fn list(&self, folder: &Key, listed: ListKind) -> Result<BTreeMap<String, u64>, BucketError> {
+        let prefix = format!("{}/", self.url.path(folder));
+        let delimiter = (listed == ListKind::Folders).then_some("/".into());
         let mut options = PaginatedListOptions { delimiter, ..PaginatedListOptions::default() };
         let mut found = BTreeMap::new();
         for _ in 0..LIST_PAGES_MAX {
-            let request = || self.store.list_paginated(Some(prefix.as_str()), options.clone());
-            let page = self.retried(Operation::List, folder, request).await?;
+            let page = self
+                .retried(Operation::List, folder, || self.store.list_paginated(Some(prefix.as_str()), options.clone()))
+                .await?;
             let entries: Vec<(Path, u64)> = match listed {
-                Listed::Objects => page.result.objects.into_iter().map(|found| (found.location, found.size)).collect(),
-                Listed::Folders => page.result.common_prefixes.into_iter().map(|path| (path, 0)).collect(),
+                ListKind::Objects => {
+                    page.result.objects.into_iter().map(|found| (found.location, found.size)).collect()
+                }
+                ListKind::Folders => page.result.common_prefixes.into_iter().map(|path| (path, 0)).collect(),
             };
             for (path, bytes) in entries {
                 found.extend(path.as_ref().strip_prefix(&prefix).map(|name| (name.to_owned(), bytes)));
@@ -416,7 +423,7 @@ impl Client {
                 return Ok(found);
             }
         }
-        Err(BucketError::TooLarge { url: self.url_of(folder), limit: LIST_NAMES_MAX as u64, unit: "names" })
+        Err(BucketError::TooLarge { url: self.url(folder), limit: LIST_NAMES_MAX as u64, unit: "names" })
     }
 
     pub(crate) async fn delete(&self, key: &Key) -> Result<(), BucketError> {
@@ -434,7 +441,8 @@ impl Client {
         key: &Key,
         request: impl Fn() -> F,
     ) -> Result<T, BucketError> {
-        let (mut attempts, responses) = (Attempts::new(), self.responses.load(Relaxed));
+        let mut attempts = Attempts::new();
+        let responses = self.responses.load(Relaxed);
         loop {
             let error = match self.once(operation, key, request()).await {
                 Err(error) if error.class().is_retryable() => error,
@@ -443,7 +451,7 @@ impl Client {
             // A single quick failure is no reason to fail readers.
             let is_lasting = attempts.count >= 2 || attempts.begun.elapsed() > RETRY_WITHIN / 4;
             if is_lasting && self.responses.load(Relaxed) == responses {
-                self.is_away.store(true, Relaxed);
+                self.is_unreachable.store(true, Relaxed);
             }
             if !attempts.pause().await {
                 return Err(error);
@@ -459,14 +467,14 @@ impl Client {
     ) -> Result<T, BucketError> {
         let [requests, failures, _] = &self.counters[operation as usize];
         requests.fetch_add(1, Relaxed);
-        let outcome = request.await.map_err(|error| BucketError::of(operation.name(), self.url_of(key), &error));
+        let outcome = request.await.map_err(|error| BucketError::new(operation.name(), self.url(key), &error));
         match &outcome {
             Err(error) if !error.is_absent() && !matches!(error.status(), Some(304 | 412)) => {
                 failures.fetch_add(1, Relaxed);
             }
             _ => {
                 self.responses.fetch_add(1, Relaxed);
-                self.is_away.store(false, Relaxed);
+                self.is_unreachable.store(false, Relaxed);
             }
         }
         outcome

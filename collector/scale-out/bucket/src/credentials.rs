@@ -72,12 +72,15 @@ impl Profile {
     fn read(&mut self) {
         self.values.clear();
         for text in self.files.iter().flatten().filter_map(|path| std::fs::read_to_string(path).ok()) {
-            let (mut is_ours, mut is_nested) = (false, false);
+            let mut is_ours = false;
+            let mut is_nested = false;
             for line in text.lines().filter(|line| !line.trim_start().starts_with(['#', ';'])) {
                 if let Some((section, _)) = line.trim_start().strip_prefix('[').and_then(|rest| rest.split_once(']')) {
                     is_ours = section.trim().strip_prefix("profile ").unwrap_or(section).trim() == self.name;
                     is_nested = false;
-                } else if let Some((name, value)) = line.split_once('=').filter(|_| is_ours) {
+                } else if let Some((name, value)) = line.split_once('=')
+                    && is_ours
+                {
                     // The indented lines below `s3 =` belong to that setting.
                     if !(is_nested && line.starts_with([' ', '\t'])) {
                         is_nested = value.trim().is_empty();
@@ -109,8 +112,7 @@ pub(crate) fn find(
     profile: &Profile,
     builder: AmazonS3Builder,
 ) -> Result<AwsCredentialProvider, BucketError> {
-    let error = |what| BucketError::Settings(format!("the environment {what}"));
-    if let Some(keys) = keys(variable).map_err(error)? {
+    if let Some(keys) = keys(variable).map_err(|what| BucketError::Settings(format!("the environment {what}")))? {
         return Ok(Arc::new(StaticCredentialProvider::new(keys)));
     }
     let identity = |get: Variables<'_>, file, role| Some((get(file)?, get(role)?));
@@ -217,7 +219,7 @@ impl CredentialProvider for Role {
         let found = self.provider.get_credential().await;
         self.is_a_guess.fetch_and(found.is_err(), Relaxed);
         found.map_err(|error| {
-            let reason = match BucketError::of("", String::new(), &error) {
+            let reason = match BucketError::new("", String::new(), &error) {
                 BucketError::Refused { refusal, .. } => format!("it returned {} {}", refusal.status, refusal.code),
                 BucketError::Unreachable { reason, .. } => reason,
                 other => other.to_string(),

@@ -122,7 +122,7 @@ impl BucketError {
     }
 
     /// Translates an error of the library, which carries the transport's error as its cause.
-    pub(crate) fn of(action: &'static str, url: String, error: &object_store::Error) -> BucketError {
+    pub(crate) fn new(action: &'static str, url: String, error: &object_store::Error) -> BucketError {
         let mut last: &(dyn Error + 'static) = error;
         let mut transport = None;
         for cause in std::iter::successors(Some(last), |cause| (*cause).source()) {

@@ -21,7 +21,7 @@ mod transport;
 mod upload;
 
 pub use cache::{CacheStats, Fetch, FileCache};
-pub use client::{Bucket, BucketStats, Created, ObjectInfo, Operation};
+pub use client::{Bucket, BucketStats, CreateOutcome, ObjectInfo, Operation};
 pub use error::{BucketError, Refusal};
 pub use key::Key;
 pub use settings::{BucketSettings, BucketUrl, Variables};

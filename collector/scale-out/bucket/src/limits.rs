@@ -68,7 +68,7 @@ pub(crate) const DISK_FREE_BYTES_MIN: u64 = 256 * MIB;
 /// The longest wait of a reader for one block. Then the read fails, and the fetch continues.
 pub(crate) const BLOCK_WAIT_MAX: Duration = Duration::from_secs(30);
 /// While the bucket is away, a reader waits this long for it, once in four such intervals. The others fail at once.
-pub(crate) const AWAY_RETRY_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const UNREACHABLE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 const _: () = assert!((2 * READ_AHEAD_BLOCKS_MAX + 1) * BLOCK_BYTES <= MEMORY_BYTES_MAX);
 const _: () = assert!(FETCHES_AT_ONCE + PREFETCHES_AT_ONCE + UPLOADS_AT_ONCE <= IDLE_CONNECTIONS_MAX);

@@ -1,6 +1,6 @@
 //! Checks that a store keeps the one promise that collectors rely on: only one writer can create an object.
 
-use crate::client::{Bucket, Created};
+use crate::client::{Bucket, CreateOutcome};
 use crate::error::BucketError;
 use crate::key::Key;
 use bytes::Bytes;
@@ -21,7 +21,7 @@ impl Bucket {
         let (first, second) = tokio::join!(create("first"), create("second"));
         let outcomes = [first?, second?, create("late").await?];
         let deleted = self.delete(std::slice::from_ref(&key)).await;
-        if outcomes.iter().filter(|outcome| **outcome == Created::Yes).count() > 1 {
+        if outcomes.iter().filter(|outcome| **outcome == CreateOutcome::Yes).count() > 1 {
             self.client.is_unsafe.store(true, Ordering::Relaxed);
             return Err(BucketError::IgnoresConditions { url: self.url().to_string() });
         }

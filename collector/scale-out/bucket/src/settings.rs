@@ -41,7 +41,7 @@ impl BucketSettings {
 
 impl BucketUrl {
     /// The name of an object in the store.
-    pub(crate) fn path_of(&self, key: &Key) -> String {
+    pub(crate) fn path(&self, key: &Key) -> String {
         self.prefix.as_ref().map_or_else(|| key.to_string(), |prefix| format!("{prefix}/{key}"))
     }
 }
@@ -68,6 +68,9 @@ impl FromStr for BucketUrl {
 impl fmt::Display for BucketUrl {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "s3://{}", self.bucket)?;
-        self.prefix.iter().try_for_each(|prefix| write!(out, "/{prefix}"))
+        for prefix in self.prefix.iter() {
+            write!(out, "/{prefix}")?;
+        }
+        Ok(())
     }
 }

@@ -19,6 +19,7 @@ fn key(path: &str) -> Key {
 
 /// Bytes in which a shifted or swapped block shows.
 fn content(length: u64) -> Bytes {
-    let (length, period) = (usize::try_from(length).unwrap(), (0..=250).collect::<Vec<u8>>());
+    let length = usize::try_from(length).unwrap();
+    let period = (0..=250).collect::<Vec<u8>>();
     Bytes::from(period.repeat(length / period.len() + 1)).slice(..length)
 }

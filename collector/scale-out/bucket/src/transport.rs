@@ -78,7 +78,8 @@ impl HttpService for Transport {
         })?;
         let (head, mut body) = response.into_parts();
         let bytes_max = if head.status.is_success() { bytes_max } else { RESPONSE_BYTES_MAX };
-        let (begun, mut bytes) = (Instant::now(), Vec::new());
+        let begun = Instant::now();
+        let mut bytes = Vec::new();
         let announced =
             head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
         // The body is not worth its transfer.

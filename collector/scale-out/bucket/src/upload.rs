@@ -27,26 +27,29 @@ struct Upload {
 impl Bucket {
     /// Writes a file as an object, which appears whole or not at all. The same holds as for [`Bucket::put`].
     pub async fn put_file(&self, key: &Key, disk: &Arc<dyn Disk>, path: &Path) -> Result<(), BucketError> {
-        let (disk, path) = (disk.clone(), path.to_owned());
-        let upload = |client, key| async move {
+        let disk = disk.clone();
+        let path = path.to_owned();
+        self.run(key, |client, key| async move {
             let opened = disk.open(&path, OpenMode::Read).and_then(|file| Ok((file.len()?, file)));
             let (bytes, file) = opened.map_err(|source| unreadable(&path, source))?;
             Upload { client, key, path, file, bytes }.run().await
-        };
-        self.run(key, upload).await
+        })
+        .await
     }
 }
 
 impl Upload {
     async fn run(self) -> Result<(), BucketError> {
-        let (client, key, path) = (&*self.client, &self.key, self.client.path(&self.key));
+        let client = &*self.client;
+        let key = &self.key;
+        let path = self.client.path(&self.key);
         if self.bytes <= UPLOAD_PIECE_BYTES {
             let (bytes, _turn) = self.read(0..self.bytes).await?;
             return client.put(key, bytes).await;
         }
         let id = client.retried(Operation::Write, key, || client.store.create_multipart(&path)).await?;
         let sent = self.send_pieces(&id).await;
-        if sent.is_err() && !client.is_away() {
+        if sent.is_err() && !client.is_unreachable() {
             let aborted = client.store.abort_multipart(&path, &id).await;
             basics::ignore_error(aborted, "pieces of an unfinished upload are invisible, and stores expire them");
         }
@@ -54,7 +57,9 @@ impl Upload {
     }
 
     async fn send_pieces(&self, id: &MultipartId) -> Result<(), BucketError> {
-        let (client, key, path) = (&*self.client, &self.key, self.client.path(&self.key));
+        let client = &*self.client;
+        let key = &self.key;
+        let path = self.client.path(&self.key);
         let piece_bytes = UPLOAD_PIECE_BYTES.max(self.bytes.div_ceil(UPLOAD_PIECES_MAX));
         let starts = (0..self.bytes.div_ceil(piece_bytes)).map(|number| number * piece_bytes).enumerate();
         let sends: Vec<_> = starts
@@ -69,10 +74,12 @@ impl Upload {
     }
 
     async fn send_piece(&self, id: &MultipartId, index: usize, range: Range<u64>) -> Result<PartId, BucketError> {
-        let (client, path) = (&*self.client, self.client.path(&self.key));
+        let client = &*self.client;
+        let path = self.client.path(&self.key);
         let (bytes, _turn) = self.read(range).await?;
-        let send = || client.store.put_part(&path, id, index, bytes.clone().into());
-        let piece = client.retried(Operation::Write, &self.key, send).await?;
+        let piece = client
+            .retried(Operation::Write, &self.key, || client.store.put_part(&path, id, index, bytes.clone().into()))
+            .await?;
         client.count_bytes(Operation::Write, bytes.len());
         Ok(piece)
     }

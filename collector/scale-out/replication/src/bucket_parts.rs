@@ -23,16 +23,16 @@ impl BucketParts {
 
 impl RemoteParts for BucketParts {
     fn open(&self, file: &RemoteFile) -> io::Result<Box<dyn DiskFile>> {
-        self.cache.file(&self.folder.part_file(self.signal, file), file.bytes, fetch_of(file))
+        self.cache.file(&self.folder.part_file(self.signal, file), file.bytes, file_fetch(file))
     }
 
     fn prefetch(&self, files: &[RemoteFile]) {
         for file in files {
-            self.cache.prefetch(&self.folder.part_file(self.signal, file), file.bytes, fetch_of(file));
+            self.cache.prefetch(&self.folder.part_file(self.signal, file), file.bytes, file_fetch(file));
         }
     }
 }
 
-fn fetch_of(file: &RemoteFile) -> Fetch {
+fn file_fetch(file: &RemoteFile) -> Fetch {
     if file.is_index { Fetch::Whole } else { Fetch::Ranges }
 }

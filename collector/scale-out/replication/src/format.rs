@@ -211,7 +211,7 @@ impl State {
 
 impl SideFile {
     /// Describes a file with this content.
-    pub fn of(path: String, content: &[u8]) -> SideFile {
+    pub fn new(path: String, content: &[u8]) -> SideFile {
         SideFile { path, bytes: content.len() as u64, crc: crc32c::crc32c(content) }
     }
 
@@ -237,7 +237,9 @@ pub fn fuzz_objects(bytes: &[u8]) {
 
 fn read_log_object(plain: &Bytes) -> Option<LogObject> {
     let input = &mut ByteReader(plain);
-    let (run, collector, written_at) = (input.u64()?, CollectorId(input.u32()?), Timestamp(input.i64()?));
+    let run = input.u64()?;
+    let collector = CollectorId(input.u32()?);
+    let written_at = Timestamp(input.i64()?);
     let flags = input.u8()?;
     let state = StateName { number: read_number(input)?, run: input.u64()? };
     // Earlier versions put samples after the entries, and their base here.
@@ -262,8 +264,11 @@ fn read_log_object(plain: &Bytes) -> Option<LogObject> {
 
 fn read_state(plain: &[u8]) -> Option<State> {
     let input = &mut ByteReader(plain);
-    let (collector, flags) = (CollectorId(input.u32()?), input.u8()?);
-    let (first_log, first_position, inbox_next) = (read_number(input)?, read_number(input)?, read_number(input)?);
+    let collector = CollectorId(input.u32()?);
+    let flags = input.u8()?;
+    let first_log = read_number(input)?;
+    let first_position = read_number(input)?;
+    let inbox_next = read_number(input)?;
     let adopter = input.text().filter(|name| name.is_empty() || crate::keys::is_name(name))?;
     let fences = read_list(input, read_number).filter(|fences| fences.len() <= FENCES_MAX)?;
     let tenants = read_list(input, read_tenant).filter(|tenants| are_distinct(tenants))?;

@@ -41,14 +41,14 @@ pub fn collectors() -> Key {
 }
 
 /// The number in the name of a log object or an inbox object.
-pub fn number_of(name: &str) -> Option<u64> {
+pub fn number_from_name(name: &str) -> Option<u64> {
     u64::from_str_radix(name, 16).ok().filter(|number| hex(*number) == name)
 }
 
 /// The name of a state, from its name in the bucket.
-pub fn state_name_of(name: &str) -> Option<StateName> {
+pub fn parse_state_name(name: &str) -> Option<StateName> {
     let (number, run) = name.split_once('-')?;
-    Some(StateName { number: number_of(number)?, run: number_of(run)? })
+    Some(StateName { number: number_from_name(number)?, run: number_from_name(run)? })
 }
 
 /// The files that the parts of a signal have.

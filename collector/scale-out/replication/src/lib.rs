@@ -15,4 +15,4 @@ pub use publisher::{
     PublishError, PublishStatus, PublishedData, Publisher, PublisherSettings, has_published, note_start_without_bucket,
     published_name,
 };
-pub use restore::{Adopted, Adoption, Fetched, evicted_parts, fetch, is_vacant};
+pub use restore::{Adoption, AdoptionResult, FetchStats, evicted_parts, fetch, is_vacant};

@@ -73,7 +73,7 @@ pub async fn find_end(bucket: &Bucket, folder: &Folder) -> Result<Option<LogEnd>
 /// Lists the states of a collector, the oldest first. Some may not be named by any log object.
 pub(crate) async fn state_names(bucket: &Bucket, folder: &Folder) -> Result<Vec<StateName>, BucketError> {
     let listed = bucket.list(&folder.section(Section::State)).await?;
-    let mut names: Vec<StateName> = listed.iter().filter_map(|object| keys::state_name_of(&object.name)).collect();
+    let mut names: Vec<StateName> = listed.iter().filter_map(|object| keys::parse_state_name(&object.name)).collect();
     names.sort_unstable();
     Ok(names)
 }
@@ -111,10 +111,14 @@ async fn last_from(
     mut number: u64,
     mut last: LogObject,
 ) -> Result<(u64, LogObject), ReadError> {
-    let (mut step, mut is_growing) = (1_u64, true);
+    let mut step = 1_u64;
+    let mut is_growing = true;
     while step > 0 {
         match read_log(bucket, folder, number.saturating_add(step)).await? {
-            Some(found) => (number, last) = (number.saturating_add(step), found),
+            Some(found) => {
+                number = number.saturating_add(step);
+                last = found;
+            }
             None => is_growing = false,
         }
         step = if is_growing { step << 1 } else { step / 2 };

@@ -93,10 +93,10 @@ pub struct PublishStatus {
 
 /// The publisher of one data directory. Clones are the same publisher.
 #[derive(Clone)]
-pub struct Publisher(Arc<Shared>);
+pub struct Publisher(Arc<SharedState>);
 
 /// What the two threads share.
-struct Shared {
+struct SharedState {
     bucket: Bucket,
     folder: Folder,
     settings: PublisherSettings,
@@ -156,11 +156,13 @@ impl Publisher {
         settings: PublisherSettings,
     ) -> Result<Publisher, PublishError> {
         let run = service::clock::random_u64();
-        let starts = Starts::read(&*data.disk, &data.dir)?.unwrap_or_default().and(Start::of(run, &data));
+        let starts = Starts::read(&*data.disk, &data.dir)?.unwrap_or_default().and(Start::new(run, &data));
         starts.write(&*data.disk, &data.dir)?;
         for (signal, store) in data.stores() {
             store.read_through(Arc::new(BucketParts::new(cache.clone(), folder.clone(), signal)));
-            settings.local_bytes_max.into_iter().for_each(|bytes| store.limit_local_bytes(bytes));
+            for bytes in settings.local_bytes_max {
+                store.limit_local_bytes(bytes);
+            }
         }
         let wake = Arc::new(Notify::new());
         let waker = wake.clone();
@@ -168,7 +170,7 @@ impl Publisher {
         let outbox = Outbox::new(log, &data.budget, settings.senders_wait, Box::new(move || waker.notify_one()));
         let progress = Mutex::new(Progress { caught_up_at: data.clock.monotonic(), ..Progress::default() });
         let (finishing, files_ended, aborted) = Default::default();
-        Ok(Publisher(Arc::new(Shared {
+        Ok(Publisher(Arc::new(SharedState {
             bucket,
             folder,
             settings,
@@ -247,8 +249,10 @@ impl Publisher {
 
     /// How far the bucket is behind.
     pub fn status(&self) -> PublishStatus {
-        let Shared { outbox, data, .. } = &*self.0;
-        let (log_bytes, is_empty, is_refusing) = (outbox.ready_bytes(), outbox.is_empty(), outbox.is_stalled());
+        let SharedState { outbox, data, .. } = &*self.0;
+        let log_bytes = outbox.ready_bytes();
+        let is_empty = outbox.is_empty();
+        let is_refusing = outbox.is_stalled();
         let progress = self.0.progress();
         let lag = if is_empty { Duration::ZERO } else { data.clock.monotonic().saturating_sub(progress.caught_up_at) };
         let problem = progress.problems.iter().flatten().next().cloned();
@@ -278,7 +282,7 @@ impl PublishedData {
     }
 }
 
-impl Shared {
+impl SharedState {
     fn progress(&self) -> MutexGuard<'_, Progress> {
         self.progress.lock()
     }
@@ -308,7 +312,8 @@ impl Shared {
     async fn note_failure(&self, work: Work, error: &PublishError) {
         let error = error_chain(error);
         if self.progress().problems[work as usize].replace(error.clone()).is_none() {
-            let (collector, error) = (&**self.folder.name(), error.as_str());
+            let collector = &**self.folder.name();
+            let error = error.as_str();
             match work {
                 Work::Log => tracing::warn!(
                     collector,

@@ -13,7 +13,7 @@
 mod fetch;
 mod log;
 
-pub use fetch::{Fetched, evicted_parts, fetch};
+pub use fetch::{FetchStats, evicted_parts, fetch};
 
 use crate::format::{LogObject, State, StateName};
 use crate::keys::{self, Folder};
@@ -21,7 +21,7 @@ use crate::limits::{FENCE_ATTEMPTS_MAX, HEARTBEAT_INTERVAL, SILENT_AFTER, WATCH_
 use crate::published::{LogEnd, ReadError, find_end, read_log, read_side_file, read_state};
 use crate::publisher::{PublishError, Start, Starts, begin_run};
 use basics::{Clock, Disk, OpenMode, Timestamp};
-use bucket::{Bucket, Created};
+use bucket::{Bucket, CreateOutcome};
 use engine::StoreError;
 use engine::manifest::Manifest;
 use model::Telemetry;
@@ -51,7 +51,7 @@ pub struct Adoption<'a> {
 
 /// What an adoption found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Adopted {
+pub struct AdoptionResult {
     /// Its parts.
     pub parts: u64,
     /// The requests that were not sealed.
@@ -73,8 +73,9 @@ impl Adoption<'_> {
     ///
     /// # Errors
     /// [`PublishError::Unknown`] when the bucket has no such collector. After any error the adoption can be repeated.
-    pub async fn run(&self) -> Result<Adopted, PublishError> {
-        let (Adoption { bucket, folder, .. }, name) = (self, self.folder.name().to_string());
+    pub async fn run(&self) -> Result<AdoptionResult, PublishError> {
+        let Adoption { bucket, folder, .. } = self;
+        let name = self.folder.name().to_string();
         if !is_vacant(&**self.disk, self.dir) {
             return Err(PublishError::NotEmpty { dir: self.dir.to_owned() });
         }
@@ -100,7 +101,7 @@ impl Adoption<'_> {
         let (end, lost_since) = self.fence(end, may_interrupt).await?;
         let parts = end.state.stores.iter().map(|store| store.manifest.parts().len() as u64).sum();
         let (requests, lost_objects) = self.restore(&end).await?;
-        Ok(Adopted { parts, requests, lost_since, lost_objects })
+        Ok(AdoptionResult { parts, requests, lost_since, lost_objects })
     }
 
     /// Watches for a further log object. The time in the last one only shortens that, and never below a heartbeat, because the
@@ -122,27 +123,34 @@ impl Adoption<'_> {
 
     /// Creates the next log object. Returns the new end, and since when data may be lost.
     async fn fence(&self, mut end: LogEnd, may_interrupt: bool) -> Result<(LogEnd, Option<Timestamp>), PublishError> {
-        let (Adoption { bucket, folder, .. }, run) = (self, service::clock::random_u64());
+        let Adoption { bucket, folder, .. } = self;
+        let run = service::clock::random_u64();
         for _ in 0..if may_interrupt { FENCE_ATTEMPTS_MAX } else { 1 } {
             let LogEnd { number, last, state } = end.clone();
             let lost_since = (!last.is_complete).then_some(last.written_at);
-            let (written_at, name) = (self.clock.now(), StateName { number: number + 1, run });
+            let written_at = self.clock.now();
+            let name = StateName { number: number + 1, run };
             let object = LogObject { run, written_at, state: name, is_complete: true, is_last: true, ..last };
             let first = begin_run(object, State { adopter: None, is_partial: false, ..state });
-            let Created::Taken(other) = first.create(bucket, folder).await? else { return Ok((first.end, lost_since)) };
+            let CreateOutcome::Taken(other) = first.create(bucket, folder).await? else {
+                return Ok((first.end, lost_since));
+            };
             let key = folder.log(name.number);
             let other = LogObject::decode(&other).map_err(|source| ReadError::Format { key, source })?;
             if other.state != end.last.state {
                 end.state = read_state(bucket, folder, other.state).await?;
             }
-            (end.number, end.last) = (name.number, other);
+            end.number = name.number;
+            end.last = other;
         }
         Err(PublishError::Alive { name: folder.name().to_string() })
     }
 
     /// Returns the number of requests in the new log, and of log objects that were lost.
     async fn restore(&self, end: &LogEnd) -> Result<(u64, u64), PublishError> {
-        let (disk, dir, state) = (&**self.disk, self.dir, &end.state);
+        let disk = &**self.disk;
+        let dir = self.dir;
+        let state = &end.state;
         let unfinished = dir.join(UNFINISHED_FILE);
         write_file(disk, &unfinished, &[])?;
         basics::sync_ancestors(disk, dir)?;
@@ -150,7 +158,8 @@ impl Adoption<'_> {
             disk.remove_dir_all(&earlier).map_err(PublishError::disk(&earlier))?;
         }
         for signal in Telemetry::ALL {
-            let (store, store_dir) = (state.store(signal), dir.join(signal.name()));
+            let store = state.store(signal);
+            let store_dir = dir.join(signal.name());
             disk.create_dir_all(&store_dir).map_err(PublishError::disk(&store_dir))?;
             for file in &store.side_files {
                 let content = read_side_file(self.bucket, self.folder, signal, file).await?;

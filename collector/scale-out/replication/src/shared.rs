@@ -9,10 +9,10 @@
 //! Start at [`Document::refresh`] and [`Document::try_write`].
 
 use crate::format::{FormatError, frame};
-use crate::keys::number_of;
+use crate::keys::number_from_name;
 use crate::limits::OBJECT_BYTES_MAX;
 use basics::{Clock, Timestamp, ignore_error};
-use bucket::{Bucket, BucketError, Created, Key};
+use bucket::{Bucket, BucketError, CreateOutcome, Key};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
@@ -93,10 +93,11 @@ impl Document {
     /// # Errors
     /// The change may have been made all the same.
     pub async fn try_write(&mut self, content: Bytes) -> Result<bool, SharedError> {
-        let (number, mut nonce) = (self.number + 1, [0; NONCE_BYTES]);
+        let number = self.number + 1;
+        let mut nonce = [0; NONCE_BYTES];
         service::fill_random(&mut nonce);
         let object = frame::wrap(MAGIC, &[&nonce[..], &content].concat());
-        if self.bucket.create(&self.key(number), object).await? != Created::Yes {
+        if self.bucket.create(&self.key(number), object).await? != CreateOutcome::Yes {
             return Ok(false);
         }
         if self.is_list_due() {
@@ -107,7 +108,8 @@ impl Document {
         if self.listed.last().is_some_and(|newest| *newest >= number + VERSIONS_KEPT) {
             return Ok(false);
         }
-        (self.number, self.content) = (number, Some(content));
+        self.number = number;
+        self.content = Some(content);
         self.delete_old().await;
         Ok(true)
     }
@@ -126,15 +128,18 @@ impl Document {
     async fn list(&mut self) -> Result<(), SharedError> {
         let begun = (self.clock.monotonic(), self.clock.now());
         let found = self.bucket.list(&self.folder).await?;
-        let numbers = found.iter().filter_map(|object| number_of(&object.name));
+        let numbers = found.iter().filter_map(|object| number_from_name(&object.name));
         let listed: Vec<u64> = numbers.filter(|number| *number < NUMBER_END).collect();
         let is_ahead = listed.last().copied().unwrap_or(0) < self.number;
         if is_ahead && self.bucket.get(&self.key(self.number), OBJECT_BYTES_MAX).await?.is_none() {
             tracing::warn!(document = %self.folder, "a shared document is missing from the bucket; recreating it");
-            (self.number, self.content, self.aged) = (0, None, None);
+            self.number = 0;
+            self.content = None;
+            self.aged = None;
         }
         self.aged = self.aged.or(listed.last().map(|newest| (*newest, self.clock.monotonic())));
-        (self.listed, self.listed_at) = (listed, Some(begun));
+        self.listed = listed;
+        self.listed_at = Some(begun);
         Ok(())
     }
 
@@ -163,7 +168,7 @@ impl Document {
     /// `None` for a damaged version.
     fn open(&self, number: u64, object: &[u8]) -> Result<Option<Bytes>, SharedError> {
         match frame::open(MAGIC, object) {
-            Ok(plain) => Ok(content_of(&plain)),
+            Ok(plain) => Ok(build_content(&plain)),
             Err(error @ FormatError::OtherVersion(_)) => Err(SharedError::Format(self.key(number), error)),
             Err(error) => {
                 tracing::error!(key = %self.key(number), %error, "a shared document is damaged; its last change is lost");
@@ -184,11 +189,11 @@ impl Document {
 /// For fuzzers: reads any bytes as the version of a document.
 #[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_document(bytes: &[u8]) {
-    let content = frame::open(MAGIC, bytes).ok().and_then(|plain| content_of(&plain));
+    let content = frame::open(MAGIC, bytes).ok().and_then(|plain| build_content(&plain));
     assert!(content.is_none() || bytes.starts_with(&MAGIC), "only a document has content");
 }
 
-fn content_of(plain: &Bytes) -> Option<Bytes> {
+fn build_content(plain: &Bytes) -> Option<Bytes> {
     (plain.len() >= NONCE_BYTES).then(|| plain.slice(NONCE_BYTES..))
 }
 

@@ -29,7 +29,7 @@ async fn send_much(address: SocketAddr) {
 /// Begins a search that looks at each text many times, for letters that all of them hold and in an order that none does.
 fn long_search(address: SocketAddr) -> TcpStream {
     const LETTERS: [&str; 6] = ["주", "문", "접", "수", "완", "료"];
-    let word = |number: usize| [1, 6, 36, 216, 1_296].map(|place| LETTERS[number / place % 6]).concat();
+    let word = |number: usize| [1, 6, 36, 216, 1_296].map(|index| LETTERS[number / index % 6]).concat();
     let terms: Vec<String> = (0..500).map(|number| format!("-*{}*", word(number * 7))).collect();
     let body = format!(r#"{{"q":"{}"}}"#, terms.join(" "));
     let head = "POST /api/v1/logs/search HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n";
@@ -55,12 +55,13 @@ mod suite_limits {
 
         let mut held = long_search(web);
         held.set_read_timeout(Some(RUNS_FOR)).unwrap();
-        let read = move || {
+        let (held, response) = spawn_blocking(move || {
             let mut response = [0; 300];
             let count = held.read(&mut response).unwrap_or(0);
             (held, String::from_utf8_lossy(&response[..count]).into_owned())
-        };
-        let (held, response) = spawn_blocking(read).await.unwrap();
+        })
+        .await
+        .unwrap();
         assert_eq!(response, "", "the one place is taken for long");
         drop(held);
         assert_eq!(short().await.status, 200);

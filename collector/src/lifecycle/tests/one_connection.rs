@@ -59,7 +59,8 @@ fn call_header() -> Vec<u8> {
 /// Begins call 1 and leaves it half sent, makes `count` others, and returns those that were answered.
 fn answered_beside_a_stuck_call(address: SocketAddr, count: u32) -> BTreeSet<u32> {
     let message = grpc_frame(&encoded_request(vec![record("front crowd")]), false);
-    let (half, header) = (message.len() / 2, call_header());
+    let half = message.len() / 2;
+    let header = call_header();
     let mut out = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
     write_frame(&mut out, &Frame { kind: SETTINGS, flags: 0, stream: 0 }, &[]);
     write_frame(&mut out, &Frame { kind: HEADERS, flags: END_HEADERS, stream: 1 }, &header);

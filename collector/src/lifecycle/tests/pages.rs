@@ -22,8 +22,10 @@ async fn call(
     body: &'static str,
 ) -> HttpResponse {
     let headers = headers.to_vec();
-    let ask = move || HttpConnection::connect(address, DEADLINE)?.request(method, path, &headers, body.as_bytes());
-    spawn_blocking(ask).await.unwrap().unwrap()
+    spawn_blocking(move || HttpConnection::connect(address, DEADLINE)?.request(method, path, &headers, body.as_bytes()))
+        .await
+        .unwrap()
+        .unwrap()
 }
 
 /// What the response tells a browser it may do.

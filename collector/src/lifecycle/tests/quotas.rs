@@ -68,11 +68,12 @@ async fn request(
 ) -> HttpResponse {
     let authorization = authorization.to_owned();
     let (method, path) = target;
-    let ask = move || {
+    spawn_blocking(move || {
         let headers = [("content-type", kind), ("authorization", authorization.as_str())];
         HttpConnection::connect(address, DEADLINE).unwrap().request(method, path, &headers, &body).unwrap()
-    };
-    spawn_blocking(ask).await.unwrap()
+    })
+    .await
+    .unwrap()
 }
 
 /// The account of the caller's tenant, once nothing of it is in flight.
@@ -97,8 +98,10 @@ fn json_of_length(bytes: usize) -> Vec<u8> {
 
 /// One record, as a protobuf message of exactly this length.
 fn protobuf_of_length(bytes: usize) -> Vec<u8> {
-    let of = |length: usize| harness::encoded_request(vec![harness::record(&format!("front {}", "x".repeat(length)))]);
-    (1..bytes).map(of).find(|message| message.len() == bytes).unwrap()
+    (1..bytes)
+        .map(|length| harness::encoded_request(vec![harness::record(&format!("front {}", "x".repeat(length)))]))
+        .find(|message| message.len() == bytes)
+        .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -172,7 +175,9 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let frame = harness::grpc_frame(&protobuf_of_length(400), false).to_vec();
     // The receiver accepts any HTTP version, and a refusal is nothing but headers: the small client can read it.
     let export = |token: &str| {
-        let (address, token, frame) = (collector.addresses().otlp_grpc, token.to_owned(), frame.clone());
+        let address = collector.addresses().otlp_grpc;
+        let token = token.to_owned();
+        let frame = frame.clone();
         async move {
             let response = request(address, ("POST", harness::EXPORT), "application/grpc", &token, frame).await;
             assert_eq!((response.status, response.header("retry-after")), (200, None));
@@ -218,7 +223,7 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let mut config = config();
     config.quotas.tenants = [("default".to_owned(), quota(length, 2 * length))].into();
     let context = ProcessContext { clock: clock.clone(), ..context(dir.path()) };
-    let own = format!("Bearer {}", context.auth.own_token().expose());
+    let self_bearer = format!("Bearer {}", context.auth.own_token().expose());
     let collector = Collector::start(&config, context).await.unwrap();
     let Addresses { otlp_grpc, otlp_http, .. } = collector.addresses();
     let mut client = LogsServiceClient::connect(format!("http://{otlp_grpc}")).await.unwrap();
@@ -231,7 +236,7 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let by_http = || request(otlp_http, ("POST", "/v1/logs"), harness::JSON, "", ONE_RECORD.into());
     assert_eq!(by_http().await.status, 429, "it is one quota, by whatever door");
     for _ in 0..5 {
-        let response = request(otlp_http, ("POST", "/v1/logs"), harness::JSON, &own, ONE_RECORD.into()).await;
+        let response = request(otlp_http, ("POST", "/v1/logs"), harness::JSON, &self_bearer, ONE_RECORD.into()).await;
         assert_eq!(response.status, 200, "{}", response.text());
     }
     clock.pass(1);

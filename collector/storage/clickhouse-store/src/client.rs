@@ -85,11 +85,14 @@ pub(crate) struct Rows {
 impl Client {
     /// Reads the password and the certificates. Does not connect yet.
     pub fn new(settings: ClientSettings) -> Result<Client, ClickHouseError> {
-        let read = |path: &PathBuf| {
-            Secret::read(path).map_err(|source| ClickHouseError::PasswordFile { path: path.clone(), source })
-        };
-        let password = settings.password_file.as_ref().map(read).transpose()?;
-        let credentials = format!("{}:{}", settings.user, password.as_ref().map_or("", |one| one.expose()));
+        let password = settings
+            .password_file
+            .as_ref()
+            .map(|path| {
+                Secret::read(path).map_err(|source| ClickHouseError::PasswordFile { path: path.clone(), source })
+            })
+            .transpose()?;
+        let credentials = format!("{}:{}", settings.user, password.as_ref().map_or("", |secret| secret.expose()));
         let files = ClientTlsFiles { ca: settings.ca_file.clone(), identity: None };
         let tls = settings.url.starts_with("https://").then(|| client_config(&files)).transpose()?;
         Ok(Client {

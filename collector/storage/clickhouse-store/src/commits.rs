@@ -127,14 +127,15 @@ impl Heartbeat {
         let sql = format!(
             "SELECT collector, argMax(name, seen), argMax(complete_until, seen) FROM {table} GROUP BY collector"
         );
-        let heartbeat = |row: &mut RowReader<'_>| {
-            Some(Heartbeat {
-                collector: CollectorId(row.u32()?),
-                name: row.text()?.to_owned(),
-                complete_until: Timestamp(row.i64()?),
+        client
+            .look_up(&Statement::plain(sql), Shards::Reachable, |row: &mut RowReader<'_>| {
+                Some(Heartbeat {
+                    collector: CollectorId(row.u32()?),
+                    name: row.text()?.to_owned(),
+                    complete_until: Timestamp(row.i64()?),
+                })
             })
-        };
-        client.look_up(&Statement::plain(sql), Shards::Reachable, heartbeat).await
+            .await
     }
 }
 
@@ -153,14 +154,18 @@ pub(crate) async fn read_runs(
     let subjects = Vec::from_iter(
         Telemetry::ALL.into_iter().flat_map(|signal| [Subject::Stored(signal), Subject::Deleted(signal)]),
     );
-    let run = |row: &mut RowReader<'_>| {
-        let (tenant, subject) = (tenant_named(row.text()?)?, row.text()?);
-        let (collector, run, next_sequence) = (CollectorId(row.u32()?), row.u64()?, row.u64()?);
-        let times = TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) };
-        let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
-        Some((tenant, *subjects.iter().find(|known| known.name() == subject)?, run))
-    };
-    client.look_up(&Statement::plain(sql), shards, run).await
+    client
+        .look_up(&Statement::plain(sql), shards, |row: &mut RowReader<'_>| {
+            let tenant = tenant_named(row.text()?)?;
+            let subject = row.text()?;
+            let collector = CollectorId(row.u32()?);
+            let run = row.u64()?;
+            let next_sequence = row.u64()?;
+            let times = TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) };
+            let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
+            Some((tenant, *subjects.iter().find(|known| known.name() == subject)?, run))
+        })
+        .await
 }
 
 /// The position in a collector's write-ahead log up to which the records of a signal are visible; 0 without any.
@@ -170,11 +175,12 @@ pub async fn committed_position(
     signal: Signal,
 ) -> Result<u64, ClickHouseError> {
     let mut parameters = Parameters::default();
-    let (collector, signal) = (parameters.number("UInt32", collector.0), parameters.text(signal.name()));
+    let collector = parameters.number("UInt32", collector.0);
+    let signal = parameters.text(signal.name());
     let table = client.table("commits");
     let sql = format!("SELECT max(next_sequence) FROM {table} WHERE collector = {collector} AND signal = {signal}");
     // The read needs every shard. A commit may have reached only some of them, and a position that is too low would
     // make the writer store visible records again.
     let found = client.look_up(&Statement { sql, parameters }, Shards::All, |row| row.u64()).await?;
-    Ok(found.into_iter().max().map_or(0, record_store::position_of))
+    Ok(found.into_iter().max().map_or(0, record_store::position_from_sequence))
 }

@@ -9,15 +9,15 @@
 //! Start at [`Translator::translate`].
 
 use crate::limits::{CONDITION_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
-use crate::rows::{Row, batches_of};
+use crate::rows::{Row, build_batches};
 use crate::schema::SEARCHED;
 use crate::statement::Parameters;
-use crate::words::Needed;
+use crate::words::RequiredWords;
 use model::{
     Amount, AmountKind, AttributeScope, Comparison, Field, Filter, Literal, RecordField, Signal, Stream, TextTarget,
     ValueKind, path,
 };
-use record_store::Judge;
+use record_store::RecordPredicate;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,7 +57,7 @@ pub(crate) struct Translator<'a> {
     /// The values of all conditions so far.
     pub(crate) parameters: Parameters,
     is_exact: bool,
-    judge: Judge<'a>,
+    evaluate: RecordPredicate<'a>,
     list_streams: &'a dyn Fn() -> Option<Streams>,
     /// The ids of the streams, and a probe record for each.
     stream_probes: OnceCell<Option<(Vec<u64>, Vec<engine::Batch>)>>,
@@ -74,10 +74,10 @@ impl<'a> Translator<'a> {
     pub(crate) fn new(
         signal: Signal,
         parameters: Parameters,
-        judge: Judge<'a>,
+        evaluate: RecordPredicate<'a>,
         list_streams: &'a dyn Fn() -> Option<Streams>,
     ) -> Translator<'a> {
-        Translator { signal, parameters, is_exact: true, judge, list_streams, stream_probes: OnceCell::new() }
+        Translator { signal, parameters, is_exact: true, evaluate, list_streams, stream_probes: OnceCell::new() }
     }
 
     /// Translates a filter, and adds its values to the parameters.
@@ -95,13 +95,14 @@ impl<'a> Translator<'a> {
 
     /// False if no stream has an attribute with this key.
     pub(crate) fn may_be_of_streams(&mut self, key: &str) -> bool {
-        self.of_streams(&Filter::Exists(Field::Attribute(key.into()))).is_none_or(|sql| sql != NONE)
+        self.for_streams(&Filter::Exists(Field::Attribute(key.into()))).is_none_or(|sql| sql != NONE)
     }
 
     /// A list of the attributes that may give a field with one of these keys its value, each as its key, text and kind.
     pub(crate) fn attributes_for(&mut self, keys: &[&str]) -> String {
         let outer = keys.iter().flat_map(|key| path::halves(key).map(|(first, _)| first));
-        let (outer, keys) = (self.parameters.texts(outer), self.parameters.texts(keys.iter().copied()));
+        let outer = self.parameters.texts(outer);
+        let keys = self.parameters.texts(keys.iter().copied());
         // A scalar at the start of a path gives no value, so its text is left out.
         format!(
             "arrayMap(entry -> if(has({keys}, entry.1) OR entry.3 > {NESTED}, entry, (entry.1, '', toUInt8(0))), \
@@ -113,33 +114,33 @@ impl<'a> Translator<'a> {
     fn bound(&mut self, filter: &Filter, bound: Bound) -> String {
         let field = match filter {
             Filter::All => return ALL.to_owned(),
-            Filter::And(all) => return all_of(all.iter().map(|one| self.bound(one, bound))),
-            Filter::Or(all) => return any_of(all.iter().map(|one| self.bound(one, bound))),
+            Filter::And(all) => return all_of(all.iter().map(|filter| self.bound(filter, bound))),
+            Filter::Or(all) => return any_of(all.iter().map(|filter| self.bound(filter, bound))),
             // A record may match a negation unless it surely matches the operand, and the reverse.
             Filter::Not(inner) => {
                 return not(&self.bound(inner, if bound == Bound::Maybe { Bound::Surely } else { Bound::Maybe }));
             }
-            leaf => fields_of(leaf)[0],
+            leaf => filter_fields(leaf)[0],
         };
-        let sql = self.of_field(field, filter, bound);
+        let sql = self.for_field(field, filter, bound);
         self.is_exact &= sql.is_some() && is_translated_exactly(field);
         sql.unwrap_or_else(|| bound.unknown())
     }
 
-    fn of_field(&mut self, field: &Field, filter: &Filter, bound: Bound) -> Option<String> {
+    fn for_field(&mut self, field: &Field, filter: &Filter, bound: Bound) -> Option<String> {
         let is_span = self.signal == Signal::Spans;
         match field {
             Field::Service
             | Field::ScopeName
             | Field::Record(RecordField::ScopeVersion)
-            | Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _) => self.of_streams(filter),
-            Field::Record(RecordField::Kind) if is_span => self.of_numbers(filter, "kind", 6, |row| &mut row.kind),
+            | Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _) => self.for_streams(filter),
+            Field::Record(RecordField::Kind) if is_span => self.for_numbers(filter, "kind", 6, |row| &mut row.kind),
             Field::Record(RecordField::Status) if is_span => {
-                self.of_numbers(filter, "status", 3, |row| &mut row.status)
+                self.for_numbers(filter, "status", 3, |row| &mut row.status)
             }
-            Field::Level => self.of_level(filter, bound),
-            Field::TraceId => self.of_id(filter, "trace_id", 16),
-            Field::SpanId => self.of_id(filter, "span_id", 8),
+            Field::Level => self.for_level(filter, bound),
+            Field::TraceId => self.for_id(filter, "trace_id", 16),
+            Field::SpanId => self.for_id(filter, "span_id", 8),
             Field::Record(RecordField::Duration) if is_span => match filter {
                 Filter::Compare {
                     comparison,
@@ -152,7 +153,7 @@ impl<'a> Translator<'a> {
             Field::Body => self.surely_has_word(filter),
             // An attribute without a scope may belong to the record or to its stream.
             Field::Attribute(key) if bound == Bound::Maybe => {
-                Some(any_of([self.may_have(key, filter), self.of_streams(filter)?]))
+                Some(any_of([self.may_have(key, filter), self.for_streams(filter)?]))
             }
             Field::Scoped(AttributeScope::Record, key) if bound == Bound::Maybe => Some(self.may_have(key, filter)),
             Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) => self.surely_has(key, filter),
@@ -161,21 +162,22 @@ impl<'a> Translator<'a> {
     }
 
     /// The streams in which a record without attributes matches.
-    fn of_streams(&mut self, filter: &Filter) -> Option<String> {
+    fn for_streams(&mut self, filter: &Filter) -> Option<String> {
         let probes = self.stream_probes.get_or_init(|| {
             let streams = (self.list_streams)()?;
             let rows = Vec::from_iter((0..).zip(streams.keys()).map(|(number, id)| Row::probe(number, *id)));
             Some((
                 streams.keys().copied().collect(),
-                batches_of(self.signal, rows.iter(), &|id| streams.get(&id).cloned())?,
+                build_batches(self.signal, rows.iter(), &|id| streams.get(&id).cloned())?,
             ))
         });
         let (ids, probes) = probes.as_ref()?;
-        let verdicts = (self.judge)(filter, probes).ok()?;
+        let verdicts = (self.evaluate)(filter, probes).ok()?;
         let with = |verdict: bool| {
-            Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, own)| **own == verdict).map(|(id, _)| id))
+            Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, candidate)| **candidate == verdict).map(|(id, _)| id))
         };
-        let (passed, failed) = (with(true), with(false));
+        let passed = with(true);
+        let failed = with(false);
         // The list has all streams of the range, so excluding those that fail equals naming those that pass.
         match (passed.len(), failed.len()) {
             (0, _) => Some(NONE.to_owned()),
@@ -189,20 +191,21 @@ impl<'a> Translator<'a> {
     }
 
     /// The values of a column below `count` with which an otherwise empty record matches.
-    fn of_numbers(
+    fn for_numbers(
         &mut self,
         filter: &Filter,
         column: &str,
         count: u8,
-        place: impl for<'r> Fn(&'r mut Row<'static>) -> &'r mut u8,
+        index: impl for<'r> Fn(&'r mut Row<'static>) -> &'r mut u8,
     ) -> Option<String> {
         let probe = |number: u8| {
             let mut row = Row::probe(number.into(), 0);
-            *place(&mut row) = number;
+            *index(&mut row) = number;
             row
         };
         let rows = Vec::from_iter((0..count).map(probe));
-        let verdicts = (self.judge)(filter, &batches_of(self.signal, rows.iter(), &|_| Some(Arc::default()))?).ok()?;
+        let verdicts =
+            (self.evaluate)(filter, &build_batches(self.signal, rows.iter(), &|_| Some(Arc::default()))?).ok()?;
         let passed = Vec::from_iter((0..count).zip(verdicts).filter_map(|(number, passes)| passes.then_some(number)));
         Some(if passed.is_empty() {
             NONE.to_owned()
@@ -212,12 +215,12 @@ impl<'a> Translator<'a> {
     }
 
     /// A level has a name, and may have the text that its sender wrote.
-    fn of_level(&mut self, filter: &Filter, bound: Bound) -> Option<String> {
-        let by_name = self.of_numbers(filter, "severity", NUMBERS, |row| &mut row.severity)?;
+    fn for_level(&mut self, filter: &Filter, bound: Bound) -> Option<String> {
+        let by_name = self.for_numbers(filter, "severity", NUMBERS, |row| &mut row.severity)?;
         if bound == Bound::Surely || self.signal == Signal::Spans || matches!(filter, Filter::Compare { .. }) {
             return Some(by_name);
         }
-        let Needed { words, pieces } = needed_by(filter);
+        let RequiredWords { words, pieces } = needed_by(filter);
         let has = words
             .iter()
             .chain(&pieces)
@@ -228,7 +231,7 @@ impl<'a> Translator<'a> {
         Some(any_of([by_name, all_of(["notEmpty(severity_text)".to_owned(), by_text])]))
     }
 
-    fn of_id(&mut self, filter: &Filter, column: &str, bytes: usize) -> Option<String> {
+    fn for_id(&mut self, filter: &Filter, column: &str, bytes: usize) -> Option<String> {
         let is_id = |text: &str| text.len() == 2 * bytes && hex::decode(text).is_ok();
         let ids: Vec<String> = match filter {
             Filter::Exists(_) => return Some(format!("notEmpty({column})")),
@@ -244,7 +247,7 @@ impl<'a> Translator<'a> {
 
     /// The records that have the words of a condition anywhere.
     fn has_words(&mut self, filter: &Filter) -> String {
-        let Needed { words, pieces } = needed_by(filter);
+        let RequiredWords { words, pieces } = needed_by(filter);
         let whole = (!words.is_empty())
             .then(|| format!("hasAllTokens({SEARCHED}, {})", self.parameters.texts(words.iter().map(String::as_str))));
         let within = pieces.iter().map(|piece| format!("position({SEARCHED}, {}) > 0", self.parameters.text(piece)));
@@ -284,11 +287,11 @@ impl<'a> Translator<'a> {
             }
             _ => ALL.to_owned(),
         };
-        let own = all_of([format!("key = {}", self.parameters.text(key)), value]);
+        let key_matches = all_of([format!("key = {}", self.parameters.text(key)), value]);
         let outer = Vec::from_iter(path::halves(key).map(|(first, _)| first));
         let nested =
             (!outer.is_empty()).then(|| format!("(value_kind > {NESTED} AND key IN {})", self.parameters.texts(outer)));
-        let has_attribute = has_attribute(&any_of([own].into_iter().chain(nested)));
+        let has_attribute = has_attribute(&any_of([key_matches].into_iter().chain(nested)));
         // A value within a map is printed with other escapes than the map.
         let is_printed = matches!(filter, Filter::Text { target, .. } | Filter::Exact { target, .. } | Filter::Wildcard { target, .. }
             if matches!(target, TextTarget::Printed(_)));
@@ -324,11 +327,11 @@ impl<'a> Translator<'a> {
 }
 
 /// The fields that a filter reads. The body stands for a search of all texts.
-pub(crate) fn fields_of(filter: &Filter) -> Vec<&Field> {
+pub(crate) fn filter_fields(filter: &Filter) -> Vec<&Field> {
     match filter {
         Filter::All => Vec::new(),
-        Filter::And(all) | Filter::Or(all) => all.iter().flat_map(fields_of).collect(),
-        Filter::Not(inner) => fields_of(inner),
+        Filter::And(all) | Filter::Or(all) => all.iter().flat_map(filter_fields).collect(),
+        Filter::Not(inner) => filter_fields(inner),
         Filter::Text { target, .. }
         | Filter::Exact { target, .. }
         | Filter::Wildcard { target, .. }
@@ -357,13 +360,13 @@ fn is_translated_exactly(field: &Field) -> bool {
     )
 }
 
-fn needed_by(filter: &Filter) -> Needed {
+fn needed_by(filter: &Filter) -> RequiredWords {
     match filter {
-        Filter::Text { term, .. } => Needed::of_term(term),
-        Filter::Exact { term, .. } => Needed::of_exact(term),
-        Filter::Wildcard { wildcard, .. } => Needed::of_pieces(&wildcard.pieces),
-        Filter::Equals { value, .. } => Needed::of_value(value),
-        _ => Needed::default(),
+        Filter::Text { term, .. } => RequiredWords::from_term(term),
+        Filter::Exact { term, .. } => RequiredWords::from_exact(term),
+        Filter::Wildcard { wildcard, .. } => RequiredWords::from_pieces(&wildcard.pieces),
+        Filter::Equals { value, .. } => RequiredWords::from_value(value),
+        _ => RequiredWords::default(),
     }
 }
 
@@ -391,11 +394,11 @@ pub(crate) fn any_of(conditions: impl IntoIterator<Item = String>) -> String {
 }
 
 fn joined(conditions: impl IntoIterator<Item = String>, operator: &str, [neutral, deciding]: [&str; 2]) -> String {
-    let conditions = Vec::from_iter(conditions.into_iter().filter(|one| one != neutral));
+    let conditions = Vec::from_iter(conditions.into_iter().filter(|condition| condition != neutral));
     match &conditions[..] {
         [] => neutral.to_owned(),
         [only] => only.clone(),
-        all if all.iter().any(|one| one == deciding) => deciding.to_owned(),
+        all if all.iter().any(|condition| condition == deciding) => deciding.to_owned(),
         all => format!("({})", all.join(operator)),
     }
 }

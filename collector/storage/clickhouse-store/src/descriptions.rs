@@ -29,7 +29,9 @@ impl MetricDescription {
     pub async fn publish(client: &Client, all: &[MetricDescription]) -> Result<(), ClickHouseError> {
         let mut rows = Vec::new();
         for MetricDescription { tenant, name, kind, unit, help } in all {
-            [tenant.as_str(), name, kind, unit, help].into_iter().for_each(|text| rows.text(text));
+            for text in [tenant.as_str(), name, kind, unit, help] {
+                rows.text(text);
+            }
         }
         let columns = "tenant String, name String, type String, unit String, help String";
         if rows.is_empty() { Ok(()) } else { insert_copies(client, "descriptions", (columns, "now(), "), &rows).await }
@@ -38,14 +40,17 @@ impl MetricDescription {
     /// The latest one of each metric, among those that were published this recently.
     pub async fn read_recent(client: &Client, age_max: Duration) -> Result<Vec<MetricDescription>, ClickHouseError> {
         let mut parameters = Parameters::default();
-        let (table, age) = (client.table("descriptions"), parameters.number("UInt32", age_max.as_secs()));
+        let table = client.table("descriptions");
+        let age = parameters.number("UInt32", age_max.as_secs());
         let sql = format!(
             "SELECT tenant, name, argMax((type, unit, help), seen) FROM {table} WHERE seen >= now() - {age} GROUP BY tenant, name"
         );
-        let description = |row: &mut RowReader<'_>| {
-            let (tenant, mut text) = (tenant_named(row.text()?)?, || row.text().map(Box::from));
-            Some(MetricDescription { tenant, name: text()?, kind: text()?, unit: text()?, help: text()? })
-        };
-        client.look_up(&Statement { sql, parameters }, Shards::Reachable, description).await
+        client
+            .look_up(&Statement { sql, parameters }, Shards::Reachable, |row: &mut RowReader<'_>| {
+                let tenant = tenant_named(row.text()?)?;
+                let mut text = || row.text().map(Box::from);
+                Some(MetricDescription { tenant, name: text()?, kind: text()?, unit: text()?, help: text()? })
+            })
+            .await
     }
 }

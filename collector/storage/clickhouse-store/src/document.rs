@@ -57,7 +57,7 @@ impl Documents {
     }
 
     /// The newest version of a document, as it was read lately and after `since`.
-    async fn newest_of(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
+    async fn newest(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
         // All documents share one cached list. A list from before the caller's last read or write is not used: after a
         // lost write it would lack the winner's version, and the caller would try the same number again.
         let is_fresh = |all: &&Versions| all.read_at.elapsed() < VERSIONS_AGE_MAX && Some(all.read_at) > since;
@@ -65,7 +65,8 @@ impl Documents {
             return Ok(all.by_name.get(name).copied().unwrap_or(0));
         }
         // The time is taken before the read, because the response may lack any change that is made while it runs.
-        let (read_at, table) = (Instant::now(), self.client.table("documents"));
+        let read_at = Instant::now();
+        let table = self.client.table("documents");
         let statement = Statement::plain(format!(
             "SELECT name, max(number) FROM {table} WHERE shard = 0 GROUP BY name {ON_FIRST_SHARD}"
         ));
@@ -91,10 +92,13 @@ impl Document {
 
     /// Reads the newest version. It may miss one that another collector has written within the last second.
     pub async fn refresh(&mut self) -> Result<(), ClickHouseError> {
-        if self.all.newest_of(self.name, self.known_at).await? != self.number {
-            let read = |row: &mut RowReader<'_>| Some((row.u64()?, Some(Bytes::copy_from_slice(row.bytes()?))));
+        if self.all.newest(self.name, self.known_at).await? != self.number {
             // If a number has two rows, the lowest nonce wins. `try_write` applies the same rule.
-            let newest = self.select("number, content", "ORDER BY number DESC, nonce LIMIT 1", read).await?;
+            let newest = self
+                .select("number, content", "ORDER BY number DESC, nonce LIMIT 1", |row: &mut RowReader<'_>| {
+                    Some((row.u64()?, Some(Bytes::copy_from_slice(row.bytes()?))))
+                })
+                .await?;
             (self.number, self.content) = newest.into_iter().next().unwrap_or_default();
         }
         self.known_at = Some(Instant::now());
@@ -108,7 +112,9 @@ impl Document {
     pub async fn try_write(&mut self, content: Bytes) -> Result<bool, ClickHouseError> {
         // ClickHouse reports success for an insert that it drops as a duplicate. So the row carries a random nonce, and
         // the writer reads the version back to learn whose row was kept.
-        let (number, nonce, mut row) = (self.number + 1, service::clock::random_u64(), Vec::new());
+        let number = self.number + 1;
+        let nonce = service::clock::random_u64();
+        let mut row = Vec::new();
         row.text(self.name);
         row.extend(number.to_le_bytes());
         row.push(0);
@@ -135,7 +141,8 @@ impl Document {
             }
             if let Some((_, winner)) = versions.iter().find(|(other, _)| *other == number) {
                 if *winner == nonce {
-                    (self.number, self.content) = (number, Some(content));
+                    self.number = number;
+                    self.content = Some(content);
                 }
                 return Ok(*winner == nonce);
             }
@@ -150,7 +157,8 @@ impl Document {
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
     ) -> Result<Vec<T>, ClickHouseError> {
         let mut parameters = Parameters::default();
-        let (table, name) = (self.all.client.table("documents"), parameters.text(self.name));
+        let table = self.all.client.table("documents");
+        let name = parameters.text(self.name);
         let sql = format!("SELECT {columns} FROM {table} WHERE shard = 0 AND name = {name} {order} {ON_FIRST_SHARD}");
         self.all.client.look_up(&Statement { sql, parameters }, Shards::All, row).await
     }

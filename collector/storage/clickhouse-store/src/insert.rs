@@ -16,7 +16,7 @@ use engine::expiry::TenantRetention;
 use engine::stream_text;
 use model::{CollectorId, Level, Record, Severity, Signal, Stream};
 use record_store::traffic::SpanMarker;
-use record_store::{RecordColumns, ResolvedRecords, first_sequence_of, message_of};
+use record_store::{RecordColumns, ResolvedRecords, first_sequence_at, row_message};
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -85,7 +85,8 @@ impl Insert {
         if known.0.len() >= KNOWN_STREAMS_MAX {
             known.0.clear();
         }
-        let (records, longest) = (&resolved.records, retention.longest().saturating_add(GRACE));
+        let records = &resolved.records;
+        let longest = retention.longest().saturating_add(GRACE);
         // The id of a stream is a hash of its texts, so all collectors agree on it without coordination.
         let streams = Vec::from_iter(records.streams.iter().map(|stream| {
             let texts = stream_text::write(stream);
@@ -93,20 +94,22 @@ impl Insert {
             (
                 id,
                 stream.service().unwrap_or(model::UNNAMED_SERVICE),
-                sender_of(stream),
-                retention.of_stream(stream),
+                stream_sender(stream),
+                retention.for_stream(stream),
                 texts,
             )
         }));
-        let (mut last, mut extent) = (None, self.tenants.get(tenant).copied());
-        let (start, mut ends) = (self.records.len(), Vec::with_capacity(records.len()));
+        let mut last = None;
+        let mut extent = self.tenants.get(tenant).copied();
+        let start = self.records.len();
+        let mut ends = Vec::with_capacity(records.len());
         for row in 0..records.len() {
-            let (time, (stream, service, sender, keep, texts)) =
-                (resolved.time[row], &streams[records.stream[row] as usize]);
-            let after = |keep: Duration| seconds_of(Timestamp(time).saturating_add(keep));
+            let time = resolved.time[row];
+            let (stream, service, sender, keep, texts) = &streams[records.stream[row] as usize];
+            let after = |keep: Duration| unix_seconds(Timestamp(time).saturating_add(keep));
             // A stream is stored once for each hour in which it has records, so that a query can list the streams of
             // its range. The comparison with the previous record saves most lookups in the set.
-            let hour = hour_of(Timestamp(time));
+            let hour = unix_hour(Timestamp(time));
             if last.replace((*stream, hour)) != Some((*stream, hour)) && known.0.insert((tenant.clone(), *stream, hour))
             {
                 self.streams.text(tenant.as_str());
@@ -118,15 +121,15 @@ impl Insert {
                 self.streams.extend(after(longest).to_le_bytes());
             }
             let Insert { signal, collector, .. } = *self;
-            let expires = match after(keep.of_severity(Severity(resolved.severity[row]))) {
+            let expires = match after(keep.for_severity(Severity(resolved.severity[row]))) {
                 // The record was deleted in the embedded store, but is still in the write-ahead log.
-                _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => seconds_of(Timestamp::MIN),
+                _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => unix_seconds(Timestamp::MIN),
                 // In a move, a span that has outlasted its own retention belongs to a failed trace. With its own expiry
                 // it would vanish at once, and leave a gap in that trace.
-                own if signal == Signal::Spans && own < seconds_of(self.outlasted) => {
-                    own.max(after(keep.of_severity(Level::Error.lowest())))
+                expiry if signal == Signal::Spans && expiry < unix_seconds(self.outlasted) => {
+                    expiry.max(after(keep.for_severity(Level::Error.lowest())))
                 }
-                own => own,
+                expiry => expiry,
             };
             let ctx = RowContext {
                 signal,
@@ -161,7 +164,7 @@ impl Insert {
         retention: &TenantRetention<'_>,
         known: &mut KnownStreams,
     ) {
-        self.add(tenant, rows::resolved_of(records), retention, known);
+        self.add(tenant, rows::resolve_records(records), retention, known);
     }
 
     /// Gives the request that was added last a hash, by which [`Insert::drop_retries`] finds its copy at another collector.
@@ -181,15 +184,16 @@ impl Insert {
         run: Run,
         window: Duration,
     ) -> Result<usize, ClickHouseError> {
-        let own = Vec::from_iter(self.requests.iter().map(|(request, _)| *request));
-        let stored = requests::claim(client, (self.collector, run), &own, window).await?;
+        let keys = Vec::from_iter(self.requests.iter().map(|(request, _)| *request));
+        let stored = requests::claim(client, (self.collector, run), &keys, window).await?;
         if stored.is_empty() {
             return Ok(0);
         }
         // Rebuild the rows without the dropped requests. The bytes between two ranges belong to requests without a
         // hash, and always stay. The ranges are updated, because a failed insert calls this method again. The tenants
         // stay too, so the claims are committed even if no record is left.
-        let (all, mut copied) = (std::mem::take(&mut self.records), 0);
+        let all = std::mem::take(&mut self.records);
+        let mut copied = 0;
         for (request, bytes) in std::mem::take(&mut self.requests) {
             self.records.extend_from_slice(&all[std::mem::replace(&mut copied, bytes.end)..bytes.start]);
             if !stored.contains(&request.hash) {
@@ -198,7 +202,7 @@ impl Insert {
             }
         }
         self.records.extend_from_slice(&all[copied..]);
-        Ok(own.len() - self.requests.len())
+        Ok(keys.len() - self.requests.len())
     }
 
     /// Whether it has nothing to send.
@@ -228,7 +232,9 @@ impl Insert {
 
     /// The commit for the run in which [`Insert::send`] has succeeded. `position` follows its last request in the write-ahead log.
     pub fn commit(&self, run: Run, position: u64) -> Commit {
-        let (mut commit, collector, next_sequence) = (Commit::default(), self.collector, first_sequence_of(position));
+        let mut commit = Commit::default();
+        let collector = self.collector;
+        let next_sequence = first_sequence_at(position);
         for (tenant, extent) in &self.tenants {
             let run = CommittedRun { collector, run: run.0, next_sequence, ..*extent };
             commit.push(tenant.as_str(), Subject::Stored(self.signal.into()), run);
@@ -243,27 +249,30 @@ impl Insert {
 
     /// Appends their marks to the rows of a request, which begin at `start` and end at `ends` from there.
     fn add_marks(&mut self, mut resolved: ResolvedRecords, start: usize, ends: &[usize]) {
-        let (rows, out) = (self.records.split_off(start), &mut self.records);
+        let rows = self.records.split_off(start);
+        let out = &mut self.records;
         // The marks are computed from batches, which reorder the records by time. Each sequence is replaced with the
         // index of its row, so that a record in a batch leads back to its encoded bytes.
         resolved.sequence = (0..ends.len() as u64).collect();
         let streams = std::mem::take(&mut resolved.records.streams).into_iter().map(Arc::new).collect();
         let mut splitter = Splitter::new();
         for batch in resolved.into_batches(self.signal, self.collector, streams) {
-            let row_at = |place: usize| {
-                let row = usize::try_from(batch.sequences()[place]).expect("it is the number of a row");
+            let row_at = |index: usize| {
+                let row = usize::try_from(batch.sequences()[index]).expect("it is the number of a row");
                 &rows[row.checked_sub(1).map_or(0, |before| ends[before])..ends[row]]
             };
             if self.signal == Signal::Logs {
-                for place in 0..batch.len() {
+                for index in 0..batch.len() {
                     let hash = |text: &str| xxh3_64(splitter.split(text).map_or(text, |split| split.shape).as_bytes());
-                    out.extend_from_slice(row_at(place));
-                    out.extend(message_of(RecordColumns::of(&batch), place).as_deref().map_or(0, hash).to_le_bytes());
+                    out.extend_from_slice(row_at(index));
+                    out.extend(
+                        row_message(RecordColumns::from_batch(&batch), index).as_deref().map_or(0, hash).to_le_bytes(),
+                    );
                 }
                 continue;
             }
-            self.marker.mark(&batch, &mut |place, marks| {
-                out.extend_from_slice(row_at(place));
+            self.marker.mark(&batch, &mut |index, marks| {
+                out.extend_from_slice(row_at(index));
                 out.bytes(marks.class);
                 out.push(marks.roles);
                 out.length(marks.links.len());
@@ -274,7 +283,7 @@ impl Insert {
 }
 
 /// Equal for the streams that no condition on their service can tell apart.
-fn sender_of(stream: &Stream) -> u64 {
+fn stream_sender(stream: &Stream) -> u64 {
     let id = stream.service_id();
     let texts = [stream.service().unwrap_or_default(), &id.name, &id.namespace, &id.k8s_namespace];
     texts.iter().fold(stream.service().is_some().into(), |hash, text| xxh3_64_with_seed(text.as_bytes(), hash))
@@ -311,7 +320,8 @@ pub(crate) async fn insert_copies(
     (columns, more): (&str, &str),
     rows: &[u8],
 ) -> Result<(), ClickHouseError> {
-    let (table, copies) = (client.table(table), client.table("copies"));
+    let table = client.table(table);
+    let copies = client.table("copies");
     // These tables are sharded by `copy`. Each row is repeated for every number in the view `copies`, so that every
     // shard receives it.
     let copy = format!("arrayJoin(assumeNotNull((SELECT groupArray(copy) FROM {copies})))");
@@ -324,11 +334,11 @@ pub(crate) fn compressed(rows: &[u8]) -> Bytes {
 }
 
 /// Unix time in seconds, as far as ClickHouse's `DateTime` reaches. It is never 0, which would mean no expiry.
-pub(crate) fn seconds_of(time: Timestamp) -> u32 {
+pub(crate) fn unix_seconds(time: Timestamp) -> u32 {
     u32::try_from(time.0.max(0) / 1_000_000_000).unwrap_or(u32::MAX).max(1)
 }
 
 /// The start of a time's hour, as Unix time in seconds.
-pub(crate) fn hour_of(time: Timestamp) -> u32 {
-    seconds_of(time) / HOUR_SECONDS * HOUR_SECONDS
+pub(crate) fn unix_hour(time: Timestamp) -> u32 {
+    unix_seconds(time) / HOUR_SECONDS * HOUR_SECONDS
 }

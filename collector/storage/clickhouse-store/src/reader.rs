@@ -17,7 +17,7 @@ pub use deletes::CommittedDelete;
 use crate::client::{Client, Rows, Shards};
 use crate::commits::{CommittedRun, Subject, read_runs};
 use crate::error::ClickHouseError;
-use crate::insert::seconds_of;
+use crate::insert::unix_seconds;
 use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, PORTION_BYTES, WATCH_INTERVAL};
 use crate::row_binary::RowReader;
 use crate::schema::check_tables;
@@ -35,13 +35,13 @@ use tokio::runtime::Handle;
 
 /// Reads the telemetry of all collectors. Clones share their state.
 #[derive(Debug, Clone)]
-pub struct ClickHouseStore(Arc<Shared>);
+pub struct ClickHouseStore(Arc<SharedState>);
 
-struct Shared {
+struct SharedState {
     client: Client,
     runtime: Handle,
     clock: Arc<dyn Clock>,
-    committed: RwLock<Committed>,
+    committed: RwLock<CommittedRuns>,
     streams: Mutex<StreamCache>,
     /// When a failed read was last logged.
     logged: Mutex<Option<Duration>>,
@@ -51,7 +51,7 @@ struct Shared {
 type NamedRuns = (TenantName, Arc<[CommittedRun]>);
 
 #[derive(Debug, Default)]
-struct Committed {
+struct CommittedRuns {
     runs: HashMap<(TenantId, Subject), NamedRuns>,
     /// When their read began; `None` before the first one.
     read_at: Option<Duration>,
@@ -60,7 +60,7 @@ struct Committed {
 /// One signal of one tenant at one moment. Clones share what they lack.
 #[derive(Debug, Clone)]
 struct View {
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     signal: Telemetry,
     tenant: String,
     runs: Arc<[CommittedRun]>,
@@ -75,7 +75,7 @@ impl ClickHouseStore {
     /// [`ClickHouseStore::refresh`].
     pub fn new(client: Client, clock: Arc<dyn Clock>) -> ClickHouseStore {
         let (committed, streams, logged) = Default::default();
-        ClickHouseStore(Arc::new(Shared { client, runtime: Handle::current(), clock, committed, streams, logged }))
+        ClickHouseStore(Arc::new(SharedState { client, runtime: Handle::current(), clock, committed, streams, logged }))
     }
 
     /// Reads the commits, which later snapshots then show. `id_of` gives the number that this process has for a tenant; if it has
@@ -85,7 +85,8 @@ impl ClickHouseStore {
         id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
     ) -> Result<(), ClickHouseError> {
         // The time is taken before the read, because the response may lack any commit that is published while it runs.
-        let (read_at, client) = (Some(self.0.clock.monotonic()), &self.0.client);
+        let read_at = Some(self.0.clock.monotonic());
+        let client = &self.0.client;
         // After a start without ClickHouse, the cluster is not known yet. Snapshots need it to name the local tables.
         if client.cluster.get().is_none() {
             check_tables(client).await?;
@@ -104,7 +105,7 @@ impl ClickHouseStore {
         }
         let runs =
             all.into_iter().filter_map(|((name, subject), runs)| Some(((id_of(&name)?, subject), (name, runs.into()))));
-        let new = Committed { runs: runs.collect(), read_at };
+        let new = CommittedRuns { runs: runs.collect(), read_at };
         let mut committed = self.0.committed.write();
         // Refreshes can overlap. A slow one must not replace a newer result, which would hide visible rows again.
         if committed.read_at <= read_at {
@@ -119,7 +120,8 @@ impl ClickHouseStore {
     }
 
     fn knows_other_runs(&self, ids: &HashSet<u64>) -> bool {
-        let (committed, now) = (self.0.committed.read(), seconds_of(self.0.clock.now()));
+        let committed = self.0.committed.read();
+        let now = unix_seconds(self.0.clock.now());
         committed
             .runs
             .values()
@@ -128,7 +130,8 @@ impl ClickHouseStore {
     }
 
     fn view(&self, signal: Telemetry, tenant: TenantId) -> View {
-        let (shared, committed) = (self.0.clone(), self.0.committed.read());
+        let shared = self.0.clone();
+        let committed = self.0.committed.read();
         let of = |subject| {
             committed
                 .runs
@@ -136,10 +139,12 @@ impl ClickHouseStore {
                 .map(|(name, runs)| (name.to_string(), runs.clone()))
                 .unwrap_or_default()
         };
-        let ((tenant, runs), (_, deletes)) = (of(Subject::Stored(signal)), of(Subject::Deleted(signal)));
+        let (tenant, runs) = of(Subject::Stored(signal));
+        let (_, deletes) = of(Subject::Deleted(signal));
         // Old commits still give a consistent snapshot, but it may lack recent data and recent deletes.
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
-        let (now, is_incomplete) = (shared.clock.now(), Arc::new(is_stale.into()));
+        let now = shared.clock.now();
+        let is_incomplete = Arc::new(is_stale.into());
         View { shared, signal, tenant, runs, deletes, now, is_incomplete, stream_lists: Arc::default() }
     }
 }
@@ -157,7 +162,7 @@ impl View {
         let ends = parameters.long_list(runs.iter().map(|run| run.next_sequence));
         [
             format!("tenant = {}", parameters.text(&self.tenant)),
-            format!("expires > toDateTime({})", parameters.number("UInt32", seconds_of(self.now))),
+            format!("expires > toDateTime({})", parameters.number("UInt32", unix_seconds(self.now))),
             format!("sequence < transform(run, {ids}, {ends}, toUInt64(0))"),
         ]
     }
@@ -223,7 +228,9 @@ impl View {
         watch: &dyn FetchWatch,
         mut take: impl FnMut(&mut RowReader<'_>) -> Result<usize, FetchError>,
     ) -> Result<(), FetchError> {
-        let (portion_bytes, mut rows, mut used_bytes) = (PORTION_BYTES.min(row_bytes_max), 0, 0);
+        let portion_bytes = PORTION_BYTES.min(row_bytes_max);
+        let mut rows = 0;
+        let mut used_bytes = 0;
         let mut read = || {
             let mut response = self.fetch(statement, Shards::All, portion_bytes, watch)?;
             loop {
@@ -273,7 +280,8 @@ impl View {
     /// Logs a failed read. It also marks the snapshot, because the later reads of a query build on the earlier ones.
     fn report_failure(&self, error: &ClickHouseError) -> FetchError {
         self.is_incomplete.store(true, Ordering::Relaxed);
-        let (now, mut logged) = (self.shared.clock.monotonic(), self.shared.logged.lock());
+        let now = self.shared.clock.monotonic();
+        let mut logged = self.shared.logged.lock();
         if logged.is_none_or(|at| now.saturating_sub(at) >= LOG_INTERVAL) {
             *logged = Some(now);
             drop(logged);
@@ -296,7 +304,7 @@ impl View {
     }
 }
 
-impl std::fmt::Debug for Shared {
+impl std::fmt::Debug for SharedState {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_struct("Shared").field("client", &self.client).finish_non_exhaustive()
     }
@@ -304,5 +312,5 @@ impl std::fmt::Debug for Shared {
 
 fn covering<'a>(runs: impl Iterator<Item = &'a CommittedRun>) -> Option<TimeRange> {
     runs.map(|run| run.times)
-        .reduce(|one, other| TimeRange { start: one.start.min(other.start), end: one.end.max(other.end) })
+        .reduce(|left, right| TimeRange { start: left.start.min(right.start), end: left.end.max(right.end) })
 }

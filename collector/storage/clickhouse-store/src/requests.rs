@@ -46,16 +46,17 @@ enum CopyState {
 /// Claims requests for a run. Returns the hashes of those that another collector received within `window`, and has committed.
 pub(crate) async fn claim(
     client: &Client,
-    (own, run): (CollectorId, Run),
+    (this_collector, run): (CollectorId, Run),
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashSet<u128>, ClickHouseError> {
     // The claims must be stored before the first read. If two writers both read first, neither would see the other, and
     // both would store the request.
     store(client, run, requests.iter().copied()).await?;
-    let (deadline, mut announced) = (Instant::now() + CLAIM_WAIT, HashSet::new());
+    let deadline = Instant::now() + CLAIM_WAIT;
+    let mut announced = HashSet::new();
     loop {
-        let copies = other_copies(client, (own, run), requests, window).await?;
+        let copies = other_copies(client, (this_collector, run), requests, window).await?;
         let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
             copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
         });
@@ -67,9 +68,9 @@ pub(crate) async fn claim(
         }
         // Announce the wait, once for each request. Otherwise two writers that see each other's claims would both wait
         // until the deadline, and then both store the request.
-        let new = requests.iter().filter(|one| claimed.contains(&one.hash) && announced.insert(one.hash));
-        let waiting = Vec::from_iter(new.map(|one| StoredRequest { sequence: WAITING, ..*one }));
-        store(client, Run(own.0.into()), waiting.into_iter()).await?;
+        let new = requests.iter().filter(|request| claimed.contains(&request.hash) && announced.insert(request.hash));
+        let waiting = Vec::from_iter(new.map(|request| StoredRequest { sequence: WAITING, ..*request }));
+        store(client, Run(this_collector.0.into()), waiting.into_iter()).await?;
         tokio::time::sleep(CLAIM_POLL_INTERVAL).await;
     }
 }
@@ -93,7 +94,7 @@ async fn store(
 /// The copies that other collectors received within `window`, each by its hash and the time of its arrival.
 async fn other_copies(
     client: &Client,
-    (own, own_run): (CollectorId, Run),
+    (this_collector, own_run): (CollectorId, Run),
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
@@ -141,10 +142,10 @@ async fn other_copies(
         let state = match runs.get(&run) {
             // The tie-break: a waiting collector with a higher id yields to this one. This arm also takes this
             // collector's own announcements. A waiting collector with a lower id ends up as `Claimed` below.
-            _ if copy.sequence == WAITING && run >= own.0.into() => CopyState::Yielded,
+            _ if copy.sequence == WAITING && run >= this_collector.0.into() => CopyState::Yielded,
             // The claim is from an earlier run of this collector. Retries at the same collector are recognised during
             // ingestion, not here.
-            Some((collector, _)) if *collector == own => continue,
+            Some((collector, _)) if *collector == this_collector => continue,
             Some((_, next)) if copy.sequence < *next => CopyState::Committed,
             // A run that failed before its first commit has no known collector, but the identical arrival time shows
             // that the claim is this collector's. Waiting for it would be in vain. Committed claims are tested first: a

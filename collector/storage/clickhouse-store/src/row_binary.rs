@@ -87,11 +87,11 @@ impl<'a> RowReader<'a> {
 
     /// Reads rows up to the first that is cut or invalid, and stays before that one.
     pub(crate) fn whole_rows<T>(&mut self, mut row: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Vec<T> {
-        let next = || {
+        std::iter::from_fn(|| {
             let mut ahead = *self;
             row(&mut ahead).inspect(|_| *self = ahead)
-        };
-        std::iter::from_fn(next).collect()
+        })
+        .collect()
     }
 
     /// Reads rows until the end.

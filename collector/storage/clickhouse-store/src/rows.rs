@@ -25,14 +25,17 @@ pub(crate) struct RowContext<'a> {
 
 /// Appends the row of a record, without the marks of a span or the pattern of a log record.
 pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedRecords, row: usize) {
-    let (records, attributes) = (&resolved.records, &resolved.records.attributes);
+    let records = &resolved.records;
+    let attributes = &resolved.records.attributes;
     let body_kind = records.body_kind.get(row).copied().unwrap_or(ValueKind::Str);
-    let (body, entries, mut scalar) = (records.body.get(row), attributes.entries(row), String::new());
+    let body = records.body.get(row);
+    let entries = attributes.entries(row);
+    let mut scalar = String::new();
     let mut words = String::new();
     if !is_plain(body) || entries.clone().any(|entry| !is_plain(attributes.text.get(entry))) {
         push_words(&mut words, body_kind, body);
         for entry in entries.clone() {
-            push_words(&mut words, attributes.kind[entry], text_of(attributes, entry, &mut scalar));
+            push_words(&mut words, attributes.kind[entry], attribute_text(attributes, entry, &mut scalar));
         }
     }
     out.text(ctx.tenant);
@@ -54,7 +57,7 @@ pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedR
     out.length(entries.len());
     for entry in entries.clone() {
         out.text(&attributes.keys[attributes.key[entry] as usize]);
-        out.text(text_of(attributes, entry, &mut scalar));
+        out.text(attribute_text(attributes, entry, &mut scalar));
     }
     out.length(entries.len());
     out.extend(attributes.kind[entries].iter().map(|kind| *kind as u8));
@@ -74,7 +77,7 @@ pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedR
 }
 
 /// The text of an attribute's value. That of a number or a bool is written to `scalar`.
-fn text_of<'a>(attributes: &'a AttributeRows, entry: usize, scalar: &'a mut String) -> &'a str {
+fn attribute_text<'a>(attributes: &'a AttributeRows, entry: usize, scalar: &'a mut String) -> &'a str {
     let bits = attributes.bits[entry];
     let value = match attributes.kind[entry] {
         ValueKind::Bool => Value::Bool(bits != 0),
@@ -133,8 +136,11 @@ impl<'a> Row<'a> {
             dropped_attributes: input.u32()?,
             ..Row::default()
         };
-        let (count, start) = (input.length()?, input.0);
-        (0..2 * count).try_for_each(|_| input.bytes().map(drop))?;
+        let count = input.length()?;
+        let start = input.0;
+        for _ in 0..2 * count {
+            input.bytes().map(drop)?;
+        }
         row.attributes = &start[..start.len() - input.0.len()];
         row.attribute_kinds = input.bytes().filter(|kinds| kinds.len() == count)?;
         match signal {
@@ -165,12 +171,12 @@ impl<'a> Row<'a> {
 }
 
 /// Builds batches of the head's kind, each of one collector. `None` if a value is invalid, or `stream_of` lacks a stream.
-pub(crate) fn batches_of<'a>(
+pub(crate) fn build_batches<'a>(
     signal: Signal,
     rows: impl Iterator<Item = &'a Row<'a>>,
     stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>,
 ) -> Option<Vec<engine::Batch>> {
-    let mut by_collector: BTreeMap<CollectorId, Gathered<'_>> = BTreeMap::new();
+    let mut by_collector: BTreeMap<CollectorId, GatheredColumns<'_>> = BTreeMap::new();
     for row in rows {
         by_collector.entry(row.collector).or_default().push(signal, row, stream_of)?;
     }
@@ -178,13 +184,15 @@ pub(crate) fn batches_of<'a>(
     Some(batches.collect())
 }
 
-/// Spans as a request would have brought them. `None` as for [`batches_of`].
+/// Spans as a request would have brought them. `None` as for [`build_batches`].
 pub(crate) fn decoded_spans(
     rows: &[Row<'_>],
     stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>,
 ) -> Option<DecodedRecords> {
-    let mut gathered = Gathered::default();
-    rows.iter().try_for_each(|row| gathered.push(Signal::Spans, row, stream_of))?;
+    let mut gathered = GatheredColumns::default();
+    for row in rows.iter() {
+        gathered.push(Signal::Spans, row, stream_of)?;
+    }
     Some(DecodedRecords {
         streams: gathered.streams.into_iter().map(Arc::unwrap_or_clone).collect(),
         time_unix_nano: rows.iter().map(|row| row.time.cast_unsigned()).collect(),
@@ -193,13 +201,13 @@ pub(crate) fn decoded_spans(
 }
 
 /// Stored records in the form of a request.
-pub(crate) fn resolved_of(all: &[Record]) -> ResolvedRecords {
+pub(crate) fn resolve_records(all: &[Record]) -> ResolvedRecords {
     let text_of = |value: &Value| {
         let mut text = String::new();
         // A column holds a string without its quotes.
         match value {
             Value::Empty => {}
-            Value::Str(own) => text.push_str(own),
+            Value::Str(string) => text.push_str(string),
             Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
                 value.write_text_form(&mut text)
             }
@@ -208,17 +216,18 @@ pub(crate) fn resolved_of(all: &[Record]) -> ResolvedRecords {
     };
     let encoded = Vec::from_iter(all.iter().map(|record| {
         let mut attributes = Vec::new();
-        record
-            .attributes
-            .iter()
-            .for_each(|(key, value)| [&**key, &text_of(value)].into_iter().for_each(|text| attributes.text(text)));
+        for (key, value) in record.attributes.iter() {
+            for text in [&**key, &text_of(value)] {
+                attributes.text(text);
+            }
+        }
         (
             text_of(&record.body),
             attributes,
             Vec::from_iter(record.attributes.iter().map(|(_, value)| value.kind() as u8)),
         )
     }));
-    let mut gathered = Gathered::default();
+    let mut gathered = GatheredColumns::default();
     for (record, (body, attributes, attribute_kinds)) in all.iter().zip(&encoded) {
         let mut row = Row {
             time: record.position.time.0,
@@ -240,9 +249,11 @@ pub(crate) fn resolved_of(all: &[Record]) -> ResolvedRecords {
             ..Row::default()
         };
         if let Some(span) = record.span {
-            (row.duration, row.parent_span_id) =
-                (span.duration_nanos, span.parent_span_id.map_or([0; 8], |id| *id.bytes()));
-            (row.kind, row.status, row.added) = (span.kind.number(), span.status.number(), span.added.0);
+            row.duration = span.duration_nanos;
+            row.parent_span_id = span.parent_span_id.map_or([0; 8], |id| *id.bytes());
+            row.kind = span.kind.number();
+            row.status = span.status.number();
+            row.added = span.added.0;
         }
         let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
         gathered.push(signal, &row, &|_| Some(record.stream.clone())).expect("the texts of values can be read back");
@@ -253,14 +264,14 @@ pub(crate) fn resolved_of(all: &[Record]) -> ResolvedRecords {
 
 /// The rows of one collector, in columns.
 #[derive(Default)]
-struct Gathered<'a> {
+struct GatheredColumns<'a> {
     resolved: ResolvedRecords,
     streams: Vec<Arc<Stream>>,
     stream_numbers: HashMap<u64, u32, TextHash>,
     key_numbers: HashMap<&'a str, u32, TextHash>,
 }
 
-impl<'a> Gathered<'a> {
+impl<'a> GatheredColumns<'a> {
     fn push(&mut self, signal: Signal, row: &Row<'a>, stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>) -> Option<()> {
         self.push_attributes(row)?;
         let ResolvedRecords { time, sequence, observed, severity, records } = &mut self.resolved;
@@ -297,9 +308,12 @@ impl<'a> Gathered<'a> {
     }
 
     fn push_attributes(&mut self, row: &Row<'a>) -> Option<()> {
-        let (attributes, mut input) = (&mut self.resolved.records.attributes, RowReader(row.attributes));
+        let attributes = &mut self.resolved.records.attributes;
+        let mut input = RowReader(row.attributes);
         for kind in row.attribute_kinds {
-            let (key, text, kind) = (input.text()?, input.text()?, ValueKind::from_byte(*kind)?);
+            let key = input.text()?;
+            let text = input.text()?;
+            let kind = ValueKind::from_byte(*kind)?;
             let next = u32::try_from(attributes.keys.len()).ok()?;
             let number = *self.key_numbers.entry(key).or_insert(next);
             attributes.keys.extend((number == next).then(|| key.into()));

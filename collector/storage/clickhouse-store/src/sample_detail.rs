@@ -35,14 +35,17 @@ pub(crate) fn write_histogram(out: &mut Vec<u8>, histogram: &NativeHistogram) {
 }
 
 pub(crate) fn read_histogram(input: &mut RowReader<'_>, count: f64) -> Option<NativeHistogram> {
-    let (reset_hint, sum, zero_count) = (*RESET_HINTS.get(usize::from(input.u8()?))?, input.f64()?, input.f64()?);
+    let reset_hint = *RESET_HINTS.get(usize::from(input.u8()?))?;
+    let sum = input.f64()?;
+    let zero_count = input.f64()?;
     let layout = match input.u8()? {
         EXPONENTIAL => BucketLayout::Exponential { scale: input.u8()?.cast_signed(), zero_threshold: input.f64()? },
         CUSTOM => BucketLayout::Custom(input.list(|input| input.f64())?.into()),
         _ => return None,
     };
     let bucket = |input: &mut RowReader<'_>| Some(Bucket { index: input.u32()?.cast_signed(), count: input.f64()? });
-    let (positive, negative) = (input.list(bucket)?, input.list(bucket)?);
+    let positive = input.list(bucket)?;
+    let negative = input.list(bucket)?;
     let histogram = NativeHistogram { reset_hint, layout, count, sum, zero_count, positive, negative };
     (histogram.bucket_count() <= HISTOGRAM_BUCKETS_MAX).then_some(histogram)
 }

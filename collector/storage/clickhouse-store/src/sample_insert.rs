@@ -3,7 +3,7 @@
 use crate::client::Client;
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
-use crate::insert::{GRACE, insert_rows, seconds_of};
+use crate::insert::{GRACE, insert_rows, unix_seconds};
 use crate::limits::{INSERT_BYTES, KNOWN_SERIES_MAX};
 use crate::row_binary::RowWriter;
 use crate::sample_detail::{write_histogram, write_labels};
@@ -54,9 +54,12 @@ impl SampleInsert {
         if known.0.len() >= KNOWN_SERIES_MAX {
             known.0.clear();
         }
-        let (id, name, mut detail, mut last) = (id_of(labels), labels.get(NAME_LABEL), Vec::new(), None);
+        let id = series_id(labels);
+        let name = labels.get(NAME_LABEL);
+        let mut detail = Vec::new();
+        let mut last = None;
         let after = |time_ms: i64, keep: Duration| {
-            seconds_of(Timestamp(time_ms.saturating_mul(1_000_000)).saturating_add(keep))
+            unix_seconds(Timestamp(time_ms.saturating_mul(1_000_000)).saturating_add(keep))
         };
         let mut extent = self.tenants.get(tenant).copied();
         let mut write = |kind: u8, (time_ms, start_ms): (i64, i64), value: f64, detail: &[u8]| {
@@ -132,6 +135,6 @@ impl SampleInsert {
 }
 
 /// The id of a series in ClickHouse.
-pub(crate) fn id_of(labels: &LabelSet) -> u64 {
+pub(crate) fn series_id(labels: &LabelSet) -> u64 {
     u64::try_from(stored_hash(labels) >> 64).expect("64 bits are left")
 }

@@ -122,11 +122,11 @@ pub(crate) fn written_columns(signal: Signal) -> impl Iterator<Item = Column> {
 
 /// The columns of records that are written and read, in the order of `rows.rs`.
 pub(crate) fn read_columns(signal: Signal) -> impl Iterator<Item = Column> {
-    let own: &[Column] = match signal {
+    let signal_columns: &[Column] = match signal {
         Signal::Logs => &OF_LOGS,
         Signal::Spans => &OF_SPANS,
     };
-    COMMON.into_iter().chain(own.iter().copied())
+    COMMON.into_iter().chain(signal_columns.iter().copied())
 }
 
 /// Whether a text may be the name of a database or a cluster: letters, digits, `_` and `-`.
@@ -147,7 +147,8 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
     for Table { name, columns, engine: (engine, argument), layout, sharded_by } in tables() {
         let local = format!("{name}{}", if cluster.is_some() { "_local" } else { "" });
         let engine = format!("{}{engine}({argument})", if on_cluster.is_empty() { "" } else { "Replicated" });
-        let (table, columns) = (create("TABLE", &local), columns.join(",\n    "));
+        let table = create("TABLE", &local);
+        let columns = columns.join(",\n    ");
         // The compare-and-swap of documents needs ClickHouse to drop the second insert of a version. Replicated tables
         // deduplicate by default; other tables only with this setting.
         let window = if name == "documents" { ", non_replicated_deduplication_window = 1000" } else { "" };
@@ -170,7 +171,8 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
     }
     all.push(format!("{} AS\n{}", create("VIEW", "metrics"), view_of_samples(database, &deleted)));
     // This view is created last, so its presence proves that all tables exist. An interrupted creation is repeated.
-    let (view, cluster) = (create("VIEW", "schema_version"), cluster.unwrap_or_default());
+    let view = create("VIEW", "schema_version");
+    let cluster = cluster.unwrap_or_default();
     all.push(format!("{view} AS\nSELECT toUInt32({VERSION}) AS version, '{cluster}' AS cluster"));
     all
 }
@@ -316,7 +318,7 @@ fn tables() -> [Table; 11] {
 /// The committed records, with the column names of the OpenTelemetry Collector's exporter for ClickHouse.
 fn view(database: &str, deleted: &str, signal: Signal) -> String {
     let id = |column: &str, name: &str| format!("if(empty({column}), '', lower(hex({column}))) AS {name}");
-    let own = match signal {
+    let signal_columns = match signal {
         Signal::Logs => {
             "severity_text AS SeverityText, severity AS SeverityNumber, body AS Body, event_name AS EventName,\n    \
              attributes AS LogAttributes"
@@ -329,10 +331,12 @@ fn view(database: &str, deleted: &str, signal: Signal) -> String {
             id("parent_span_id", "ParentSpanId")
         ),
     };
-    let (name, trace, span) = (signal.name(), id("trace_id", "TraceId"), id("span_id", "SpanId"));
+    let name = signal.name();
+    let trace = id("trace_id", "TraceId");
+    let span = id("span_id", "SpanId");
     format!(
         "WITH (\n    SELECT maxMap([run], [toUInt64(next_sequence)]) FROM `{database}`.commits WHERE signal = '{name}'\n) AS committed\n\
-         SELECT tenant AS Tenant, time AS Timestamp, service AS ServiceName, stream AS StreamId,\n    {trace},\n    {span},\n    {own}\n\
+         SELECT tenant AS Tenant, time AS Timestamp, service AS ServiceName, stream AS StreamId,\n    {trace},\n    {span},\n    {signal_columns}\n\
          FROM `{database}`.{name}\n\
          WHERE sequence < committed.2[indexOf(committed.1, run)] AND expires > now()\n    \
          AND (collector, sequence) NOT IN (SELECT collector, id FROM {deleted} WHERE signal = '{name}')"
@@ -394,7 +398,7 @@ pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError>
         (VERSION, cluster) if cluster.is_empty() || is_identifier(&cluster) => {
             // The quorum is stored first, because inserts take a known cluster to mean that the quorum is known too.
             if !cluster.is_empty() {
-                client.quorum.store(quorum_of(client, &cluster).await?, Ordering::Relaxed);
+                client.quorum.store(read_quorum(client, &cluster).await?, Ordering::Relaxed);
             }
             client.cluster.get_or_init(|| cluster);
             Ok(())
@@ -406,16 +410,20 @@ pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError>
 
 /// A read may go to any replica, so all of them must have a row before it is committed. 0 without replicas, and if the user's profile
 /// sets a quorum.
-async fn quorum_of(client: &Client, cluster: &str) -> Result<u64, ClickHouseError> {
+async fn read_quorum(client: &Client, cluster: &str) -> Result<u64, ClickHouseError> {
     let mut parameters = Parameters::default();
-    let (name, database) = (parameters.text(cluster), parameters.text(client.database()));
+    let name = parameters.text(cluster);
+    let database = parameters.text(client.database());
     let sql = format!(
         "SELECT count(), toUInt8(min(internal_replication)), toString(getSetting('insert_quorum')), \
          toUInt8('MergeTree' IN (SELECT engine FROM system.tables WHERE database = {database} AND name = 'logs_local')) \
          FROM system.clusters WHERE cluster = {name} GROUP BY shard_num"
     );
-    let shard = |row: &mut RowReader<'_>| Some((row.u64()?, row.u8()? == 1, row.text()? != "0", row.u8()? == 1));
-    let shards = client.look_up(&Statement { sql, parameters }, Shards::All, shard).await?;
+    let shards = client
+        .look_up(&Statement { sql, parameters }, Shards::All, |row: &mut RowReader<'_>| {
+            Some((row.u64()?, row.u8()? == 1, row.text()? != "0", row.u8()? == 1))
+        })
+        .await?;
     let refuse = |remedy| Err(ClickHouseError::Replicas { cluster: cluster.to_owned(), remedy });
     let mut quorum = 0;
     for &(replicas, is_internal, has_quorum, is_plain) in shards.iter().filter(|(replicas, ..)| *replicas > 1) {

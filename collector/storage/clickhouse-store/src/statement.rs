@@ -82,9 +82,11 @@ impl Parameters {
 
 /// Escapes all but letters and digits, which suits a text alone and within a list, and leaves no line break.
 fn escaped(text: &[u8]) -> String {
-    let of_byte = |byte: u8| match byte.is_ascii_alphanumeric() {
-        true => char::from(byte).to_string(),
-        false => format!("\\x{byte:02x}"),
-    };
-    text.iter().copied().map(of_byte).collect()
+    text.iter()
+        .copied()
+        .map(|byte| match byte.is_ascii_alphanumeric() {
+            true => char::from(byte).to_string(),
+            false => format!("\\x{byte:02x}"),
+        })
+        .collect()
 }

@@ -10,7 +10,7 @@ use text_index::{any_reading, compose, fold, has_escapes, part_kept_by_folding, 
 
 /// What every record that matches a condition has among its words.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Needed {
+pub(crate) struct RequiredWords {
     /// Whole words.
     pub(crate) words: Vec<String>,
     /// Texts within words.
@@ -25,38 +25,52 @@ pub(crate) fn is_plain(text: &str) -> bool {
 /// Appends the words of all readings of a value's text, and of the strings within it.
 pub(crate) fn push_words(out: &mut String, kind: ValueKind, text: &str) {
     any_reading(text, |reading| {
-        words(&fold(reading)).for_each(|word| out.extend([word, " "]));
+        for word in words(&fold(reading)) {
+            out.extend([word, " "]);
+        }
         false
     });
     if matches!(kind, ValueKind::Array | ValueKind::Map) && !is_plain(text) {
-        Value::parse_text_form(text).iter().for_each(|value| push_inner_words(out, value));
+        for value in Value::parse_text_form(text).iter() {
+            push_inner_words(out, value);
+        }
     }
 }
 
 fn push_inner_words(out: &mut String, value: &Value) {
     match value {
         Value::Str(text) if !is_plain(text) => push_words(out, ValueKind::Str, text),
-        Value::Array(values) => values.iter().for_each(|value| push_inner_words(out, value)),
-        Value::Map(entries) => entries.iter().for_each(|(_, value)| push_inner_words(out, value)),
+        Value::Array(values) => {
+            for value in values.iter() {
+                push_inner_words(out, value);
+            }
+        }
+        Value::Map(entries) => {
+            for (_, value) in entries.iter() {
+                push_inner_words(out, value);
+            }
+        }
         // The text form has a plain string as it is, unless it escapes a line break or the like.
         Value::Str(text) if text.contains(char::is_control) => push_words(out, ValueKind::Str, text),
         Value::Str(_) | Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
     }
 }
 
-impl Needed {
+impl RequiredWords {
     /// For a term whose case is ignored.
-    pub(crate) fn of_term(term: &Term) -> Needed {
+    pub(crate) fn from_term(term: &Term) -> RequiredWords {
         // A number also matches other spellings of itself, so no word can be required.
         if !term.is_open_start && !term.is_open_end && is_respelled_number(&term.text) {
-            return Needed::default();
+            return RequiredWords::default();
         }
         let folded = fold(&term.text);
-        let mut needed = Needed::default();
+        let mut needed = RequiredWords::default();
         for word in words(&folded) {
             // A word at an open end of the term may be part of a longer word, so the index cannot look it up.
-            let (own, all) = (word.as_bytes().as_ptr_range(), folded.as_bytes().as_ptr_range());
-            let is_open = (term.is_open_start && own.start == all.start) || (term.is_open_end && own.end == all.end);
+            let word_range = word.as_bytes().as_ptr_range();
+            let all = folded.as_bytes().as_ptr_range();
+            let is_open = (term.is_open_start && word_range.start == all.start)
+                || (term.is_open_end && word_range.end == all.end);
             if is_open { &mut needed.pieces } else { &mut needed.words }.push(word.to_owned());
         }
         // Requiring fewer words only selects more records, which the scan then tests.
@@ -66,15 +80,15 @@ impl Needed {
     }
 
     /// For a term whose case counts.
-    pub(crate) fn of_exact(term: &Term) -> Needed {
+    pub(crate) fn from_exact(term: &Term) -> RequiredWords {
         if is_respelled_number(&term.text) {
-            return Needed::default();
+            return RequiredWords::default();
         }
         let composed = compose(&term.text);
         // No mark can join a letter at a closed end, because a mark continues the word.
         let kept = if composed.is_ascii() && !term.is_open_end { &composed } else { part_kept_by_folding(&composed) };
         let is_cut = kept.len() < composed.len();
-        Needed::of_term(&Term {
+        RequiredWords::from_term(&Term {
             text: kept.into(),
             is_open_start: term.is_open_start || is_cut,
             is_open_end: term.is_open_end || is_cut,
@@ -82,19 +96,22 @@ impl Needed {
     }
 
     /// For a whole value.
-    pub(crate) fn of_value(value: &str) -> Needed {
-        Needed::of_term(&Term { text: value.into(), is_open_start: false, is_open_end: false })
+    pub(crate) fn from_value(value: &str) -> RequiredWords {
+        RequiredWords::from_term(&Term { text: value.into(), is_open_start: false, is_open_end: false })
     }
 
     /// For the pieces of a wildcard.
-    pub(crate) fn of_pieces(pieces: &[Box<str>]) -> Needed {
+    pub(crate) fn from_pieces(pieces: &[Box<str>]) -> RequiredWords {
         let of_piece =
-            |text: &str| Needed::of_term(&Term { text: text.into(), is_open_start: true, is_open_end: true });
-        pieces.iter().take(TERM_WORDS_MAX / 2).map(|piece| of_piece(piece)).fold(Needed::default(), |mut all, one| {
-            all.words.extend(one.words);
-            all.pieces.extend(one.pieces);
-            all
-        })
+            |text: &str| RequiredWords::from_term(&Term { text: text.into(), is_open_start: true, is_open_end: true });
+        pieces.iter().take(TERM_WORDS_MAX / 2).map(|piece| of_piece(piece)).fold(
+            RequiredWords::default(),
+            |mut all, required| {
+                all.words.extend(required.words);
+                all.pieces.extend(required.pieces);
+                all
+            },
+        )
     }
 }
 

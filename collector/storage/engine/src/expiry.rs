@@ -11,7 +11,7 @@ mod slices;
 pub use failed_traces::FailedTraces;
 pub use rules::{RetentionRule, RetentionRules, StreamRetention, TenantNames, TenantRetention};
 pub use slices::PartExpiry;
-pub(crate) use slices::{RetentionClass, expiry_of};
+pub(crate) use slices::{RetentionClass, expiry_time};
 
 use basics::Timestamp;
 use model::TimeRange;
@@ -28,6 +28,6 @@ pub struct ExpiryWindow<'a> {
 impl ExpiryWindow<'_> {
     /// Whether it holds a sample of this time. All samples of a tenant have one retention.
     pub fn holds_sample(&self, time: Timestamp) -> bool {
-        self.expiries.contains(expiry_of(time, self.retention.longest()))
+        self.expiries.contains(expiry_time(time, self.retention.longest()))
     }
 }

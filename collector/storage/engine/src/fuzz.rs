@@ -2,7 +2,7 @@
 //! checksums is reached, and their manifest entries.
 
 use crate::formats::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
-use crate::formats::part::{FileFacts, INDEX_FILE, RECORDS_FILE, mend_chunk_checksums, mend_index_checksums};
+use crate::formats::part::{FileFacts, INDEX_FILE, RECORDS_FILE, repair_chunk_checksums, repair_index_checksums};
 use crate::lifecycle::store::{PARTS_DIR, PartKind, Records, dir_name};
 use basics::{Disk, OpenMode, TenantId, Timestamp};
 use std::io::{self, IoSlice};
@@ -30,9 +30,10 @@ pub fn lay_out(
 ) -> io::Result<()> {
     const DAY: i32 = 20_780;
     let id = PartId(1);
-    let (mut records, mut index) = (files.records.to_vec(), files.index.to_vec());
-    mend_chunk_checksums(&mut records);
-    mend_index_checksums(&mut index);
+    let mut records = files.records.to_vec();
+    let mut index = files.index.to_vec();
+    repair_chunk_checksums(&mut records);
+    repair_index_checksums(&mut index);
     let part_dir = dir.join(PARTS_DIR).join(dir_name(id));
     let (mut manifest, _) = Manifest::open(disk.clone(), dir).map_err(io::Error::other)?;
     disk.create_dir_all(&part_dir)?;

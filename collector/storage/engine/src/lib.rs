@@ -37,7 +37,7 @@ pub use formats::manifest::PartId;
 pub use formats::overhang::Overhang;
 pub use formats::part::stream_text;
 pub use formats::part::{
-    Activity, BytesRead, FileFacts, KeyPlace, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage,
+    Activity, BytesRead, FileFacts, KeyLocation, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage,
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,
     TableWriter, WrittenPart, write_part,
 };
@@ -53,7 +53,7 @@ pub use lifecycle::store::{
 };
 pub use lifecycle::store::{HeldPart, HeldStore, evicted_files};
 pub use lifecycle::{merge_plan, retention};
-pub use missing::{Missing, MissingData};
+pub use missing::{DataGap, MissingData};
 
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ const ARRIVAL_MARGIN: Duration = Duration::from_secs(600);
 
 /// Data that answers lack.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Missing {
+pub struct DataGap {
     /// The collector that took it in.
     pub collector: Arc<str>,
     /// What it took in from this time on may be missing; `None` when all of its data may be.
@@ -23,9 +23,9 @@ pub struct Missing {
 
 /// All data that answers lack at present. Empty for a collector that works alone.
 #[derive(Debug, Default)]
-pub struct MissingData(RwLock<Vec<Missing>>);
+pub struct MissingData(RwLock<Vec<DataGap>>);
 
-impl Missing {
+impl DataGap {
     /// True when a result about this range may lack some of it.
     pub fn meets(&self, range: TimeRange) -> bool {
         self.since.is_none_or(|since| range.end > since.saturating_sub(ARRIVAL_MARGIN))
@@ -34,17 +34,17 @@ impl Missing {
 
 impl MissingData {
     /// What a result about this range may lack.
-    pub fn within(&self, range: TimeRange) -> Vec<Missing> {
+    pub fn within(&self, range: TimeRange) -> Vec<DataGap> {
         let all = self.0.read();
         all.iter().filter(|missing| missing.meets(range)).cloned().collect()
     }
 
     /// Notes what is missing of one collector.
-    pub fn set(&self, missing: Missing) {
+    pub fn set(&self, missing: DataGap) {
         let mut all = self.0.write();
         all.retain(|other| other.collector != missing.collector);
         all.push(missing);
-        all.sort_by(|one, other| one.collector.cmp(&other.collector));
+        all.sort_by(|left, right| left.collector.cmp(&right.collector));
     }
 
     /// Notes that nothing is missing of a collector.

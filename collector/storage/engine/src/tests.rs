@@ -13,7 +13,7 @@ use testkit::generate;
 
 /// Shows what batches really hold.
 #[global_allocator]
-static ALLOCATOR: testkit::allocation::Counting = testkit::allocation::Counting;
+static ALLOCATOR: testkit::allocation::CountingAllocator = testkit::allocation::CountingAllocator;
 
 /// A record of a layout with one column of its own.
 #[derive(Debug, Clone)]
@@ -56,11 +56,11 @@ pub(crate) fn text(value: &str) -> Value {
 
 /// One batch of these records, which may come in any order.
 pub(crate) fn batch(samples: &[Sample]) -> Batch {
-    batch_with_streams_of(samples, 0)
+    batch_with_streams(samples, 0)
 }
 
 /// One batch that accounts for `stream_bytes` bytes of its streams.
-pub(crate) fn batch_with_streams_of(samples: &[Sample], stream_bytes: u64) -> Batch {
+pub(crate) fn batch_with_streams(samples: &[Sample], stream_bytes: u64) -> Batch {
     let mut samples: Vec<&Sample> = samples.iter().collect();
     samples.sort_by_key(|sample| (sample.time, sample.sequence));
     let mut streams: Vec<Arc<Stream>> = Vec::new();
@@ -73,24 +73,26 @@ pub(crate) fn batch_with_streams_of(samples: &[Sample], stream_bytes: u64) -> Ba
         });
         indexes.push(u32::try_from(index).unwrap());
     }
-    let texts: Vec<Vec<String>> = samples.iter().map(|sample| entries_of(&sample.attributes)).collect();
+    let texts: Vec<Vec<String>> = samples.iter().map(|sample| to_entries(&sample.attributes)).collect();
     let attributes = attribute_entries(samples.iter().map(|sample| &sample.attributes).zip(&texts));
-    let mut own = StringBuilder::with_capacity(samples.len(), samples.iter().map(|sample| sample.text.len()).sum());
-    samples.iter().for_each(|sample| own.append_value(&sample.text));
+    let mut builder = StringBuilder::with_capacity(samples.len(), samples.iter().map(|sample| sample.text.len()).sum());
+    for sample in samples.iter() {
+        builder.append_value(&sample.text);
+    }
     let new = NewBatch {
         time: samples.iter().map(|sample| sample.time).collect(),
         sequence: samples.iter().map(|sample| sample.sequence).collect(),
         stream: indexes,
         streams,
         stream_bytes,
-        own: vec![Arc::new(own.finish())],
+        own: vec![Arc::new(builder.finish())],
         attributes,
     };
     Batch::build(layout(), new)
 }
 
 /// The texts of attributes, as entries have them.
-pub(crate) fn entries_of(attributes: &Attributes) -> Vec<String> {
+pub(crate) fn to_entries(attributes: &Attributes) -> Vec<String> {
     attributes.iter().map(|(_, value)| entry_text(value)).collect()
 }
 
@@ -129,25 +131,28 @@ fn entry_text(value: &Value) -> String {
 /// The records of a batch.
 pub(crate) fn read(batch: &Batch) -> Vec<Sample> {
     let texts: &StringArray = batch.own_column(0).as_any().downcast_ref().unwrap();
-    let sample = |row: usize| Sample {
-        time: batch.times()[row],
-        sequence: batch.sequences()[row],
-        stream: batch.streams()[batch.stream_indexes()[row] as usize].clone(),
-        text: texts.value(row).to_owned(),
-        attributes: batch.attributes(row),
-    };
-    (0..batch.len()).map(sample).collect()
+    (0..batch.len())
+        .map(|row| Sample {
+            time: batch.times()[row],
+            sequence: batch.sequences()[row],
+            stream: batch.streams()[batch.stream_indexes()[row] as usize].clone(),
+            text: texts.value(row).to_owned(),
+            attributes: batch.attributes(row),
+        })
+        .collect()
 }
 
 /// One line per record that differs when anything differs, the bits of a NaN included.
 pub(crate) fn shown(samples: &[Sample]) -> Vec<String> {
-    let line = |sample: &Sample| {
-        let attributes: Vec<String> =
-            sample.attributes.iter().map(|(key, value)| format!("{key:?}={}", exact(value))).collect();
-        let stream = Arc::as_ptr(&sample.stream);
-        format!("{} {} {stream:?} {:?} {}", sample.time, sample.sequence, sample.text, attributes.join(" "))
-    };
-    samples.iter().map(line).collect()
+    samples
+        .iter()
+        .map(|sample| {
+            let attributes: Vec<String> =
+                sample.attributes.iter().map(|(key, value)| format!("{key:?}={}", exact(value))).collect();
+            let stream = Arc::as_ptr(&sample.stream);
+            format!("{} {} {stream:?} {:?} {}", sample.time, sample.sequence, sample.text, attributes.join(" "))
+        })
+        .collect()
 }
 
 /// A value with its type; a double by its bits.

@@ -24,7 +24,7 @@ impl Bounds {
     }
 
     /// The bucket that counts `value`.
-    pub(crate) fn bucket_of(&self, value: f64) -> usize {
+    pub(crate) fn bucket(&self, value: f64) -> usize {
         self.values.partition_point(|bound| *bound < value)
     }
 }

@@ -112,7 +112,7 @@ pub(crate) struct Edge {
 
 impl Edge {
     /// `None` for calls within a service, and for those to an unknown callee.
-    pub(crate) fn of(call: &Side, callee: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
+    pub(crate) fn new(call: &Side, callee: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
         let named = callee.filter(|_| call.service.environment.is_empty()).unwrap_or(call);
         let environment = named.service.environment.clone();
@@ -142,7 +142,8 @@ impl Edge {
 
     /// From the queue that a consumer names to that consumer.
     pub(crate) fn from_queue(consumer: &Side) -> Option<Edge> {
-        let (client, server) = ((&*consumer.peer.as_ref()?.name).into(), consumer.service.label.clone());
+        let client = (&*consumer.peer.as_ref()?.name).into();
+        let server = consumer.service.label.clone();
         Some(Edge {
             client,
             server,
@@ -158,8 +159,8 @@ pub(crate) type SpanKey = (u64, u64);
 /// `None` for a span without an id.
 pub(crate) fn key_of(trace_id: &[u8; 16], span_id: &[u8; 8]) -> Option<SpanKey> {
     let [.., a, b, c, d, e, f, g, h] = *trace_id;
-    let own = u64::from_le_bytes(*span_id);
-    (own != 0).then_some((u64::from_le_bytes([a, b, c, d, e, f, g, h]), own))
+    let span_bits = u64::from_le_bytes(*span_id);
+    (span_bits != 0).then_some((u64::from_le_bytes([a, b, c, d, e, f, g, h]), span_bits))
 }
 
 /// What is known about a call.
@@ -187,7 +188,7 @@ pub(crate) enum Role {
 
 /// What has arrived of one call.
 #[derive(Debug, Default)]
-struct Waiting {
+struct PendingCall {
     call: Option<Side>,
     callee: Option<Side>,
     /// The call of a proxy that was paired. It stays to count the retries.
@@ -239,7 +240,7 @@ impl<T> Recent<T> {
 #[derive(Debug, Default)]
 pub(crate) struct Calls {
     /// By the caller's span. Boxed, so that the table fits into the processor's cache.
-    waiting: Recent<Box<Waiting>>,
+    waiting: Recent<Box<PendingCall>>,
     /// The services of requests, by their own spans.
     requests: Recent<Arc<Service>>,
     /// The parents of proxies' attempts.
@@ -364,7 +365,7 @@ impl Calls {
         let oldest = now.saturating_sub(CALL_WAIT);
         let mut ended = Vec::new();
         while let Some((key, waiting, since)) = self.waiting.expire_next(oldest, WAITING_CALLS_MAX) {
-            let Waiting { call, callee, paired, answers, attempts } = *waiting;
+            let PendingCall { call, callee, paired, answers, attempts } = *waiting;
             let caller = paired.as_deref().or(call.as_ref());
             let tries = match caller.and_then(|caller| caller.service.proxy) {
                 None => 0,

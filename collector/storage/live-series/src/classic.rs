@@ -88,9 +88,11 @@ impl ClassicRange {
 impl ClassicView {
     /// The counts of a series between these bounds. Its zero bucket counts at the bound 0.
     pub(crate) fn histogram(&self, native: &Native) -> Histogram {
-        let ([negative, positive], histogram) = (&self.indexes, &native.histogram);
-        let (zero, mut counts) = (negative.len(), vec![0u64; self.bounds.values.len() + 1]);
-        let mut add = |place: usize, count: f64| counts[place] = counts[place].saturating_add(numbers::to_count(count));
+        let [negative, positive] = &self.indexes;
+        let histogram = &native.histogram;
+        let zero = negative.len();
+        let mut counts = vec![0u64; self.bounds.values.len() + 1];
+        let mut add = |index: usize, count: f64| counts[index] = counts[index].saturating_add(numbers::to_count(count));
         let steps = |from: i32, to: i32| usize::try_from(i64::from(to) - i64::from(from)).unwrap_or(0);
         for bucket in &histogram.negative {
             // It ends where the bucket before it ends on the positive side.
@@ -109,7 +111,9 @@ impl ClassicView {
             sum: Some(histogram.sum).filter(|sum| !sum.is_nan()),
             exemplars: Vec::new(),
         };
-        native.exemplars.iter().for_each(|kept| classic.keep_exemplar(kept.exemplar));
+        for kept in native.exemplars.iter() {
+            classic.keep_exemplar(kept.exemplar);
+        }
         classic
     }
 }

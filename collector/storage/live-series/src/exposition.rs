@@ -41,8 +41,11 @@ impl Format {
     /// What a scraper prefers by its header `Accept`; text when it asks for no other format.
     pub fn accepted(accept: &str) -> Format {
         let weight = |name: &str, needed: &[&str]| {
-            let has = |one: &str, needed: &str| one.split(';').any(|parameter| parameter.trim() == needed);
-            let fits = |one: &&str| one.trim_start().starts_with(name) && needed.iter().all(|needed| has(one, needed));
+            let has =
+                |media_type: &str, needed: &str| media_type.split(';').any(|parameter| parameter.trim() == needed);
+            let fits = |media_type: &&str| {
+                media_type.trim_start().starts_with(name) && needed.iter().all(|needed| has(media_type, needed))
+            };
             let Some(wanted) = accept.split(',').find(fits) else { return 0.0 };
             let mut parameters = wanted.split(';').filter_map(|parameter| parameter.trim().strip_prefix("q="));
             parameters.next_back().and_then(|weight| weight.trim().parse::<f32>().ok()).unwrap_or(1.0)
@@ -55,7 +58,7 @@ impl Format {
             (Format::Protobuf, weight("application/vnd.google.protobuf", &delimited)),
         ];
         let wanted = weights.into_iter().filter(|(_, weight)| *weight > 0.0);
-        wanted.max_by(|one, other| one.1.total_cmp(&other.1)).map_or(Format::Text, |(format, _)| format)
+        wanted.max_by(|left, right| left.1.total_cmp(&right.1)).map_or(Format::Text, |(format, _)| format)
     }
 
     /// For the header `Content-Type`.
@@ -119,7 +122,7 @@ impl Scrape {
             table.scraped = table.scraped.max(now);
             let mut named: Vec<(&str, u32)> =
                 table.families.iter().map(|(number, family)| (&*family.name, number)).collect();
-            named.sort_unstable_by(|one, other| other.cmp(one));
+            named.sort_unstable_by(|left, right| right.cmp(left));
             named.into_iter().map(|(_, number)| number).collect()
         };
         Scrape {
@@ -182,7 +185,7 @@ impl Scrape {
             let cost = if self.classic.is_some() { SERIES_PER_STEP / NATIVE_SERIES_PER_STEP } else { 1 };
             let some = family.series.iter().skip(self.written).take(left.div_ceil(cost));
             let count = some.len();
-            for series in some.filter_map(|place| table.series.get(*place)) {
+            for series in some.filter_map(|index| table.series.get(*index)) {
                 if !self.is_shown(series) || !self.is_in_environment(&series.labels) {
                     continue;
                 }
@@ -221,7 +224,7 @@ impl Scrape {
     fn classic_view(&self, table: &mut Table, family: u32) -> Option<ClassicView> {
         let family = table.families.get_mut(family).filter(|family| family.kind == FamilyKind::Histogram)?;
         let mut has_native = false;
-        for series in family.series.iter().filter_map(|place| table.series.get(*place)) {
+        for series in family.series.iter().filter_map(|index| table.series.get(*index)) {
             if let SeriesValue::Native(native) = &series.value
                 && self.is_shown(series)
             {
@@ -265,8 +268,11 @@ impl Scrape {
     fn write_end(&self, table: &Table, writer: &mut dyn FamilyWriter) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
         let has_labels = |source: &Source| !source.labels.is_empty() || !source.identity.is_empty();
-        let is_known = |source: &&Source| source.seen >= oldest && has_labels(source) && !source.info.is_empty();
-        let sources = table.sources.iter().map(|(_, source)| source).filter(is_known);
+        let sources = table
+            .sources
+            .iter()
+            .map(|(_, source)| source)
+            .filter(|source| source.seen >= oldest && has_labels(source) && !source.info.is_empty());
         let sources: Vec<&Source> = sources.filter(|source| self.is_in_environment(&source.info)).collect();
         if !sources.is_empty() {
             writer.targets(&sources);

@@ -185,20 +185,24 @@ impl LiveSeries {
     }
 
     /// How many series any tenant may still add. It never waits for a writer.
-    pub fn room_series(&self) -> u64 {
+    pub fn available_series(&self) -> u64 {
         u64::from(self.settings.series_max).saturating_sub(self.most_series.load(Ordering::Relaxed))
     }
 
     /// The memory that any tenant may still take for new series. It never waits for a writer.
-    pub fn room_bytes(&self) -> u64 {
+    pub fn available_bytes(&self) -> u64 {
         let limit = self.share_bytes();
-        SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(limit)
+        SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.available_for(limit)
     }
 
     /// Keeps the metadata of a remote write request. Call it within [`LiveSeries::advance`].
     pub fn describe(&self, tenant: TenantId, received: Timestamp, metadata: &[WrittenMetadata<'_>]) {
         if !metadata.is_empty() {
-            self.change(&self.table(tenant), |table| metadata.iter().for_each(|sent| table.describe(sent, received)));
+            self.change(&self.table(tenant), |table| {
+                for sent in metadata.iter() {
+                    table.describe(sent, received);
+                }
+            });
         }
     }
 
@@ -293,20 +297,24 @@ impl LiveSeries {
 
     /// The overflows that began since the last call.
     pub fn find_overflows(&self, now: Timestamp) -> Vec<(TenantId, Overflow)> {
-        let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            let new = table.lock().counting.shares.new_overflows(now);
-            new.into_iter().map(move |overflow| (tenant, overflow))
-        };
-        self.tables().into_iter().flat_map(find).collect()
+        self.tables()
+            .into_iter()
+            .flat_map(|(tenant, table)| {
+                let new = table.lock().counting.shares.new_overflows(now);
+                new.into_iter().map(move |overflow| (tenant, overflow))
+            })
+            .collect()
     }
 
     /// The services that were found to stay late since the last call.
     pub fn new_late_services(&self) -> Vec<(TenantId, LateService)> {
-        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            let new = std::mem::take(&mut table.lock().counting.lags.late_services);
-            new.into_iter().map(move |late| (tenant, late))
-        };
-        self.tables().into_iter().flat_map(news).collect()
+        self.tables()
+            .into_iter()
+            .flat_map(|(tenant, table)| {
+                let new = std::mem::take(&mut table.lock().counting.lags.late_services);
+                new.into_iter().map(move |late| (tenant, late))
+            })
+            .collect()
     }
 
     /// Begins a scrape. `scraper` identifies a recurring client, which first sees 0 for each series that started since
@@ -336,22 +344,25 @@ impl LiveSeries {
 
     /// The metadata that senders gave to this collector, for each tenant.
     pub fn own_families(&self) -> Vec<(TenantId, Vec<FamilyView>)> {
-        let of_tenant = |(tenant, _)| (tenant, first_of_each_name(self.own_families_named(tenant, &|_| true)));
-        self.tables().into_iter().map(of_tenant).collect()
+        self.tables()
+            .into_iter()
+            .map(|(tenant, _)| (tenant, first_of_each_name(self.own_families_named(tenant, &|_| true))))
+            .collect()
     }
 
     /// Those of OTLP come first, so that they win where remote write has the same name.
     fn own_families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let table = self.table(tenant);
         let table = table.lock();
-        let view = |family: &Family| FamilyView {
-            name: family.name.clone(),
-            kind: family.kind.name(),
-            unit: family.unit.clone(),
-            help: family.help.clone(),
-        };
         let sent = table.families.iter().map(|(_, family)| family).filter(|family| is_wanted(&family.name));
-        let mut families: Vec<FamilyView> = sent.map(view).collect();
+        let mut families: Vec<FamilyView> = sent
+            .map(|family| FamilyView {
+                name: family.name.clone(),
+                kind: family.kind.name(),
+                unit: family.unit.clone(),
+                help: family.help.clone(),
+            })
+            .collect();
         let written = table.described.iter().filter(|(name, _)| is_wanted(name));
         families.extend(written.map(|(name, described)| FamilyView {
             name: name.clone(),
@@ -389,10 +400,10 @@ impl LiveSeries {
 
     /// Those of all tenants that no earlier call has returned.
     pub fn new_two_writers(&self) -> Vec<(TenantId, TwoWriters)> {
-        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            table.lock().writers.news().into_iter().map(move |found| (tenant, found))
-        };
-        self.tables().into_iter().flat_map(news).collect()
+        self.tables()
+            .into_iter()
+            .flat_map(|(tenant, table)| table.lock().writers.updates().into_iter().map(move |found| (tenant, found)))
+            .collect()
     }
 
     /// The jobs of a tenant in which different resources have recently written the same series.
@@ -437,8 +448,7 @@ impl LiveSeries {
     /// sent up to there.
     pub fn freeze<T>(&self, freeze: impl FnOnce(u64, &dyn Fn() -> Vec<u8>) -> T) -> T {
         let next = self.next.lock();
-        let newest = || snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, table.lock())));
-        freeze(*next, &newest)
+        freeze(*next, &|| snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, table.lock()))))
     }
 
     /// Restores the bytes that [`LiveSeries::freeze`] produced in an earlier run. Returns their position.
@@ -457,8 +467,11 @@ impl LiveSeries {
     }
 
     fn table(&self, tenant: TenantId) -> Arc<Mutex<Table>> {
-        let new = || Arc::new(Mutex::new(Table::new(self.seed, self.settings.series_max)));
-        self.tables.lock().entry(tenant).or_insert_with(new).clone()
+        self.tables
+            .lock()
+            .entry(tenant)
+            .or_insert_with(|| Arc::new(Mutex::new(Table::new(self.seed, self.settings.series_max))))
+            .clone()
     }
 
     fn tables(&self) -> Vec<(TenantId, Arc<Mutex<Table>>)> {
@@ -486,9 +499,10 @@ impl LiveSeries {
         let mut table = table.lock();
         let before = table.bytes;
         let used = self.bytes.load(Ordering::Relaxed);
-        table.bytes_max = before + SharedBytes { limit, used }.room_for(before);
+        table.bytes_max = before + SharedBytes { limit, used }.available_for(before);
         // A lowered scale stays, so a moment in which requests hold all memory is no reason for it.
-        table.growth_bytes_max = before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.room_for(before);
+        table.growth_bytes_max =
+            before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.available_for(before);
         table.share_bytes = share;
         let replay_limit = self.replay_limit_bytes();
         table.is_replaying = replay_limit.is_some();
@@ -534,7 +548,7 @@ impl LiveSeries {
 }
 
 fn first_of_each_name(mut families: Vec<FamilyView>) -> Vec<FamilyView> {
-    families.sort_by(|one, other| one.name.cmp(&other.name));
+    families.sort_by(|left, right| left.name.cmp(&right.name));
     families.dedup_by(|later, earlier| later.name == earlier.name);
     families
 }

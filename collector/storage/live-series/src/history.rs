@@ -22,7 +22,7 @@ const NATIVE_FORM: u64 = 0;
 
 /// The numbers that the history uses for one series; a histogram has several.
 #[derive(Debug, Default)]
-pub(crate) struct Recorded {
+pub(crate) struct HistoryNumbers {
     /// Which buckets or quantiles they are.
     form: u64,
     numbers: Box<[SeriesNumber]>,
@@ -36,7 +36,7 @@ pub(crate) struct SeriesName<'a> {
     pub(crate) labels: &'a str,
 }
 
-impl Recorded {
+impl HistoryNumbers {
     /// Memory that it takes beside itself.
     pub(crate) fn bytes(&self) -> usize {
         size_of_val(&*self.numbers)
@@ -50,15 +50,16 @@ impl Recorded {
         time_ms: i64,
         sink: &mut dyn SeriesSink,
     ) {
-        let form = form_of(value);
+        let form = value_form(value);
         if *value != SeriesValue::Ended && (self.numbers.is_empty() || self.form != form) {
             let mut numbers = Vec::new();
             each_sample(value, &mut |sample| {
                 // If the store refuses, a placeholder is kept, and the store is asked again next time.
-                numbers.push(sink.series(&named.labels_of(&sample)).unwrap_or(NO_SERIES));
+                numbers.push(sink.series(&named.labels(&sample)).unwrap_or(NO_SERIES));
             });
             self.end(time_ms, sink);
-            (self.form, self.numbers) = (form, numbers.into());
+            self.form = form;
+            self.numbers = numbers.into();
         }
         if *value == SeriesValue::Ended {
             return self.end(time_ms, sink);
@@ -66,7 +67,7 @@ impl Recorded {
         let mut numbers = self.numbers.iter_mut();
         each_sample(value, &mut |sample| {
             let Some(number) = numbers.next() else { return };
-            append(number, &|| named.labels_of(&sample), model::Sample::float(time_ms, sample.value), sink);
+            append(number, &|| named.labels(&sample), model::Sample::float(time_ms, sample.value), sink);
         });
     }
 
@@ -85,10 +86,11 @@ impl Recorded {
             let taken_out = (sample.value != 0.0).then_some((total_ms, -sample.value));
             for (time_ms, count) in start.into_iter().chain([(time_ms, sample.value)]).chain(taken_out) {
                 let correction = Arc::new(model::Sample::delta_correction(count));
-                let (start_ms, value) = (model::Sample::CORRECTION_START_MS, SampleValue::Histogram(&correction));
+                let start_ms = model::Sample::CORRECTION_START_MS;
+                let value = SampleValue::Histogram(&correction);
                 append(
                     number,
-                    &|| named.labels_of(&sample),
+                    &|| named.labels(&sample),
                     model::Sample { time_ms: time_ms - 1, start_ms, value },
                     sink,
                 );
@@ -125,7 +127,8 @@ impl Recorded {
     fn make_whole(&mut self, time_ms: i64, sink: &mut dyn SeriesSink) {
         if self.numbers.is_empty() || self.form != NATIVE_FORM {
             self.end(time_ms, sink);
-            (self.form, self.numbers) = (NATIVE_FORM, [NO_SERIES].into());
+            self.form = NATIVE_FORM;
+            self.numbers = [NO_SERIES].into();
         }
     }
 
@@ -141,7 +144,7 @@ impl Recorded {
         let point = Timestamp(point_ms.saturating_mul(1_000_000));
         let time = if sent.0 == 0 { point } else { sent };
         let is_plausible = (point.saturating_sub(EXEMPLAR_AGE_MAX)..point.saturating_add(FRESH)).contains(&time);
-        let number = self.numbers.get(bounds.map_or(0, |bounds| bounds.bucket_of(exemplar.value)));
+        let number = self.numbers.get(bounds.map_or(0, |bounds| bounds.bucket(exemplar.value)));
         if let Some(number) = number.filter(|number| is_plausible && **number != NO_SERIES) {
             static NAMES: LazyLock<[Arc<str>; 2]> = LazyLock::new(|| ["trace_id".into(), "span_id".into()]);
             let mut labels = Vec::with_capacity(NAMES.len());
@@ -172,7 +175,7 @@ pub(crate) fn record_end(named: &SeriesName<'_>, value: &SeriesValue, time_ms: i
     if matches!(value, SeriesValue::Native(_)) {
         end(named.whole_labels());
     }
-    each_sample(value, &mut |sample| end(named.labels_of(&sample)));
+    each_sample(value, &mut |sample| end(named.labels(&sample)));
 }
 
 /// Appends a sample, and asks for the number of its series again if the store does not know it.
@@ -192,7 +195,7 @@ fn append(
 }
 
 /// What a point has done to its series.
-pub(crate) enum Taken {
+pub(crate) enum PointEffect {
     /// It changed the value, and may have shown when that was 0.
     Newest {
         zero_at_ms: Option<i64>,
@@ -219,16 +222,16 @@ pub(crate) enum Taken {
 pub(crate) fn record_point(
     series: &mut Series,
     (family, source): (&str, &str),
-    (taken, times): (&Taken, PointTimes),
+    (taken, times): (&PointEffect, PointTimes),
     exemplars: &[PointExemplar],
     sink: &mut dyn SeriesSink,
 ) -> bool {
     let named = SeriesName { family, source, labels: &series.labels };
     let mut time_ms = times.interval().time_ms;
     // The current series continue, whatever buckets or quantiles a late point has.
-    let mut of_late = Recorded::default();
+    let mut of_late = HistoryNumbers::default();
     let (recorded, value) = match taken {
-        Taken::Newest { zero_at_ms } => {
+        PointEffect::Newest { zero_at_ms } => {
             time_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
             if let Some(start_ms) = zero_at_ms.filter(|start_ms| *start_ms < time_ms) {
                 series.recorded.record(&named, &series.value.at_zero(), start_ms, sink);
@@ -236,12 +239,12 @@ pub(crate) fn record_point(
             series.recorded.record(&named, &series.value, time_ms, sink);
             (&series.recorded, Some(&series.value))
         }
-        Taken::AfterGap(before) => {
+        PointEffect::AfterGap(before) => {
             series.recorded.record(&named, before, times.interval().start_ms, sink);
             series.recorded.record(&named, &series.value, time_ms, sink);
             (&series.recorded, Some(&series.value))
         }
-        Taken::LateDelta { step, is_new_beginning } => {
+        PointEffect::LateDelta { step, is_new_beginning } => {
             // Without a 0, a query would take the first stored total for what was there before all late deltas.
             if *is_new_beginning {
                 series.recorded.record(&named, &series.value.at_zero(), time_ms, sink);
@@ -251,15 +254,15 @@ pub(crate) fn record_point(
             series.recorded.record_late_delta(&named, step, (times.interval(), total_ms), sink);
             (&series.recorded, Some(step))
         }
-        Taken::Late { value: late, zero_at_ms } => {
-            let recorded = if form_of(late) == series.recorded.form { &mut series.recorded } else { &mut of_late };
+        PointEffect::Late { value: late, zero_at_ms } => {
+            let recorded = if value_form(late) == series.recorded.form { &mut series.recorded } else { &mut of_late };
             if let Some(start_ms) = zero_at_ms.filter(|start_ms| *start_ms < time_ms) {
                 recorded.record(&named, &late.at_zero(), start_ms, sink);
             }
             recorded.record(&named, late, time_ms, sink);
             (&*recorded, Some(late))
         }
-        Taken::Native(point) => {
+        PointEffect::Native(point) => {
             let is_current = matches!(series.value, SeriesValue::Native(_) | SeriesValue::Ended);
             let recorded = if is_current { &mut series.recorded } else { &mut of_late };
             recorded.record_native(&named, point, sink);
@@ -273,7 +276,9 @@ pub(crate) fn record_point(
         Some(SeriesValue::Summary(_)) => return is_stored,
         Some(SeriesValue::Ended) => return true,
     };
-    exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
+    for exemplar in exemplars.iter() {
+        recorded.record_exemplar(exemplar, bounds, time_ms, sink);
+    }
     is_stored
 }
 
@@ -290,10 +295,10 @@ struct Sample<'a> {
 impl SeriesName<'_> {
     /// The labels of a value that is one series in the history.
     pub(crate) fn whole_labels(&self) -> LabelSet {
-        self.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 })
+        self.labels(&Sample { suffix: "", own_label: None, value: 0.0 })
     }
 
-    fn labels_of(&self, sample: &Sample<'_>) -> LabelSet {
+    fn labels(&self, sample: &Sample<'_>) -> LabelSet {
         let text = |text: &str| Arc::from(text);
         let mut labels = vec![(text(NAME_LABEL), text(&format!("{}{}", self.family, sample.suffix)))];
         for (name, value) in pairs(self.source).chain(pairs(self.labels)) {
@@ -305,7 +310,7 @@ impl SeriesName<'_> {
 }
 
 /// Identifies the buckets or quantiles of a value.
-pub(crate) fn form_of(value: &SeriesValue) -> u64 {
+pub(crate) fn value_form(value: &SeriesValue) -> u64 {
     let mut hash = Xxh3::new();
     match value {
         SeriesValue::Ended => {}
@@ -313,10 +318,14 @@ pub(crate) fn form_of(value: &SeriesValue) -> u64 {
         SeriesValue::Number(..) => hash.update(b"number"),
         SeriesValue::Histogram(histogram) => {
             hash.update(if histogram.sum.is_some() { b"with sum" } else { b"no sum" });
-            histogram.bounds.values.iter().for_each(|bound| hash.update(&bound.to_bits().to_le_bytes()));
+            for bound in histogram.bounds.values.iter() {
+                hash.update(&bound.to_bits().to_le_bytes());
+            }
         }
         SeriesValue::Summary(summary) => {
-            summary.quantiles.iter().for_each(|(quantile, _)| hash.update(&quantile.to_bits().to_le_bytes()));
+            for (quantile, _) in summary.quantiles.iter() {
+                hash.update(&quantile.to_bits().to_le_bytes());
+            }
         }
     }
     hash.digest()
@@ -337,12 +346,12 @@ fn each_of_histogram(histogram: &Histogram, bounds: &Bounds, each: &mut dyn FnMu
     for (bound, count) in texts.zip(&histogram.counts) {
         sum = sum.saturating_add(*count);
         let shown = if bound == "+Inf" { sum.max(histogram.count) } else { sum };
-        each(Sample { suffix: "_bucket", own_label: Some(("le", bound)), value: numbers::of_count(shown) });
+        each(Sample { suffix: "_bucket", own_label: Some(("le", bound)), value: numbers::from_count(shown) });
     }
     if let Some(total) = histogram.sum {
         each(Sample { suffix: "_sum", own_label: None, value: total });
     }
-    each(Sample { suffix: "_count", own_label: None, value: numbers::of_count(sum.max(histogram.count)) });
+    each(Sample { suffix: "_count", own_label: None, value: numbers::from_count(sum.max(histogram.count)) });
 }
 
 fn each_of_summary(summary: &SummaryPoint, each: &mut dyn FnMut(Sample<'_>)) {
@@ -353,7 +362,7 @@ fn each_of_summary(summary: &SummaryPoint, each: &mut dyn FnMut(Sample<'_>)) {
         each(Sample { suffix: "", own_label: Some(("quantile", &text)), value: *value });
     }
     each(Sample { suffix: "_sum", own_label: None, value: summary.sum });
-    each(Sample { suffix: "_count", own_label: None, value: numbers::of_count(summary.count) });
+    each(Sample { suffix: "_count", own_label: None, value: numbers::from_count(summary.count) });
 }
 
 #[cfg(test)]

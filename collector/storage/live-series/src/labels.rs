@@ -85,7 +85,7 @@ impl Labels {
     /// The labels as text. The values of attributes that share a name are joined, since a label may not appear twice.
     pub(crate) fn into_text(mut self) -> Box<str> {
         // By their original names, as the specification asks, so that the order of attributes makes no second series.
-        self.pairs.sort_by(|one, other| (&one.name, &one.key).cmp(&(&other.name, &other.key)));
+        self.pairs.sort_by(|left, right| (&left.name, &left.key).cmp(&(&right.name, &right.key)));
         let mut text = String::new();
         let mut pairs = self.pairs.into_iter().peekable();
         while let Some(Label { name, mut value, .. }) = pairs.next() {
@@ -119,7 +119,9 @@ pub(crate) fn with_label(text: &str, name: &str, value: &str) -> Box<str> {
     labels.retain(|(_, value)| !value.is_empty());
     labels.sort_by_key(|(name, _)| *name);
     let mut text = String::new();
-    labels.into_iter().for_each(|(name, value)| push_label(&mut text, name, &unescaped(value)));
+    for (name, value) in labels {
+        push_label(&mut text, name, &unescaped(value));
+    }
     text.into()
 }
 

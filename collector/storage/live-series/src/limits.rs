@@ -193,7 +193,7 @@ pub const OVERFLOWS_MAX: usize = 100;
 pub const REPEAT_WINDOW: Duration = Duration::from_secs(600);
 
 /// Each of the two generations of fingerprints takes at most this fraction of the memory that is free for series.
-pub const REPEATS_SHARE_OF_ROOM: u64 = 8;
+pub const REPEATS_SHARE_OF_CAPACITY: u64 = 8;
 
 /// A generation holds this many fingerprints even when no memory is free.
 pub const REPEATS_MIN: usize = 1_024;

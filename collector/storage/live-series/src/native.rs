@@ -104,7 +104,9 @@ impl Series {
         if let SeriesValue::Native(native) = &mut self.value {
             basics::ignore_error(native.histogram.add(delta), "both are exponential");
         } else {
-            (self.start, self.born, self.since_ms) = (times.start, times.shown, times.interval().start_ms);
+            self.start = times.start;
+            self.born = times.shown;
+            self.since_ms = times.interval().start_ms;
             self.value = SeriesValue::Native(Box::new(Native { histogram: delta.clone(), ..Native::default() }));
         }
     }
@@ -113,9 +115,11 @@ impl Series {
     fn replace_total(&mut self, total: &NativeHistogram, before: Option<Interval>, times: PointTimes) -> Option<i64> {
         let point = times.interval();
         self.start = times.start;
-        let (began_ms, has_begun) = if let (SeriesValue::Native(native), Some(before)) = (&mut self.value, before) {
+        let (began_ms, has_begun) = if let SeriesValue::Native(native) = &mut self.value
+            && let Some(before) = before
+        {
             let has_fallen = total.count < native.histogram.count;
-            let began_ms = self.starts.judge(before, point, has_fallen);
+            let began_ms = self.starts.evaluate(before, point, has_fallen);
             native.histogram = total.clone();
             (began_ms, has_fallen || began_ms.is_some())
         } else {
@@ -173,10 +177,11 @@ impl Native {
         buckets.sort_unstable_by_key(|(index, _)| *index);
         let weight_of = |buckets: &[(i32, u32)]| buckets.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>();
         new.positive.reserve(buckets.len());
-        let runs = buckets.chunk_by(|one, next| one.0 == next.0);
+        let runs = buckets.chunk_by(|current, next| current.0 == next.0);
         new.positive.extend(runs.map(|run| Bucket { index: run[0].0, count: weight_of(run) }));
         for (seconds, weight) in self.pending.drain(..) {
-            (new.count, new.sum) = (new.count + f64::from(weight), new.sum + seconds * f64::from(weight));
+            new.count = new.count + f64::from(weight);
+            new.sum = new.sum + seconds * f64::from(weight);
         }
         new.zero_count = new.count - weight_of(&buckets);
         if self.histogram.count == 0.0 && self.histogram.bucket_count() == 0 && growth == Growth::Allowed {
@@ -204,7 +209,8 @@ impl Native {
 
     /// The buckets and weights of the pending durations that are above the zero bucket.
     pub(crate) fn pending_buckets(&self) -> impl Iterator<Item = (i32, u32)> {
-        let (per_doubling, threshold) = (2f64.powi(self.scale().into()), self.histogram.layout.zero_threshold());
+        let per_doubling = 2f64.powi(self.scale().into());
+        let threshold = self.histogram.layout.zero_threshold();
         // Unlike `exponential_index` it does not correct the rounding of the logarithm, which costs more than all else here.
         #[expect(clippy::cast_possible_truncation, reason = "at most 34 doublings of 2^20 buckets")]
         let bucket = move |(seconds, weight): &(f64, u32)| ((seconds.log2() * per_doubling).ceil() as i32, *weight);

@@ -34,13 +34,13 @@ pub(crate) fn push_bound(out: &mut String, bound: f64) {
 
 /// The nearest double; exact up to 2^53.
 #[allow(clippy::cast_precision_loss)]
-pub(crate) fn of_int(number: i64) -> f64 {
+pub(crate) fn from_int(number: i64) -> f64 {
     number as f64
 }
 
 /// Like `of_int`, for a count.
 #[allow(clippy::cast_precision_loss)]
-pub(crate) fn of_count(count: u64) -> f64 {
+pub(crate) fn from_count(count: u64) -> f64 {
     count as f64
 }
 

@@ -1,7 +1,7 @@
 //! One series: what its points add up to.
 
 use crate::bounds::{Bounds, BoundsTable};
-use crate::history::{Recorded, Taken, form_of};
+use crate::history::{HistoryNumbers, PointEffect, value_form};
 use crate::limits::{EXEMPLARS_MAX, FRESH, START_JITTER_MS};
 use crate::native::{KeptExemplar, Native};
 use crate::numbers;
@@ -46,7 +46,7 @@ pub(crate) struct Series {
     pub(crate) tally: Option<Box<Tally>>,
     pub(crate) value: SeriesValue,
     /// Where its history goes.
-    pub(crate) recorded: Recorded,
+    pub(crate) recorded: HistoryNumbers,
 }
 
 /// One variant of a resource.
@@ -106,7 +106,7 @@ impl PointTimes {
     /// does not matter.
     fn zero_at_ms(self) -> Option<i64> {
         let Interval { start_ms, time_ms } = self.interval();
-        Some(start_ms).filter(|_| start_ms != 0 && u128::from(time_ms.abs_diff(start_ms)) <= FRESH.as_millis())
+        if start_ms != 0 && u128::from(time_ms.abs_diff(start_ms)) <= FRESH.as_millis() { Some(start_ms) } else { None }
     }
 
     /// The start of the point, when it has one.
@@ -134,12 +134,14 @@ impl Series {
         value: PointValue,
         times: PointTimes,
         bounds: &mut BoundsTable,
-    ) -> Taken {
-        let (before, oldest_ms) = (self.newest_interval(), self.oldest_ms);
-        (self.seen, self.oldest_ms) = (times.received, oldest_ms.min(times.interval().time_ms));
+    ) -> PointEffect {
+        let before = self.newest_interval();
+        let oldest_ms = self.oldest_ms;
+        self.seen = times.received;
+        self.oldest_ms = oldest_ms.min(times.interval().time_ms);
         // Only what is counted begins at 0; a gauge had no value before its first.
         let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
-        if temporality_of(kind) == Temporality::Delta {
+        if temporality_from_kind(kind) == Temporality::Delta {
             return self.take_delta(value, times, Some(before).filter(|_| is_counted), oldest_ms, bounds);
         }
         self.is_repeated = true;
@@ -148,15 +150,15 @@ impl Series {
             let is_steady =
                 times.start == self.start || matches!(self.starts, StartWatch::Steady | StartWatch::Restarted);
             let zero_at_ms = times.zero_at_ms().filter(|start_ms| is_counted && is_steady && *start_ms < oldest_ms);
-            return Taken::Late { value: value_of(value, SeriesValue::Ended, bounds), zero_at_ms };
+            return PointEffect::Late { value: next_value(value, SeriesValue::Ended, bounds), zero_at_ms };
         }
         let zero_at_ms = if self.value == SeriesValue::Ended {
             self.starts = StartWatch::Unknown;
             self.begin(times);
-            times.zero_at_ms().filter(|_| is_counted)
+            if is_counted { times.zero_at_ms() } else { None }
         } else if is_counted && value != PointValue::Missing {
             let has_fallen = self.has_fallen(&value);
-            let restart_ms = self.starts.judge(before, times.interval(), has_fallen);
+            let restart_ms = self.starts.evaluate(before, times.interval(), has_fallen);
             // Scrapers may have seen the first total of a restart that is noticed one point late.
             let is_in_time = |restart_ms: i64| (before.time_ms + 1..times.interval().time_ms).contains(&restart_ms);
             if has_fallen || restart_ms.is_some_and(is_in_time) {
@@ -166,13 +168,14 @@ impl Series {
         } else {
             // These have no restarts, but their writers are told apart by what their starts have done.
             if matches!(kind, MetricKind::UpDownCounter(_) | MetricKind::Summary) {
-                self.starts.judge(before, times.interval(), false);
+                self.starts.evaluate(before, times.interval(), false);
             }
             None
         };
-        (self.time, self.start) = (times.time, times.start);
+        self.time = times.time;
+        self.start = times.start;
         self.replace(value, bounds);
-        Taken::Newest { zero_at_ms }
+        PointEffect::Newest { zero_at_ms }
     }
 
     /// Adds a delta to the total. `before` is the newest point of a counter or a histogram, and `oldest_ms` the time of the oldest.
@@ -183,25 +186,26 @@ impl Series {
         before: Option<Interval>,
         oldest_ms: i64,
         bounds: &mut BoundsTable,
-    ) -> Taken {
-        let (point, born) = (times.interval(), self.born);
-        let before = before.filter(|_| self.value != SeriesValue::Ended);
+    ) -> PointEffect {
+        let point = times.interval();
+        let born = self.born;
+        let before = if self.value != SeriesValue::Ended { before } else { None };
         let jitter_ms = START_JITTER_MS.min((point.time_ms - point.start_ms) / 2);
         let is_late = before.is_some_and(|before| point.time_ms < before.time_ms - jitter_ms);
         let has_gap =
             before.is_some_and(|before| (before.time_ms + START_JITTER_MS..point.time_ms).contains(&point.start_ms));
-        let step = (is_late || has_gap).then(|| value_of(value.clone(), SeriesValue::Ended, bounds));
-        let taken = match step.filter(|step| form_of(step) == form_of(&self.value)) {
+        let step = (is_late || has_gap).then(|| next_value(value.clone(), SeriesValue::Ended, bounds));
+        let taken = match step.filter(|step| value_form(step) == value_form(&self.value)) {
             Some(step) if is_late => {
                 let is_new_beginning = self.since_ms == 0 && point.time_ms < oldest_ms;
-                Some(Taken::LateDelta { step, is_new_beginning })
+                Some(PointEffect::LateDelta { step, is_new_beginning })
             }
-            Some(_) => Some(Taken::AfterGap(self.value.clone())),
+            Some(_) => Some(PointEffect::AfterGap(self.value.clone())),
             None => None,
         };
         self.add(value, times, bounds);
-        taken.unwrap_or(Taken::Newest {
-            zero_at_ms: times.began().map(Timestamp::as_millis).filter(|_| self.born != born),
+        taken.unwrap_or(PointEffect::Newest {
+            zero_at_ms: if self.born != born { times.began().map(Timestamp::as_millis) } else { None },
         })
     }
 
@@ -219,7 +223,7 @@ impl Series {
     /// A total that is lower than before was reset.
     pub(crate) fn has_fallen(&self, value: &PointValue) -> bool {
         match (&self.value, value) {
-            (SeriesValue::Number(old, _), new) => number_of(new).is_some_and(|new| new < *old),
+            (SeriesValue::Number(old, _), new) => to_number(new).is_some_and(|new| new < *old),
             (SeriesValue::Histogram(old), PointValue::Histogram(new)) => new.count < old.count,
             (SeriesValue::Native(old), PointValue::Exponential(new)) => new.count < old.histogram.count,
             (SeriesValue::Summary(old), PointValue::Summary(new)) => new.count < old.count,
@@ -230,7 +234,7 @@ impl Series {
     /// Replaces the value with a cumulative one.
     fn replace(&mut self, value: PointValue, table: &mut BoundsTable) {
         let old = std::mem::replace(&mut self.value, SeriesValue::Ended);
-        self.value = value_of(value, old, table);
+        self.value = next_value(value, old, table);
     }
 
     /// Adds a delta.
@@ -238,12 +242,14 @@ impl Series {
         self.is_repeated = false;
         self.time = self.time.max(times.time);
         if self.value == SeriesValue::Ended {
-            (self.start, self.born, self.since_ms) = (times.start, times.shown, times.interval().start_ms);
+            self.start = times.start;
+            self.born = times.shown;
+            self.since_ms = times.interval().start_ms;
             return self.replace(value, table);
         }
         match (&mut self.value, value) {
             (SeriesValue::Number(sum, _), step @ (PointValue::Int(_) | PointValue::Double(_))) => {
-                *sum += number_of(&step).unwrap_or(0.0);
+                *sum += to_number(&step).unwrap_or(0.0);
             }
             (SeriesValue::Histogram(old), PointValue::Histogram(step)) => {
                 if *old.bounds.values == *step.bounds && !step.counts.is_empty() {
@@ -256,14 +262,16 @@ impl Series {
                     old.counts = [old.count].into();
                 } else {
                     // Different buckets start a new histogram.
-                    (self.born, self.since_ms) = (times.shown, times.interval().start_ms);
+                    self.born = times.shown;
+                    self.since_ms = times.interval().start_ms;
                     self.replace(PointValue::Histogram(step), table);
                 }
             }
             // A missing value adds nothing.
             (_, PointValue::Missing) => {}
             (_, other) => {
-                (self.born, self.since_ms) = (times.shown, times.interval().start_ms);
+                self.born = times.shown;
+                self.since_ms = times.interval().start_ms;
                 self.replace(other, table);
             }
         }
@@ -321,7 +329,7 @@ impl Histogram {
     }
 
     pub(crate) fn keep_exemplar(&mut self, exemplar: PointExemplar) {
-        let bucket = u32::try_from(self.bounds.bucket_of(exemplar.value)).unwrap_or(u32::MAX);
+        let bucket = u32::try_from(self.bounds.bucket(exemplar.value)).unwrap_or(u32::MAX);
         let has_capacity = self.exemplars.len() < EXEMPLARS_MAX;
         match self.exemplars.iter_mut().find(|(other, _)| *other == bucket) {
             Some((_, kept)) => *kept = exemplar,
@@ -332,7 +340,7 @@ impl Histogram {
 }
 
 /// The period that the points of a metric cover.
-pub(crate) fn temporality_of(kind: MetricKind) -> Temporality {
+pub(crate) fn temporality_from_kind(kind: MetricKind) -> Temporality {
     match kind {
         MetricKind::Counter(temporality)
         | MetricKind::UpDownCounter(temporality)
@@ -342,7 +350,7 @@ pub(crate) fn temporality_of(kind: MetricKind) -> Temporality {
 }
 
 /// The value of a single point. Reuses the unchanged parts of `old`, which it replaces.
-fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> SeriesValue {
+fn next_value(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> SeriesValue {
     match value {
         PointValue::Missing => SeriesValue::Ended,
         PointValue::Int(_) | PointValue::Double(_) => {
@@ -352,7 +360,7 @@ fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> Ser
                     None
                 }
             };
-            SeriesValue::Number(number_of(&value).unwrap_or(f64::NAN), exemplar)
+            SeriesValue::Number(to_number(&value).unwrap_or(f64::NAN), exemplar)
         }
         PointValue::Histogram(point) => SeriesValue::Histogram(Box::new(explicit(*point, old, table))),
         PointValue::Exponential(histogram) => {
@@ -374,9 +382,9 @@ fn explicit(point: HistogramPoint, old: SeriesValue, table: &mut BoundsTable) ->
     Histogram { bounds, counts: counts.into(), count, sum, exemplars }
 }
 
-fn number_of(value: &PointValue) -> Option<f64> {
+fn to_number(value: &PointValue) -> Option<f64> {
     match value {
-        PointValue::Int(number) => Some(numbers::of_int(*number)),
+        PointValue::Int(number) => Some(numbers::from_int(*number)),
         PointValue::Double(number) => Some(*number),
         PointValue::Missing | PointValue::Histogram(_) | PointValue::Exponential(_) | PointValue::Summary(_) => None,
     }

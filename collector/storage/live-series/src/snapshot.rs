@@ -7,7 +7,7 @@ mod remote_sides;
 
 pub(crate) use remote_sides::{read_remote, write_remote};
 
-use crate::history::Recorded;
+use crate::history::HistoryNumbers;
 use crate::native::Native;
 use crate::series::{Histogram, Sender, Series, SeriesValue};
 use crate::starts::StartWatch;
@@ -68,9 +68,10 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.text(&source.replaced);
         out.text(&source.identity);
     }
-    let places: HashMap<u32, usize> = sources.iter().enumerate().map(|(place, (number, _))| (*number, place)).collect();
+    let positions: HashMap<u32, usize> =
+        sources.iter().enumerate().map(|(index, (number, _))| (*number, index)).collect();
     let series_of = |family: &Family| -> Vec<&Series> {
-        family.series.iter().filter_map(|place| table.series.get(*place)).collect()
+        family.series.iter().filter_map(|index| table.series.get(*index)).collect()
     };
     let families = table.families.iter().map(|(_, family)| (family, series_of(family)));
     let families: Vec<(&Family, Vec<&Series>)> = families.filter(|(_, series)| !series.is_empty()).collect();
@@ -82,17 +83,21 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.0.push(family.kind as u8);
         out.count(series.len());
         for series in series {
-            out.count(places.get(&series.source).copied().unwrap_or_default());
+            out.count(positions.get(&series.source).copied().unwrap_or_default());
             write_series(out, series);
         }
     }
     out.count(table.described.len());
     for (name, described) in &table.described {
-        [name, &described.unit, &described.help].into_iter().for_each(|text| out.text(text));
+        for text in [name, &described.unit, &described.help] {
+            out.text(text);
+        }
         out.0.push(described.kind as u8);
         out.u64(described.seen.0.cast_unsigned());
     }
-    [table.counting.recorded, table.counting.received].into_iter().for_each(|time| out.u64(time.0.cast_unsigned()));
+    for time in [table.counting.recorded, table.counting.received] {
+        out.u64(time.0.cast_unsigned());
+    }
     calls::write(out, &table.counted.calls);
     out.u64(table.evicted.seen.0.cast_unsigned());
     out.count(table.evicted.series.len());
@@ -121,7 +126,10 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
     if let Some(tally) = &series.tally {
         out.0.extend([COUNTED, u8::from(tally.has_begun)]);
         out.u64(tally.since_ms.cast_unsigned());
-        return [tally.total(&series.value), tally.moved.settled()].iter().for_each(|native| write_native(out, native));
+        for native in [tally.total(&series.value), tally.moved.settled()].iter() {
+            write_native(out, native);
+        }
+        return;
     }
     match &series.value {
         SeriesValue::Ended => out.0.push(ENDED),
@@ -134,8 +142,12 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
             out.u64(histogram.count);
             out.u64(histogram.sum.map_or(NO_SUM, f64::to_bits));
             out.count(histogram.bounds.values.len());
-            histogram.bounds.values.iter().for_each(|bound| out.u64(bound.to_bits()));
-            histogram.counts.iter().for_each(|count| out.u64(*count));
+            for bound in histogram.bounds.values.iter() {
+                out.u64(bound.to_bits());
+            }
+            for count in histogram.counts.iter() {
+                out.u64(*count);
+            }
         }
         SeriesValue::Native(native) => {
             out.0.push(NATIVE);
@@ -287,7 +299,9 @@ impl<'a> SnapshotReader<'a> {
             sources.push(table.add_source(source));
         }
         for _ in 0..self.u32()? {
-            let (name, unit, help) = (self.text()?, self.text()?, self.text()?);
+            let name = self.text()?;
+            let unit = self.text()?;
+            let help = self.text()?;
             let code = self.byte()?;
             let kind = FamilyKind::ALL.into_iter().find(|kind| *kind as u8 == code)?;
             let family = Family::new(name, kind, unit, help);
@@ -304,7 +318,9 @@ impl<'a> SnapshotReader<'a> {
             }
         }
         for _ in 0..self.u32()? {
-            let (name, unit, help) = (self.text()?, self.text()?, self.text()?);
+            let name = self.text()?;
+            let unit = self.text()?;
+            let help = self.text()?;
             let kind = MetricType::from_number(self.byte()?.into());
             table.describe(&WrittenMetadata { name: &name, kind, help: &help, unit: &unit }, self.time()?);
         }
@@ -325,12 +341,15 @@ impl<'a> SnapshotReader<'a> {
     fn native(&mut self) -> Option<Native> {
         let scale = Some(self.byte()?.cast_signed()).filter(|scale| HISTOGRAM_SCALES.contains(scale))?;
         let zero_threshold = self.double().filter(|threshold| *threshold >= 0.0)?;
-        let (zero_count, count, sum) = (self.double()?, self.double()?, self.double()?);
+        let zero_count = self.double()?;
+        let count = self.double()?;
+        let sum = self.double()?;
         let mut buckets = || {
             let read = self.list(|reader| Some(Bucket { index: reader.u32()?.cast_signed(), count: reader.double()? }));
-            read.filter(|buckets| buckets.is_sorted_by(|one, next| one.index < next.index))
+            read.filter(|buckets| buckets.is_sorted_by(|current, next| current.index < next.index))
         };
-        let (positive, negative) = (buckets()?, buckets()?);
+        let positive = buckets()?;
+        let negative = buckets()?;
         let layout = BucketLayout::Exponential { scale, zero_threshold };
         let histogram =
             NativeHistogram { layout, count, sum, zero_count, positive, negative, ..NativeHistogram::default() };
@@ -343,7 +362,10 @@ impl<'a> SnapshotReader<'a> {
 
     fn series(&mut self, family: u32, source: u32, table: &mut Table) -> Option<Series> {
         let labels = self.text()?;
-        let (seen, time, start, born) = (self.time()?, self.u64()?, self.u64()?, self.time()?);
+        let seen = self.time()?;
+        let time = self.u64()?;
+        let start = self.u64()?;
+        let born = self.time()?;
         let since_ms = self.millis()?;
         let starts = match self.take()? {
             [0, _] => StartWatch::Unknown,
@@ -366,7 +388,8 @@ impl<'a> SnapshotReader<'a> {
             ENDED => SeriesValue::Ended,
             NUMBER => SeriesValue::Number(self.double()?, None),
             HISTOGRAM => {
-                let (count, sum) = (self.u64()?, self.u64()?);
+                let count = self.u64()?;
+                let sum = self.u64()?;
                 let sum = (sum != NO_SUM).then(|| f64::from_bits(sum));
                 let bounds = self.list(|reader| reader.double())?;
                 let counts = (0..=bounds.len()).map(|_| self.u64()).collect::<Option<Box<[u64]>>>()?;
@@ -375,7 +398,8 @@ impl<'a> SnapshotReader<'a> {
             }
             NATIVE => SeriesValue::Native(Box::new(self.native()?)),
             SUMMARY => {
-                let (count, sum) = (self.u64()?, self.double()?);
+                let count = self.u64()?;
+                let sum = self.double()?;
                 let quantiles = self.list(|reader| Some((reader.double()?, reader.double()?)))?;
                 SeriesValue::Summary(Box::new(SummaryPoint { count, sum, quantiles }))
             }
@@ -396,7 +420,7 @@ impl<'a> SnapshotReader<'a> {
             is_repeated,
             tally,
             value,
-            recorded: Recorded::default(),
+            recorded: HistoryNumbers::default(),
         })
     }
 

@@ -4,7 +4,7 @@
 //! each point and still send totals; taken at their word, each of their points would count in full. The two are told
 //! apart by what their starts have done so far. The points of a second process never come here (`table/writers.rs`).
 //!
-//! Start at [`StartWatch::judge`].
+//! Start at [`StartWatch::evaluate`].
 
 use crate::limits::{FRESH, START_JITTER_MS};
 
@@ -35,7 +35,7 @@ pub(crate) enum StartWatch {
 impl StartWatch {
     /// Learns from a point that follows `before`. Returns the time of a restart, which is after the last point of the
     /// previous run. `has_fallen` says that a count is lower than before.
-    pub(crate) fn judge(&mut self, before: Interval, point: Interval, has_fallen: bool) -> Option<i64> {
+    pub(crate) fn evaluate(&mut self, before: Interval, point: Interval, has_fallen: bool) -> Option<i64> {
         if point.start_ms == 0 || point.time_ms == before.time_ms {
             return None;
         }
@@ -47,7 +47,7 @@ impl StartWatch {
             return Some(point.start_ms + i64::from(delay_ms)).filter(|restart_ms| *restart_ms < before.time_ms);
         }
         // A new process may have started before the old one sent its last point, but not long before.
-        let restart_ms = Some(point.start_ms.max(before.time_ms + 1)).filter(|_| moved_ms > 0);
+        let restart_ms = if moved_ms > 0 { Some(point.start_ms.max(before.time_ms + 1)) } else { None };
         let overlaps = u128::from(before.time_ms.abs_diff(point.start_ms)) <= FRESH.as_millis();
         let is_restart = match self {
             _ if has_fallen => true,
@@ -67,7 +67,7 @@ impl StartWatch {
             }
             _ => StartWatch::Moving,
         };
-        restart_ms.filter(|_| is_restart)
+        if is_restart { restart_ms } else { None }
     }
 }
 

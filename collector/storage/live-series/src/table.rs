@@ -16,7 +16,7 @@ mod target_info;
 mod undivided;
 pub(crate) mod writers;
 
-pub(crate) use evicted::{Evicted, EvictedSeries};
+pub(crate) use evicted::{EvictedSeries, EvictionLog};
 pub(crate) use identity::LabelChoice;
 pub(crate) use slots::Slots;
 pub(crate) use source::Source;
@@ -24,7 +24,7 @@ pub(crate) use source::Source;
 use crate::bounds::BoundsTable;
 use crate::classic::ClassicRange;
 use crate::collector_label::with_label;
-use crate::history::{Recorded, Taken, record_point};
+use crate::history::{HistoryNumbers, PointEffect, record_point};
 use crate::labels::{Labels, cut, pairs};
 use crate::limits::{
     FORGET_AFTER, HELP_BYTES_MAX, LABEL_BYTES_MAX, METRIC_NAME_BYTES_MAX, NAME_CHARGE_BYTES, SCRAPERS_MAX,
@@ -32,12 +32,12 @@ use crate::limits::{
 };
 use crate::names::{Ending, metric_name};
 use crate::native::Growth;
-use crate::series::{PointTimes, Sender, Series, SeriesValue, temporality_of};
+use crate::series::{PointTimes, Sender, Series, SeriesValue, temporality_from_kind};
 use crate::starts::StartWatch;
 use basics::Timestamp;
 use collisions::Collisions;
-use counted::Counting;
-use described::Described;
+use counted::CountingState;
+use described::LastDescription;
 use identity::{Identity, Pairs};
 use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink, Temporality};
 use source::Variant;
@@ -65,7 +65,7 @@ pub(crate) struct Table {
     variant_count: u64,
     pub(crate) series: Slots<Series>,
     /// The slots of series, by the hash of a point as sent and by the hash of their labels.
-    places: HashMap<u128, u32, BuildHasherDefault<PassThroughHasher>>,
+    positions: HashMap<u128, u32, BuildHasherDefault<PassThroughHasher>>,
     /// Recently seen resources and scopes.
     streams: HashMap<u128, Stream, BuildHasherDefault<PassThroughHasher>>,
     /// What their texts take at most.
@@ -82,18 +82,18 @@ pub(crate) struct Table {
     /// The memory for the series of all tenants.
     pub(crate) share_bytes: u64,
     /// The metadata from remote write, by the name of its metric.
-    pub(crate) described: BTreeMap<Box<str>, Described>,
-    pub(crate) left_out: LeftOut,
+    pub(crate) described: BTreeMap<Box<str>, LastDescription>,
+    pub(crate) left_out: OmittedPoints,
     pub(crate) writers: Writers,
     pub(crate) collisions: Collisions,
-    pub(crate) evicted: Evicted,
+    pub(crate) evicted: EvictionLog,
     /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
     /// Points over the limit at the last search for the culprit.
-    looked_at: u64,
+    examined: u64,
     /// The series that are counted from spans.
     pub(crate) counted: SpanSeries,
-    pub(crate) counting: Counting,
+    pub(crate) counting: CountingState,
     /// The number of running scrapes. No series changes its slot while there is one.
     pub(crate) scrapes: u32,
     /// When the last scrape began.
@@ -162,7 +162,7 @@ impl FamilyKind {
 
 /// Points that are not shown.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct LeftOut {
+pub(crate) struct OmittedPoints {
     /// Of new series beyond the limit.
     pub(crate) over_limit: u64,
     /// Of metrics whose name another kind of metric has.
@@ -245,7 +245,7 @@ impl Table {
             identified_numbers: BTreeMap::new(),
             variant_count: 0,
             series: Slots::default(),
-            places: HashMap::default(),
+            positions: HashMap::default(),
             streams: HashMap::default(),
             stream_bytes: 0,
             bounds: BoundsTable::default(),
@@ -255,14 +255,14 @@ impl Table {
             growth_bytes_max: u64::MAX,
             share_bytes: u64::MAX,
             described: BTreeMap::new(),
-            left_out: LeftOut::default(),
+            left_out: OmittedPoints::default(),
             writers: Writers::default(),
             collisions: Collisions::default(),
-            evicted: Evicted::default(),
+            evicted: EvictionLog::default(),
             culprit: None,
-            looked_at: 0,
+            examined: 0,
             counted: SpanSeries::default(),
-            counting: Counting::default(),
+            counting: CountingState::default(),
             scrapes: 0,
             scraped: Timestamp::MIN,
             scrapers: BTreeMap::new(),
@@ -285,8 +285,10 @@ impl Table {
         let keys: Vec<u64> = batch.attributes.keys.iter().map(|key| self.text_hash(key)).collect();
         let shown = self.shown(received);
         let mut exemplars = batch.exemplars.iter().peekable();
-        let (mut form, mut own_exemplars) = (Vec::new(), Vec::new());
-        let (mut dropped, mut over_limit) = (Vec::new(), self.left_out.over_limit);
+        let mut form = Vec::new();
+        let mut own_exemplars = Vec::new();
+        let mut dropped = Vec::new();
+        let mut over_limit = self.left_out.over_limit;
         for (row, value) in batch.value.into_iter().enumerate() {
             let metric = batch.metric[row] as usize;
             form.clear();
@@ -303,20 +305,21 @@ impl Table {
             let hash = xxh3_128_with_seed(&form, self.seed);
             let head = &batch.metrics[metric];
             let stream = &streams[head.stream as usize];
-            let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
+            let start = batch.start_unix_nano[row];
+            let time = batch.time_unix_nano[row];
             let kind = head.kind;
             let mut times = PointTimes { start, time, received, shown };
-            let mut place = self.places.get(&hash).copied();
-            if place.is_none() {
+            let mut index = self.positions.get(&hash).copied();
+            if index.is_none() {
                 let mut labels = Labels::default();
                 labels.add_entries(rows, row);
                 let undivided = self.undivided_labels(stream, &labels);
-                place = self.place(head, stream, labels);
-                if let Some(place) = place {
-                    self.places.insert(hash, place);
-                    times = self.resume_evicted(place, kind, &value, times);
+                index = self.position(head, stream, labels);
+                if let Some(index) = index {
+                    self.positions.insert(hash, index);
+                    times = self.resume_evicted(index, kind, &value, times);
                     if let Some((labels, sink)) = undivided.zip(sink.as_deref_mut()) {
-                        self.end_undivided(place, &labels, times, collector, sink);
+                        self.end_undivided(index, &labels, times, collector, sink);
                     }
                 }
             }
@@ -325,24 +328,25 @@ impl Table {
             // An exemplar without a trace leads nowhere.
             own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
             let growth = self.growth();
-            let Some((place, times)) = place.and_then(|place| self.writer_of(place, (kind, &value), times)) else {
+            let Some((index, times)) = index.and_then(|index| self.writer(index, (kind, &value), times)) else {
                 if std::mem::replace(&mut over_limit, self.left_out.over_limit) < self.left_out.over_limit {
                     dropped.push(row);
                 }
                 continue;
             };
-            self.note_sender(place, stream.sender, times);
-            let Some(series) = self.series.get_mut(place) else { continue };
+            self.note_sender(index, stream.sender, times);
+            let Some(series) = self.series.get_mut(index) else { continue };
             let before = series.bytes();
             // A delta that the history refuses is reported as dropped, so it must not stay in the total.
-            let is_added = temporality_of(kind) == Temporality::Delta && !matches!(value, PointValue::Exponential(_));
+            let is_added =
+                temporality_from_kind(kind) == Temporality::Delta && !matches!(value, PointValue::Exponential(_));
             let mut total_before = is_added.then(|| series.value.clone());
             let taken = match value {
                 PointValue::Exponential(sent) => {
-                    Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
+                    PointEffect::Native(series.take_native(temporality_from_kind(kind), Some(*sent), times, growth))
                 }
                 PointValue::Missing if matches!(series.value, SeriesValue::Native(_)) => {
-                    Taken::Native(series.take_native(temporality_of(kind), None, times, growth))
+                    PointEffect::Native(series.take_native(temporality_from_kind(kind), None, times, growth))
                 }
                 other => series.take(kind, other, times, &mut self.bounds),
             };
@@ -351,7 +355,8 @@ impl Table {
             {
                 let source = self.sources.get(series.source).map_or("", |source| &source.labels);
                 // The deltas of native histograms are stored as they are, and add up in a query.
-                let is_total = temporality_of(kind) == Temporality::Delta && !matches!(taken, Taken::Native(_));
+                let is_total =
+                    temporality_from_kind(kind) == Temporality::Delta && !matches!(taken, PointEffect::Native(_));
                 with_label(collector.filter(|_| is_total), sink, &mut |sink| {
                     if !record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink) {
                         dropped.push(row);
@@ -361,10 +366,12 @@ impl Table {
                     }
                 });
             }
-            own_exemplars.iter().for_each(|exemplar| series.keep_exemplar(*exemplar));
+            for exemplar in own_exemplars.iter() {
+                series.keep_exemplar(*exemplar);
+            }
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
-        if self.places.len() > 4 * self.series.len().max(self.series_max as usize) + 1_024 {
+        if self.positions.len() > 4 * self.series.len().max(self.series_max as usize) + 1_024 {
             self.forget_forms();
         }
         if self.stream_bytes > STREAM_BYTES_MAX {
@@ -389,7 +396,7 @@ impl Table {
     }
 
     /// The series that a point of a form never seen before belongs to.
-    fn place(&mut self, head: &MetricHead, stream: &Stream, labels: Labels) -> Option<u32> {
+    fn position(&mut self, head: &MetricHead, stream: &Stream, labels: Labels) -> Option<u32> {
         let (kind, ending) = match head.kind {
             MetricKind::Gauge => (FamilyKind::Gauge, Ending::Ratio),
             MetricKind::UpDownCounter(_) => (FamilyKind::Gauge, Ending::Unit),
@@ -405,11 +412,11 @@ impl Table {
         };
         let labels = stream.series_labels(labels, &stream.identity.identifying);
         let family = Family::new(name.into(), kind, unit.into(), cut(&head.description, HELP_BYTES_MAX).into());
-        self.series_of(family, number, labels)
+        self.series(family, number, labels)
     }
 
     /// The slot of the series with these labels. Creates the series if it is new and the limits allow.
-    pub(crate) fn series_of(&mut self, family: Family, source: u32, labels: Box<str>) -> Option<u32> {
+    pub(crate) fn series(&mut self, family: Family, source: u32, labels: Box<str>) -> Option<u32> {
         let known = self.sample_names.get(&family.name).copied();
         let is_other = |number: u32| {
             self.families.get(number).is_none_or(|known| known.name != family.name || known.kind != family.kind)
@@ -419,8 +426,8 @@ impl Table {
             self.left_out.conflict = Some(family.name);
             return None;
         }
-        if let Some(place) = known.and_then(|number| self.find_series(number, source, &labels)) {
-            return Some(place);
+        if let Some(index) = known.and_then(|number| self.find_series(number, source, &labels)) {
+            return Some(index);
         }
         if !self.has_capacity() {
             self.left_out.over_limit += 1;
@@ -430,7 +437,8 @@ impl Table {
             Some(number) => number,
             None => self.add_family(family),
         };
-        let (none, value) = (Timestamp::MIN, SeriesValue::Ended);
+        let none = Timestamp::MIN;
+        let value = SeriesValue::Ended;
         Some(self.add_series(Series {
             family,
             source,
@@ -446,23 +454,23 @@ impl Table {
             is_repeated: true,
             tally: None,
             value,
-            recorded: Recorded::default(),
+            recorded: HistoryNumbers::default(),
         }))
     }
 
     pub(crate) fn find_series(&self, family: u32, source: u32, labels: &str) -> Option<u32> {
-        self.places.get(&self.labels_hash(family, source, labels)).copied()
+        self.positions.get(&self.labels_hash(family, source, labels)).copied()
     }
 
-    /// Like [`Table::series_of`], for a family that exists.
+    /// Like [`Table::series`], for a family that exists.
     pub(crate) fn series_in(&mut self, family: u32, source: u32, labels: Box<str>) -> Option<u32> {
         let Family { name, kind, .. } = self.families.get(family)?;
-        self.series_of(Family::new(name.clone(), *kind, Box::default(), Box::default()), source, labels)
+        self.series(Family::new(name.clone(), *kind, Box::default(), Box::default()), source, labels)
     }
 
     /// The slot of an existing series.
     pub(crate) fn known_series(&self, name: &str, source: u32, labels: &str) -> Option<u32> {
-        self.places.get(&self.labels_hash(*self.sample_names.get(name)?, source, labels)).copied()
+        self.positions.get(&self.labels_hash(*self.sample_names.get(name)?, source, labels)).copied()
     }
 
     fn is_any_name_taken(&self, family: &Family) -> bool {
@@ -473,9 +481,9 @@ impl Table {
         let names: Vec<Box<str>> = sample_names(&family).collect();
         self.bytes += family.bytes();
         let number = self.families.insert(family);
-        names.into_iter().for_each(|name| {
+        for name in names {
             self.sample_names.insert(name, number);
-        });
+        }
         number
     }
 
@@ -497,12 +505,12 @@ impl Table {
         let hash = self.labels_hash(series.family, series.source, &series.labels);
         let family = series.family;
         self.bytes += SERIES_CHARGE_BYTES + series.bytes();
-        let place = self.series.insert(series);
+        let index = self.series.insert(series);
         if let Some(family) = self.families.get_mut(family) {
-            family.series.push(place);
+            family.series.push(index);
         }
-        self.places.insert(hash, place);
-        place
+        self.positions.insert(hash, index);
+        index
     }
 
     /// Evicts idle series. Does nothing during a scrape.
@@ -511,10 +519,10 @@ impl Table {
             return;
         }
         let oldest = now.saturating_sub(FORGET_AFTER);
-        let idle = self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(place, _)| place);
-        let old: Vec<u32> = idle.filter(|place| !self.writers.has_others(*place)).collect();
-        for place in &old {
-            self.remove_series(*place);
+        let idle = self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(index, _)| index);
+        let old: Vec<u32> = idle.filter(|index| !self.writers.has_others(*index)).collect();
+        for index in &old {
+            self.remove_series(*index);
         }
         self.counted.repeats.expire(now);
         self.charge_recent_spans();
@@ -525,8 +533,8 @@ impl Table {
         self.sweep_described(oldest);
     }
 
-    fn remove_series(&mut self, place: u32) -> Option<Series> {
-        let series = self.series.remove(place)?;
+    fn remove_series(&mut self, index: u32) -> Option<Series> {
+        let series = self.series.remove(index)?;
         self.bytes = self.bytes.saturating_sub(SERIES_CHARGE_BYTES + series.bytes());
         Some(series)
     }
@@ -538,20 +546,22 @@ impl Table {
             self.recount_shares();
         }
         let series = &self.series;
-        self.counted.sweep(|place| series.get(place).is_some());
-        self.writers.sweep(|place| series.get(place).is_some());
+        self.counted.sweep(|index| series.get(index).is_some());
+        self.writers.sweep(|index| series.get(index).is_some());
         if removed_series > 0 {
-            self.places.retain(|_, place| series.get(*place).is_some());
-            self.families.iter_mut().for_each(|(_, family)| family.series.retain(|place| series.get(*place).is_some()));
+            self.positions.retain(|_, index| series.get(*index).is_some());
+            for (_, family) in self.families.iter_mut() {
+                family.series.retain(|index| series.get(*index).is_some());
+            }
         }
-        for number in self.families.numbers_of(|family| family.series.is_empty()) {
+        for number in self.families.numbers(|family| family.series.is_empty()) {
             let removed = self.families.remove(number).map_or(0, |family| family.bytes());
             self.bytes = self.bytes.saturating_sub(removed);
         }
         self.sample_names.retain(|_, number| self.families.get(*number).is_some());
         let in_use: HashSet<u32> =
             self.series.iter().flat_map(|(_, series)| [series.source, series.sender.source]).collect();
-        for number in self.sources.numbers_of(|source| source.seen < oldest) {
+        for number in self.sources.numbers(|source| source.seen < oldest) {
             if !in_use.contains(&number) {
                 let removed = self.sources.remove(number).map_or(0, |source| source.bytes());
                 self.bytes = self.bytes.saturating_sub(removed);
@@ -564,17 +574,16 @@ impl Table {
 
     /// Finds the largest metric if series were refused since the last call. Returns it unless it was reported already.
     pub(crate) fn find_culprit(&mut self) -> Option<&Culprit> {
-        let is_at_limit = self.left_out.over_limit > self.looked_at;
-        self.looked_at = self.left_out.over_limit;
+        let is_at_limit = self.left_out.over_limit > self.examined;
+        self.examined = self.left_out.over_limit;
         // Counted series keep to their shares, and no sender could drop their labels.
-        let is_sent = |family: &&Family| {
-            family.series.iter().filter_map(|place| self.series.get(*place)).any(|series| series.tally.is_none())
-        };
-        let sent = self.families.iter().map(|(_, family)| family).filter(is_sent);
+        let sent = self.families.iter().map(|(_, family)| family).filter(|family| {
+            family.series.iter().filter_map(|index| self.series.get(*index)).any(|series| series.tally.is_none())
+        });
         let largest = sent.max_by_key(|family| family.series.len());
         let found = largest.filter(|_| is_at_limit).map(|family| {
             let mut values: BTreeMap<&str, HashSet<&str>> = BTreeMap::new();
-            for series in family.series.iter().filter_map(|place| self.series.get(*place)) {
+            for series in family.series.iter().filter_map(|index| self.series.get(*index)) {
                 let source = self.sources.get(series.source).map_or("", |source| &source.labels);
                 for (name, value) in pairs(&series.labels).chain(pairs(source)) {
                     values.entry(name).or_default().insert(value);
@@ -584,21 +593,21 @@ impl Table {
             let (label, values) = most.map_or(("", 0), |(label, values)| (label, values.len()));
             Culprit { metric: family.name.clone(), label: label.into(), values: values as u64 }
         });
-        let is_news = found.is_some() && self.culprit.is_none();
+        let is_new = found.is_some() && self.culprit.is_none();
         self.culprit = found;
-        self.culprit.as_ref().filter(|_| is_news)
+        if is_new { self.culprit.as_ref() } else { None }
     }
 
     /// Forgets the hashes of points as sent, but not those of labels: a sender that reorders its attributes each time
     /// would fill the memory with them.
     fn forget_forms(&mut self) {
-        self.places.clear();
+        self.positions.clear();
         let hashes: Vec<(u128, u32)> = self
             .series
             .iter()
-            .map(|(place, series)| (self.labels_hash(series.family, series.source, &series.labels), place))
+            .map(|(index, series)| (self.labels_hash(series.family, series.source, &series.labels), index))
             .collect();
-        self.places.extend(hashes);
+        self.positions.extend(hashes);
     }
 
     fn forget_streams(&mut self) {

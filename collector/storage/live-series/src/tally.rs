@@ -3,7 +3,6 @@
 use crate::limits::{FORGET_AFTER, KEEP_ALIVE_MS};
 use crate::native::{Growth, Native};
 use crate::series::SeriesValue;
-use basics::Timestamp;
 
 /// What the history needs of a counted series besides the value that scrapers see. A counter uses only the count of each histogram.
 #[derive(Debug)]
@@ -24,7 +23,8 @@ pub(crate) struct Tally {
 
 impl Default for Tally {
     fn default() -> Tally {
-        let (unscraped, moved) = (Native::for_spans(), Native::for_spans());
+        let unscraped = Native::for_spans();
+        let moved = Native::for_spans();
         Tally { unscraped, moved, since_ms: 0, has_begun: false, is_replayed: false, kept_alive_ms: (0, 0) }
     }
 }
@@ -38,7 +38,7 @@ impl Tally {
     pub(crate) fn total(&self, value: &SeriesValue) -> Native {
         let mut total = match value {
             SeriesValue::Native(native) => native.settled(),
-            SeriesValue::Number(count, _) => of_count(*count),
+            SeriesValue::Number(count, _) => native_from_count(*count),
             SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => Native::for_spans(),
         };
         let unscraped = self.unscraped.settled().histogram;
@@ -60,7 +60,7 @@ impl Tally {
     }
 }
 
-pub(crate) fn of_count(count: f64) -> Native {
+pub(crate) fn native_from_count(count: f64) -> Native {
     let mut native = Native::for_spans();
     native.histogram.count = count;
     native

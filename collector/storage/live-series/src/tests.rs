@@ -21,22 +21,22 @@ pub(crate) struct Fleet {
     pub(crate) now: Cell<Timestamp>,
     position: Cell<u64>,
     stream: Stream,
-    pub(crate) history: RefCell<Kept>,
+    pub(crate) history: RefCell<FullHistory>,
 }
 
 /// A history that keeps all samples as they came.
 #[derive(Debug, Default)]
-pub(crate) struct Kept {
+pub(crate) struct FullHistory {
     pub(crate) series: Vec<(LabelSet, Samples, Vec<Exemplar>)>,
 }
 
-impl SeriesSink for Kept {
+impl SeriesSink for FullHistory {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
-        let place = self.series.iter().position(|(other, ..)| other == labels).unwrap_or_else(|| {
+        let index = self.series.iter().position(|(other, ..)| other == labels).unwrap_or_else(|| {
             self.series.push((labels.clone(), Samples::default(), Vec::new()));
             self.series.len() - 1
         });
-        Some(SeriesNumber(place as u64))
+        Some(SeriesNumber(index as u64))
     }
 
     fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
@@ -50,7 +50,7 @@ impl SeriesSink for Kept {
     }
 }
 
-impl Kept {
+impl FullHistory {
     /// The samples and exemplars of the series with this name and label.
     pub(crate) fn find(&self, name: &str, label: (&str, &str)) -> (&Samples, &[Exemplar]) {
         let is_meant = |labels: &LabelSet| labels.get("__name__") == name && labels.get(label.0) == label.1;
@@ -60,7 +60,7 @@ impl Kept {
     }
 
     /// Its floats, with times in seconds since [`BEGIN`].
-    pub(crate) fn of(&self, name: &str, label: (&str, &str)) -> Vec<(f64, f64)> {
+    pub(crate) fn get(&self, name: &str, label: (&str, &str)) -> Vec<(f64, f64)> {
         let (samples, _) = self.find(name, label);
         let since = |time_ms: i64| Duration::from_millis((time_ms - BEGIN / 1_000_000).unsigned_abs()).as_secs_f64();
         let signed = |time_ms: i64| if time_ms < BEGIN / 1_000_000 { -since(time_ms) } else { since(time_ms) };
@@ -140,7 +140,7 @@ impl Fleet {
     }
 
     /// Gives the sender's resource one more attribute.
-    pub(crate) fn of(mut self, (key, value): (&str, &str)) -> Fleet {
+    pub(crate) fn with_resource(mut self, (key, value): (&str, &str)) -> Fleet {
         self.stream.resource.push((key.into(), Value::Str(value.into())));
         self
     }
@@ -492,7 +492,7 @@ fn a_snapshot_has_all_that_senders_said() {
 }
 
 /// A span as its columns have it.
-pub(crate) struct Spanned {
+pub(crate) struct SpanRow {
     pub(crate) stream: u32,
     pub(crate) name: &'static str,
     pub(crate) kind: u8,
@@ -502,7 +502,7 @@ pub(crate) struct Spanned {
     pub(crate) millis: i64,
 }
 
-pub(crate) fn spans(services: &[&str], given: &[Spanned], now: Timestamp) -> DecodedRecords {
+pub(crate) fn spans(services: &[&str], given: &[SpanRow], now: Timestamp) -> DecodedRecords {
     let mut batch = DecodedRecords::default();
     for service in services {
         let resource = vec![("service.name".into(), Value::Str((*service).into()))];
@@ -530,11 +530,11 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
     let fleet = Fleet::new();
     let now = fleet.now.get();
     let given = [
-        Spanned { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 },
-        Spanned { stream: 0, name: "pay", kind: 3, status: 2, id: 2, parent: 1, millis: 20 },
-        Spanned { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 3, parent: 2, millis: 10 },
+        SpanRow { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 },
+        SpanRow { stream: 0, name: "pay", kind: 3, status: 2, id: 2, parent: 1, millis: 20 },
+        SpanRow { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 3, parent: 2, millis: 10 },
         // An hour late, which a scraper would see as a spike.
-        Spanned { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 4, parent: 0, millis: 1 },
+        SpanRow { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 4, parent: 0, millis: 1 },
     ];
     let mut batch = spans(&["web", "bank"], &given, now);
     batch.time_unix_nano[3] -= 3_600_000_000_000;
@@ -566,8 +566,8 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
 fn a_gateway_without_spans_for_its_calls_is_a_caller_all_the_same() {
     let fleet = Fleet::new();
     let given = [
-        Spanned { stream: 1, name: "GET /", kind: 2, status: 0, id: 2, parent: 1, millis: 10 },
-        Spanned { stream: 0, name: "ingress", kind: 2, status: 0, id: 1, parent: 0, millis: 12 },
+        SpanRow { stream: 1, name: "GET /", kind: 2, status: 0, id: 2, parent: 1, millis: 10 },
+        SpanRow { stream: 0, name: "ingress", kind: 2, status: 0, id: 1, parent: 0, millis: 12 },
     ];
     fleet.count(&spans(&["gateway", "web"], &given, fleet.now.get()));
     fleet.pass(Duration::from_secs(20));
@@ -621,7 +621,7 @@ fn from(resource: &[(&str, String)]) -> Stream {
 #[test]
 fn a_sender_may_use_the_names_that_are_counted_from_spans() {
     let fleet = Fleet::new();
-    let given = [Spanned { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 }];
+    let given = [SpanRow { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 }];
     let count = || fleet.count(&spans(&["web"], &given, fleet.now.get()));
     let latency = head("traces.spanmetrics.latency", "", MetricKind::Histogram(Temporality::Cumulative));
     let labels = |point: Point| {
@@ -682,9 +682,13 @@ fn as_many_scrapers_as_are_remembered_each_see_what_began() {
         fleet.pass(Duration::from_secs(1));
         fleet.scrape_as(Format::Text, Some(name))
     };
-    names.iter().for_each(|name| assert_eq!(visit(name), ""));
+    for name in names.iter() {
+        assert_eq!(visit(name), "");
+    }
     fleet.send(&[counter("steps", Temporality::Delta)], vec![point(0, PointValue::Int(3))]);
-    names.iter().for_each(|name| assert!(visit(name).contains("steps_total{job=\"shop\"} 0\n"), "{name}"));
+    for name in names.iter() {
+        assert!(visit(name).contains("steps_total{job=\"shop\"} 0\n"), "{name}");
+    }
 }
 
 #[test]
@@ -700,7 +704,12 @@ fn metadata_of_remote_write_is_listed_survives_a_restart_and_expires() {
     let after = Fleet::new();
     after.metrics.restore(&fleet.snapshot().1).unwrap();
     let listed = |fleet: &Fleet| -> Vec<String> {
-        fleet.metrics.families(TENANT).iter().map(|one| format!("{} {} {}", one.name, one.kind, one.help)).collect()
+        fleet
+            .metrics
+            .families(TENANT)
+            .iter()
+            .map(|family| format!("{} {} {}", family.name, family.kind, family.help))
+            .collect()
     };
     assert_eq!(listed(&after), ["load gauge ", "up_total counter new"]);
     after.pass(FORGET_AFTER + Duration::from_secs(1));
@@ -723,10 +732,10 @@ fn fleet_snapshot() {
 fn chosen_attributes_of_the_resource_are_labels_unless_the_point_has_its_own() {
     let resource_labels = ["service.name", "deployment.environment.name", "absent"].map(Box::from).into();
     let fleet = Fleet::with(LiveSeriesSettings { resource_labels, ..LiveSeriesSettings::default() })
-        .of(("deployment.environment.name", "live"))
-        .of(("os.type", "linux"));
-    let own = point(0, PointValue::Int(2)).with("deployment_environment.name", "canary");
-    fleet.send(&[head("depth", "", MetricKind::Gauge)], vec![point(0, PointValue::Int(1)), own]);
+        .with_resource(("deployment.environment.name", "live"))
+        .with_resource(("os.type", "linux"));
+    let labelled = point(0, PointValue::Int(2)).with("deployment_environment.name", "canary");
+    fleet.send(&[head("depth", "", MetricKind::Gauge)], vec![point(0, PointValue::Int(1)), labelled]);
     let want = [
         r#"depth{job="shop",deployment_environment_name="live",service_name="shop"} 1"#,
         r#"depth{job="shop",deployment_environment_name="canary",service_name="shop"} 2"#,

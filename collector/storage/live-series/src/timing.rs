@@ -76,7 +76,7 @@ impl LagTimes {
 
 impl Lags {
     /// The rule for each stream of a request, given the hashes and names of their services, and the stream and the time of each row.
-    pub(crate) fn of_streams(
+    pub(crate) fn for_streams(
         &mut self,
         services: Vec<(u64, &str)>,
         streams: &[u32],
@@ -88,8 +88,10 @@ impl Lags {
             let oldest = &mut oldest[*stream as usize];
             *oldest = time_of(row).min(*oldest);
         }
-        services.iter().zip(oldest).for_each(|(service, oldest)| self.note(*service, oldest, received));
-        services.into_iter().map(|(service, _)| self.of(service, received)).collect()
+        for (service, oldest) in services.iter().zip(oldest) {
+            self.note(*service, oldest, received);
+        }
+        services.into_iter().map(|(service, _)| self.get(service, received)).collect()
     }
 
     fn note(&mut self, (service, name): (u64, &str), oldest: Timestamp, received: Timestamp) {
@@ -113,7 +115,7 @@ impl Lags {
         }
     }
 
-    fn of(&self, service: u64, received: Timestamp) -> Lag {
+    fn get(&self, service: u64, received: Timestamp) -> Lag {
         let LagTimes { late, backlog, .. } = *self.times.get(&service).unwrap_or(&LagTimes::NEVER);
         let [is_catching_up, has_backlog] =
             [late, backlog].map(|last| last >= received.saturating_sub(CATCHING_UP_FOR));

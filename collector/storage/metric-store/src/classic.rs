@@ -15,15 +15,15 @@ mod behind;
 mod bounds;
 mod values;
 
-use crate::snapshot::{SeriesSnapshot, metric_of};
-use bounds::{Bound, bounds_of};
+use crate::snapshot::{SeriesSnapshot, matcher_metric};
+use bounds::{Bound, read_bounds};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
 };
 use parking_lot::RwLock;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use values::{Figure, Histograms, joined};
+use values::{Histograms, Statistic, joined};
 
 /// The label of a bucket's upper bound.
 const BOUND_LABEL: &str = "le";
@@ -38,14 +38,14 @@ const LABEL_BYTES: usize = 32;
 /// The series of a snapshot, and the classic series of its native histograms.
 pub struct ClassicView<'a> {
     stored: &'a SeriesSnapshot,
-    computed: RwLock<Vec<Computed>>,
+    computed: RwLock<Vec<ComputedSeries>>,
 }
 
 /// A series that is computed from a histogram.
 #[derive(Clone)]
-struct Computed {
+struct ComputedSeries {
     histogram: FoundSeries,
-    figure: Figure,
+    statistic: Statistic,
     /// The stored series with the same labels.
     twin: Option<FoundSeries>,
 }
@@ -69,7 +69,7 @@ struct ClassicName {
 
 impl<'a> ClassicView<'a> {
     /// A view that lives for one query.
-    pub fn of(stored: &'a SeriesSnapshot) -> ClassicView<'a> {
+    pub fn new(stored: &'a SeriesSnapshot) -> ClassicView<'a> {
         ClassicView { stored, computed: RwLock::default() }
     }
 
@@ -120,7 +120,7 @@ impl<'a> ClassicView<'a> {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<ClassicName>, SeriesError> {
-        let mut names = match selection.matchers.iter().find_map(metric_of) {
+        let mut names = match selection.matchers.iter().find_map(matcher_metric) {
             Some(name) => ClassicName::parse(name).into_iter().collect(),
             None if selection.matchers.iter().any(is_on_name) => self.all_classic_names(selection, watch)?,
             None => Vec::new(),
@@ -135,8 +135,12 @@ impl<'a> ClassicView<'a> {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<ClassicName>, SeriesError> {
-        let is_kept = |matcher: &&LabelMatcher| !is_on_name(matcher) && !is_on_bound(matcher);
-        let matchers = selection.matchers.iter().filter(is_kept).cloned().collect();
+        let matchers = selection
+            .matchers
+            .iter()
+            .filter(|matcher| !is_on_name(matcher) && !is_on_bound(matcher))
+            .cloned()
+            .collect();
         let mut names = Vec::new();
         for stem in self.stored.histogram_names(&SeriesSelection { matchers, ..*selection }, watch)? {
             watch.worked(stem.len() * selection.matchers.len())?;
@@ -167,33 +171,37 @@ impl<'a> ClassicView<'a> {
         let bounds = match name.suffix {
             Suffix::Bucket => {
                 let stored = twins.keys().filter_map(|labels| labels.value(BOUND_LABEL));
-                bounds_of(self.stored, (&of_histograms, &histograms), selection, stored, watch)?
+                read_bounds(self.stored, (&of_histograms, &histograms), selection, stored, watch)?
             }
             Suffix::Count | Suffix::Sum => Vec::new(),
         };
-        let (name_label, bound_label) = (Arc::<str>::from(NAME_LABEL), Arc::<str>::from(BOUND_LABEL));
-        let (mut added, mut replaced) = (Vec::new(), BTreeSet::new());
+        let name_label = Arc::<str>::from(NAME_LABEL);
+        let bound_label = Arc::<str>::from(BOUND_LABEL);
+        let mut added = Vec::new();
+        let mut replaced = BTreeSet::new();
         for (number, histogram) in histograms.iter().enumerate() {
-            let figures: Vec<(Figure, Option<&Bound>)> = match name.suffix {
-                Suffix::Bucket => bounds[number].iter().map(|bound| (Figure::UpTo(bound.value), Some(bound))).collect(),
-                Suffix::Count => vec![(Figure::Count, None)],
-                Suffix::Sum => vec![(Figure::Sum, None)],
+            let stats: Vec<(Statistic, Option<&Bound>)> = match name.suffix {
+                Suffix::Bucket => {
+                    bounds[number].iter().map(|bound| (Statistic::UpTo(bound.value), Some(bound))).collect()
+                }
+                Suffix::Count => vec![(Statistic::Count, None)],
+                Suffix::Sum => vec![(Statistic::Sum, None)],
             };
-            watch.worked(figures.len() * histogram.labels.len())?;
-            watch.holds(signed(figures.len() * (SERIES_BYTES + histogram.labels.len() * LABEL_BYTES)))?;
-            for (figure, bound) in figures {
-                let own = bound.map(|bound| (bound_label.clone(), bound.text.clone()));
-                let own = own.into_iter().chain([(name_label.clone(), name.whole.clone())]);
-                let labels = LabelSet::new(histogram.labels.iter().cloned().chain(own).collect());
+            watch.worked(stats.len() * histogram.labels.len())?;
+            watch.holds(signed(stats.len() * (SERIES_BYTES + histogram.labels.len() * LABEL_BYTES)))?;
+            for (statistic, bound) in stats {
+                let added_labels = bound.map(|bound| (bound_label.clone(), bound.text.clone()));
+                let added_labels = added_labels.into_iter().chain([(name_label.clone(), name.whole.clone())]);
+                let labels = LabelSet::new(histogram.labels.iter().cloned().chain(added_labels).collect());
                 let twin = twins.get(&labels).cloned();
-                replaced.extend(twin.as_ref().map(|twin| twin.place));
-                added.push((labels, Computed { histogram: histogram.clone(), figure, twin }));
+                replaced.extend(twin.as_ref().map(|twin| twin.position));
+                added.push((labels, ComputedSeries { histogram: histogram.clone(), statistic, twin }));
             }
         }
-        found.retain(|series| !replaced.contains(&series.place));
+        found.retain(|series| !replaced.contains(&series.position));
         let mut all = self.computed.write();
         for (labels, computed) in added {
-            found.push(FoundSeries { labels, place: COMPUTED | all.len() as u64 });
+            found.push(FoundSeries { labels, position: COMPUTED | all.len() as u64 });
             all.push(computed);
         }
         Ok(())
@@ -207,23 +215,23 @@ impl<'a> ClassicView<'a> {
         watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
-        let computed: Vec<Computed> = {
+        let computed: Vec<ComputedSeries> = {
             let all = self.computed.read();
-            let of = |series: &FoundSeries| all.get(usize::try_from(series.place & !COMPUTED).ok()?).cloned();
+            let of = |series: &FoundSeries| all.get(usize::try_from(series.position & !COMPUTED).ok()?).cloned();
             series.iter().map(|series| of(series).expect("series are read from the view that found them")).collect()
         };
-        let runs: Vec<&[Computed]> =
-            computed.chunk_by(|one, next| one.histogram.place == next.histogram.place).collect();
+        let runs: Vec<&[ComputedSeries]> =
+            computed.chunk_by(|current, next| current.histogram.position == next.histogram.position).collect();
         let histograms: Vec<FoundSeries> = runs.iter().map(|run| run[0].histogram.clone()).collect();
         let mut number = 0;
         self.stored.read(selection, &histograms, watch, &mut |run, samples| {
-            let histograms = Histograms::of(samples, watch)?;
+            let histograms = Histograms::new(samples, watch)?;
             for some in runs[run].chunks(BOUNDS_AT_ONCE) {
                 let bytes = signed((some.len() + 5) * samples.times_ms.len() * size_of::<f64>());
                 watch.holds(bytes)?;
-                let figures: Vec<Figure> = some.iter().map(|computed| computed.figure).collect();
+                let stats: Vec<Statistic> = some.iter().map(|computed| computed.statistic).collect();
                 let mut shown = histograms.without_values();
-                for (computed, values) in some.iter().zip(histograms.values(&figures, watch)?) {
+                for (computed, values) in some.iter().zip(histograms.values(&stats, watch)?) {
                     shown.values = values;
                     match &computed.twin {
                         None => each(number, &shown)?,
@@ -259,9 +267,9 @@ impl SeriesSource for ClassicView<'_> {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let mut first = 0;
-        for run in series.chunk_by(|one, next| one.place & COMPUTED == next.place & COMPUTED) {
+        for run in series.chunk_by(|current, next| current.position & COMPUTED == next.position & COMPUTED) {
             let mut each = |number: usize, samples: &Samples| each(first + number, samples);
-            match run[0].place & COMPUTED {
+            match run[0].position & COMPUTED {
                 0 => self.stored.read(selection, run, watch, &mut each)?,
                 _ => self.read_computed(selection, run, watch, &mut each)?,
             }
@@ -281,7 +289,8 @@ impl ClassicName {
 
     /// Selects the histograms whose classic series of this name are in a selection.
     fn histograms_in(&self, selection: &SeriesSelection) -> SeriesSelection {
-        let is_replaced = |one: &LabelMatcher| is_on_name(one) || (self.suffix == Suffix::Bucket && is_on_bound(one));
+        let is_replaced =
+            |matcher: &LabelMatcher| is_on_name(matcher) || (self.suffix == Suffix::Bucket && is_on_bound(matcher));
         let test = model::LabelTest::Equal(self.whole[..self.stem].into());
         let name = LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false };
         let others = selection.matchers.iter().filter(|matcher| !is_replaced(matcher)).cloned();

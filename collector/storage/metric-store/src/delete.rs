@@ -68,7 +68,7 @@ impl MetricStore {
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         let mut snapshot = self.snapshot(delete.tenant);
         let series = delete.series_in(&mut snapshot, watch)?;
-        self.store.check_room_to_hide(series.len())?;
+        self.store.check_capacity_to_hide(series.len())?;
         if let Some(external) = &snapshot.external {
             external.delete(&series, (delete.first_ms, delete.last_ms))?;
             // The caller drops the newest values when it is asked for them.

@@ -144,7 +144,9 @@ impl MetricStore {
 
     /// Makes [`MetricStore::write`] drop all samples, while a replay repeats those that the database has.
     pub fn set_muted(&self, is_muted: bool) {
-        self.external.get().into_iter().for_each(|external| external.is_muted.store(is_muted, Ordering::Relaxed));
+        for external in self.external.get() {
+            external.is_muted.store(is_muted, Ordering::Relaxed);
+        }
     }
 
     /// Ends the head of a store with a database, while no thread writes. Its sequence is the time in milliseconds, unless that has
@@ -214,13 +216,16 @@ impl SampleBatch {
         each: &mut dyn FnMut(TenantId, &LabelSet, &FetchedSeries) -> bool,
     ) -> Option<usize> {
         self.head.with_slots(|slots| {
-            let (mut piece, mut slice) = (FetchedSeries::default(), Samples::default());
+            let mut piece = FetchedSeries::default();
+            let mut slice = Samples::default();
             for (number, slot) in slots.iter().enumerate().skip(first) {
                 let (Some(open), mut wants_more) = (&slot.open, true) else { continue };
                 piece.exemplars = open.exemplars((i64::MIN, i64::MAX)).cloned().collect();
                 let Ok(()) = open.unpack::<Infallible>((i64::MIN, i64::MAX), &mut slice, &mut |samples| {
                     piece.samples.clear();
-                    samples.iter().for_each(|sample| piece.samples.push_sample(sample));
+                    for sample in samples.iter() {
+                        piece.samples.push_sample(sample);
+                    }
                     wants_more = each(slot.tenant, &slot.labels, &piece);
                     piece.exemplars.clear();
                     Ok(())

@@ -175,7 +175,8 @@ impl Head {
         });
         let slots = slots.collect();
         // The labels are charged to the next table, where their series continue.
-        let (text_bytes, label_bytes) = (std::mem::take(&mut table.text_bytes), std::mem::take(&mut table.label_bytes));
+        let text_bytes = std::mem::take(&mut table.text_bytes);
+        let label_bytes = std::mem::take(&mut table.label_bytes);
         let mut next = Table {
             slots,
             free: table.free.clone(),
@@ -184,7 +185,7 @@ impl Head {
             by_hash: table.by_hash.clone(),
             tenants: table.tenants.clone(),
             tenant_bytes: std::mem::take(&mut table.tenant_bytes),
-            text_bytes: texts.iter().map(|text| text_bytes_of(text)).sum(),
+            text_bytes: texts.iter().map(|text| text_memory_bytes(text)).sum(),
             texts,
             label_bytes,
             sample_bytes: 0,
@@ -228,7 +229,7 @@ impl Head {
         between: &dyn Fn() -> Result<(), E>,
         each: &mut dyn FnMut(u32, &Slot) -> Result<(), E>,
     ) -> Result<(), E> {
-        let places: Vec<u32> = {
+        let positions: Vec<u32> = {
             let table = self.read();
             let Some(names) = table.tenants.get(&tenant) else { return Ok(()) };
             match metric {
@@ -236,13 +237,13 @@ impl Head {
                 None => names.values().flatten().copied().collect(),
             }
         };
-        for some in places.chunks(SERIES_AT_ONCE) {
+        for some in positions.chunks(SERIES_AT_ONCE) {
             between()?;
             let table = self.read();
-            for place in some {
-                let slot = &table.slots[*place as usize];
+            for index in some {
+                let slot = &table.slots[*index as usize];
                 if moment.has(slot) {
-                    each(*place, slot)?;
+                    each(*index, slot)?;
                 }
             }
         }
@@ -290,13 +291,13 @@ impl<'a> HeadWriter<'a> {
         self.table.series_memory().used
     }
 
-    fn has_room(&mut self) -> bool {
+    fn has_capacity(&mut self) -> bool {
         let all = self.table.series_memory();
         match self.replay_budget_bytes {
             // The series of one request fitted into that run's share, and the head is spilled between requests.
             Some(budget_bytes) => all.used < 2 * all.limit + budget_bytes / SERIES_SHARE_OF_BUDGET,
             None => {
-                all.room_for(self.table.tenant_bytes.get(&self.tenant).copied().unwrap_or(0)) > 0
+                all.available_for(self.table.tenant_bytes.get(&self.tenant).copied().unwrap_or(0)) > 0
                     && (self.table.charge() || self.is_brief)
             }
         }
@@ -305,9 +306,9 @@ impl<'a> HeadWriter<'a> {
 
 impl SeriesSink for HeadWriter<'_> {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
-        let hash = self.hash.of(labels);
+        let hash = self.hash.hash(labels);
         let found = self.table.find(self.tenant, labels, hash);
-        let found = found.or_else(|| self.has_room().then(|| self.table.add(self.tenant, labels, hash)));
+        let found = found.or_else(|| self.has_capacity().then(|| self.table.add(self.tenant, labels, hash)));
         self.refused_series += u64::from(found.is_none());
         found
     }
@@ -319,10 +320,14 @@ impl SeriesSink for HeadWriter<'_> {
                 fits_a_row(histogram).then(|| HISTOGRAM_COUNTS + histogram.bucket_count())
             }
         };
-        let Some(buckets) = buckets.filter(|_| TIMES_MS.contains(&sample.time_ms)) else {
+        let Some(buckets) = buckets else {
             self.refused_samples += 1;
             return true;
         };
+        if !TIMES_MS.contains(&sample.time_ms) {
+            self.refused_samples += 1;
+            return true;
+        }
         self.table.append(series, buckets, |open| open.push(sample))
     }
 
@@ -407,31 +412,32 @@ impl Table {
         let birth = self.births;
         self.births = self.births.wrapping_add(1);
         let new = Slot { tenant, labels, hash, birth, first_write: 0, idle_seals: 0, is_free: false, open: None };
-        let place = match self.free.pop() {
-            Some(place) => {
-                self.slots[place as usize] = new;
-                place
+        let index = match self.free.pop() {
+            Some(index) => {
+                self.slots[index as usize] = new;
+                index
             }
             None => {
-                let place = u32::try_from(self.slots.len()).expect("memory ends long before four billion series");
+                let index = u32::try_from(self.slots.len()).expect("memory ends long before four billion series");
                 self.slots.push(new);
-                place
+                index
             }
         };
         let slots = &self.slots;
-        let slot = &slots[place as usize];
-        let placed_slot = |place: &u32| placed(slots[*place as usize].tenant, slots[*place as usize].hash);
-        self.by_hash.insert_unique(placed(tenant, hash), place, placed_slot);
+        let slot = &slots[index as usize];
+        self.by_hash.insert_unique(placed(tenant, hash), index, |index: &u32| {
+            placed(slots[*index as usize].tenant, slots[*index as usize].hash)
+        });
         let names = self.tenants.entry(tenant).or_default();
         match names.get_mut(slot.labels.get(NAME_LABEL)) {
-            Some(of_name) => of_name.push(place),
+            Some(of_name) => of_name.push(index),
             None => {
                 let name = slot.labels.value(NAME_LABEL).cloned().unwrap_or_default();
-                names.insert(name, vec![place]);
+                names.insert(name, vec![index]);
             }
         }
         self.label_bytes += label_bytes(&slot.labels);
-        number(place, birth)
+        number(index, birth)
     }
 
     /// Interns a text.
@@ -439,23 +445,24 @@ impl Table {
         if let Some(known) = self.texts.get(&**text) {
             return known.clone();
         }
-        self.text_bytes += text_bytes_of(text);
+        self.text_bytes += text_memory_bytes(text);
         self.texts.insert(text.clone());
         text.clone()
     }
 
     /// The slot of a series; `None` when the number is not known.
     #[inline]
-    fn place_of(&self, SeriesNumber(number): SeriesNumber) -> Option<u32> {
-        let (birth, place) = (number >> u32::BITS, u32::try_from(number & u64::from(u32::MAX)).ok()?);
-        let slot = self.slots.get(place as usize)?;
-        (!slot.is_free && u64::from(slot.birth) == birth).then_some(place)
+    fn position(&self, SeriesNumber(number): SeriesNumber) -> Option<u32> {
+        let birth = number >> u32::BITS;
+        let index = u32::try_from(number & u64::from(u32::MAX)).ok()?;
+        let slot = self.slots.get(index as usize)?;
+        (!slot.is_free && u64::from(slot.birth) == birth).then_some(index)
     }
 
     /// Lets `push` add to a series; it says whether that now holds one more. False when the number is not known.
     fn append(&mut self, series: SeriesNumber, buckets: usize, push: impl FnOnce(&mut OpenSamples) -> bool) -> bool {
-        let Some(place) = self.place_of(series) else { return false };
-        let slot = &mut self.slots[place as usize];
+        let Some(index) = self.position(series) else { return false };
+        let slot = &mut self.slots[index as usize];
         let open = slot.open.get_or_insert_with(|| {
             self.sample_bytes += size_of::<OpenSamples>();
             // Batches are numbered from 1; a snapshot taken after a batch contains it.
@@ -474,28 +481,28 @@ impl Table {
     /// Evicts series that have been idle for too long.
     fn forget_idle(&mut self) {
         let mut has_gone = false;
-        for place in 0..self.slots.len() {
-            let slot = &mut self.slots[place];
+        for index in 0..self.slots.len() {
+            let slot = &mut self.slots[index];
             if slot.is_free || slot.idle_seals <= IDLE_SEALS_MAX {
                 continue;
             }
-            let place = u32::try_from(place).expect("a slot's number has 32 bits");
+            let index = u32::try_from(index).expect("a slot's number has 32 bits");
             self.label_bytes -= label_bytes(&slot.labels);
             self.tenant_bytes.entry(slot.tenant).and_modify(|bytes| *bytes -= unshared_bytes(&slot.labels));
             slot.is_free = true;
             slot.labels = LabelSet::default();
-            if let Ok(found) = self.by_hash.find_entry(placed(slot.tenant, slot.hash), |other| *other == place) {
+            if let Ok(found) = self.by_hash.find_entry(placed(slot.tenant, slot.hash), |other| *other == index) {
                 found.remove();
             }
-            self.free.push(place);
+            self.free.push(index);
             has_gone = true;
         }
         if has_gone {
             let slots = &self.slots;
             for names in self.tenants.values_mut() {
-                names.retain(|_, places| {
-                    places.retain(|place| !slots[*place as usize].is_free);
-                    !places.is_empty()
+                names.retain(|_, positions| {
+                    positions.retain(|index| !slots[*index as usize].is_free);
+                    !positions.is_empty()
                 });
             }
             self.tenants.retain(|_, names| !names.is_empty());
@@ -504,13 +511,13 @@ impl Table {
 }
 
 /// Includes its entry in the set of interned texts.
-fn text_bytes_of(text: &str) -> usize {
+fn text_memory_bytes(text: &str) -> usize {
     text.len() + ARC_BYTES * 2
 }
 
 /// What a series would take if it shared no text with another.
 fn unshared_bytes(labels: &LabelSet) -> u64 {
-    let texts: usize = labels.iter().map(|(name, value)| text_bytes_of(name) + text_bytes_of(value)).sum();
+    let texts: usize = labels.iter().map(|(name, value)| text_memory_bytes(name) + text_memory_bytes(value)).sum();
     (size_of::<Slot>() + label_bytes(labels) + texts) as u64
 }
 

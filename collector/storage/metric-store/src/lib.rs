@@ -40,7 +40,7 @@ pub use engine::series::stored_hash;
 pub use error::MetricStoreError;
 pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, SeriesFetchError, StoredSamples};
 pub use head::HeadStats;
-pub use snapshot::{SeriesSnapshot, metric_of};
+pub use snapshot::{SeriesSnapshot, matcher_metric};
 pub use store::{MetricStore, MetricStoreSettings};
 
 #[cfg(test)]

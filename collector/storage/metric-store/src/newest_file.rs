@@ -13,13 +13,13 @@ const PREFIX: &str = "newest-";
 const FORMAT: StateFormat =
     StateFormat { magic: *b"ORNEWEST", version: 2, bytes_max: 4 << 30, layout: StateLayout::Single };
 
-pub(crate) fn path_of(dir: &Path, position: u64) -> PathBuf {
+pub(crate) fn file_path(dir: &Path, position: u64) -> PathBuf {
     dir.join(format!("{PREFIX}{position:016x}"))
 }
 
 /// Writes the file of a position and makes it durable, its name included.
 pub(crate) fn write(disk: &dyn Disk, dir: &Path, position: u64, bytes: &[u8]) -> Result<(), StoreError> {
-    Ok(FORMAT.write(disk, &path_of(dir, position), &[bytes, &position.to_le_bytes()])?)
+    Ok(FORMAT.write(disk, &file_path(dir, position), &[bytes, &position.to_le_bytes()])?)
 }
 
 /// Reads the file of a position. Position 0, before the first seal, has none.
@@ -27,7 +27,7 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<
     if position == 0 {
         return Ok(None);
     }
-    let path = path_of(dir, position);
+    let path = file_path(dir, position);
     let unusable = |what: &str| MetricStoreError::Newest { path: path.clone(), what: what.to_owned() };
     let mut bytes = match FORMAT.read(disk, &path) {
         Err(StateError::Damaged { reason, .. }) => return Err(unusable(&reason)),
@@ -41,7 +41,7 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<
 
 /// Removes the files of all positions but one.
 pub(crate) fn remove_others(disk: &dyn Disk, dir: &Path, position: u64) {
-    let kept = path_of(dir, position);
+    let kept = file_path(dir, position);
     let Some(found) = ignore_error(disk.list(dir), "old files only take space until the next seal") else { return };
     for entry in found.into_iter().filter(|entry| !entry.is_dir && entry.name.starts_with(PREFIX)) {
         let path = dir.join(entry.name);

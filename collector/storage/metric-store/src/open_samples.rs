@@ -148,7 +148,8 @@ impl OpenSamples {
             put_zigzag(&mut self.bytes, step_ms.wrapping_sub(self.step_ms.into()));
             self.bytes[head] = HAS_TIME;
         }
-        (self.last_ms, self.step_ms) = (time_ms, i32::try_from(step_ms).unwrap_or(0));
+        self.last_ms = time_ms;
+        self.step_ms = i32::try_from(step_ms).unwrap_or(0);
         self.times_ms = (self.times_ms.0.min(time_ms), self.times_ms.1.max(time_ms));
         if start_ms != last_start_ms {
             self.bytes.reserve_exact(GROWTH_BYTES);
@@ -172,8 +173,8 @@ impl OpenSamples {
         let extension = self.extension.get_or_insert_default();
         let (least_ms, most_ms) = extension.histogram_times_ms.unwrap_or((time_ms, time_ms));
         extension.histogram_times_ms = Some((least_ms.min(time_ms), most_ms.max(time_ms)));
-        let (mut packed, known) =
-            (Vec::with_capacity(2 * (GROWTH_BYTES + histogram.bucket_count())), extension.bounds.len());
+        let mut packed = Vec::with_capacity(2 * (GROWTH_BYTES + histogram.bucket_count()));
+        let known = extension.bounds.len();
         put_histogram(&mut packed, histogram, &mut extension.bounds);
         extension.bounds_bytes += extension.bounds.get(known).map_or(0, |bounds| GROWTH_BYTES + size_of_val(&**bounds));
         // With room for the length, and for the time of the next sample.
@@ -193,7 +194,8 @@ impl OpenSamples {
         if self.misses < MISSES_MAX {
             if let Some(number) = scaled(value, self.exponent) {
                 put_zigzag(&mut self.bytes, number.wrapping_sub(self.scaled));
-                (self.scaled, self.misses) = (number, 0);
+                self.scaled = number;
+                self.misses = 0;
                 return DELTA;
             }
             // Lower exponents are not tried: the next values usually resemble the previous ones.
@@ -202,7 +204,9 @@ impl OpenSamples {
             if let Some((exponent, number)) = longer {
                 self.bytes.push(exponent);
                 put_zigzag(&mut self.bytes, number);
-                (self.exponent, self.scaled, self.misses) = (exponent, number, 0);
+                self.exponent = exponent;
+                self.scaled = number;
+                self.misses = 0;
                 return SCALED;
             }
             self.misses += u8::from(value.is_finite());
@@ -241,7 +245,8 @@ impl OpenSamples {
             put_in_order(slice);
             return each(slice);
         };
-        let (mut wanted, mut counts): (Vec<PackedSample<'_>>, usize) = (self.packed().filter(is_wanted).collect(), 0);
+        let mut wanted: Vec<PackedSample<'_>> = self.packed().filter(is_wanted).collect();
+        let mut counts: usize = 0;
         wanted.sort_by_key(|sample| sample.time_ms);
         for PackedSample { time_ms, start_ms, value, histogram } in wanted {
             if counts >= SLICE_COUNTS && slice.times_ms.last() != Some(&time_ms) {
@@ -334,7 +339,8 @@ fn take_double(rest: &mut &[u8]) -> f64 {
 
 #[inline]
 fn take_zigzag(rest: &mut &[u8]) -> i64 {
-    let (mut number, mut shift) = (0u64, 0);
+    let mut number = 0u64;
+    let mut shift = 0;
     loop {
         let byte = take_byte(rest);
         number |= u64::from(byte & 0x7f) << shift;

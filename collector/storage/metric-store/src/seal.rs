@@ -18,7 +18,7 @@ const MILLIS_PER_DAY: i64 = 86_400_000;
 
 /// A series of the head: its slot, and its birth, which tells whether the slot was reused.
 pub(crate) struct SortedSeries {
-    place: u32,
+    position: u32,
     birth: u32,
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn write_slots(
 ) -> Result<(), StoreError> {
     *order = in_order(slots, std::mem::take(order));
     let mut tenants: BTreeMap<TenantId, Vec<&Slot>> = BTreeMap::new();
-    for slot in order.iter().map(|ordered| &slots[ordered.place as usize]).filter(|slot| slot.open.is_some()) {
+    for slot in order.iter().map(|ordered| &slots[ordered.position as usize]).filter(|slot| slot.open.is_some()) {
         tenants.entry(slot.tenant).or_default().push(slot);
     }
     for (tenant, series) in tenants {
@@ -60,7 +60,9 @@ fn write_day(
     let of_day = of_day.filter(|(_, open)| open.meets(RowKinds::ALL, range));
     let columns = of_day.clone().map(|(_, open)| open.columns()).max().unwrap_or(SeriesColumns::Basic);
     let mut writer = SeriesWriter::create(disk, dir, settings, columns)?;
-    let (mut texts, mut labels, mut slice) = (TextNumbers::default(), Vec::new(), Samples::default());
+    let mut texts = TextNumbers::default();
+    let mut labels = Vec::new();
+    let mut slice = Samples::default();
     for (label_set, open) in of_day {
         labels.clear();
         texts.number(writer.texts(), label_set, &mut labels);
@@ -77,17 +79,19 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
     let mut known = order;
     known.retain(|ordered| {
         let is_same =
-            slots.get(ordered.place as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
+            slots.get(ordered.position as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
         if is_same {
-            is_known[ordered.place as usize] = true;
+            is_known[ordered.position as usize] = true;
         }
         is_same
     });
     let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
-    let mut new: Vec<SortedSeries> = new.map(|((place, slot), _)| SortedSeries { place, birth: slot.birth }).collect();
-    let compare = |one: &SortedSeries, other: &SortedSeries| {
-        let (one, other) = (&slots[one.place as usize], &slots[other.place as usize]);
-        one.tenant.cmp(&other.tenant).then_with(|| compare_labels(&one.labels, &other.labels))
+    let mut new: Vec<SortedSeries> =
+        new.map(|((position, slot), _)| SortedSeries { position, birth: slot.birth }).collect();
+    let compare = |series: &SortedSeries, right: &SortedSeries| {
+        let left = &slots[series.position as usize];
+        let right = &slots[right.position as usize];
+        left.tenant.cmp(&right.tenant).then_with(|| compare_labels(&left.labels, &right.labels))
     };
     if new.is_empty() {
         return known;
@@ -109,18 +113,19 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
 fn days(series: &[&Slot]) -> BTreeSet<i32> {
     let mut days = BTreeSet::new();
     for open in series.iter().filter_map(|slot| slot.open.as_deref()) {
-        let (first, last) = (day_of(open.times_ms.0), day_of(open.times_ms.1));
+        let first = day_from_ms(open.times_ms.0);
+        let last = day_from_ms(open.times_ms.1);
         match last.saturating_sub(first) {
             0 | 1 => days.extend([first, last]),
             // The days between two distant samples may have none.
-            _ => days.extend(open.each_time().map(day_of)),
+            _ => days.extend(open.each_time().map(day_from_ms)),
         }
-        days.extend(open.exemplars((i64::MIN, i64::MAX)).map(|exemplar| day_of(exemplar.time_ms)));
+        days.extend(open.exemplars((i64::MIN, i64::MAX)).map(|exemplar| day_from_ms(exemplar.time_ms)));
     }
     days
 }
 
-fn day_of(time_ms: i64) -> i32 {
+fn day_from_ms(time_ms: i64) -> i32 {
     let day = time_ms.div_euclid(MILLIS_PER_DAY);
     i32::try_from(day).unwrap_or(if day < 0 { i32::MIN } else { i32::MAX })
 }
@@ -142,7 +147,9 @@ struct AddressHasher(u64);
 
 impl Hasher for AddressHasher {
     fn write(&mut self, bytes: &[u8]) {
-        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+        for byte in bytes.iter() {
+            self.write_u64(u64::from(*byte));
+        }
     }
 
     fn write_usize(&mut self, address: usize) {

@@ -71,7 +71,8 @@ impl PartKind for SeriesKind {
     }
 
     fn verify(part: &LiveSeriesPart) -> Result<Option<String>, PartError> {
-        let (samples, expected) = (part.part().verify()?, part.entry().records);
+        let samples = part.part().verify()?;
+        let expected = part.entry().records;
         Ok((samples != expected).then(|| format!("it holds {samples} samples where the manifest says {expected}")))
     }
 
@@ -86,7 +87,8 @@ impl PartKind for SeriesKind {
     fn write_head(store: &Store<Self>, frozen: &FrozenHead<Self>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
         // A delete also seals when the log has not advanced. Those samples were never logged, and share its last position.
         let end = frozen.next.max(1);
-        let (kind, positions) = (store.kind(), store.sealed().min(end - 1)..end);
+        let kind = store.kind();
+        let positions = store.sealed().min(end - 1)..end;
         let mut order = kind.order.lock();
         frozen.head.with_slots(|slots| write_slots(slots, &mut order, &positions, kind.settings, out))?;
         let (disk, dir) = out.store_dir();
@@ -110,7 +112,8 @@ impl PartKind for SeriesKind {
     }
 
     fn write_merged(store: &Store<Self>, job: &MergeJob<'_, SeriesPart>) -> Result<MergedPart, MergeFailure> {
-        let inputs: Vec<_> = job.inputs.iter().map(|input| (input.part(), job.deleted_series.of_part(input))).collect();
+        let inputs: Vec<_> =
+            job.inputs.iter().map(|input| (input.part(), job.deleted_series.for_part(input))).collect();
         let merged = merge_series(job.disk, job.dir, &inputs, store.kind().settings, job.window, job.is_stopped)?;
         let positions = job.inputs.iter().map(|input| input.sequence_range());
         let positions = positions.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
@@ -119,7 +122,7 @@ impl PartKind for SeriesKind {
     }
 
     fn side_files(state: &ManifestState) -> Vec<PathBuf> {
-        let newest = (state.sealed() > 0).then(|| newest_file::path_of(Path::new(""), state.sealed()));
+        let newest = (state.sealed() > 0).then(|| newest_file::file_path(Path::new(""), state.sealed()));
         newest.into_iter().chain(tombstone_files(state)).collect()
     }
 

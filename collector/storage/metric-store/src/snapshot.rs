@@ -182,30 +182,30 @@ impl SeriesSnapshot {
         &self,
         (head, tenant, moment): &(Arc<Head>, TenantId, Moment),
         selection: &SeriesSelection,
-        place: usize,
+        index: usize,
         known: &mut RegexResults,
         watch: &dyn QueryWatch,
     ) -> Result<(), SeriesError> {
-        let matcher = &selection.matchers[place];
+        let matcher = &selection.matchers[index];
         if !matches!(matcher.test, LabelTest::Pattern(_)) {
             return Ok(());
         }
-        let metric = selection.matchers.iter().find_map(metric_of);
+        let metric = selection.matchers.iter().find_map(matcher_metric);
         let mut texts: HashMap<usize, Arc<str>, TextHash> = HashMap::default();
         head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |_, slot| {
             if let Some(value) = slot.labels.value(&matcher.name) {
-                let place = value.as_ptr().addr();
-                if !known.contains_key(&place) {
-                    texts.entry(place).or_insert_with(|| value.clone());
+                let index = value.as_ptr().addr();
+                if !known.contains_key(&index) {
+                    texts.entry(index).or_insert_with(|| value.clone());
                 }
             }
             Ok(())
         })?;
         watch.holds(signed(texts.len() * KNOWN_BYTES))?;
-        for (place, text) in texts {
+        for (index, text) in texts {
             watch.worked(text.len())?;
             let fits = matcher.matches_reporting(&text, &|work| watch.worked(work))?;
-            known.insert(place, (text, fits));
+            known.insert(index, (text, fits));
         }
         Ok(())
     }
@@ -218,13 +218,13 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
         each: EachOpen<'_>,
     ) -> Result<(), SeriesError> {
-        let metric = selection.matchers.iter().find_map(metric_of);
+        let metric = selection.matchers.iter().find_map(matcher_metric);
         let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
         for (number, of_head @ (head, tenant, moment)) in self.heads.iter().enumerate() {
-            for (place, known) in known.iter_mut().enumerate() {
-                self.match_texts(of_head, selection, place, known, watch)?;
+            for (index, known) in known.iter_mut().enumerate() {
+                self.match_texts(of_head, selection, index, known, watch)?;
             }
-            head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
+            head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |index, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let range = (selection.first_ms, selection.last_ms);
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
@@ -233,7 +233,7 @@ impl SeriesSnapshot {
                     cached.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
                 };
                 match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) {
-                    true => each(number, place, slot, open),
+                    true => each(number, index, slot, open),
                     false => Ok(()),
                 }
             })?;
@@ -252,10 +252,14 @@ impl SeriesSnapshot {
         let mut found = Vec::new();
         let parts: Vec<_> = self.parts_in(selection)?.collect();
         let mut ahead = parts.iter().map(|(_, part)| part);
-        ahead.by_ref().take(PARTS_AHEAD).for_each(|part| part.prefetch_remote());
+        for part in ahead.by_ref().take(PARTS_AHEAD) {
+            part.prefetch_remote();
+        }
         for (number, part) in parts.iter().copied() {
-            ahead.by_ref().take(1).for_each(|part| part.prefetch_remote());
-            let mut finder = match part.part().finder(selection, kinds, self.deleted_series.of_part(part)) {
+            for part in ahead.by_ref().take(1) {
+                part.prefetch_remote();
+            }
+            let mut finder = match part.part().finder(selection, kinds, self.deleted_series.for_part(part)) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;
@@ -285,7 +289,8 @@ impl SeriesSnapshot {
         among: Option<SeriesTable>,
         watch: &dyn QueryWatch,
     ) -> Result<SeriesTable, SeriesError> {
-        let (may_add, mut table) = (among.is_none(), among.unwrap_or_default());
+        let may_add = among.is_none();
+        let mut table = among.unwrap_or_default();
         table.sources.fill_with(Sources::default);
         self.each_group(selection, kinds, watch, &mut |part, finder, found| {
             // Reserve before allocating.
@@ -304,21 +309,21 @@ impl SeriesSnapshot {
         })?;
         let mut external = self.ask(|external| external.find(selection, kinds, watch))?;
         hold(watch, external.len())?;
-        external.retain(|labels| may_add || table.find(self.hash.of(labels), &|known| known == labels).is_some());
+        external.retain(|labels| may_add || table.find(self.hash.hash(labels), &|known| known == labels).is_some());
         external.sort_by(compare);
         let external: Arc<[LabelSet]> = external.into();
-        for (place, labels) in external.iter().enumerate() {
-            let hash = self.hash.of(labels);
+        for (index, labels) in external.iter().enumerate() {
+            let hash = self.hash.hash(labels);
             let series = table.find(hash, &|known| known == labels).unwrap_or_else(|| table.add(hash, labels.clone()));
-            table.sources[series].external = Some((external.clone(), place));
+            table.sources[series].external = Some((external.clone(), index));
         }
-        self.each_open(selection, kinds, watch, &mut |head, place, slot, open| {
+        self.each_open(selection, kinds, watch, &mut |head, index, slot, open| {
             let series = match table.find(slot.hash, &|labels| *labels == slot.labels) {
                 Some(series) => series,
                 None if may_add => hold(watch, 1).map(|()| table.add(slot.hash, slot.labels.clone()))?,
                 None => return Ok(()),
             };
-            let taken = match self.taken.lock().entry((head, place)) {
+            let taken = match self.taken.lock().entry((head, index)) {
                 Entry::Occupied(taken) => taken.get().clone(),
                 Entry::Vacant(free) => {
                     watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
@@ -338,9 +343,9 @@ impl SeriesSnapshot {
         all.extend(table.sources.into_iter().map(Arc::new));
         drop(all);
         let mut series: Vec<FoundSeries> =
-            (first..).zip(table.labels).map(|(place, labels)| FoundSeries { labels, place }).collect();
+            (first..).zip(table.labels).map(|(position, labels)| FoundSeries { labels, position }).collect();
         // The series from parts, which are most, are sorted already.
-        series.sort_by(|one, other| compare(&one.labels, &other.labels));
+        series.sort_by(|left, right| compare(&left.labels, &right.labels));
         series
     }
 
@@ -363,8 +368,10 @@ impl SeriesSnapshot {
         let selection = SeriesSelection { matchers: Vec::new(), first_ms, last_ms };
         self.read_stored(&selection, &self.collect(&selection, RowKinds::SAMPLES, None, watch)?, watch, each)?;
         let mut exemplars = self.exemplars(&selection, watch)?.into_iter();
-        exemplars
-            .try_for_each(|(labels, exemplars)| each(&labels, &FetchedSeries { exemplars, ..FetchedSeries::default() }))
+        for (labels, exemplars) in exemplars {
+            each(&labels, &FetchedSeries { exemplars, ..FetchedSeries::default() })?;
+        }
+        Ok(())
     }
 
     /// Like [`SeriesSource::find`], for the series that may have histograms in the range. Reading them returns their floats too.
@@ -398,16 +405,16 @@ impl SeriesSource for SeriesSnapshot {
 }
 
 /// Orders label sets. Skips the comparison of texts that have one address.
-fn compare(one: &LabelSet, other: &LabelSet) -> Ordering {
+fn compare(set: &LabelSet, other: &LabelSet) -> Ordering {
     let text =
-        |one: &Arc<str>, other: &Arc<str>| if Arc::ptr_eq(one, other) { Ordering::Equal } else { one.cmp(other) };
-    let pairs = one.iter().zip(other.iter());
-    let mut orders = pairs.map(|(one, other)| text(&one.0, &other.0).then_with(|| text(&one.1, &other.1)));
-    orders.find(|order| order.is_ne()).unwrap_or_else(|| one.len().cmp(&other.len()))
+        |left: &Arc<str>, right: &Arc<str>| if Arc::ptr_eq(left, right) { Ordering::Equal } else { left.cmp(right) };
+    let pairs = set.iter().zip(other.iter());
+    let mut orders = pairs.map(|(left, right)| text(&left.0, &right.0).then_with(|| text(&left.1, &right.1)));
+    orders.find(|order| order.is_ne()).unwrap_or_else(|| set.len().cmp(&other.len()))
 }
 
 /// The metric that a matcher selects, if it selects exactly one.
-pub fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
+pub fn matcher_metric(matcher: &LabelMatcher) -> Option<&str> {
     match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
         LabelTest::Equal(_) | LabelTest::Pattern(_) => None,

@@ -97,10 +97,10 @@ impl MetricStore {
         })
     }
 
-    /// Checks the store in `dir`, which is not in use; see [`StoreCheck::of_kind`].
+    /// Checks the store in `dir`, which is not in use; see [`StoreCheck::from_kind`].
     pub fn check(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Option<StoreCheck>, MetricStoreError> {
         let settings = MetricStoreSettings { kept_bytes: 0, ..MetricStoreSettings::default() };
-        Ok(StoreCheck::of_kind(&SeriesKind::new(settings, LabelHash::default()), disk, dir)?)
+        Ok(StoreCheck::from_kind(&SeriesKind::new(settings, LabelHash::default()), disk, dir)?)
     }
 
     /// Merges, expiry and quarantine of its parts.
@@ -146,10 +146,10 @@ impl MetricStore {
     }
 
     /// The memory that any tenant may still take for new series. It never waits for a writer.
-    pub fn room_bytes(&self) -> u64 {
+    pub fn available_bytes(&self) -> u64 {
         let limit = self.budget.limit_bytes() / SERIES_SHARE_OF_BUDGET;
         let all = SharedBytes { limit, used: self.series_bytes.load(Ordering::Relaxed) };
-        all.room_for(limit).min(self.budget.free_bytes())
+        all.available_for(limit).min(self.budget.free_bytes())
     }
 
     /// Lets writes add the series that a run with this memory budget has acknowledged; `None` restores the limit. Meanwhile the
@@ -177,7 +177,9 @@ impl MetricStore {
     /// The series of a tenant at this moment, including those in a database.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut snapshot = self.own_snapshot(tenant);
-        self.external.get().into_iter().for_each(|external| external.add_to(&mut snapshot, tenant));
+        for external in self.external.get() {
+            external.add_to(&mut snapshot, tenant);
+        }
         snapshot
     }
 
@@ -189,11 +191,11 @@ impl MetricStore {
 
     /// What the store holds in memory.
     pub fn head_stats(&self) -> HeadStats {
-        let own = || {
+        let local = || {
             let (frozen, active) = self.store.heads();
             (active, Vec::from_iter(frozen))
         };
-        let (active, earlier) = self.external.get().map_or_else(own, External::heads);
+        let (active, earlier) = self.external.get().map_or_else(local, External::heads);
         earlier.iter().map(|head| head.stats()).fold(active.stats(), |all, head| HeadStats {
             samples: all.samples + head.samples,
             buckets: all.buckets + head.buckets,

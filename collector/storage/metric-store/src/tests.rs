@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 use testkit::random_cases::cases;
 
 mod deletes;
@@ -141,7 +141,9 @@ pub(crate) fn replay(store: &MetricStore, requests: &[Request]) {
     let sealed = store.sealed();
     let expected = (sealed > 0).then(|| newest(sealed));
     assert_eq!(store.read_newest().unwrap(), expected, "the caller's file is of the sealed position");
-    requests.iter().skip(usize::try_from(sealed).unwrap()).for_each(|request| write(store, request));
+    for request in requests.iter().skip(usize::try_from(sealed).unwrap()) {
+        write(store, request);
+    }
 }
 
 pub(crate) fn seal(store: &MetricStore, requests: &[Request]) -> Result<(), MetricStoreError> {
@@ -161,8 +163,8 @@ pub(crate) fn delete(
     selection: &SeriesSelection,
 ) -> Result<usize, MetricStoreError> {
     let SeriesSelection { matchers, first_ms, last_ms } = selection.clone();
-    let (delete, next) =
-        (SeriesDelete { tenant: TENANTS[tenant], selectors: vec![matchers], first_ms, last_ms }, log.len() as u64);
+    let delete = SeriesDelete { tenant: TENANTS[tenant], selectors: vec![matchers], first_ms, last_ms };
+    let next = log.len() as u64;
     store.delete(&delete, DELETED_AT, &|freeze| freeze(next, &|| newest(next)), &Patient).map(|series| series.len())
 }
 
@@ -180,15 +182,16 @@ pub(crate) fn without(requests: &[Request], tenant: usize, selection: &SeriesSel
     left
 }
 
-pub(crate) type Everything = BTreeMap<LabelSet, Vec<(i64, Point)>>;
+pub(crate) type AllSamples = BTreeMap<LabelSet, Vec<(i64, Point)>>;
 
-pub(crate) fn expected(requests: &[Request], tenant: usize, selection: &SeriesSelection) -> Everything {
+pub(crate) fn expected(requests: &[Request], tenant: usize, selection: &SeriesSelection) -> AllSamples {
     let mut all: BTreeMap<LabelSet, BTreeMap<i64, Point>> = BTreeMap::new();
     for request in requests.iter().filter(|request| request.tenant == tenant) {
         for (number, time_ms, point) in &request.points {
-            let (samples, mut point) = (all.entry(series(*number)).or_default(), point.clone());
-            if let (Some(Value::Histogram(earlier)), Value::Histogram(later)) =
-                (samples.get(time_ms).map(|earlier| &earlier.value), &mut point.value)
+            let samples = all.entry(series(*number)).or_default();
+            let mut point = point.clone();
+            if let Some(Value::Histogram(earlier)) = samples.get(time_ms).map(|earlier| &earlier.value)
+                && let Value::Histogram(later) = &mut point.value
                 && later.reset_hint == ResetHint::Delta
             {
                 later.add(earlier).unwrap();
@@ -204,22 +207,26 @@ pub(crate) fn expected(requests: &[Request], tenant: usize, selection: &SeriesSe
 }
 
 /// All that a store answers; series without a sample in the range may be found.
-pub(crate) fn answered(source: &dyn SeriesSource, selection: &SeriesSelection) -> Result<Everything, SeriesError> {
+pub(crate) fn answered(source: &dyn SeriesSource, selection: &SeriesSelection) -> Result<AllSamples, SeriesError> {
     let found = source.find(selection, &Patient)?;
-    assert!(found.is_sorted_by(|one, next| one.labels < next.labels), "each label set once, sorted");
-    let mut all = Everything::new();
+    assert!(found.is_sorted_by(|current, next| current.labels < next.labels), "each label set once, sorted");
+    let mut all = AllSamples::new();
     let mut next = 0;
     source.read(selection, &found, &Patient, &mut |number, samples| {
         assert_eq!(number, next, "series come in their order");
         next += 1;
-        assert!(samples.times_ms.is_sorted_by(|one, next| one < next));
+        assert!(samples.times_ms.is_sorted_by(|current, next| current < next));
         let lengths = [samples.histograms.len(), samples.starts_ms.len()];
         assert!(lengths.iter().all(|length| [0, samples.times_ms.len()].contains(length)));
-        let point = |Sample { time_ms, start_ms, value }: Sample<'_>| match value {
-            SampleValue::Float(value) => (time_ms, Point { start_ms, value: Value::Float(value.to_bits()) }),
-            SampleValue::Histogram(value) => (time_ms, Point { start_ms, value: Value::Histogram((**value).clone()) }),
-        };
-        let samples: Vec<(i64, Point)> = samples.iter().map(point).collect();
+        let samples: Vec<(i64, Point)> = samples
+            .iter()
+            .map(|Sample { time_ms, start_ms, value }| match value {
+                SampleValue::Float(value) => (time_ms, Point { start_ms, value: Value::Float(value.to_bits()) }),
+                SampleValue::Histogram(value) => {
+                    (time_ms, Point { start_ms, value: Value::Histogram((**value).clone()) })
+                }
+            })
+            .collect();
         if !samples.is_empty() {
             all.insert(found[number].labels.clone(), samples);
         }
@@ -308,7 +315,8 @@ fn request() -> impl Strategy<Value = Request> {
     // Deltas have the odd milliseconds to themselves.
     let delta = (0usize..2, -3i64..3, 0i8..3, prop::collection::vec((0i32..3).prop_map(f64::from), 1..6));
     let delta = delta.prop_map(|(number, step, scale, counts)| {
-        let (time_ms, layout) = (DAY_MS + step * 2 + 1, BucketLayout::Exponential { scale, zero_threshold: 0.0 });
+        let time_ms = DAY_MS + step * 2 + 1;
+        let layout = BucketLayout::Exponential { scale, zero_threshold: 0.0 };
         let value = Value::Histogram(NativeHistogram { layout, ..histograms::histogram(ResetHint::Delta, &counts) });
         (number, time_ms, Point { start_ms: time_ms - 60_000, value })
     });
@@ -322,7 +330,8 @@ fn request() -> impl Strategy<Value = Request> {
     let points = prop::collection::vec(prop_oneof![2 => point, 1 => delta], 0..12);
     let more = prop::option::of((points, prop::collection::vec((0usize..2, exemplar), 0..16)));
     (0usize..2, floats, more).prop_map(|(tenant, floats, more)| {
-        let (mut request, (points, exemplars)) = (Request::floats(tenant, floats), more.unwrap_or_default());
+        let mut request = Request::floats(tenant, floats);
+        let (points, exemplars) = more.unwrap_or_default();
         request.points.extend(points);
         Request { exemplars, ..request }
     })
@@ -366,7 +375,8 @@ proptest! {
     fn the_store_answers_as_a_plain_map_would(steps in steps(), selections in prop::collection::vec(selection(), 6)) {
         let disk = FaultyDisk::new(7);
         let mut store = open(&disk).unwrap();
-        let (mut log, mut requests): (Vec<Request>, Vec<Request>) = (Vec::new(), Vec::new());
+        let mut log: Vec<Request> = Vec::new();
+let mut requests: Vec<Request> = Vec::new();
         for step in steps {
             match step {
                 Step::Write(request) => {
@@ -382,7 +392,7 @@ proptest! {
                 Step::Merge => drop(store.lifecycle().merge(LATER, &|| false).unwrap()),
                 Step::Restart => {
                     drop(store);
-                    disk.cut_power(Unsynced::Lost);
+                    disk.cut_power(UnsyncedFate::Lost);
                     store = open(&disk).unwrap();
                     replay(&store, &log);
                 }

@@ -122,7 +122,7 @@ fn build(
 }
 
 /// Builds batches that belong to no store, so that a filter can be applied to a request. A record's sequence is its index in `records`.
-pub fn batches_of(signal: Signal, records: DecodedRecords, received: Timestamp) -> Vec<Batch> {
+pub fn build_batches(signal: Signal, records: DecodedRecords, received: Timestamp) -> Vec<Batch> {
     let new = NewRecords {
         tenant: TenantId::DEFAULT,
         position: 0,
@@ -156,8 +156,8 @@ fn given(nanos: u64) -> Option<i64> {
 fn times(batch: &DecodedRecords, received: Timestamp) -> Vec<i64> {
     // Spans have no time of observation.
     let observed = batch.observed_time_unix_nano.iter().copied().chain(std::iter::repeat(0));
-    let own = batch.time_unix_nano.iter().zip(observed);
-    own.map(|(own, observed)| given(*own).or_else(|| given(observed)).unwrap_or(received.0)).collect()
+    let sent_times = batch.time_unix_nano.iter().zip(observed);
+    sent_times.map(|(time, observed)| given(*time).or_else(|| given(observed)).unwrap_or(received.0)).collect()
 }
 
 fn observed_times(batch: &DecodedRecords, received: Timestamp) -> Vec<i64> {
@@ -165,17 +165,17 @@ fn observed_times(batch: &DecodedRecords, received: Timestamp) -> Vec<i64> {
 }
 
 /// The position in the log of the request that brought a record.
-pub fn position_of(sequence: u64) -> u64 {
+pub fn position_from_sequence(sequence: u64) -> u64 {
     sequence >> ORDINAL_BITS
 }
 
 /// The lowest sequence that a record of the request at this position can have.
-pub fn first_sequence_of(position: u64) -> u64 {
+pub fn first_sequence_at(position: u64) -> u64 {
     position << ORDINAL_BITS
 }
 
 fn sequences(position: u64, count: usize, ordinals: Option<&[u32]>) -> Vec<u64> {
-    let first = first_sequence_of(position);
+    let first = first_sequence_at(position);
     match ordinals {
         Some(ordinals) => ordinals.iter().map(|ordinal| first | u64::from(*ordinal)).collect(),
         None => (0..count as u64).map(|ordinal| first | ordinal).collect(),
@@ -229,26 +229,27 @@ impl WholeRequest {
     }
 
     fn into_batch(mut self, layout: &Layout, stream_bytes: u64) -> Batch {
-        let own = self.own_columns(Rows::All);
+        let columns = self.own_columns(Rows::All);
         let WholeRequest { time, sequence, streams, batch, .. } = self;
         let mut numbers = KeyNumbers::new(batch.attributes.keys.len());
         let entries = attribute_entries(&batch.attributes, &mut numbers, 0..batch.attributes.ends.len());
-        let new = NewBatch { time, sequence, stream: batch.stream, streams, stream_bytes, own, attributes: entries };
+        let new =
+            NewBatch { time, sequence, stream: batch.stream, streams, stream_bytes, own: columns, attributes: entries };
         Batch::build(layout, new)
     }
 
     /// A batch of these rows, in their order.
     fn gather(&mut self, layout: &Layout, numbers: &mut KeyNumbers, rows: &[usize], stream_bytes: u64) -> Batch {
-        let own = self.own_columns(Rows::Picked(rows));
+        let columns = self.own_columns(Rows::Picked(rows));
         let entries = attribute_entries(&self.batch.attributes, numbers, rows.iter().copied());
-        let (stream, streams) = self.streams_of(rows);
+        let (stream, streams) = self.streams(rows);
         let new = NewBatch {
             time: pick(&self.time, rows),
             sequence: pick(&self.sequence, rows),
             stream,
             streams,
             stream_bytes,
-            own,
+            own: columns,
             attributes: entries,
         };
         Batch::build(layout, new)
@@ -263,9 +264,9 @@ impl WholeRequest {
     /// Bytes of one record's texts.
     fn row_text_bytes(&self, row: usize) -> u64 {
         let attributes = &self.batch.attributes;
-        let own: usize = self.own_texts().map(|column| column.get(row).len()).sum();
+        let text_bytes: usize = self.own_texts().map(|column| column.get(row).len()).sum();
         let of_attributes: usize = attributes.entries(row).map(|entry| attributes.text.get(entry).len()).sum();
-        (own + of_attributes) as u64
+        (text_bytes + of_attributes) as u64
     }
 
     /// Cuts rows into ranges that each fit a batch. A batch passes the limit on text by one record at most.
@@ -287,12 +288,12 @@ impl WholeRequest {
     }
 
     /// The streams that these rows use, and each row's index into them.
-    fn streams_of(&self, rows: &[usize]) -> (Vec<u32>, Vec<Arc<Stream>>) {
-        let mut places: Vec<Option<u32>> = vec![None; self.streams.len()];
+    fn streams(&self, rows: &[usize]) -> (Vec<u32>, Vec<Arc<Stream>>) {
+        let mut positions: Vec<Option<u32>> = vec![None; self.streams.len()];
         let mut streams = Vec::new();
         let indexes = rows.iter().map(|row| {
             let stream = self.batch.stream[*row] as usize;
-            *places[stream].get_or_insert_with(|| {
+            *positions[stream].get_or_insert_with(|| {
                 streams.push(self.streams[stream].clone());
                 u32::try_from(streams.len() - 1).expect("a batch has fewer streams than records")
             })
@@ -319,10 +320,11 @@ impl KeyNumbers {
     }
 
     #[inline]
-    fn of(&mut self, key: u32, give: impl FnOnce() -> u32) -> u32 {
+    fn get(&mut self, key: u32, give: impl FnOnce() -> u32) -> u32 {
         let (batch, number) = &mut self.given[key as usize];
         if *batch != self.batch {
-            (*batch, *number) = (self.batch, give());
+            *batch = self.batch;
+            *number = give();
         }
         *number
     }
@@ -340,7 +342,7 @@ fn attribute_entries<'a>(
     for row in rows {
         for entry in attributes.entries(row) {
             let key = attributes.key[entry];
-            let number = numbers.of(key, || entries.key(&attributes.keys[key as usize]));
+            let number = numbers.get(key, || entries.key(&attributes.keys[key as usize]));
             entries.push(AttributeEntry {
                 key: number,
                 kind: attributes.kind[entry],

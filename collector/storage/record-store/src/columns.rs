@@ -33,7 +33,7 @@ pub struct RecordColumns<'a> {
 
 impl<'a> RecordColumns<'a> {
     /// The columns of a batch that this crate has built. On any other batch, asking for a column panics.
-    pub fn of(batch: &'a Batch) -> RecordColumns<'a> {
+    pub fn from_batch(batch: &'a Batch) -> RecordColumns<'a> {
         let signal = if batch.own_columns() == spans::COLUMNS { Signal::Spans } else { Signal::Logs };
         RecordColumns { batch, signal }
     }
@@ -60,10 +60,10 @@ impl<'a> RecordColumns<'a> {
         self.signal
     }
 
-    fn places(&self) -> &'static ColumnIndexes {
+    fn positions(&self) -> &'static ColumnIndexes {
         match self.signal {
-            Signal::Logs => &logs::PLACES,
-            Signal::Spans => &spans::PLACES,
+            Signal::Logs => &logs::POSITIONS,
+            Signal::Spans => &spans::POSITIONS,
         }
     }
 
@@ -78,7 +78,7 @@ impl<'a> RecordColumns<'a> {
     /// Severity numbers, 0 to 24; where none was sent, the one that the severity text names. Failed spans have that of
     /// an error.
     pub fn severity(&self) -> &'a [u8] {
-        own::<UInt8Array>(self.batch, self.places().severity).values()
+        own::<UInt8Array>(self.batch, self.positions().severity).values()
     }
 
     /// Severity texts as sent. Logs only.
@@ -93,7 +93,7 @@ impl<'a> RecordColumns<'a> {
 
     /// Bodies: the plain text of a string, else the value's text form; empty for no body. Of spans their names.
     pub fn body(&self) -> &'a StringArray {
-        own(self.batch, self.places().body)
+        own(self.batch, self.positions().body)
     }
 
     /// The body of one record. Unlike [`RecordColumns::body`], it does not render all shredded lines.
@@ -107,18 +107,18 @@ impl<'a> RecordColumns<'a> {
     }
 
     /// The bodies of a range of records. Decodes no more of a row group than necessary.
-    pub fn bodies_of(&self, rows: Range<usize>) -> Texts<'a> {
-        self.batch.messages(self.places().body, rows)
+    pub fn bodies(&self, rows: Range<usize>) -> Texts<'a> {
+        self.batch.messages(self.positions().body, rows)
     }
 
     /// The bodies for a caller that reads a few rows in order; `None` when the whole column must be read instead.
     pub fn passed_bodies(&self, rows: Range<usize>) -> Option<PassedPage> {
-        self.batch.passed_messages(self.places().body, rows)
+        self.batch.passed_messages(self.positions().body, rows)
     }
 
     /// True when the bodies are in memory. They are loaded on first use.
     pub fn has_read_body(&self) -> bool {
-        self.batch.has_read_messages(self.places().body)
+        self.batch.has_read_messages(self.positions().body)
     }
 
     /// What a record says: the message within a structured body, else the whole body.
@@ -148,7 +148,9 @@ impl<'a> RecordColumns<'a> {
         };
         if self.body_kinds().is_some() && may_be_empty {
             let keys = MESSAGE_KEYS.iter().chain(&EXCEPTION_KEYS);
-            keys.for_each(|key| self.batch.attribute_columns(key).for_each(drop));
+            for key in keys {
+                self.batch.attribute_columns(key).for_each(drop);
+            }
             self.batch.rest();
             self.event_names();
         }
@@ -178,7 +180,7 @@ impl<'a> RecordColumns<'a> {
 
     /// Trace ids; all zero = none.
     pub fn trace_ids(&self) -> &'a FixedSizeBinaryArray {
-        own(self.batch, self.places().trace_id)
+        own(self.batch, self.positions().trace_id)
     }
 
     /// The trace id of a record.
@@ -188,7 +190,7 @@ impl<'a> RecordColumns<'a> {
 
     /// Span ids; all zero = none.
     pub fn span_ids(&self) -> &'a FixedSizeBinaryArray {
-        own(self.batch, self.places().span_id)
+        own(self.batch, self.positions().span_id)
     }
 
     /// The span id of a record.
@@ -198,7 +200,7 @@ impl<'a> RecordColumns<'a> {
 
     /// Flags as sent.
     pub fn flags(&self) -> &'a [u32] {
-        own::<UInt32Array>(self.batch, self.places().flags).values()
+        own::<UInt32Array>(self.batch, self.positions().flags).values()
     }
 
     /// Event names as sent. Logs only.
@@ -213,7 +215,7 @@ impl<'a> RecordColumns<'a> {
 
     /// How many attributes the sender left out of each record.
     pub fn dropped_attributes(&self) -> &'a [u32] {
-        own::<UInt32Array>(self.batch, self.places().dropped_attributes).values()
+        own::<UInt32Array>(self.batch, self.positions().dropped_attributes).values()
     }
 
     /// What only spans have; `None` for logs.
@@ -347,7 +349,10 @@ impl<'a> AddedColumn<'a> {
     /// The text of a span, which for a list is its text form.
     #[inline]
     pub fn text(&self, row: usize) -> Option<&'a str> {
-        let (typed, rest) = self.columns.as_ref().filter(|_| self.sets[row] & self.bit != 0)?;
+        let (typed, rest) = self.columns.as_ref()?;
+        if self.sets[row] & self.bit == 0 {
+            return None;
+        }
         // It follows the attributes that were sent, and only the first of a key may be in a column.
         let in_rest = rest.entries(row).rfind(|entry| rest.key(*entry) == self.key).map(|entry| rest.text(entry));
         in_rest.or_else(|| {

@@ -60,7 +60,7 @@ pub trait ExternalPages: Debug + Send + Sync {
     fn count(
         &self,
         grouping: Grouping<'_>,
-        judge: Judge<'_>,
+        evaluate: RecordPredicate<'_>,
         watch: &dyn FetchWatch,
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError>;
@@ -70,7 +70,7 @@ pub trait ExternalPages: Debug + Send + Sync {
     fn keep_longest(
         &self,
         longest: Longest,
-        judge: Judge<'_>,
+        evaluate: RecordPredicate<'_>,
         watch: &dyn FetchWatch,
     ) -> Result<(Box<dyn ExternalPages>, u64), FetchError>;
 }
@@ -102,7 +102,7 @@ pub trait FetchWatch {
 }
 
 /// Tells for each record of some batches, in their order, whether it matches a filter.
-pub type Judge<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Result<Vec<bool>, FetchError>;
+pub type RecordPredicate<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Result<Vec<bool>, FetchError>;
 
 /// Takes a portion of counts. An error ends the counting.
 pub type TakeCounts<'a> = &'a mut dyn FnMut(Counts) -> Result<(), FetchError>;
@@ -117,7 +117,7 @@ pub struct Selection<'a> {
     /// Only records that began at this time or later, and spans that were still running then.
     pub since: Timestamp,
     /// The scan's own evaluation of filters.
-    pub judge: Judge<'a>,
+    pub evaluate: RecordPredicate<'a>,
 }
 
 /// Which records a page has.
@@ -188,7 +188,7 @@ pub enum SpanCounts {
     /// The same, and the [`Family`] of each call.
     Calls,
     /// For each class their durations in [steps](crate::traffic::step_of), and the slowest span that may be an example.
-    Courses,
+    TimeSeriesSet,
     /// For log records: their number for each pattern. The newest record of each group is in [`Counts::rest`], and the scan learns the
     /// pattern from it.
     Patterns,
@@ -233,11 +233,11 @@ impl TimeSlots {
 
     /// The widest slots that end wherever steps of any of these widths from `origin` do.
     pub fn dividing(origin: Timestamp, widths: impl IntoIterator<Item = Duration>) -> TimeSlots {
-        let divisor = |mut one: u128, mut other: u128| {
-            while other > 0 {
-                (one, other) = (other, one % other);
+        let divisor = |mut left: u128, mut right: u128| {
+            while right > 0 {
+                (left, right) = (right, left % right);
             }
-            one
+            left
         };
         match widths.into_iter().map(|width| width.as_nanos()).fold(0, divisor) {
             0 => TimeSlots::ONE,
@@ -247,7 +247,7 @@ impl TimeSlots {
     }
 
     /// The widest slots that end wherever one of these steps does.
-    pub fn of_steps(steps: &[model::TimeStep]) -> TimeSlots {
+    pub fn from_steps(steps: &[model::TimeStep]) -> TimeSlots {
         // The days of all time zones begin at quarters of an hour.
         let of_zones = steps.iter().any(|step| !step.is_even()).then_some(Duration::from_secs(15 * 60));
         TimeSlots::dividing(Timestamp(0), steps.iter().map(|step| step.width).chain(of_zones))
@@ -258,7 +258,11 @@ impl Counts {
     /// Each group with the columns of its record, and its row there.
     pub fn groups(&self) -> impl Iterator<Item = (crate::RecordColumns<'_>, usize, &CountedGroup)> {
         self.batches.iter().flat_map(|batch| {
-            batch.groups.iter().enumerate().map(|(row, group)| (crate::RecordColumns::of(&batch.records), row, group))
+            batch
+                .groups
+                .iter()
+                .enumerate()
+                .map(|(row, group)| (crate::RecordColumns::from_batch(&batch.records), row, group))
         })
     }
 

@@ -30,21 +30,21 @@ mod store;
 mod streams;
 pub mod traffic;
 
-pub use assemble::{NewRecords, ResolvedRecords, batches_of, first_sequence_of, position_of};
+pub use assemble::{NewRecords, ResolvedRecords, build_batches, first_sequence_at, position_from_sequence};
 pub use columns::{
     AddedColumn, CheckedColumns, CheckedSpans, MessageColumn, RecordColumns, SpanView, UnreadableColumn,
 };
 pub use engine::expiry::{RetentionRule, RetentionRules};
 pub use engine::retention::{DaysLeft, RetentionSettings};
 pub use engine::{
-    LivePart, Missing, MissingData, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup,
+    DataGap, LivePart, MissingData, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup,
     StoreCheck, StoreError,
 };
 pub use external::{
     CountedBatch, CountedGroup, Counts, ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch,
-    Grouping, Judge, Longest, Page, PageRequest, Selection, SpanCounts, TakeCounts, TimeSlots,
+    Grouping, Longest, Page, PageRequest, RecordPredicate, Selection, SpanCounts, TakeCounts, TimeSlots,
 };
-pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
+pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, row_message};
 pub use slot_counts::SlotCounts;
 pub use snapshot::{CollectorView, Snapshot};
 pub use sql_view::{SQL_MACROS, sql_view};

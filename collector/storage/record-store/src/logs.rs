@@ -21,7 +21,7 @@ const DROPPED_ATTRIBUTES: usize = 9;
 /// How many there are.
 pub(crate) const COLUMNS: usize = 10;
 
-pub(crate) const PLACES: ColumnIndexes = ColumnIndexes {
+pub(crate) const POSITIONS: ColumnIndexes = ColumnIndexes {
     severity: SEVERITY,
     body: BODY,
     trace_id: TRACE_ID,

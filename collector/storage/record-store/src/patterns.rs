@@ -114,7 +114,9 @@ impl<'a> PatternSummary<'a> {
         let slot_count = slot_count.filter(|count| *count <= count::SLOTS_MAX)?;
         let first_sequence = reader.number()?;
         let texts = (0..reader.count()?).map(|_| std::str::from_utf8(reader.text()?).ok()).collect::<Option<_>>()?;
-        let (mut streams, mut severities, mut severity_texts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut streams = Vec::new();
+        let mut severities = Vec::new();
+        let mut severity_texts = Vec::new();
         let mut rows = Vec::new();
         for _ in 0..reader.count().filter(|count| (1..=count::ROWS_MAX).contains(count))? {
             streams.push(reader.narrow().filter(|stream| (*stream as usize) < piece.streams().len())?);
@@ -127,11 +129,11 @@ impl<'a> PatternSummary<'a> {
         if !reader.0.is_empty() || rows.iter().map(|row| row.records).sum::<u64>() != piece.records() {
             return None;
         }
-        let own: Vec<(usize, ArrayRef)> = vec![
-            (logs::PLACES.severity, Arc::new(UInt8Array::from(severities))),
+        let own_columns: Vec<(usize, ArrayRef)> = vec![
+            (logs::POSITIONS.severity, Arc::new(UInt8Array::from(severities))),
             (logs::SEVERITY_TEXT, Arc::new(StringArray::from(severity_texts))),
         ];
-        let batch = Batch::of_summary_rows(&LAYOUT, piece.streams().clone(), streams, own);
+        let batch = Batch::from_summary_rows(&LAYOUT, piece.streams().clone(), streams, own_columns);
         Some(PatternSummary { piece, slot_nanos, start, slot_count, first_sequence, texts, batch, rows })
     }
 
@@ -150,7 +152,7 @@ impl<'a> PatternSummary<'a> {
     pub fn slots(&self) -> impl Iterator<Item = TimeRange> {
         let times = self.piece.times();
         (0..self.slot_count).map(move |slot| {
-            let start = self.start_of(slot);
+            let start = self.start(slot);
             TimeRange { start: Timestamp(start), end: Timestamp(start.saturating_add(self.slot_nanos)) }
                 .intersect(times)
         })
@@ -160,11 +162,14 @@ impl<'a> PatternSummary<'a> {
     pub fn patterns(&self, rows: impl Iterator<Item = usize> + Clone) -> Option<RowPatterns> {
         let bytes: usize = rows.clone().filter_map(|row| self.rows.get(row)).map(|row| row.patterns.len()).sum();
         // The usual sizes of a pattern and of a slot.
-        let (patterns, slots) = (Vec::with_capacity(bytes / 16), Vec::with_capacity(bytes / 6));
+        let patterns = Vec::with_capacity(bytes / 16);
+        let slots = Vec::with_capacity(bytes / 6);
         let mut all = RowPatterns { records: 0, patterns, slots };
         for row in rows {
             let Row { records, patterns, .. } = *self.rows.get(row)?;
-            let (mut reader, mut code, first) = (TableReader(patterns), 0_u32, all.slots.len());
+            let mut reader = TableReader(patterns);
+            let mut code = 0_u32;
+            let first = all.slots.len();
             while !reader.0.is_empty() {
                 code = code.checked_add(reader.narrow()?)?;
                 let pattern = self.read_pattern(&mut reader, row, code, &mut all.slots)?;
@@ -190,11 +195,12 @@ impl<'a> PatternSummary<'a> {
             _ => PatternText::Listed(Some((code >> 1) as usize).filter(|index| *index < self.texts.len())?),
         };
         let has_exact_times = self.rows[row].has_exact_times;
-        let (first_slot, mut next) = (slots.len(), 0);
+        let first_slot = slots.len();
+        let mut next = 0;
         for _ in 0..reader.count()? {
             let slot = Some(next + reader.narrow()? as usize).filter(|slot| *slot < self.slot_count)?;
             let count = u64::from(reader.narrow()?);
-            let mut first = self.start_of(slot);
+            let mut first = self.start(slot);
             let mut last = first;
             if has_exact_times {
                 first = first.checked_add_unsigned(reader.number()?)?;
@@ -210,15 +216,16 @@ impl<'a> PatternSummary<'a> {
         Some(RowPattern { row, text, newest, newest_at, slots: first_slot..slots.len() })
     }
 
-    fn start_of(&self, slot: usize) -> i64 {
+    fn start(&self, slot: usize) -> i64 {
         self.start + i64::try_from(slot).unwrap_or(0) * self.slot_nanos
     }
 }
 
 /// The message that a record's pattern is made of; `None` for a record that has neither a body nor a message.
-pub fn message_of<'a>(columns: RecordColumns<'a>, row: usize) -> Option<Cow<'a, str>> {
-    let body = || (columns.body_kind(row) != ValueKind::Empty).then(|| Cow::Borrowed(columns.line(row)));
-    columns.own_message(row).or_else(body)
+pub fn row_message<'a>(columns: RecordColumns<'a>, row: usize) -> Option<Cow<'a, str>> {
+    columns
+        .own_message(row)
+        .or_else(|| (columns.body_kind(row) != ValueKind::Empty).then(|| Cow::Borrowed(columns.line(row))))
 }
 
 /// True when every body of this shape is its own message, so that the shape is their pattern.
@@ -227,11 +234,11 @@ pub fn message_of<'a>(columns: RecordColumns<'a>, row: usize) -> Option<Cow<'a, 
 /// it can stand for a key, but cannot hide a brace or an equals sign.
 pub fn is_plain_shape(shape: &str) -> bool {
     let mut start = [b' '; 72];
-    for (own, byte) in start.iter_mut().zip(shape.trim_ascii_start().bytes()) {
-        *own = if char::from(byte) == PLACEHOLDER { b'0' } else { byte };
+    for (target, byte) in start.iter_mut().zip(shape.trim_ascii_start().bytes()) {
+        *target = if char::from(byte) == PLACEHOLDER { b'0' } else { byte };
     }
     // An empty body may have its message in an attribute.
-    !shape.is_empty() && LineSyntax::of(&start) == LineSyntax::Plain
+    !shape.is_empty() && LineSyntax::new(&start) == LineSyntax::Plain
 }
 
 /// Findings report when trouble began and ended, so those times are stored from level warn on.

@@ -58,7 +58,9 @@ impl Rows<'_> {
             Rows::Picked(rows) => {
                 let bytes = rows.iter().map(|row| column.get(*row).len()).sum();
                 let mut builder = StringBuilder::with_capacity(rows.len(), bytes);
-                rows.iter().for_each(|row| builder.append_value(column.get(*row)));
+                for row in rows.iter() {
+                    builder.append_value(column.get(*row));
+                }
                 Arc::new(builder.finish())
             }
         }

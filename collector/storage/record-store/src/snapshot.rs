@@ -3,7 +3,7 @@
 //! Sequences and the ids of parts are unique within one collector only. Each batch and part therefore names its collector,
 //! and everything that is kept by sequence is kept for each collector, in a [`CollectorView`].
 
-use crate::assemble::first_sequence_of;
+use crate::assemble::first_sequence_at;
 use crate::external::{ExternalPages, ExternalRecords, FetchError, FetchWatch, Selection};
 use basics::Timestamp;
 use engine::manifest::PartEntry;
@@ -56,7 +56,8 @@ impl Snapshot {
 
     /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.
     pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
-        let (batches, parts) = (batches.into(), parts.into());
+        let batches = batches.into();
+        let parts = parts.into();
         Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, external: None, ..self.clone() }
     }
 
@@ -193,7 +194,7 @@ impl CollectorView {
     pub fn first_received_since(&self, time: Timestamp) -> (Option<u64>, bool) {
         let notes = self.arrivals.0.lock();
         let first = notes.partition_point(|(received, _)| received.saturating_add(ARRIVAL_STEP) <= time);
-        (notes.get(first).map(|(_, position)| first_sequence_of(*position)), first > 0)
+        (notes.get(first).map(|(_, position)| first_sequence_at(*position)), first > 0)
     }
 }
 

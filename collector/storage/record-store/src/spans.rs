@@ -22,7 +22,7 @@ pub(crate) const ADDED: usize = 10;
 /// How many there are.
 pub(crate) const COLUMNS: usize = 11;
 
-pub(crate) const PLACES: ColumnIndexes = ColumnIndexes {
+pub(crate) const POSITIONS: ColumnIndexes = ColumnIndexes {
     severity: SEVERITY,
     body: NAME,
     trace_id: TRACE_ID,

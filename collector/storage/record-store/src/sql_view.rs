@@ -70,13 +70,15 @@ pub fn sql_view(
     requested: &[String],
 ) -> Result<String, StoreError> {
     TenantFiles::read(disk, dir, layout(signal), tenant, &|files| {
-        let (mut fields, mut schemas) = (Fields::new(signal, requested), Schemas::new());
+        let mut fields = Fields::new(signal, requested);
+        let mut schemas = Schemas::new();
         for (path, part) in &files.parts {
             let columns = part.part().column_names()?;
             fields.add(part, &columns)?;
             schemas.entry(columns).or_default().push(file_pattern(path));
         }
-        let (view, TenantFiles { parts, quarantined_count, missing_count, .. }) = (signal.name(), files);
+        let view = signal.name();
+        let TenantFiles { parts, quarantined_count, missing_count, .. } = files;
         let summary = format!(
             "-- Parts of {view}: {} in the view, {quarantined_count} in quarantine, {missing_count} only in the bucket or missing.",
             parts.len()
@@ -86,8 +88,9 @@ pub fn sql_view(
         }
         let omitted =
             if fields.is_complete() { "" } else { "-- Some rare fields have no column; add them with --field.\n" };
-        let (stored, live, columns) =
-            (stored(&schemas, &fields), live(files, &fields), columns(signal, &schemas, &fields));
+        let stored = stored(&schemas, &fields);
+        let live = live(files, &fields);
+        let columns = columns(signal, &schemas, &fields);
         Ok(format!(
             "{summary}\n{omitted}CREATE OR REPLACE VIEW {view} AS\nWITH stored AS (\n    {stored}\n), live AS (\n    {live}\n)\n\
              SELECT\n    {columns}\nFROM live;\n"
@@ -107,7 +110,8 @@ fn stored(schemas: &Schemas, fields: &Fields) -> String {
         if !names.iter().any(|name| name == "skeleton") {
             columns.push("'' AS skeleton".to_owned());
         }
-        let (columns, files) = (columns.join(", "), files.join(", "));
+        let columns = columns.join(", ");
+        let files = files.join(", ");
         selects.push(format!("SELECT {columns}\n    FROM read_parquet([{files}], hive_partitioning = false)"));
     }
     selects.join("\n    UNION ALL BY NAME\n    ")
@@ -126,12 +130,13 @@ fn live(files: &TenantFiles, fields: &Fields) -> String {
 }
 
 fn columns(signal: Signal, schemas: &Schemas, fields: &Fields) -> String {
-    let (own, body) = match signal {
+    let (columns, body) = match signal {
         Signal::Logs => (LOG_FIELDS, Some(("body".to_owned(), body(schemas, fields)))),
         Signal::Spans => (SPAN_FIELDS, None),
     };
-    let built_in = SHARED_FIELDS.iter().chain(own).map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    let (mut columns, mut taken) = (Vec::new(), HashSet::from([String::new()]));
+    let built_in = SHARED_FIELDS.iter().chain(columns).map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+    let mut columns = Vec::new();
+    let mut taken = HashSet::from([String::new()]);
     for (mut name, value) in built_in.chain(body).chain(fields.values()) {
         name = name.replace(char::is_control, "_");
         while !taken.insert(name.to_ascii_lowercase()) {

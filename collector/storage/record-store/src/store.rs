@@ -1,6 +1,6 @@
 //! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
 
-use crate::assemble::{NewRecords, assemble, position_of};
+use crate::assemble::{NewRecords, assemble, position_from_sequence};
 use crate::external::ExternalStore;
 use crate::layout::layout;
 use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
@@ -27,7 +27,7 @@ pub struct RecordStore {
     signal: Signal,
     parts: PartStore,
     /// Held by the writer while it appends, and briefly while the head is frozen.
-    writing: Mutex<Writing>,
+    writing: Mutex<WriterState>,
     is_replaying: AtomicBool,
     arrivals: Arc<ArrivalLog>,
     /// The database that gets new records, and the position of the write-ahead log up to which it had them at the start.
@@ -36,7 +36,7 @@ pub struct RecordStore {
 
 /// What only the writer knows.
 #[derive(Debug, Default)]
-struct Writing {
+struct WriterState {
     streams: HashMap<TenantId, StreamTable>,
     /// The position of the write-ahead log after the last appended request.
     next: u64,
@@ -95,7 +95,7 @@ impl RecordStore {
     }
 
     fn with(signal: Signal, parts: PartStore) -> RecordStore {
-        let writing = Writing { streams: HashMap::new(), next: parts.sealed() };
+        let writing = WriterState { streams: HashMap::new(), next: parts.sealed() };
         RecordStore {
             signal,
             parts,
@@ -126,7 +126,8 @@ impl RecordStore {
     pub fn append(&self, records: Vec<NewRecords>) {
         let mut writing = self.writing();
         for new in records {
-            let (tenant, position) = (new.tenant, new.position);
+            let tenant = new.tenant;
+            let position = new.position;
             self.arrivals.note(new.received, position);
             if self.external.get().is_none() {
                 let table = writing.streams.entry(tenant).or_default();
@@ -171,7 +172,7 @@ impl RecordStore {
         times: (Timestamp, Timestamp),
         now: Timestamp,
     ) -> Result<u64, StoreError> {
-        let next = sequences.iter().max().map_or(0, |last| position_of(*last) + 1);
+        let next = sequences.iter().max().map_or(0, |last| position_from_sequence(*last) + 1);
         self.parts.hide(DeletedRecords { tenant, sequences, time_min: times.0, time_max: times.1, next, now })
     }
 
@@ -234,7 +235,7 @@ impl RecordStore {
     }
 
     /// Like [`RecordStore::snapshot`]. `None` is a tenant that has never sent anything, and gets an empty snapshot.
-    pub fn snapshot_of(&self, tenant: Option<TenantId>) -> Snapshot {
+    pub fn snapshot_for(&self, tenant: Option<TenantId>) -> Snapshot {
         match tenant {
             Some(tenant) => self.snapshot(tenant),
             None => {
@@ -253,7 +254,7 @@ impl RecordStore {
         store.snapshot(tenant)
     }
 
-    fn writing(&self) -> MutexGuard<'_, Writing> {
+    fn writing(&self) -> MutexGuard<'_, WriterState> {
         self.writing.lock()
     }
 
@@ -286,7 +287,7 @@ pub fn days_left<'a>(
     let alone = stores.clone().map(|(store, settings)| store.parts.days_left(settings, 0.0, now));
     let rates: Vec<f64> = alone.map(|left| left.map_or(0.0, |left| left.bytes_per_day)).collect();
     let all: f64 = rates.iter().sum();
-    stores.zip(rates).map(|((store, settings), own)| store.parts.days_left(settings, all - own, now)).collect()
+    stores.zip(rates).map(|((store, settings), rate)| store.parts.days_left(settings, all - rate, now)).collect()
 }
 
 #[cfg(test)]

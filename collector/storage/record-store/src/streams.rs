@@ -19,7 +19,7 @@ pub(crate) struct StreamTable {
 }
 
 /// A stream, and the bytes to charge to the batch that brought it: none when it was known.
-pub(crate) struct Interned {
+pub(crate) struct InternedStream {
     pub(crate) stream: Arc<Stream>,
     pub(crate) new_bytes: u64,
 }
@@ -28,17 +28,17 @@ pub(crate) struct Interned {
 const CLEAN_ENTRIES_MIN: usize = 1_024;
 
 impl StreamTable {
-    pub(crate) fn intern(&mut self, stream: Stream) -> Interned {
+    pub(crate) fn intern(&mut self, stream: Stream) -> InternedStream {
         let text = exact_text(&stream);
         let hash = self.hasher.hash_one(&text);
         if let Some(known) = self.find(hash, &text) {
-            return Interned { stream: known, new_bytes: 0 };
+            return InternedStream { stream: known, new_bytes: 0 };
         }
         self.clean();
         let new_bytes = memory_bytes(&stream);
         let stream = Arc::new(stream);
         self.known.entry(hash).or_default().push(Arc::downgrade(&stream));
-        Interned { stream, new_bytes }
+        InternedStream { stream, new_bytes }
     }
 
     fn find(&self, hash: u64, text: &str) -> Option<Arc<Stream>> {
@@ -89,7 +89,9 @@ fn write_entity(entity: &EntityRef, out: &mut String) {
     write_text(&entity.schema_url, out);
     write_text(&entity.entity_type, out);
     for keys in [&entity.id_keys, &entity.description_keys] {
-        keys.iter().for_each(|key| write_text(key, out));
+        for key in keys.iter() {
+            write_text(key, out);
+        }
         out.push('|');
     }
 }

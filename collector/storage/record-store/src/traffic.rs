@@ -1,7 +1,7 @@
 //! Counts spans for services, their graph and findings: the same way when a part is written and when a query reads.
 //!
 //! Spans that these queries cannot tell apart, except by time, duration and ids, are of one [`SpanClass`]. [`Totals`]
-//! and [`Courses`] count the spans of each class, and [`Calls`] pairs callers with callees. Each of them can be stored
+//! and [`TimeSeriesSet`] count the spans of each class, and [`Calls`] pairs callers with callees. Each of them can be stored
 //! as a table of a part's summary, and can add such a table to its own counts. A query therefore reads only the spans
 //! of the head and at the edges of its range.
 //!
@@ -16,20 +16,20 @@
 mod calls;
 mod class;
 mod classifier;
-mod courses;
 mod durations;
 mod families;
 mod pairing;
+mod time_series;
 mod totals;
 mod weight;
 
-pub use calls::{CallColumns, Calls, Link, Relation, Share, key_of, linked_keys};
+pub use calls::{CallColumns, Calls, Link, Relation, Share, linked_keys, pairing_key};
 pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
 pub use classifier::{ClassColumns, Classifier, Detail, Names};
-pub use courses::{Courses, EXAMPLE_NANOS_MIN, Slot, nanos_of_step, step_of};
 pub use durations::Durations;
-pub use families::{FAMILY_KEY_FACTOR, Family, Place, SpanMarker, SpanMarks, role};
-pub use pairing::Pairing;
+pub use families::{FAMILY_KEY_FACTOR, Family, Membership, SpanMarker, SpanMarks, role};
+pub use pairing::ChildrenByParent;
+pub use time_series::{EXAMPLE_NANOS_MIN, Slot, TimeSeriesSet, duration_step, nanos_of_step};
 pub use totals::{Total, Totals};
 pub use weight::{AdjustedCount, Weight, WeightedDurations};
 
@@ -50,8 +50,8 @@ pub enum Table<'a> {
     OpenParents,
     /// Those of inbound proxies. They are many where only sidecars report, and are not needed there.
     OpenInbound,
-    /// [`Courses`].
-    Courses,
+    /// [`TimeSeriesSet`].
+    TimeSeriesSet,
     /// [`Totals`] of the operations of the service with this name, and of some other services.
     Operations(&'a str),
 }
@@ -69,7 +69,7 @@ impl Table<'_> {
             Table::OpenChildren => 2,
             Table::OpenParents => 3,
             Table::OpenInbound => 4,
-            Table::Courses => 5,
+            Table::TimeSeriesSet => 5,
             Table::Operations(service) => {
                 FIRST_OPERATIONS_TABLE + service.bytes().map(usize::from).sum::<usize>() % OPERATIONS_TABLES
             }
@@ -93,7 +93,7 @@ struct SpanSummarizer {
     /// For each class, the number of the same class without its name.
     nameless: Vec<u32>,
     operations: Totals,
-    courses: Courses,
+    time_series: TimeSeriesSet,
     calls: Calls,
 }
 
@@ -103,7 +103,7 @@ impl Default for SpanSummarizer {
             classifier: Classifier::new(Detail { names: Names::Frequent, has_attributes: true }),
             nameless: Vec::new(),
             operations: Totals::default(),
-            courses: Courses::for_a_piece(),
+            time_series: TimeSeriesSet::for_a_piece(),
             calls: Calls::new(Share::ALL),
         }
     }
@@ -119,13 +119,15 @@ impl SpanSummarizer {
         let Some(columns) = &self.classifier.read_columns(columns) else { return };
         let mut rows = self.classifier.classify(columns, rows);
         self.operations.add(columns, &rows);
-        self.courses.add(columns, ids.trace_ids, &self.classifier.classes, &rows);
+        self.time_series.add(columns, ids.trace_ids, &self.classifier.classes, &rows);
         let classes = &mut self.classifier.classes;
         while self.nameless.len() < classes.len() {
             let class = u32::try_from(self.nameless.len()).expect("classes are limited");
             self.nameless.push(classes.without_name(class));
         }
-        rows.iter_mut().for_each(|(_, class)| *class = self.nameless[*class as usize]);
+        for (_, class) in rows.iter_mut() {
+            *class = self.nameless[*class as usize];
+        }
         self.calls.add(columns, &ids, classes, &rows);
     }
 }
@@ -134,7 +136,7 @@ impl Summarizer for SpanSummarizer {
     fn add(&mut self, batch: &Batch) {
         for start in (0..batch.len()).step_by(SLICE_SPANS) {
             if !self.is_full() {
-                self.add_rows(RecordColumns::of(batch), start..batch.len().min(start + SLICE_SPANS));
+                self.add_rows(RecordColumns::from_batch(batch), start..batch.len().min(start + SLICE_SPANS));
             }
         }
     }
@@ -142,7 +144,7 @@ impl Summarizer for SpanSummarizer {
     fn memory_bytes(&self) -> u64 {
         self.classifier.memory_bytes()
             + self.operations.memory_bytes()
-            + self.courses.memory_bytes()
+            + self.time_series.memory_bytes()
             + self.calls.memory_bytes()
     }
 
@@ -150,7 +152,7 @@ impl Summarizer for SpanSummarizer {
         if self.is_full() {
             return None;
         }
-        let SpanSummarizer { classifier, nameless, operations, courses, calls } = *self;
+        let SpanSummarizer { classifier, nameless, operations, time_series, calls } = *self;
         let classes = &classifier.classes;
         let mut requests = Totals::default();
         for (class, total) in operations.iter() {
@@ -161,8 +163,8 @@ impl Summarizer for SpanSummarizer {
             }
         }
         let mut tables = vec![requests.encode(classes, |_| true)];
-        tables.extend(Pairing::summarize(calls, classes)?);
-        tables.push(courses.encode(classes));
+        tables.extend(ChildrenByParent::summarize(calls, classes)?);
+        tables.push(time_series.encode(classes));
         for number in FIRST_OPERATIONS_TABLE..FIRST_OPERATIONS_TABLE + OPERATIONS_TABLES {
             tables.push(operations.encode(classes, |class| Table::Operations(&class.service.name).number() == number));
         }

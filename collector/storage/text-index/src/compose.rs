@@ -23,7 +23,7 @@ pub fn part_kept_by_folding(composed: &str) -> &str {
     let kept = &composed[start..];
     let last = kept.char_indices().rfind(|(_, character)| is_settled(*character));
     match last {
-        Some((place, letter)) if may_join_when_folded(letter) => &kept[..place],
+        Some((index, letter)) if may_join_when_folded(letter) => &kept[..index],
         Some(_) | None => kept,
     }
 }

@@ -6,9 +6,9 @@ use crate::{EscapedWords, LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeM
 /// checksums is reached.
 pub fn shape_index(data: &[u8]) {
     read_shapes(data.to_vec());
-    let mut mended = data.to_vec();
-    crate::shape_index::mend_checksums(&mut mended);
-    read_shapes(mended);
+    let mut repaired = data.to_vec();
+    crate::shape_index::repair_checksums(&mut repaired);
+    read_shapes(repaired);
 }
 
 fn read_shapes(bytes: Vec<u8>) {
@@ -35,23 +35,23 @@ fn read_shapes(bytes: Vec<u8>) {
 
 /// Reads any bytes as a set of words, as trigrams and as forms of variables.
 pub fn word_set(data: &[u8]) {
-    let mut mended = data.to_vec();
-    crate::word_set::mend_checksum(&mut mended);
-    if let Ok(set) = WordSet::read(mended) {
+    let mut repaired = data.to_vec();
+    crate::word_set::repair_checksum(&mut repaired);
+    if let Ok(set) = WordSet::read(repaired) {
         let keys = [0, 1 << 32, 1 << 63, u64::MAX];
         assert!(!set.may_hold_all(&keys) || keys.iter().all(|key| set.may_hold(*key)), "a set answers alike");
     }
     if let Ok(trigrams) = LetterTrigrams::read(data) {
         assert!(trigrams.may_hold_all(&[]), "nothing is always held");
     }
-    let mut mended = data.to_vec();
-    crate::shape_forms::mend_checksum(&mut mended);
-    for bytes in [data, &mended] {
+    let mut repaired = data.to_vec();
+    crate::shape_forms::repair_checksum(&mut repaired);
+    for bytes in [data, &repaired] {
         let count =
             bytes.get(8..).and_then(|rest| rest.first_chunk::<4>()).map_or(0, |count| u32::from_le_bytes(*count));
         if let Ok(forms) = ShapeForms::read(bytes, count) {
             let again = ShapeForms::read(&forms.encode(count, 1), count).expect("what was written is read");
-            assert!((0..count.min(1_000)).all(|shape| again.of(shape) == forms.of(shape)), "forms are written alike");
+            assert!((0..count.min(1_000)).all(|shape| again.get(shape) == forms.get(shape)), "forms are written alike");
         }
     }
 }
@@ -68,7 +68,7 @@ pub fn splitter(data: &[u8]) {
         let matcher = ShapeMatcher::new(Needle { text: needle, is_open_start: is_open, is_open_end: is_open });
         let mut forms = ShapeForms::default();
         forms.widen(0, split.variables());
-        for forms in [None, forms.of(0)] {
+        for forms in [None, forms.get(0)] {
             let is_match = matcher.needles()[0].is_match(text);
             match matcher.verdict(ShapeText::new(split.shape, forms)) {
                 crate::ShapeVerdict::Always => assert!(is_match, "always: {needle:?} in {text:?}"),

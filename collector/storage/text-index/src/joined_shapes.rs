@@ -46,52 +46,56 @@ type Tokens<'a> = Vec<Option<&'a str>>;
 pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
     let mut by_tokens: HashMap<Tokens<'_>, Vec<usize>> = HashMap::new();
     for (index, shape) in shapes.iter().enumerate() {
-        by_tokens.entry(tokens_of(shape).into_iter().map(|(_, token)| token).collect()).or_default().push(index);
+        by_tokens.entry(shape_tokens(shape).into_iter().map(|(_, token)| token).collect()).or_default().push(index);
     }
     let mut groups: Vec<(Tokens<'_>, Vec<usize>)> = by_tokens.into_iter().collect();
     groups.sort_unstable();
     let mut joined = Vec::new();
-    for (place, members) in variants(&groups) {
+    for (index, members) in variants(&groups) {
         let free: Vec<usize> = members.into_iter().filter(|member| !groups[*member].1.is_empty()).collect();
-        let has_value = free.iter().any(|member| groups[*member].0[place].is_none());
+        let has_value = free.iter().any(|member| groups[*member].0[index].is_none());
         if free.len() >= if has_value { 2 } else { VARIANTS_MIN } {
             let indexes = free.into_iter().flat_map(|member| std::mem::take(&mut groups[member].1));
-            joined.push(pattern_of(shapes, indexes.collect(), Some(place)));
+            joined.push(build_pattern(shapes, indexes.collect(), Some(index)));
         }
     }
     let rest = groups.into_iter().filter(|(_, indexes)| !indexes.is_empty());
-    joined.extend(rest.map(|(_, indexes)| pattern_of(shapes, indexes, None)));
-    joined.sort_unstable_by_key(|one| one.shapes[0]);
+    joined.extend(rest.map(|(_, indexes)| build_pattern(shapes, indexes, None)));
+    joined.sort_unstable_by_key(|group| group.shapes[0]);
     joined
 }
 
 /// The sets of groups that differ only in one place, each with that place. The largest comes first.
 fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
-    let hash_of = |token: (usize, &Option<&str>)| {
-        let mut hasher = DefaultHasher::new();
-        token.hash(&mut hasher);
-        hasher.finish()
-    };
     // The hash of all tokens but one, the place of that one, and the group.
     let mut keys: Vec<(u64, usize, usize)> = Vec::new();
     for (member, (tokens, _)) in groups.iter().enumerate().filter(|(_, (tokens, _))| tokens.len() <= TOKENS_MAX) {
-        let hashes: Vec<u64> = tokens.iter().enumerate().map(hash_of).collect();
-        let (all, words) = (hashes.iter().fold(0, |all, hash| all ^ hash), tokens.iter().flatten().count());
-        let places = (1..tokens.len()).filter(|place| words - usize::from(tokens[*place].is_some()) >= WORDS_MIN);
-        keys.extend(places.map(|place| (all ^ hashes[place], place, member)));
+        let hashes: Vec<u64> = tokens
+            .iter()
+            .enumerate()
+            .map(|token| {
+                let mut hasher = DefaultHasher::new();
+                token.hash(&mut hasher);
+                hasher.finish()
+            })
+            .collect();
+        let all = hashes.iter().fold(0, |all, hash| all ^ hash);
+        let words = tokens.iter().flatten().count();
+        let positions = (1..tokens.len()).filter(|index| words - usize::from(tokens[*index].is_some()) >= WORDS_MIN);
+        keys.extend(positions.map(|index| (all ^ hashes[index], index, member)));
     }
     keys.sort_unstable();
-    let runs = keys.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1)).filter(|run| run.len() > 1);
+    let runs = keys.chunk_by(|current, next| (current.0, current.1) == (next.0, next.1)).filter(|run| run.len() > 1);
     let mut sets: Vec<(usize, Vec<usize>)> =
         runs.map(|run| (run[0].1, run.iter().map(|key| key.2).collect())).collect();
-    for (place, members) in &mut sets {
+    for (index, members) in &mut sets {
         // The hash is not keyed, so a sender could make it collide.
         let first = &groups[members[0]].0;
         let is_alike =
-            |tokens: &Tokens<'_>| tokens[..*place] == first[..*place] && tokens[*place + 1..] == first[*place + 1..];
+            |tokens: &Tokens<'_>| tokens[..*index] == first[..*index] && tokens[*index + 1..] == first[*index + 1..];
         members.retain(|member| is_alike(&groups[*member].0));
     }
-    sets.sort_unstable_by_key(|(place, members)| (std::cmp::Reverse(members.len()), members[0], *place));
+    sets.sort_unstable_by_key(|(index, members)| (std::cmp::Reverse(members.len()), members[0], *index));
     sets
 }
 
@@ -100,7 +104,9 @@ fn is_separator(character: char) -> bool {
 }
 
 fn is_value(token: &str) -> bool {
-    let is_name = |part: &str| !part.is_empty() && part.chars().all(|one| one.is_alphanumeric() || "_-".contains(one));
+    let is_name = |part: &str| {
+        !part.is_empty() && part.chars().all(|character| character.is_alphanumeric() || "_-".contains(character))
+    };
     let parts: Vec<&str> = if token.contains('.') { token.split('.').collect() } else { Vec::new() };
     token.contains(PLACEHOLDER)
         || token.matches('/').count() >= 2
@@ -109,7 +115,7 @@ fn is_value(token: &str) -> bool {
 }
 
 /// The tokens of a shape, each with its place in the text.
-fn tokens_of(shape: &str) -> Vec<(Range<usize>, Option<&str>)> {
+fn shape_tokens(shape: &str) -> Vec<(Range<usize>, Option<&str>)> {
     let mut tokens: Vec<(Range<usize>, Option<&str>)> = Vec::new();
     for token in shape.split(is_separator).filter(|token| !token.is_empty()) {
         let start = token.as_ptr().addr() - shape.as_ptr().addr();
@@ -123,25 +129,31 @@ fn tokens_of(shape: &str) -> Vec<(Range<usize>, Option<&str>)> {
 }
 
 /// `varying` is the place of the token in which the shapes differ beyond their values.
-fn pattern_of(shapes: &[&str], mut indexes: Vec<usize>, varying: Option<usize>) -> JoinedShapes {
+fn build_pattern(shapes: &[&str], mut indexes: Vec<usize>, varying: Option<usize>) -> JoinedShapes {
     indexes.sort_unstable();
     if let [only] = indexes[..] {
         return JoinedShapes { pattern: shapes[only].to_owned(), shapes: indexes };
     }
     // The words that all have, and the texts between them, in turns.
-    let pieces_of = |index: &usize| {
-        let (shape, mut pieces, mut from) = (shapes[*index], Vec::new(), 0);
-        for (place, (range, word)) in tokens_of(shape).into_iter().enumerate() {
-            if let Some(word) = word.filter(|_| Some(place) != varying) {
-                pieces.extend([&shape[from..range.start], word]);
-                from = range.end;
+    let all: Vec<Vec<&str>> = indexes
+        .iter()
+        .map(|index| {
+            let shape = shapes[*index];
+            let mut pieces = Vec::new();
+            let mut from = 0;
+            for (index, (range, word)) in shape_tokens(shape).into_iter().enumerate() {
+                if let Some(word) = word
+                    && Some(index) != varying
+                {
+                    pieces.extend([&shape[from..range.start], word]);
+                    from = range.end;
+                }
             }
-        }
-        pieces.push(&shape[from..]);
-        pieces
-    };
-    let all: Vec<Vec<&str>> = indexes.iter().map(pieces_of).collect();
-    let pattern = (0..all[0].len()).map(|place| common(&all.iter().map(|pieces| pieces[place]).collect::<Vec<_>>()));
+            pieces.push(&shape[from..]);
+            pieces
+        })
+        .collect();
+    let pattern = (0..all[0].len()).map(|index| common(&all.iter().map(|pieces| pieces[index]).collect::<Vec<_>>()));
     JoinedShapes { pattern: pattern.collect(), shapes: indexes }
 }
 
@@ -151,11 +163,14 @@ fn common(texts: &[&str]) -> String {
     if texts.iter().all(|text| *text == first) {
         return first.to_owned();
     }
-    let ends = first.char_indices().take_while(|(_, one)| is_separator(*one)).map(|(at, one)| at + one.len_utf8());
+    let ends = first
+        .char_indices()
+        .take_while(|(_, character)| is_separator(*character))
+        .map(|(at, character)| at + character.len_utf8());
     let before =
         ends.map(|end| &first[..end]).take_while(|start| texts.iter().all(|text| text.starts_with(start))).last();
     let before = before.unwrap_or("");
-    let starts = first[before.len()..].char_indices().rev().take_while(|(_, one)| is_separator(*one));
+    let starts = first[before.len()..].char_indices().rev().take_while(|(_, character)| is_separator(*character));
     let endings = starts.map(|(at, _)| &first[before.len() + at..]);
     let after = endings.take_while(|end| texts.iter().all(|text| text[before.len()..].ends_with(end))).last();
     format!("{before}{PLACEHOLDER}{}", after.unwrap_or(""))

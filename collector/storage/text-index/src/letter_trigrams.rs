@@ -96,11 +96,11 @@ impl LetterTrigrams {
 
 /// The trigrams of every text in which the needle occurs, sorted and distinct.
 pub fn required_trigrams(needle: Needle<'_>) -> Vec<u16> {
-    trigrams_of(&fold(needle.text))
+    collect_trigrams(&fold(needle.text))
 }
 
 /// The letter trigrams of a folded text, sorted, each once.
-pub(crate) fn trigrams_of(folded: &str) -> Vec<u16> {
+pub(crate) fn collect_trigrams(folded: &str) -> Vec<u16> {
     let mut trigrams = Vec::new();
     for_each_trigram(folded.as_bytes(), &mut |trigram| trigrams.push(trigram));
     trigrams.sort_unstable();
@@ -110,7 +110,8 @@ pub(crate) fn trigrams_of(folded: &str) -> Vec<u16> {
 
 fn for_each_trigram(text: &[u8], each: &mut impl FnMut(u16)) {
     // The last letters as a number in base 26, and how many there were in a row.
-    let (mut number, mut row) = (0, 0);
+    let mut number = 0;
+    let mut row = 0;
     for byte in text {
         let letter = NUMBERS[usize::from(*byte)];
         if letter == NONE {

@@ -17,7 +17,7 @@ use crate::readings::any_reading;
 use crate::word_keys::OpenEnds;
 use in_place::{InPlace, Verdict};
 use memchr::memmem;
-use overlapping::Overlapping;
+use overlapping::OverlapTable;
 
 /// What to look for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub struct Matcher {
     /// Folded, each run of white space as one space.
     needle: String,
     finder: memmem::Finder<'static>,
-    overlapping: Overlapping,
+    overlapping: OverlapTable,
     borders: Borders,
     has_white_space: bool,
     in_place: Option<InPlace>,
@@ -66,7 +66,7 @@ impl Matcher {
         };
         Matcher {
             finder: memmem::Finder::new(text.as_bytes()).into_owned(),
-            overlapping: Overlapping::new(text.as_bytes()),
+            overlapping: OverlapTable::new(text.as_bytes()),
             in_place: InPlace::new(&text, borders),
             has_white_space: text.contains(' '),
             borders,
@@ -119,7 +119,8 @@ impl Matcher {
 
     /// True when the occurrence at `start` has word boundaries on the sides that need them.
     fn has_borders(&self, folded: &str, start: usize) -> bool {
-        let (before, behind) = (&folded[..start], &folded[start + self.needle.len()..]);
+        let before = &folded[..start];
+        let behind = &folded[start + self.needle.len()..];
         let goes_on_before = self.borders.at_start && before.chars().next_back().is_some_and(is_word_character);
         let goes_on_behind = self.borders.at_end && behind.chars().next().is_some_and(is_word_character);
         !goes_on_before && !goes_on_behind

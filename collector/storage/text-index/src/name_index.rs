@@ -140,11 +140,11 @@ impl NameIndexBuilder {
 
     /// Adds a name. Only the beginning of a very long name or description is indexed.
     pub fn add(&mut self, name: &str, description: &str) -> Result<(), NameIndexError> {
-        let key = NameKey::of(name, NAME_KEY_BYTES_MAX);
+        let key = NameKey::new(name, NAME_KEY_BYTES_MAX);
         let mut document = TantivyDocument::default();
         document.add_text(WHOLE, &key.letters);
         document.add_text(WORDS, key.terms());
-        document.add_text(DESCRIPTION, NameKey::of(description, DESCRIPTION_KEY_BYTES_MAX).terms());
+        document.add_text(DESCRIPTION, NameKey::new(description, DESCRIPTION_KEY_BYTES_MAX).terms());
         self.writer.add_document(document)?;
         self.keys.text.push_str(&key.letters);
         self.keys.text.push(' ');
@@ -187,7 +187,7 @@ impl NameIndex {
             let all = costs.into_iter().enumerate().map(|(number, cost)| NameMatch { number, cost });
             all.filter(|found| found.cost != NO_MATCH && is_wanted(found.number)).collect()
         };
-        let key = NameKey::of(query, NAME_KEY_BYTES_MAX);
+        let key = NameKey::new(query, NAME_KEY_BYTES_MAX);
         if key.letters.is_empty() {
             return Ok(matches_of(vec![0; self.keys.ends.len()]));
         }
@@ -196,7 +196,9 @@ impl NameIndex {
             // The wrong layout is the one error allowed.
             matches = matches_of(self.costs(reader, &key.in_other_layout(), may_continue)?);
             matches.retain(|found| !found.has_typo());
-            matches.iter_mut().for_each(|found| found.cost += TYPO_COST);
+            for found in matches.iter_mut() {
+                found.cost += TYPO_COST;
+            }
         }
         Ok(matches)
     }
@@ -213,7 +215,9 @@ impl NameIndex {
             let mut of_word = vec![NO_MATCH; costs.len()];
             apply(&WORD_RULES, reader, word, &mut of_word, may_continue)?;
             self.keys.apply_infix(word, &mut of_word);
-            costs.iter_mut().zip(of_word).for_each(|(sum, cost)| *sum = sum.saturating_add(cost));
+            for (sum, cost) in costs.iter_mut().zip(of_word) {
+                *sum = sum.saturating_add(cost);
+            }
         }
         apply(&WHOLE_RULES, reader, &query.letters, &mut costs, may_continue)?;
         Ok(costs)

@@ -5,7 +5,7 @@
 //! under composition is a prefix of the finished text: `줌` (`WNA`) is on the way to `주문` (`WNANS`). Shift is ignored,
 //! so `ㄲ` equals `ㄱ` and `ㅖ` equals `ㅔ`.
 //!
-//! Start at [`NameKey::of`].
+//! Start at [`NameKey::new`].
 
 use crate::character::{CharacterKind, character_kind};
 use crate::fold::fold_character;
@@ -37,7 +37,7 @@ pub(crate) struct NameKey {
 
 impl NameKey {
     /// Splits at separators, between scripts and at the capitals of `camelCase`. Stops after about `bytes_max` of letters.
-    pub(crate) fn of(text: &str, bytes_max: usize) -> NameKey {
+    pub(crate) fn new(text: &str, bytes_max: usize) -> NameKey {
         let characters: Vec<char> = text.nfc().collect();
         let mut key = NameKey::default();
         let mut start = 0;

@@ -43,7 +43,8 @@ impl PlainText {
         self.padded[..text.len()].copy_from_slice(text);
         self.padded[text.len()..][..BLOCK_BYTES].fill(0);
         self.blocks.clear();
-        let (mut others, mut escapes) = (i8x16::ZERO, i8x16::ZERO);
+        let mut others = i8x16::ZERO;
+        let mut escapes = i8x16::ZERO;
         for bytes in &self.padded.as_chunks::<BLOCK_BYTES>().0[..=text.len() / BLOCK_BYTES] {
             let mut block = Block::default();
             for (number, lane) in bytes.as_chunks::<LANE_BYTES>().0.iter().enumerate() {
@@ -103,7 +104,8 @@ impl PlainText {
     #[inline]
     fn for_each_run(&self, marks: impl Fn(&Block) -> u64, mut each: impl FnMut(Range<usize>)) {
         // Where the word began that reaches into this block, and whether it had a mark.
-        let (mut open_start, mut is_open_marked) = (0, false);
+        let mut open_start = 0;
+        let mut is_open_marked = false;
         for (block, at) in self.blocks.iter().zip((0..).step_by(BLOCK_BYTES)) {
             // Adding a mark to a run of ones carries into the bit behind the run.
             let (sum, carries) = block.words.carrying_add(marks(block), is_open_marked);
@@ -117,7 +119,8 @@ impl PlainText {
                 each(start_behind(!block.words & below)..at + ends.trailing_zeros() as usize);
                 ends &= ends - 1;
             }
-            (open_start, is_open_marked) = (start_behind(!block.words), carries);
+            open_start = start_behind(!block.words);
+            is_open_marked = carries;
         }
     }
 

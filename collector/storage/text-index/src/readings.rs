@@ -86,7 +86,8 @@ fn next_reading(text: &str) -> Option<String> {
 /// The text with its escapes resolved; `None` when it has none.
 fn resolved(text: &str) -> Option<String> {
     let mut out = String::new();
-    let (mut copied, mut from) = (0, 0);
+    let mut copied = 0;
+    let mut from = 0;
     while let Some(found) = memchr(b'\\', &text.as_bytes()[from..]) {
         let start = from + found;
         match escape(&text[start + 1..]).filter(|(_, bytes)| !begins_with_mark(&text[start + 1 + bytes..])) {
@@ -108,14 +109,14 @@ fn resolved(text: &str) -> Option<String> {
 
 /// The character that the text after a backslash stands for, and the length of the escape in bytes.
 fn escape(behind: &str) -> Option<(char, usize)> {
-    let one = |character| Some((character, 1));
+    let single = |character| Some((character, 1));
     match behind.as_bytes().first()? {
-        b'n' => one('\n'),
-        b'r' => one('\r'),
-        b't' => one('\t'),
-        b'b' => one('\u{8}'),
-        b'f' => one('\u{c}'),
-        byte @ (b'"' | b'\'' | b'/' | b'\\') => one(char::from(*byte)),
+        b'n' => single('\n'),
+        b'r' => single('\r'),
+        b't' => single('\t'),
+        b'b' => single('\u{8}'),
+        b'f' => single('\u{c}'),
+        byte @ (b'"' | b'\'' | b'/' | b'\\') => single(char::from(*byte)),
         b'u' => by_number(behind).filter(|(character, _)| may_be_written_so(*character)),
         b'x' => {
             let number = hexadecimal(behind.get(1..3)?)?;
@@ -123,7 +124,7 @@ fn escape(behind: &str) -> Option<(char, usize)> {
             let character = char::from_u32(number).filter(char::is_ascii)?;
             may_be_written_so(character).then_some((character, 3))
         }
-        b'e' if behind.as_bytes().get(1) == Some(&b'[') => one(char::from(ESCAPE)),
+        b'e' if behind.as_bytes().get(1) == Some(&b'[') => single(char::from(ESCAPE)),
         b'0' if behind.starts_with("033[") => Some((char::from(ESCAPE), 3)),
         _ => None,
     }
@@ -162,7 +163,8 @@ fn may_be_written_so(character: char) -> bool {
 /// The text without colour codes and other terminal sequences; `None` when it has none.
 fn without_codes(text: &str) -> Option<String> {
     let mut out = String::new();
-    let (mut copied, mut from) = (0, 0);
+    let mut copied = 0;
+    let mut from = 0;
     while let Some(found) = memchr(ESCAPE, &text.as_bytes()[from..]) {
         let start = from + found;
         match code_bytes(&text.as_bytes()[start + 1..]).filter(|bytes| !begins_with_mark(&text[start + 1 + bytes..])) {

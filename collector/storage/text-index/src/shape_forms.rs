@@ -22,7 +22,7 @@ const PLAIN_BYTES_MAX: usize = MERGED_SHAPES.count_max as usize + FORMS_MAX * (F
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShapeForms {
     /// For each shape where its forms begin, and how many there are.
-    places: Vec<(u32, u8)>,
+    positions: Vec<(u32, u8)>,
     forms: Vec<VariableForm>,
 }
 
@@ -32,9 +32,11 @@ impl ShapeForms {
         match self.range(shape) {
             Some(range) => {
                 debug_assert_eq!(range.len(), variables.len(), "a shape says how many variables there are");
-                self.forms[range].iter_mut().zip(variables).for_each(|(form, variable)| form.widen(variable));
+                for (form, variable) in self.forms[range].iter_mut().zip(variables) {
+                    form.widen(variable);
+                }
             }
-            None if self.is_new(shape) => self.put(shape, variables.map(VariableForm::of)),
+            None if self.is_new(shape) => self.put(shape, variables.map(VariableForm::from_value)),
             None => {}
         }
     }
@@ -59,8 +61,10 @@ impl ShapeForms {
     pub fn join(&mut self, shape: u32, forms: Option<&[VariableForm]>) {
         match (self.range(shape), forms) {
             (Some(range), Some(forms)) if range.len() == forms.len() => {
-                let own = self.forms[range].iter_mut().zip(forms);
-                own.for_each(|(form, other)| *form = form.joined(other));
+                let pairs = self.forms[range].iter_mut().zip(forms);
+                for (form, other) in pairs {
+                    *form = form.joined(other);
+                }
             }
             (None, Some(forms)) if self.is_new(shape) => self.put(shape, forms.iter().copied()),
             (None, Some(_)) => {}
@@ -69,34 +73,34 @@ impl ShapeForms {
     }
 
     /// The forms of a shape's variables in their order, none where it has no variables; `None` where they are not known.
-    pub fn of(&self, shape: u32) -> Option<&[VariableForm]> {
+    pub fn get(&self, shape: u32) -> Option<&[VariableForm]> {
         self.range(shape).map(|range| &self.forms[range])
     }
 
     /// Renumbers the shapes: `new_numbers` is indexed by the old number.
     pub fn renumbered(self, new_numbers: &[u32]) -> ShapeForms {
-        let mut places = vec![NOTHING_YET; self.places.len().max(new_numbers.len())];
-        for (place, number) in self.places.iter().zip(new_numbers) {
-            places[*number as usize] = *place;
+        let mut positions = vec![NOTHING_YET; self.positions.len().max(new_numbers.len())];
+        for (index, number) in self.positions.iter().zip(new_numbers) {
+            positions[*number as usize] = *index;
         }
-        ShapeForms { places, forms: self.forms }
+        ShapeForms { positions, forms: self.forms }
     }
 
     /// One past the highest shape number with an entry.
     pub fn count(&self) -> u32 {
-        u32::try_from(self.places.len()).expect("shapes have numbers of 32 bits")
+        u32::try_from(self.positions.len()).expect("shapes have numbers of 32 bits")
     }
 
     /// Memory that it holds.
     pub fn memory_bytes(&self) -> usize {
-        self.places.capacity() * size_of::<(u32, u8)>() + self.forms.capacity() * size_of::<VariableForm>()
+        self.positions.capacity() * size_of::<(u32, u8)>() + self.forms.capacity() * size_of::<VariableForm>()
     }
 
     /// The stored form, for `count` shapes.
     pub fn encode(&self, count: u32, zstd_level: i32) -> Vec<u8> {
         let mut plain = Vec::new();
         for shape in 0..count {
-            let forms = self.of(shape);
+            let forms = self.get(shape);
             plain.push(forms.map_or(COUNT_UNKNOWN, |forms| u8::try_from(forms.len()).expect("a shape has few forms")));
             for form in forms.unwrap_or_default() {
                 plain.extend(form.between().bits().to_le_bytes());
@@ -124,11 +128,12 @@ impl ShapeForms {
                 return Err(StoredError::Version { what: WHAT, found, known });
             }
         }
-        let (count, length) = (number_at(WHAT, bytes, 8)?, length_at(WHAT, bytes, 12)?);
+        let count = number_at(WHAT, bytes, 8)?;
+        let length = length_at(WHAT, bytes, 12)?;
         let expected = number_at(WHAT, bytes, 16)?;
         let damaged = |offset| StoredError::Damaged { what: WHAT, offset };
         let packed = bytes.get(HEADER_BYTES..).ok_or(damaged(HEADER_BYTES))?;
-        check_sum_of(&bytes[..16], packed, expected)?;
+        verify_checksum(&bytes[..16], packed, expected)?;
         if count != shapes || length > PLAIN_BYTES_MAX {
             return Err(damaged(8));
         }
@@ -156,18 +161,18 @@ impl ShapeForms {
     }
 
     fn range(&self, shape: u32) -> Option<std::ops::Range<usize>> {
-        let place = self.places.get(shape as usize).copied();
-        let (start, count) = place.filter(|place| *place != NOTHING_YET && *place != UNKNOWN)?;
+        let index = self.positions.get(shape as usize).copied();
+        let (start, count) = index.filter(|index| *index != NOTHING_YET && *index != UNKNOWN)?;
         Some(start as usize..start as usize + usize::from(count))
     }
 
     fn is_new(&self, shape: u32) -> bool {
-        self.places.get(shape as usize).is_none_or(|place| *place == NOTHING_YET)
+        self.positions.get(shape as usize).is_none_or(|index| *index == NOTHING_YET)
     }
 
     fn put(&mut self, shape: u32, forms: impl ExactSizeIterator<Item = VariableForm>) {
         let count = forms.len();
-        let place = match u8::try_from(count) {
+        let index = match u8::try_from(count) {
             Ok(narrow) if count <= FORMS_PER_SHAPE_MAX && self.forms.len() + count <= FORMS_MAX => {
                 let start = u32::try_from(self.forms.len()).expect("forms are few");
                 self.forms.extend(forms);
@@ -175,25 +180,25 @@ impl ShapeForms {
             }
             _ => UNKNOWN,
         };
-        *self.place(shape) = place;
+        *self.position(shape) = index;
     }
 
     fn forget(&mut self, shape: u32) {
-        *self.place(shape) = UNKNOWN;
+        *self.position(shape) = UNKNOWN;
     }
 
-    fn place(&mut self, shape: u32) -> &mut (u32, u8) {
+    fn position(&mut self, shape: u32) -> &mut (u32, u8) {
         let number = shape as usize;
-        if self.places.len() <= number {
-            self.places.resize(number + 1, NOTHING_YET);
+        if self.positions.len() <= number {
+            self.positions.resize(number + 1, NOTHING_YET);
         }
-        &mut self.places[number]
+        &mut self.positions[number]
     }
 }
 
 /// Makes the checksum of arbitrary bytes valid, for fuzzing.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn mend_checksum(bytes: &mut [u8]) {
+pub(crate) fn repair_checksum(bytes: &mut [u8]) {
     if let Some((head, packed)) = bytes.split_at_checked(HEADER_BYTES) {
         let sum = crc32c::crc32c_append(crc32c::crc32c(&head[..16]), packed);
         bytes[16..HEADER_BYTES].copy_from_slice(&sum.to_le_bytes());
@@ -206,7 +211,7 @@ const UNKNOWN: (u32, u8) = (u32::MAX, 1);
 const COUNT_UNKNOWN: u8 = u8::MAX;
 const _: () = assert!(FORMS_PER_SHAPE_MAX < COUNT_UNKNOWN as usize && FORMS_MAX < u32::MAX as usize);
 
-fn check_sum_of(head: &[u8], packed: &[u8], expected: u32) -> Result<(), StoredError> {
+fn verify_checksum(head: &[u8], packed: &[u8], expected: u32) -> Result<(), StoredError> {
     let found = crc32c::crc32c_append(crc32c::crc32c(head), packed);
     match found == expected {
         true => Ok(()),

@@ -23,8 +23,8 @@ const WHAT_WORDS: &str = "block of words";
 
 /// Makes the checksums of arbitrary bytes valid, for fuzzing.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn mend_checksums(bytes: &mut [u8]) {
-    layout::mend_checksums(bytes);
+pub(crate) fn repair_checksums(bytes: &mut [u8]) {
+    layout::repair_checksums(bytes);
 }
 
 /// The stored form, opened. Blocks are unpacked on demand and not cached; a frequent caller keeps a [`ShapeList`].
@@ -89,7 +89,8 @@ impl ShapeIndex {
 
     /// Calls `each` with all shapes in the order of their numbers.
     pub fn for_each(&self, each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
-        let (mut first, mut unpacker) = (0, Unpacker::new(&self.bytes));
+        let mut first = 0;
+        let mut unpacker = Unpacker::new(&self.bytes);
         for block in &self.layout.blocks {
             let texts = unpack_block(&mut unpacker, block)?;
             for (number, text) in (first..).zip(texts.iter()) {
@@ -121,17 +122,17 @@ impl ShapeIndex {
         forms: Option<&ShapeForms>,
     ) -> Result<ShapeResult, StoredError> {
         let mut result = ShapeResult::default();
-        let forms_of = |number| forms.and_then(|forms| forms.of(number));
+        let forms_of = |number| forms.and_then(|forms| forms.get(number));
         if matcher.is_only_in_variables() {
             for number in 0..self.count() {
                 result.take(number, matcher.verdict_of_variables(forms_of(number)));
             }
             return Ok(result);
         }
-        let mut judge =
+        let mut evaluate =
             |number, text: &str| result.take(number, matcher.verdict(ShapeText::new(text, forms_of(number))));
         let Some(mut with_words) = self.numbers_with_all(&matcher.words())? else {
-            self.for_each(&mut judge)?;
+            self.for_each(&mut evaluate)?;
             return Ok(result);
         };
         let mut undecided = match escaped {
@@ -143,7 +144,7 @@ impl ShapeIndex {
             undecided.append(&mut with_words);
             undecided.sort();
         }
-        self.for_some(&undecided, &mut judge)?;
+        self.for_some(&undecided, &mut evaluate)?;
         result.always.append(&mut with_words);
         result.always.sort();
         Ok(result)
@@ -158,7 +159,7 @@ impl ShapeIndex {
         let mut unpacker = Unpacker::new(&self.bytes);
         let mut found: Option<Vec<u32>> = None;
         for word in words {
-            let block = &blocks[word_index::block_of(word, blocks.len())];
+            let block = &blocks[word_index::word_block(word, blocks.len())];
             let numbers = word_index::numbers_with(&unpacker.unpack(WHAT_WORDS, block)?, word, self.count());
             let mut numbers = numbers.ok_or(StoredError::Damaged { what: WHAT_WORDS, offset: block.offset })?;
             if let Some(before) = found.take() {
@@ -197,7 +198,7 @@ impl ShapeIndex {
 }
 
 fn unpack_block(unpacker: &mut Unpacker<'_>, block: &PackedRange) -> Result<ShapeList, StoredError> {
-    let texts = ShapeList::of_block(unpacker.unpack(WHAT, block)?, block.entries);
+    let texts = ShapeList::from_block(unpacker.unpack(WHAT, block)?, block.entries);
     texts.ok_or(StoredError::Damaged { what: WHAT, offset: block.offset })
 }
 

@@ -1,9 +1,9 @@
 //! What a shape alone tells about a search: that every text of the shape matches, none, or that the text decides.
 //!
-//! A search has one needle or several ([`ShapeMatcher::of_all`]). Besides the shape's text, the forms of its variables
+//! A search has one needle or several ([`ShapeMatcher::for_all`]). Besides the shape's text, the forms of its variables
 //! are used ([`crate::VariableForm`]), where they are known.
 //!
-//! All readings of a text count ([`crate::any_reading`]), or the first alone ([`ShapeMatcher::of_all`]). The shape of a
+//! All readings of a text count ([`crate::any_reading`]), or the first alone ([`ShapeMatcher::for_all`]). The shape of a
 //! text with escapes holds at least their backslash or the start of a colour code, since a variable holds neither. So a
 //! shape without them is judged as written; less is known about one with them, which is handled in [`needle`].
 //!
@@ -24,7 +24,7 @@ use crate::matcher::Needle;
 use crate::readings::{Readings, has_escapes};
 use crate::shape_text::ShapeText;
 use crate::variable_form::VariableForm;
-use crate::word_keys::{key_of, marked_as_escaped};
+use crate::word_keys::{marked_as_escaped, word_key};
 use needle::Occurs;
 use std::fmt;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ enum Decides {
     /// When the needle's occurrence in the text as written passes this test, or that in another reading.
     Spelling(Arc<dyn Fn(&str) -> bool + Send + Sync>),
     /// When the judge says so.
-    Judge(Arc<dyn Fn(ShapeText<'_>) -> Option<bool> + Send + Sync>),
+    Evaluate(Arc<dyn Fn(ShapeText<'_>) -> Option<bool> + Send + Sync>),
 }
 
 impl ShapeMatcher {
@@ -85,7 +85,7 @@ impl ShapeMatcher {
     }
 
     /// For a search that matches only some spellings of the needle. `has_spelling` looks for one in a text as written.
-    pub fn of_spelling(
+    pub fn from_spelling(
         needle: Needle<'_>,
         has_spelling: impl Fn(&str) -> bool + Send + Sync + 'static,
     ) -> ShapeMatcher {
@@ -94,34 +94,34 @@ impl ShapeMatcher {
 
     /// For a search that can match only texts with all of the needles in one of their readings. The first
     /// [`NEEDLES_MAX`] are looked for.
-    pub fn of_parts(needles: &[Needle<'_>]) -> ShapeMatcher {
-        ShapeMatcher::with_judge(needles, Readings::All, |_| None)
+    pub fn from_parts(needles: &[Needle<'_>]) -> ShapeMatcher {
+        ShapeMatcher::with_predicate(needles, Readings::All, |_| None)
     }
 
     /// For a search that can match only texts that hold all of the needles as written. The first [`NEEDLES_MAX`] are
     /// looked for. For a shape that they do not rule out, `judge` says whether all of its texts match or none, or
     /// `None` when it cannot tell.
-    pub fn of_all(
+    pub fn for_all(
         needles: &[Needle<'_>],
-        judge: impl Fn(ShapeText<'_>) -> Option<bool> + Send + Sync + 'static,
+        evaluate: impl Fn(ShapeText<'_>) -> Option<bool> + Send + Sync + 'static,
     ) -> ShapeMatcher {
-        ShapeMatcher::with_judge(needles, Readings::First, judge)
+        ShapeMatcher::with_predicate(needles, Readings::First, evaluate)
     }
 
-    fn with_judge(
+    fn with_predicate(
         needles: &[Needle<'_>],
         readings: Readings,
-        judge: impl Fn(ShapeText<'_>) -> Option<bool> + Send + Sync + 'static,
+        evaluate: impl Fn(ShapeText<'_>) -> Option<bool> + Send + Sync + 'static,
     ) -> ShapeMatcher {
         let needles = needles.iter().take(NEEDLES_MAX).map(|needle| ShapeNeedle::new(*needle, readings)).collect();
-        ShapeMatcher { needles, decides: Decides::Judge(Arc::new(judge)), readings }
+        ShapeMatcher { needles, decides: Decides::Evaluate(Arc::new(evaluate)), readings }
     }
 
     /// Checks the keys of some texts' variables ([`crate::for_each_key_in_variables`]) for the search's words.
     /// `may_hold_all` is false when one of the keys that it is given is not among them.
     pub fn escaped_words(&self, may_hold_all: impl Fn(&[u64]) -> bool) -> EscapedWords {
         let words = self.words();
-        let is_escaped = |word: &&str| may_hold_all(&[key_of(word), marked_as_escaped(key_of(word))]);
+        let is_escaped = |word: &&str| may_hold_all(&[word_key(word), marked_as_escaped(word_key(word))]);
         match self.readings == Readings::All && (words.is_empty() || words.iter().any(is_escaped)) {
             true => EscapedWords::Possible,
             false => EscapedWords::Absent,
@@ -130,7 +130,8 @@ impl ShapeMatcher {
 
     /// Judges the texts of a shape.
     pub fn verdict(&self, shape: ShapeText<'_>) -> ShapeVerdict {
-        let (mut depends, mut is_open): (NeedleSet, bool) = (0, false);
+        let mut depends: NeedleSet = 0;
+        let mut is_open: bool = false;
         for (number, needle) in self.needles.iter().enumerate() {
             match needle.verdict(shape) {
                 Occurs::Always => {}
@@ -148,8 +149,8 @@ impl ShapeMatcher {
             },
             Decides::Needles | Decides::Spelling(_) => ShapeVerdict::Depends(depends),
             // If the needles depend on variables whose forms are unknown, the variables decide.
-            Decides::Judge(_) if depends != 0 && shape.forms().is_none() => ShapeVerdict::Depends(depends),
-            Decides::Judge(judge) => match judge(shape) {
+            Decides::Evaluate(_) if depends != 0 && shape.forms().is_none() => ShapeVerdict::Depends(depends),
+            Decides::Evaluate(evaluator) => match evaluator(shape) {
                 Some(true) => ShapeVerdict::Always,
                 Some(false) => ShapeVerdict::Never,
                 None => ShapeVerdict::Depends(depends),
@@ -159,8 +160,7 @@ impl ShapeMatcher {
 
     /// Judges the texts of a shape by its forms alone ([`ShapeMatcher::is_only_in_variables`]).
     pub(crate) fn verdict_of_variables(&self, forms: Option<&[VariableForm]>) -> ShapeVerdict {
-        let may_hold = |needle: &ShapeNeedle| forms.is_none_or(|forms| needle.may_lie_in_one_of(forms));
-        match self.needles.iter().all(may_hold) {
+        match self.needles.iter().all(|needle| forms.is_none_or(|forms| needle.may_lie_in_one_of(forms))) {
             true => ShapeVerdict::Depends(self.needles.iter().fold(0, |set, _| set << 1 | 1)),
             false => ShapeVerdict::Never,
         }
@@ -184,7 +184,7 @@ impl ShapeMatcher {
 
     /// True when the verdict on a shape that holds all of [`ShapeMatcher::words`] may depend on its forms.
     pub(crate) fn reads_variables(&self) -> bool {
-        matches!(self.decides, Decides::Judge(_)) || self.needles.iter().any(ShapeNeedle::may_overlap_variable)
+        matches!(self.decides, Decides::Evaluate(_)) || self.needles.iter().any(ShapeNeedle::may_overlap_variable)
     }
 
     /// Folded words that the shape of every matching text holds, unless they are [`EscapedWords`] there.
@@ -201,7 +201,7 @@ impl fmt::Debug for Decides {
         out.write_str(match self {
             Decides::Needles => "Needles",
             Decides::Spelling(_) => "Spelling",
-            Decides::Judge(_) => "Judge",
+            Decides::Evaluate(_) => "Judge",
         })
     }
 }

@@ -135,7 +135,7 @@ impl ShapeTable {
         let mut slot = self.first_slot(hash);
         for _ in 0..TABLE_PROBES_MAX {
             let Some(number) = self.slots[slot].checked_sub(1) else { return Some(Probe::Free(slot)) };
-            if self.hash_of(number) == hash && self.text(number) == Some(shape) {
+            if self.hash(number) == hash && self.text(number) == Some(shape) {
                 return Some(Probe::Known(number));
             }
             slot = (slot + 1) & (self.slots.len() - 1);
@@ -143,7 +143,7 @@ impl ShapeTable {
         None
     }
 
-    fn hash_of(&self, number: u32) -> u64 {
+    fn hash(&self, number: u32) -> u64 {
         usize::try_from(number).ok().and_then(|index| self.hashes.get(index)).copied().unwrap_or_default()
     }
 

@@ -80,7 +80,8 @@ impl Splitter {
         self.shape.clear();
         self.variables.clear();
         let bytes = text.as_bytes();
-        let (mut at, mut copied) = (0, 0);
+        let mut at = 0;
+        let mut copied = 0;
         while let Some(byte) = bytes.get(at) {
             let found = match CLASSES[usize::from(*byte)] {
                 Class::Separator => {
@@ -120,12 +121,14 @@ impl Splitter {
             self.plain_shape.resize(text.len() + STEP_BYTES, 0);
         }
         let shape = &mut self.plain_shape[..];
-        let (mut copied, mut length) = (0, 0);
+        let mut copied = 0;
+        let mut length = 0;
         self.plain.join_uuids();
         self.plain.for_each_variable(|variable| {
             length = copy_in_steps(self.plain.padded(), copied..variable.start, shape, length);
             shape[length] = PLACEHOLDER_BYTE;
-            (copied, length) = (variable.end, length + 1);
+            copied = variable.end;
+            length = length + 1;
             self.variables.push(variable);
         });
         length = copy_in_steps(self.plain.padded(), copied..text.len(), shape, length);

@@ -56,11 +56,11 @@ pub(crate) fn rich_text_and_term() -> impl Strategy<Value = (String, model::Term
         .prop_map(|(term, text)| (text, term))
 }
 
-pub(crate) fn needle_of(term: &model::Term) -> Needle<'_> {
+pub(crate) fn term_needle(term: &model::Term) -> Needle<'_> {
     Needle { text: &term.text, is_open_start: term.is_open_start, is_open_end: term.is_open_end }
 }
 
-pub(crate) fn word_keys_of(text: &str) -> BTreeSet<u64> {
+pub(crate) fn collect_word_keys(text: &str) -> BTreeSet<u64> {
     let mut keys = BTreeSet::new();
     for_each_word_key(text, &mut |key| {
         keys.insert(key);

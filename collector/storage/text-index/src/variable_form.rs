@@ -46,7 +46,7 @@ const BITS: [u64; 256] = {
 impl CharacterSet {
     /// The characters of some bytes of UTF-8.
     #[inline]
-    pub fn of(bytes: &[u8]) -> CharacterSet {
+    pub fn from_bytes(bytes: &[u8]) -> CharacterSet {
         CharacterSet(bytes.iter().fold(0, |set, byte| set | BITS[usize::from(*byte)]))
     }
 
@@ -126,11 +126,11 @@ impl VariableForm {
     };
 
     /// The form of one value.
-    pub fn of(value: &str) -> VariableForm {
+    pub fn from_value(value: &str) -> VariableForm {
         let bytes = value.as_bytes();
         let (head, rest) = bytes.split_at(bytes.len().min(KNOWN_BYTES_MAX));
         let (between, tail) = rest.split_at(rest.len().saturating_sub(KNOWN_BYTES_MAX));
-        VariableForm::new(head, CharacterSet::of(between), between.len(), tail)
+        VariableForm::new(head, CharacterSet::from_bytes(between), between.len(), tail)
     }
 
     /// Both ends are short enough.
@@ -170,33 +170,37 @@ impl VariableForm {
 
     /// All characters that a value may hold.
     pub fn characters(&self) -> CharacterSet {
-        self.between.or(CharacterSet::of(self.head())).or(CharacterSet::of(self.tail()))
+        self.between.or(CharacterSet::from_bytes(self.head())).or(CharacterSet::from_bytes(self.tail()))
     }
 
     /// Widens the form to cover a value.
     pub fn widen(&mut self, value: &str) {
         if !self.covers(value.as_bytes()) {
-            *self = self.joined(&VariableForm::of(value));
+            *self = self.joined(&VariableForm::from_value(value));
         }
     }
 
     /// True when the value is of this form.
     pub fn covers(&self, value: &[u8]) -> bool {
-        let (head, tail) = (self.head(), self.tail());
+        let head = self.head();
+        let tail = self.tail();
         let between = value.strip_prefix(head).and_then(|rest| rest.strip_suffix(tail));
-        between.is_some_and(|between| between.len() >= self.shortest() && self.between.holds(CharacterSet::of(between)))
+        between.is_some_and(|between| {
+            between.len() >= self.shortest() && self.between.holds(CharacterSet::from_bytes(between))
+        })
     }
 
     /// Like [`VariableForm::covers`] without a branch, for one to eight ASCII letters and digits as a little-endian number.
     #[inline]
     pub(crate) fn covers_short(&self, value: u64, length: usize) -> bool {
         let known = self.known.as_chunks::<KNOWN_BYTES_MAX>().0;
-        let (head_bits, tail_at) =
-            (8 * u32::from(self.head_bytes), length.saturating_sub(usize::from(self.tail_bytes)));
+        let head_bits = 8 * u32::from(self.head_bytes);
+        let tail_at = length.saturating_sub(usize::from(self.tail_bytes));
         let tail_at = 8 * u32::try_from(tail_at).unwrap_or(u32::MAX / 8);
-        let (behind_head, tail) = (u64::MAX.unbounded_shl(head_bits), u64::MAX.unbounded_shl(tail_at));
+        let behind_head = u64::MAX.unbounded_shl(head_bits);
+        let tail = u64::MAX.unbounded_shl(tail_at);
         // The bytes that are masked out count as `OTHER`, which no letter or digit is.
-        let between = CharacterSet::of(&(value & behind_head & !tail).to_le_bytes());
+        let between = CharacterSet::from_bytes(&(value & behind_head & !tail).to_le_bytes());
         (usize::from(self.head_bytes) + self.shortest() + usize::from(self.tail_bytes) <= length)
             & (value & !behind_head == u64::from_le_bytes(known[0]))
             & (value.unbounded_shr(tail_at) == u64::from_le_bytes(known[1]))
@@ -205,9 +209,11 @@ impl VariableForm {
 
     /// The form of the values of both.
     pub fn joined(&self, other: &VariableForm) -> VariableForm {
-        let (left, right) = (self.beginning(), other.beginning());
+        let left = self.beginning();
+        let right = other.beginning();
         let head = common(left.bytes().iter().zip(right.bytes()));
-        let (left_end, right_end) = (self.end_behind(head), other.end_behind(head));
+        let left_end = self.end_behind(head);
+        let right_end = other.end_behind(head);
         let tail = common(left_end.bytes().iter().rev().zip(right_end.bytes().iter().rev()));
         let (left_set, left_bytes) = self.between_known(head, tail);
         let (right_set, right_bytes) = other.between_known(head, tail);
@@ -219,14 +225,14 @@ impl VariableForm {
     /// The known prefix of all values; for a single value, all of it.
     fn beginning(&self) -> KnownBytes {
         let tail = if self.between.is_empty() { self.tail() } else { &[] };
-        KnownBytes::of(self.head(), tail)
+        KnownBytes::new(self.head(), tail)
     }
 
     /// The known suffix of all values, without their first `head` bytes.
     fn end_behind(&self, head: usize) -> KnownBytes {
         match self.between.is_empty() {
-            true => KnownBytes::of(&self.beginning().bytes()[head..], &[]),
-            false => KnownBytes::of(self.tail(), &[]),
+            true => KnownBytes::new(&self.beginning().bytes()[head..], &[]),
+            false => KnownBytes::new(self.tail(), &[]),
         }
     }
 
@@ -236,7 +242,7 @@ impl VariableForm {
         let begin = if self.between.is_empty() { &[] } else { &begin.bytes()[head..] };
         let end = self.end_behind(head);
         let end = &end.bytes()[..end.bytes().len() - tail];
-        let set = self.between.or(CharacterSet::of(begin)).or(CharacterSet::of(end));
+        let set = self.between.or(CharacterSet::from_bytes(begin)).or(CharacterSet::from_bytes(end));
         (set, begin.len() + self.shortest() + end.len())
     }
 }
@@ -249,8 +255,9 @@ struct KnownBytes {
 
 impl KnownBytes {
     /// Concatenates two pieces.
-    fn of(first: &[u8], second: &[u8]) -> KnownBytes {
-        let (mut bytes, length) = ([0; 2 * KNOWN_BYTES_MAX], first.len() + second.len());
+    fn new(first: &[u8], second: &[u8]) -> KnownBytes {
+        let mut bytes = [0; 2 * KNOWN_BYTES_MAX];
+        let length = first.len() + second.len();
         bytes[..first.len()].copy_from_slice(first);
         bytes[first.len()..length].copy_from_slice(second);
         KnownBytes { bytes, length }

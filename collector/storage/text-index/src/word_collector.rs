@@ -22,13 +22,13 @@ const DIGITS: usize = 1 << DIGIT_BITS;
 #[derive(Debug, Default)]
 pub struct WordCollector {
     plain: PlainText,
-    found: Found,
+    found: FoundWords,
     /// The keys that were taken last, and scratch space for sorting them.
     sorted: Vec<u64>,
 }
 
 #[derive(Debug)]
-struct Found {
+struct FoundWords {
     /// In order of appearance, with duplicates.
     keys: Vec<u64>,
     /// Keys that are among those, each in the slot that its low bits name. An empty slot holds a number that cannot
@@ -63,10 +63,14 @@ impl WordCollector {
     /// Adds the words and the letters of a message's variables.
     pub fn add_variables(&mut self, split: Split<'_>) {
         let Some(plain) = split.plain else {
-            split.variables().for_each(|variable| self.found.letters.insert(variable));
+            for variable in split.variables() {
+                self.found.letters.insert(variable);
+            }
             return for_each_key_in_variables(split, &mut |key| self.found.add_key(key));
         };
-        split.ranges.iter().for_each(|variable| self.found.add::<true>(split.text(), plain, variable.clone()));
+        for variable in split.ranges.iter() {
+            self.found.add::<true>(split.text(), plain, variable.clone());
+        }
         if plain.has_escapes() {
             for_each_key_behind_escapes(split, &mut |key| self.found.add_key(key));
         }
@@ -85,13 +89,14 @@ impl WordCollector {
 
     /// Returns the keys that were added, sorted and distinct, and forgets them.
     pub fn take_keys(&mut self) -> &[u64] {
-        let (keys, scratch) = (&mut self.found.keys, &mut self.sorted);
+        let keys = &mut self.found.keys;
+        let scratch = &mut self.sorted;
         // Keys are uniform, so their highest 22 bits order nearly all of them.
         scratch.resize(keys.len(), 0);
         order_by_digit(keys, scratch, u64::BITS - 2 * DIGIT_BITS);
         order_by_digit(scratch, keys, u64::BITS - DIGIT_BITS);
-        let have_equal_digits = |left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS;
-        keys.chunk_by_mut(have_equal_digits).for_each(<[u64]>::sort_unstable);
+        keys.chunk_by_mut(|left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS)
+            .for_each(<[u64]>::sort_unstable);
         keys.dedup();
         mem::swap(keys, scratch);
         self.found.forget_keys();
@@ -99,15 +104,15 @@ impl WordCollector {
     }
 }
 
-impl Default for Found {
-    fn default() -> Found {
-        let mut found = Found { keys: Vec::new(), recent: Box::new([0; RECENT]), letters: LetterTrigrams::new() };
+impl Default for FoundWords {
+    fn default() -> FoundWords {
+        let mut found = FoundWords { keys: Vec::new(), recent: Box::new([0; RECENT]), letters: LetterTrigrams::new() };
         found.forget_keys();
         found
     }
 }
 
-impl Found {
+impl FoundWords {
     /// Adds a word of a plain text, or the five words of a UUID.
     #[inline(always)]
     fn add<const WITH_LETTERS: bool>(&mut self, text: &str, plain: &PlainText, word: Range<usize>) {
@@ -133,7 +138,7 @@ impl Found {
 
     #[inline]
     fn add_key(&mut self, key: u64) {
-        let is_recent = mem::replace(&mut self.recent[digit_of(key, 0, RECENT)], key) == key;
+        let is_recent = mem::replace(&mut self.recent[key_digit(key, 0, RECENT)], key) == key;
         // No branch: whether a word repeats is not predictable.
         self.keys.push(key);
         self.keys.truncate(self.keys.len() - usize::from(is_recent));
@@ -148,20 +153,24 @@ impl Found {
 
 /// One pass of a radix sort: a stable sort by the bits from `shift` on.
 fn order_by_digit(keys: &[u64], ordered: &mut [u64], shift: u32) {
-    let mut places = [0_usize; DIGITS];
-    keys.iter().for_each(|key| places[digit_of(*key, shift, DIGITS)] += 1);
+    let mut positions = [0_usize; DIGITS];
+    for key in keys.iter() {
+        positions[key_digit(*key, shift, DIGITS)] += 1;
+    }
     let mut before = 0;
-    places.iter_mut().for_each(|place| before += mem::replace(place, before));
+    for index in positions.iter_mut() {
+        before += mem::replace(index, before);
+    }
     for key in keys {
-        let place = &mut places[digit_of(*key, shift, DIGITS)];
-        ordered[*place] = *key;
-        *place += 1;
+        let index = &mut positions[key_digit(*key, shift, DIGITS)];
+        ordered[*index] = *key;
+        *index += 1;
     }
 }
 
 /// The bits of a key from `shift` on, below a power of two.
 #[inline]
-fn digit_of(key: u64, shift: u32, end: usize) -> usize {
+fn key_digit(key: u64, shift: u32, end: usize) -> usize {
     let [low, high, ..] = (key >> shift).to_le_bytes();
     usize::from(u16::from_le_bytes([low, high])) & (end - 1)
 }

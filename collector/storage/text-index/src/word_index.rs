@@ -12,7 +12,7 @@
 use crate::fold::fold;
 use crate::limits::{WORD_BLOCK_BYTES, WORD_BLOCK_BYTES_MAX, WORD_BLOCKS_MAX, WORD_INDEX_WORDS_MAX};
 use crate::readings::has_escapes;
-use crate::word_keys::{for_each_indexed_word, key_of};
+use crate::word_keys::{for_each_indexed_word, word_key};
 use basics::TextHash;
 use std::collections::HashMap;
 use std::ops::Range;
@@ -53,30 +53,32 @@ impl Postings {
 /// The unpacked blocks for these texts; a text's number is its index. There are none when the texts have too many distinct
 /// words: they are scanned then.
 pub(crate) fn encode(texts: &[&str]) -> Vec<Vec<u8>> {
-    let mut places: HashMap<Box<str>, usize, TextHash> = HashMap::default();
+    let mut positions: HashMap<Box<str>, usize, TextHash> = HashMap::default();
     let mut postings: Vec<Postings> = Vec::new();
     for (number, text) in (0..).zip(texts) {
         for_each_word(text, &mut |word| {
-            let place = places.get(word).copied().unwrap_or_else(|| {
-                places.insert(word.into(), postings.len());
+            let index = positions.get(word).copied().unwrap_or_else(|| {
+                positions.insert(word.into(), postings.len());
                 postings.push(Postings::default());
                 postings.len() - 1
             });
-            postings[place].add(number);
+            postings[index].add(number);
         });
         if postings.len() > WORD_INDEX_WORDS_MAX {
             return Vec::new();
         }
     }
-    postings.iter_mut().for_each(Postings::finish_run);
+    for posting in postings.iter_mut() {
+        posting.finish_run();
+    }
     let mut words: Vec<(&str, &[u8])> =
-        places.iter().map(|(word, place)| (&**word, &postings[*place].stored[..])).collect();
+        positions.iter().map(|(word, index)| (&**word, &postings[*index].stored[..])).collect();
     words.sort_unstable();
     let bytes: usize = words.iter().map(|(word, runs)| word.len() + runs.len()).sum();
     let count = bytes.div_ceil(WORD_BLOCK_BYTES).min(WORD_BLOCKS_MAX);
     let mut blocks = vec![Vec::new(); count];
     for (word, runs) in words {
-        let block = &mut blocks[block_of(word, count)];
+        let block = &mut blocks[word_block(word, count)];
         for piece in [word.as_bytes(), runs] {
             put_number(block, u32::try_from(piece.len()).expect("shapes are few and short"));
             block.extend_from_slice(piece);
@@ -86,16 +88,17 @@ pub(crate) fn encode(texts: &[&str]) -> Vec<Vec<u8>> {
 }
 
 /// Which of `count` blocks holds a folded word. There is at least one.
-pub(crate) fn block_of(word: &str, count: usize) -> usize {
-    usize::try_from(key_of(word) % count as u64).unwrap_or_default()
+pub(crate) fn word_block(word: &str, count: usize) -> usize {
+    usize::try_from(word_key(word) % count as u64).unwrap_or_default()
 }
 
 /// The ascending numbers of the texts that hold a folded word, out of `count` texts. `None` when the block is malformed.
 pub(crate) fn numbers_with(mut block: &[u8], word: &str, count: u32) -> Option<Vec<u32>> {
     let mut numbers = Vec::new();
     while !block.is_empty() {
-        let (own, mut runs) = (take_piece(&mut block)?, take_piece(&mut block)?);
-        if own != word.as_bytes() {
+        let block_piece = take_piece(&mut block)?;
+        let mut runs = take_piece(&mut block)?;
+        if block_piece != word.as_bytes() {
             continue;
         }
         let mut end: u32 = 0;

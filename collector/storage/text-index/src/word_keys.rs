@@ -26,7 +26,9 @@ pub fn for_each_word_key(text: &str, each: &mut dyn FnMut(u64)) {
 /// Like [`for_each_word_key`], for the words that the text's shape lacks: those of its variables, and
 /// [`for_each_key_behind_escapes`].
 pub fn for_each_key_in_variables(split: Split<'_>, each: &mut dyn FnMut(u64)) {
-    split.variables().for_each(|variable| for_each_word_key_as_written(variable, each));
+    for variable in split.variables() {
+        for_each_word_key_as_written(variable, each);
+    }
     for_each_key_behind_escapes(split, each);
 }
 
@@ -66,7 +68,7 @@ pub fn for_each_word_key_as_written(text: &str, each: &mut dyn FnMut(u64)) {
         return;
     }
     let folded = fold(text);
-    for_each_indexed_word(&folded, &mut |word| each(key_of(&folded[word.range])));
+    for_each_indexed_word(&folded, &mut |word| each(word_key(&folded[word.range])));
 }
 
 /// The keys of every text in which the needle occurs, sorted and distinct. Empty when none is certain: a word at an
@@ -74,7 +76,7 @@ pub fn for_each_word_key_as_written(text: &str, each: &mut dyn FnMut(u64)) {
 pub fn required_word_keys(needle: Needle<'_>) -> Vec<u64> {
     let folded = fold(needle.text);
     let mut keys = Vec::new();
-    for_each_required_word(&folded, needle.open_ends(), &mut |range| keys.push(key_of(&folded[range])));
+    for_each_required_word(&folded, needle.open_ends(), &mut |range| keys.push(word_key(&folded[range])));
     keys.sort_unstable();
     keys.dedup();
     keys
@@ -87,7 +89,7 @@ pub fn key_of_plain_word(word: &[u8]) -> u64 {
 }
 
 /// The key of a folded word.
-pub(crate) fn key_of(word: &str) -> u64 {
+pub(crate) fn word_key(word: &str) -> u64 {
     key_of_bytes(word.as_bytes())
 }
 
@@ -118,7 +120,8 @@ pub(crate) struct OpenEnds {
 /// Calls `each` with the words of a folded needle that are whole in every text in which it occurs.
 pub(crate) fn for_each_required_word(needle: &str, open: OpenEnds, each: &mut dyn FnMut(Range<usize>)) {
     for_each_indexed_word(needle, &mut |word| {
-        let (is_first, is_last) = (word.range.start == 0, word.range.end == needle.len());
+        let is_first = word.range.start == 0;
+        let is_last = word.range.end == needle.len();
         let is_whole = match word.form {
             Form::Run => !(is_first && open.at_start || is_last && open.at_end),
             Form::Alone => !is_first && !is_last,

@@ -72,7 +72,8 @@ impl WordSet {
     /// `None` when it would be larger than `bytes_max`.
     pub fn pack(keys: &[u64], odds: u16, bytes_max: usize) -> Option<Vec<u8>> {
         let scale = Scale { keys: u32::try_from(keys.len()).ok()?, odds: u32::from(odds.max(1)) };
-        let (low_bits, range_values) = (scale.low_bits(), scale.range_values());
+        let low_bits = scale.low_bits();
+        let range_values = scale.range_values();
         let codes_at = HEADER_BYTES + scale.ranges() * START_BYTES;
         let mut out = Vec::with_capacity(codes_at + keys.len() * (low_bits as usize + 2) / 8 + END_BYTES);
         out.extend_from_slice(MAGIC);
@@ -83,12 +84,15 @@ impl WordSet {
         out.resize(codes_at, 0);
         let mut bits = BitWriter { out, open: 0, count: 0 };
         // The value before, and where the next range begins.
-        let (mut last, mut range, mut range_start) = (0, 0, 0);
+        let mut last = 0;
+        let mut range = 0;
+        let mut range_start = 0;
         for key in keys {
             let value = scale.value(*key);
             while value >= range_start {
                 bits.begin_range(range, codes_at)?;
-                (last, range) = (range_start, range + 1);
+                last = range_start;
+                range = range + 1;
                 range_start += range_values;
             }
             let difference = value - last;
@@ -146,27 +150,28 @@ impl WordSet {
         let codes_at = HEADER_BYTES + self.ranges * START_BYTES;
         // Whatever the offsets say, nothing is read past the last code.
         let all = (self.bytes.len() - END_BYTES - codes_at) * 8;
-        let end = if range + 1 < self.ranges { self.start_of(range + 1).min(all) } else { all };
+        let end = if range + 1 < self.ranges { self.start(range + 1).min(all) } else { all };
         let codes = &self.bytes[codes_at..];
         let low_bits = self.scale.low_bits();
-        let mut at = self.start_of(range);
+        let mut at = self.start(range);
         while at < end {
             let mut bits = bits_at(codes, at);
             let mut zeros = 0;
             // Eight bytes hold at least 57 bits from any bit offset on.
             while bits == 0 && at < end {
-                (at, zeros) = (at + 57, zeros + 57);
+                at = at + 57;
+                zeros = zeros + 57;
                 bits = bits_at(codes, at);
             }
             if bits == 0 {
                 // Less than a byte is left over after the last code.
                 return false;
             }
-            let own = bits.trailing_zeros();
-            at += own as usize + 1;
+            let own_zeros = bits.trailing_zeros();
+            at += own_zeros as usize + 1;
             let low = bits_at(codes, at) & ((1 << low_bits) - 1);
             at += low_bits as usize;
-            last += (zeros + u64::from(own)) << low_bits | low;
+            last += (zeros + u64::from(own_zeros)) << low_bits | low;
             if last >= value {
                 return last == value;
             }
@@ -185,7 +190,7 @@ impl WordSet {
     }
 
     /// At which bit the codes of a range begin.
-    fn start_of(&self, range: usize) -> usize {
+    fn start(&self, range: usize) -> usize {
         length_at(WHAT, &self.bytes, HEADER_BYTES + range * START_BYTES).unwrap_or(usize::MAX)
     }
 }
@@ -197,7 +202,7 @@ fn checksum(bytes: &[u8]) -> u32 {
 
 /// Makes the checksum of arbitrary bytes valid, for fuzzing.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn mend_checksum(bytes: &mut [u8]) {
+pub(crate) fn repair_checksum(bytes: &mut [u8]) {
     if bytes.len() >= HEADER_BYTES {
         let sum = checksum(bytes);
         bytes[12..16].copy_from_slice(&sum.to_le_bytes());
@@ -234,8 +239,8 @@ impl BitWriter {
     /// Notes that the codes of a range begin; `None` when that is too far from the first code.
     fn begin_range(&mut self, range: usize, codes_at: usize) -> Option<()> {
         let start = u32::try_from((self.out.len() - codes_at) * 8 + self.count as usize).ok()?;
-        let place = HEADER_BYTES + range * START_BYTES;
-        self.out[place..place + START_BYTES].copy_from_slice(&start.to_le_bytes());
+        let index = HEADER_BYTES + range * START_BYTES;
+        self.out[index..index + START_BYTES].copy_from_slice(&start.to_le_bytes());
         Some(())
     }
 

@@ -16,7 +16,7 @@ pub struct Access(Caller, Option<Environment>);
 
 impl Access {
     /// Wraps an authenticated caller.
-    pub fn of(caller: Caller) -> Access {
+    pub fn from_caller(caller: Caller) -> Access {
         Access(caller, None)
     }
 

@@ -44,8 +44,9 @@ impl QueryState {
         access: &Access,
         alter: impl FnOnce(&TenantName) -> Result<T, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let busy = || ApiError::new(ErrorClass::Overloaded, "too many changes are waiting for the disk; try again");
-        let slot = self.disk_changes.take(access.tenant()).ok_or_else(busy)?;
+        let slot = self.disk_changes.take(access.tenant()).ok_or_else(|| {
+            ApiError::new(ErrorClass::Overloaded, "too many changes are waiting for the disk; try again")
+        })?;
         let task = self.pool.threads().spawn(move || {
             let outcome = alter(&slot.tenant);
             drop(slot);

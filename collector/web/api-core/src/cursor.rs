@@ -27,14 +27,14 @@ pub struct CursorCodec {
 
 impl CursorCodec {
     /// Creates the codec for the signal of `state`.
-    pub fn of(state: &QueryState) -> CursorCodec {
+    pub fn from_state(state: &QueryState) -> CursorCodec {
         let is_shared = state.other_collectors.is_some();
         CursorCodec::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 
     /// Creates the codec of the collector `own`. `now` is `None` for a collector that works alone.
-    pub fn new(own: CollectorId, now: Option<Timestamp>) -> CursorCodec {
-        CursorCodec { own, now }
+    pub fn new(this_collector: CollectorId, now: Option<Timestamp>) -> CursorCodec {
+        CursorCodec { own: this_collector, now }
     }
 
     /// `None` for the place before all records.
@@ -62,12 +62,11 @@ impl CursorCodec {
             }
             Some(())
         });
-        let invalid = || {
+        read.map(|()| cursor).ok_or_else(|| {
             let message = format!(
                 "{name} must be the sequence of a record, `newest_sequence` of a search, or the id of an event"
             );
             ApiError::parameter(name, message)
-        };
-        read.map(|()| cursor).ok_or_else(invalid)
+        })
     }
 }

@@ -11,8 +11,8 @@ use std::time::Duration;
 pub const NDJSON: &str = "application/x-ndjson";
 
 /// Converts a range.
-pub fn range_of(range: TimeRange) -> Range {
-    Range { end: Time::of(range.end), start: Time::of(range.start) }
+pub fn to_range(range: TimeRange) -> Range {
+    Range { end: Time::new(range.end), start: Time::new(range.start) }
 }
 
 /// Converts a duration to milliseconds, rounded to the microsecond.
@@ -22,18 +22,18 @@ pub fn milliseconds(time: Duration) -> f64 {
 }
 
 /// Serializes a small value.
-pub fn text_of(value: &impl Serialize) -> String {
+pub fn value_text(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("all maps of answers have strings as keys")
 }
 
 /// Returns the end of a streamed object: closes its open list, and appends the fields of `summary`.
 pub fn end_after_list(summary: &impl Serialize) -> String {
-    text_of(summary).replacen('{', "],", 1)
+    value_text(summary).replacen('{', "],", 1)
 }
 
 /// Returns the last line of an NDJSON answer. It keeps an incomplete response from passing for a complete one.
 pub fn summary_line(summary: &impl Serialize) -> String {
-    text_of(&SummaryLine { summary }) + "\n"
+    value_text(&SummaryLine { summary }) + "\n"
 }
 
 #[cfg(test)]

@@ -7,12 +7,12 @@ use api_types::completeness::{Completeness, CutShortReason, MISSING, MissingColl
 use basics::Timestamp;
 use executor::CutShort;
 use model::{Record, TimeRange};
-use record_store::Missing;
+use record_store::DataGap;
 use service::json::Time;
 
 /// What one response lacks.
 #[derive(Debug, Clone, Default)]
-pub struct DataGaps(pub Vec<Missing>);
+pub struct DataGaps(pub Vec<DataGap>);
 
 impl DataGaps {
     /// Keeps what matters to a response about a range.
@@ -55,22 +55,26 @@ impl DataGaps {
 
     /// Lists the collectors, for a JSON response.
     pub fn listed(&self) -> Vec<MissingCollector> {
-        let listed = |Missing { collector, since }: &Missing| MissingCollector {
-            collector: collector.to_string(),
-            since: since.map(Time::of),
-        };
-        self.0.iter().map(listed).collect()
+        self.0
+            .iter()
+            .map(|DataGap { collector, since }| MissingCollector {
+                collector: collector.to_string(),
+                since: since.map(Time::new),
+            })
+            .collect()
     }
 
     /// The same in words, one phrase for each collector.
     pub fn phrases(&self) -> Vec<String> {
-        let phrase = |Missing { collector, since }: &Missing| {
-            format!(
-                "data from collector {collector}{}",
-                since.map(|since| format!(" since {since}")).unwrap_or_default()
-            )
-        };
-        self.0.iter().map(phrase).collect()
+        self.0
+            .iter()
+            .map(|DataGap { collector, since }| {
+                format!(
+                    "data from collector {collector}{}",
+                    since.map(|since| format!(" since {since}")).unwrap_or_default()
+                )
+            })
+            .collect()
     }
 
     /// The same as a sentence, for protocols that have only warnings.

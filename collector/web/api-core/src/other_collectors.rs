@@ -6,7 +6,7 @@ use service::BoxFuture;
 /// The collectors of one ClickHouse.
 pub trait OtherCollectors: Send + Sync {
     /// What people call a collector, if it is known.
-    fn name_of(&self, collector: CollectorId) -> Option<String>;
+    fn name_for(&self, collector: CollectorId) -> Option<String>;
 
     /// Waits until new snapshots have all that any collector has acknowledged, or until they report that collector as missing.
     fn catch_up(&self) -> BoxFuture<'_, ()>;

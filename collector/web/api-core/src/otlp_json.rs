@@ -20,13 +20,15 @@ pub struct Dialect {
 
 /// Writes the items of `resourceSpans` for a trace: one for each stream, in the order of their first spans.
 pub fn write_trace(id: TraceId, trace: &TraceResult, dialect: Dialect, out: &mut impl Write) -> io::Result<()> {
-    let labels = ServiceLabels::of(trace.records.iter());
-    let (warnings, warned) = (warnings(trace), warned_span(trace));
+    let labels = ServiceLabels::from_records(trace.records.iter());
+    let warnings = warnings(trace);
+    let warned = warned_span(trace);
     let mut records: Vec<&Record> = trace.records.iter().collect();
     records.sort_by_key(|record| Arc::as_ptr(&record.stream));
-    let mut groups: Vec<&[&Record]> = records.chunk_by(|one, other| Arc::ptr_eq(&one.stream, &other.stream)).collect();
+    let mut groups: Vec<&[&Record]> =
+        records.chunk_by(|left, right| Arc::ptr_eq(&left.stream, &right.stream)).collect();
     groups.sort_by_key(|group| group[0].position);
-    for (place, group) in groups.into_iter().enumerate() {
+    for (index, group) in groups.into_iter().enumerate() {
         let stream = &group[0].stream;
         let service = labels.get(stream).or(stream.service()).unwrap_or(UNNAMED_SERVICE);
         let mut resource = vec![attribute("service.name", &Value::Str(service.into()))];
@@ -34,10 +36,10 @@ pub fn write_trace(id: TraceId, trace: &TraceResult, dialect: Dialect, out: &mut
         resource.extend(others.map(|(key, value)| attribute(key, value)));
         let resource = json!({ "attributes": resource });
         let scope = json!({ "name": stream.scope_name, "version": stream.scope_version, "attributes": attributes(&stream.scope) });
-        let comma = if place > 0 { "," } else { "" };
+        let comma = if index > 0 { "," } else { "" };
         write!(out, "{comma}{{\"resource\":{resource},\"scopeSpans\":[{{\"scope\":{scope},\"spans\":[")?;
-        for (place, record) in group.iter().enumerate() {
-            out.write_all(if place > 0 { b"," } else { b"" })?;
+        for (index, record) in group.iter().enumerate() {
+            out.write_all(if index > 0 { b"," } else { b"" })?;
             let is_warned = warned.is_some_and(|warned| std::ptr::eq(warned, *record));
             serde_json::to_writer(&mut *out, &span(id, record, if is_warned { &warnings } else { &[] }, dialect))?;
         }
@@ -57,7 +59,8 @@ pub fn stream_opening(record: &Record) -> String {
         "attributes": attributes(&stream.scope),
         "droppedAttributesCount": stream.scope_dropped_attributes,
     });
-    let (outer, inner) = (json!(stream.resource_schema_url), json!(stream.scope_schema_url));
+    let outer = json!(stream.resource_schema_url);
+    let inner = json!(stream.scope_schema_url);
     format!(
         r#"{{"resource":{resource},"schemaUrl":{outer},"{scopes}":[{{"scope":{scope},"schemaUrl":{inner},"{records}":["#
     )
@@ -65,7 +68,9 @@ pub fn stream_opening(record: &Record) -> String {
 
 /// A log record or a span as it is stored.
 pub fn stored_record(record: &Record) -> Json {
-    if let (Some(_), Some(trace_id)) = (record.span, record.trace_id) {
+    if record.span.is_some()
+        && let Some(trace_id) = record.trace_id
+    {
         return span(trace_id, record, &[], Dialect { warnings_key: "", adjust: |_| {} });
     }
     json!({
@@ -129,7 +134,7 @@ fn event(event: &Value) -> Json {
     json!({
         "timeUnixNano": time.to_string(),
         "name": text_at(event, "name"),
-        "attributes": attributes_of(event),
+        "attributes": value_attributes(event),
         "droppedAttributesCount": count_at(event, "dropped_attributes_count"),
     })
 }
@@ -140,7 +145,7 @@ fn link(link: &Value) -> Json {
         "spanId": text_at(link, "span_id"),
         "traceState": text_at(link, "trace_state"),
         "flags": count_at(link, "flags"),
-        "attributes": attributes_of(link),
+        "attributes": value_attributes(link),
         "droppedAttributesCount": count_at(link, "dropped_attributes_count"),
     })
 }
@@ -149,7 +154,7 @@ fn count_at(value: &Value, key: &str) -> i64 {
     if let Some(Value::Int(count)) = at(value, key) { *count } else { 0 }
 }
 
-fn attributes_of(value: &Value) -> Vec<Json> {
+fn value_attributes(value: &Value) -> Vec<Json> {
     if let Some(Value::Map(entries)) = at(value, "attributes") { attributes(entries) } else { Vec::new() }
 }
 
@@ -194,8 +199,11 @@ pub fn warnings(trace: &TraceResult) -> Vec<String> {
 
 /// The span that carries the warnings of its trace, since Grafana shows only those of spans: the root, or the first.
 pub fn warned_span(trace: &TraceResult) -> Option<&Record> {
-    let is_root = |record: &&Record| record.span.is_some_and(|span| span.parent_span_id.is_none());
-    trace.records.iter().find(is_root).or(trace.records.first())
+    trace
+        .records
+        .iter()
+        .find(|record| record.span.is_some_and(|span| span.parent_span_id.is_none()))
+        .or(trace.records.first())
 }
 
 /// Looks up a key in a map. Returns `None` for any other value.

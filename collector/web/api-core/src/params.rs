@@ -169,7 +169,8 @@ pub fn number(
     let Some(text) = text else { return Ok(without) };
     let found = text.parse().ok().filter(|number| allowed.contains(number));
     found.ok_or_else(|| {
-        let (from, to) = (allowed.start(), allowed.end());
+        let from = allowed.start();
+        let to = allowed.end();
         let to = if *to == usize::MAX { "upwards".to_owned() } else { format!("to {to}") };
         ApiError::parameter(name, format!("{name} must be a whole number from {from} {to}"))
     })

@@ -12,7 +12,7 @@ use crate::missing::DataGaps;
 use crate::params::{FilterParams, closed, given, parse_filter};
 use crate::response::{BufferedResponse, ResponseWriter};
 use crate::state::{QueryState, Routes};
-use crate::stats::explanation_of;
+use crate::stats::build_explanation;
 use api_types::stats::Effort;
 use axum::body::{Body, Bytes};
 use axum::extract::{Query, State};
@@ -90,10 +90,9 @@ pub fn add_query<P: DeserializeOwned + JsonSchema + Clone + Debug + Send + 'stat
 
 /// Is not generic, so axum's machinery is compiled once for all these routes.
 fn add_handler(routes: &mut Routes, operation: Operation, read: Arc<ReadUri>) {
-    let handler = move |State(state): State<QueryState>, access: Access, uri: Uri| async move {
+    routes.add(operation, move |State(state): State<QueryState>, access: Access, uri: Uri| async move {
         state.execute(&access, read(&uri)?).await
-    };
-    routes.add(operation, handler);
+    });
 }
 
 impl PendingQuery {
@@ -139,15 +138,18 @@ impl QueryState {
     ) -> Result<BufferedResponse, ApiError> {
         access.require(Scope::Query)?;
         let key = format!("{} {:?} {key}", self.store.signal().name(), access.environment());
-        let (state, tenant) = (self.limited_to(access.environment()), access.tenant().clone());
+        let state = self.limited_to(access.environment());
+        let tenant = access.tenant().clone();
         let received = state.clock.monotonic();
-        let run = move |guard: &QueryGuard| {
-            let text_memory = state.pool.text_memory(&tenant);
-            let tenant = state.ingest.tenants().find(&tenant);
-            let (regexes, lacks) = (guard.for_series(), RefCell::new(state.lacks(TimeRange::ALL)));
-            work(&QueryContext { state: state.clone(), tenant, guard, regexes, received, text_memory, lacks })
-        };
-        self.pool.run_shared(access.tenant(), key, run).await
+        self.pool
+            .run_shared(access.tenant(), key, move |guard: &QueryGuard| {
+                let text_memory = state.pool.text_memory(&tenant);
+                let tenant = state.ingest.tenants().find(&tenant);
+                let regexes = guard.for_series();
+                let lacks = RefCell::new(state.lacks(TimeRange::ALL));
+                work(&QueryContext { state: state.clone(), tenant, guard, regexes, received, text_memory, lacks })
+            })
+            .await
     }
 }
 
@@ -194,30 +196,30 @@ impl<'g> QueryContext<'g> {
 
     /// Returns the fields that end a response; `explained` is the work, if the caller asked for it.
     pub fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&executor::Work>) -> Effort {
-        let (cut_short, explain) =
-            (self.lacks().with(cut_short), explained.map(|work| explanation_of(work, self.guard.fetches())));
+        let cut_short = self.lacks().with(cut_short);
+        let explain = explained.map(|work| build_explanation(work, self.guard.fetches()));
         Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
     }
 
     /// Parses a filter, and reserves the memory of its regular expressions.
     pub fn filter(&self, text: &str, present: Present) -> Result<Filter, ApiError> {
         let filter = parse_filter(text, present)?;
-        self.hold_regexes_of(text, present).map(|()| filter)
+        self.hold_regexes(text, present).map(|()| filter)
     }
 
     /// Reserves the memory of a query's regular expressions until the query ends.
-    pub fn hold_regexes_of(&self, text: &str, present: Present) -> Result<(), ApiError> {
+    pub fn hold_regexes(&self, text: &str, present: Present) -> Result<(), ApiError> {
         hold_regexes(&self.regexes, search_lang::regex_bytes(text, present))
     }
 
-    /// Like [`QueryContext::hold_regexes_of`], for a query in another language.
+    /// Like [`QueryContext::hold_regexes`], for a query in another language.
     pub fn hold_regex_bytes(&self, bytes: usize) -> Result<(), ApiError> {
         hold_regexes(&self.regexes, bytes)
     }
 
     /// The caller's records, in the environment of the request.
     pub fn snapshot(&self) -> Snapshot {
-        self.state.store.snapshot_of(self.tenant).in_environment(self.state.environment.as_ref())
+        self.state.store.snapshot_for(self.tenant).in_environment(self.state.environment.as_ref())
     }
 
     /// The time since the query was received.

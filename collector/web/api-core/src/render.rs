@@ -259,11 +259,13 @@ pub struct ServiceLabels(HashMap<*const Stream, Box<str>>);
 
 impl ServiceLabels {
     /// Finds the labels for the services of these records.
-    pub fn of<'a>(records: impl Iterator<Item = &'a Record>) -> ServiceLabels {
+    pub fn from_records<'a>(records: impl Iterator<Item = &'a Record>) -> ServiceLabels {
         let streams: HashMap<*const Stream, &Stream> =
             records.map(|record| (Arc::as_ptr(&record.stream), &*record.stream)).collect();
         let mut names = ServiceNames::default();
-        streams.values().for_each(|stream| names.add(&stream.service_id()));
+        for stream in streams.values() {
+            names.add(&stream.service_id());
+        }
         let label_of = |(address, stream): (*const Stream, &Stream)| {
             let id = stream.service_id();
             Some((address, names.label(&id))).filter(|(_, label)| *label != id.name)
@@ -288,7 +290,9 @@ impl ServiceLabels {
 pub fn source(stream: &Stream) -> Source<'_> {
     let (resource, resource_repeated) = split_repeated(&stream.resource);
     let (attributes, attributes_repeated) = split_repeated(&stream.scope);
-    let (name, schema_url, version) = (&*stream.scope_name, &*stream.scope_schema_url, &*stream.scope_version);
+    let name = &*stream.scope_name;
+    let schema_url = &*stream.scope_schema_url;
+    let version = &*stream.scope_version;
     let has_scope = !attributes.is_empty() || [name, schema_url, version].iter().any(|text| !text.is_empty());
     let scope = InstrumentationScope { attributes, attributes_repeated, name, schema_url, version };
     Source { resource, resource_repeated, scope: has_scope.then_some(scope) }
@@ -308,14 +312,14 @@ fn log_record(record: &Record) -> LogRecord<'_> {
         id: Text(record.position),
         level: level.map(Level::name),
         message: record.own_message(),
-        observed_time: Time::of(record.observed),
+        observed_time: Time::new(record.observed),
         origin: Source::default(),
         sequence: Text(record.position.sequence),
         service: record.stream.service().unwrap_or(""),
         severity_number: level.map(|_| record.severity.0),
         severity_text: &record.severity_text,
         span_id: record.span_id.map(Text),
-        time: Time::of(record.position.time),
+        time: Time::new(record.position.time),
         time_unix_nano: Text(record.position.time.0),
         trace_id: record.trace_id.map(Text),
     }
@@ -350,7 +354,7 @@ fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
         span_id: record.span_id.map(Text),
         status: span.status.name(),
         status_message: added(AddedAttribute::StatusMessage),
-        time: Time::of(record.position.time),
+        time: Time::new(record.position.time),
         time_unix_nano: Text(record.position.time.0),
         trace_id: record.trace_id.map(Text),
         trace_state: added(AddedAttribute::TraceState),
@@ -360,7 +364,8 @@ fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
 
 /// Returns the first value of each key, and all further ones in the order sent.
 fn split_repeated(attributes: &[(Box<str>, Value)]) -> (Attributes<'_>, Vec<RepeatedAttribute<'_>>) {
-    let (mut first, mut repeated) = (Attributes::new(), Vec::new());
+    let mut first = Attributes::new();
+    let mut repeated = Vec::new();
     for (key, value) in attributes {
         match first.entry(key) {
             Entry::Vacant(entry) => {
@@ -398,7 +403,7 @@ impl Serialize for AnyCell<'_> {
         match self.0 {
             Cell::Missing => serializer.serialize_unit(),
             Cell::Time(time) => serializer.collect_str(time),
-            Cell::Duration(nanos) => serializer.collect_str(&Amount::of_nanos(*nanos)),
+            Cell::Duration(nanos) => serializer.collect_str(&Amount::from_nanos(*nanos)),
             Cell::Value(value) => AnyValue(value).serialize(serializer),
         }
     }

@@ -33,13 +33,13 @@ pub struct ResponseWriter<'a> {
     memory: MemoryBudget,
     guard: &'a QueryGuard,
     chunks: Vec<Chunk>,
-    stopped: Option<Stopped>,
+    stopped: Option<StopReason>,
     may_pause: bool,
 }
 
 /// Why a piece was not written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stopped {
+pub enum StopReason {
     /// The memory of queries is in use.
     Memory,
     /// The caller has gone.
@@ -65,9 +65,10 @@ impl<'a> ResponseWriter<'a> {
     }
 
     /// Appends what `write` writes, or nothing of it.
-    pub fn piece(&mut self, write: impl FnOnce(&mut Self) -> io::Result<()>) -> Result<(), Stopped> {
+    pub fn piece(&mut self, write: impl FnOnce(&mut Self) -> io::Result<()>) -> Result<(), StopReason> {
         self.check()?;
-        let (chunk_count, last_bytes) = (self.chunks.len(), self.chunks.last().map_or(0, |chunk| chunk.bytes.len()));
+        let chunk_count = self.chunks.len();
+        let last_bytes = self.chunks.last().map_or(0, |chunk| chunk.bytes.len());
         if write(self).is_ok() {
             return Ok(());
         }
@@ -76,7 +77,7 @@ impl<'a> ResponseWriter<'a> {
             last.bytes.truncate(last_bytes);
         }
         // Writing can only fail because we stopped it.
-        Err(self.stopped.take().unwrap_or(Stopped::Memory))
+        Err(self.stopped.take().unwrap_or(StopReason::Memory))
     }
 
     /// A value as JSON, whole. It is written within one turn: the value is not charged, and each parked query would hold one.
@@ -109,14 +110,14 @@ impl<'a> ResponseWriter<'a> {
         whole + self.chunks.last().map_or(0, |chunk| chunk.bytes.len())
     }
 
-    fn check(&self) -> Result<(), Stopped> {
+    fn check(&self) -> Result<(), StopReason> {
         let is_wanted = if self.may_pause { self.guard.may_continue() } else { !self.guard.is_cancelled() };
-        if is_wanted { Ok(()) } else { Err(Stopped::Cancelled) }
+        if is_wanted { Ok(()) } else { Err(StopReason::Cancelled) }
     }
 
-    fn begin_chunk(&mut self) -> Result<(), Stopped> {
+    fn begin_chunk(&mut self) -> Result<(), StopReason> {
         self.check()?;
-        let memory = self.memory.try_reserve(CHUNK_BYTES as u64).ok_or(Stopped::Memory)?;
+        let memory = self.memory.try_reserve(CHUNK_BYTES as u64).ok_or(StopReason::Memory)?;
         self.chunks.push(Chunk { bytes: Vec::with_capacity(CHUNK_BYTES), _memory: memory });
         Ok(())
     }
@@ -142,11 +143,11 @@ impl io::Write for ResponseWriter<'_> {
     }
 }
 
-impl From<Stopped> for ApiError {
-    fn from(stopped: Stopped) -> ApiError {
+impl From<StopReason> for ApiError {
+    fn from(stopped: StopReason) -> ApiError {
         match stopped {
-            Stopped::Cancelled => QueryError::Cancelled.into(),
-            Stopped::Memory => {
+            StopReason::Cancelled => QueryError::Cancelled.into(),
+            StopReason::Memory => {
                 let message = "query memory is exhausted; try again, or request fewer records";
                 ApiError::new(ErrorClass::Overloaded, message)
             }
@@ -199,7 +200,7 @@ pub fn put_list(
     text: &mut ResponseWriter<'_>,
     begin: &str,
     items: impl Iterator<Item: Serialize>,
-) -> Result<(), Stopped> {
+) -> Result<(), StopReason> {
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     for (index, item) in items.enumerate() {
         text.piece(|text| {

@@ -119,12 +119,12 @@ impl QueryState {
 
     /// Whether a series is in the request's environment. One that names none is in all.
     pub fn shows(&self, labels: &model::LabelSet) -> bool {
-        self.environment.as_ref().and_then(|own| own.has_series(labels)).unwrap_or(true)
+        self.environment.as_ref().and_then(|environment| environment.has_series(labels)).unwrap_or(true)
     }
 
     /// The log records and the spans of a tenant, in the environment of the request.
     pub fn snapshots(&self, tenant: Option<TenantId>) -> [Snapshot; 2] {
-        [&self.logs, &self.spans].map(|of| of.store.snapshot_of(tenant).in_environment(self.environment.as_ref()))
+        [&self.logs, &self.spans].map(|of| of.store.snapshot_for(tenant).in_environment(self.environment.as_ref()))
     }
 
     /// The context in which a query is parsed; `zone` as the caller wrote it.

@@ -4,7 +4,7 @@ use api_types::stats::{BytesRead, ClickHouseReads, Explanation, PartCounts, RowG
 use executor::{Fetches, Work};
 
 /// Converts the executor's counters.
-pub fn explanation_of(work: &Work, Fetches { count, rows, bytes, statements }: Fetches) -> Explanation {
+pub fn build_explanation(work: &Work, Fetches { count, rows, bytes, statements }: Fetches) -> Explanation {
     let sql = statements.into_iter().map(|(sql, rows)| SqlStatement { sql, rows }).collect();
     let reached = work.groups_outside + work.groups_without_words + work.groups_counted + work.groups_opened;
     Explanation {

@@ -106,8 +106,11 @@ pub fn follow(
     protocol: Arc<dyn TailProtocol>,
     regex_bytes: usize,
 ) -> Body {
-    let (after, quiet) = (ArrivalCursor::default(), Duration::ZERO);
-    let (has_begun, has_ended, lacks) = (false, false, DataGaps::default());
+    let after = ArrivalCursor::default();
+    let quiet = Duration::ZERO;
+    let has_begun = false;
+    let has_ended = false;
+    let lacks = DataGaps::default();
     let follower = Follower { state, access, slot, protocol, regex_bytes, after, quiet, has_begun, has_ended, lacks };
     Body::new(TailBody { step: Some(Box::pin(follower.next())) })
 }
@@ -158,7 +161,8 @@ impl Follower {
             match poll {
                 TailPoll::Replaying => {}
                 TailPoll::Begun { after, text } => {
-                    (self.after, self.has_begun) = (after, true);
+                    self.after = after;
+                    self.has_begun = true;
                     if let Some(text) = text {
                         return Some((self, text));
                     }
@@ -176,7 +180,7 @@ impl Follower {
             }
             if self.quiet >= TAIL_QUIET_MAX {
                 self.quiet = Duration::ZERO;
-                if let Some(text) = self.protocol.heartbeat(CursorCodec::of(&self.state).write(&self.after)) {
+                if let Some(text) = self.protocol.heartbeat(CursorCodec::from_state(&self.state).write(&self.after)) {
                     return Some((self, text.into()));
                 }
             }
@@ -190,20 +194,25 @@ impl Follower {
 
     fn ended(mut self, reason: &'static str) -> Option<(Follower, Bytes)> {
         self.has_ended = true;
-        let text = self.protocol.end(CursorCodec::of(&self.state).write(&self.after), reason)?;
+        let text = self.protocol.end(CursorCodec::from_state(&self.state).write(&self.after), reason)?;
         Some((self, text.into()))
     }
 
     async fn poll(&self) -> TailPoll {
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
-        let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after.clone());
-        let (pool, environment) = (&self.state.pool, self.access.environment().cloned());
-        let (protocol, memory) = (self.protocol.clone(), pool.text_memory(&self.slot.tenant));
-        let (regex_bytes, arrivals) = (self.regex_bytes, CursorCodec::of(&self.state));
+        let store = self.state.store.clone();
+        let has_begun = self.has_begun;
+        let after = self.after.clone();
+        let pool = &self.state.pool;
+        let environment = self.access.environment().cloned();
+        let protocol = self.protocol.clone();
+        let memory = pool.text_memory(&self.slot.tenant);
+        let regex_bytes = self.regex_bytes;
+        let arrivals = CursorCodec::from_state(&self.state);
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
-            let snapshot = store.snapshot_of(tenant).in_environment(environment.as_ref());
+            let snapshot = store.snapshot_for(tenant).in_environment(environment.as_ref());
             if snapshot.is_replaying() || store.is_replaying() {
                 return Ok(TailPoll::Replaying);
             }
@@ -212,8 +221,11 @@ impl Follower {
         };
         let job_spec = JobSpec { within: TAIL_ROUND_MAX, ..pool.job_spec(&self.slot.tenant) };
         // If there is no turn now, or the poll fails, the next poll covers these records.
-        let nothing = |_| TailPoll::Arrived { text: None, next: self.after.clone(), has_more: false };
-        pool.run(job_spec, work).await.unwrap_or_else(nothing)
+        pool.run(job_spec, work).await.unwrap_or_else(|_| TailPoll::Arrived {
+            text: None,
+            next: self.after.clone(),
+            has_more: false,
+        })
     }
 }
 

@@ -99,11 +99,11 @@ pub struct Fault {
     /// The number of separate bursts; 1 if the fault had no pause.
     pub episodes: usize,
     /// All such spans in `counted`.
-    pub during: FaultFigures,
+    pub during: FaultStats,
     /// The time of the fault, from the start of `compared_with` at the earliest.
     pub counted: Option<Range>,
     /// All such spans in `baseline`.
-    pub before: FaultFigures,
+    pub before: FaultStats,
     /// A time before the fault.
     pub baseline: Option<Range>,
     /// The spans stand for different numbers of requests, so the share of affected spans is not a rate.
@@ -163,11 +163,12 @@ pub struct FaultValue {
     pub value: String,
     /// The spans of the same operations without that value, since the fault started. Among many millions of spans, this and
     /// `before` cover only the latest part of their time.
-    pub others: FaultFigures,
+    pub others: FaultStats,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-pub struct FaultFigures {
+#[schemars(rename = "FaultFigures")]
+pub struct FaultStats {
     pub spans: u64,
     /// Spans that `q` finds.
     #[serde(default)]

@@ -84,13 +84,15 @@ pub struct SideResponse {
     pub range: Range,
     /// Its stored requests, or its log records if it has no requests.
     pub observations: u64,
-    pub figures: SideFigures,
+    #[serde(rename = "figures")]
+    pub stats: SideStats,
     #[serde(flatten)]
     pub effort: Effort,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub struct SideFigures {
+#[schemars(rename = "SideFigures")]
+pub struct SideStats {
     /// The query for its records and spans.
     pub q: String,
     /// Its log records; counted only if it has no requests.
@@ -99,7 +101,7 @@ pub struct SideFigures {
 }
 
 /// How many observations were stored, and how many they stand for.
-pub type Counted = (u64, f64);
+pub type ObservationCounts = (u64, f64);
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SideStep {
@@ -110,20 +112,20 @@ pub struct SideStep {
     /// The name of a call, or the shape of a message.
     pub name: Box<str>,
     /// How many observations were stored, and how many they stand for.
-    pub all: Counted,
-    pub failed: Counted,
+    pub all: ObservationCounts,
+    pub failed: ObservationCounts,
     /// The observations that did not fail, by their duration.
-    pub nanos: Vec<(i64, Counted)>,
+    pub nanos: Vec<(i64, ObservationCounts)>,
     /// The same, by the number of calls in a request.
-    pub calls: Vec<(i64, Counted)>,
+    pub calls: Vec<(i64, ObservationCounts)>,
 }
 
 /// The `figures` of two responses of `GET /api/v1/diff/side`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiffSides {
-    pub new: SideFigures,
-    pub old: SideFigures,
+    pub new: SideStats,
+    pub old: SideStats,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -35,38 +35,40 @@ pub struct ServiceBucket {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Services<'a> {
-    pub services: Vec<ServiceFigures<'a>>,
+    pub services: Vec<ServiceStats<'a>>,
     pub range: Range,
     #[serde(flatten)]
     pub effort: Effort,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub struct ServiceFigures<'a> {
+#[schemars(rename = "ServiceFigures")]
+pub struct ServiceStats<'a> {
     pub service: Cow<'a, str>,
     /// All spans, whether requests or not.
     pub spans: u64,
     /// When the last span started.
     pub last_time: Time,
     #[serde(flatten)]
-    pub requests: RequestFigures,
+    pub requests: RequestStats,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Operations<'a> {
-    pub operations: Vec<OperationFigures<'a>>,
+    pub operations: Vec<OperationStats<'a>>,
     pub range: Range,
     #[serde(flatten)]
     pub effort: Effort,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub struct OperationFigures<'a> {
+#[schemars(rename = "OperationFigures")]
+pub struct OperationStats<'a> {
     pub name: Cow<'a, str>,
     /// The span kind; empty if unspecified.
     pub kind: Cow<'static, str>,
     #[serde(flatten)]
-    pub figures: ServiceFigures<'a>,
+    pub stats: ServiceStats<'a>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -83,7 +85,7 @@ pub struct GraphNode<'a> {
     pub name: Cow<'a, str>,
     pub kind: NodeKindName,
     #[serde(flatten)]
-    pub requests: RequestFigures,
+    pub requests: RequestStats,
 }
 
 /// Calls from one node to another, as the caller saw them.
@@ -92,11 +94,12 @@ pub struct GraphEdge<'a> {
     pub from: Cow<'a, str>,
     pub to: Cow<'a, str>,
     #[serde(flatten)]
-    pub requests: RequestFigures,
+    pub requests: RequestStats,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub struct RequestFigures {
+#[schemars(rename = "RequestFigures")]
+pub struct RequestStats {
     pub requests: u64,
     pub errors: u64,
     /// Over the part of the range since the oldest stored span; null while that is under ten seconds.

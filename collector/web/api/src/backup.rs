@@ -45,7 +45,8 @@ async fn by_post(
     let target = backup.target();
     wait_until_stored(&backup, &target).await?;
     access.require_still(Scope::Admin)?;
-    let (given, caller) = (name.clone(), access.name().to_owned());
+    let given = name.clone();
+    let caller = access.name().to_owned();
     let task = state.pool.threads().spawn(move || backup.write(&given, &target));
     match task.await {
         Ok(Ok(made)) => {

@@ -11,7 +11,7 @@
 //! - every request to a remote bridge is limited to the caller's tenant and scopes;
 //! - if a bridge is down, slow or answers too much, the error names it.
 //!
-//! Start at [`Bridges::answer`].
+//! Start at [`Bridges::respond`].
 
 mod operations;
 mod remote;
@@ -19,7 +19,7 @@ mod remote;
 pub(crate) use operations::declare;
 pub use remote::RemoteBridge;
 
-use api_core::json::text_of;
+use api_core::json::value_text;
 use axum::response::IntoResponse;
 use basics::{ErrorClass, MemoryBudget, TenantName};
 use bytes::Bytes;
@@ -130,11 +130,11 @@ impl Bridges {
 
     /// Whether a path is about bridges.
     pub fn are_meant(path: &str) -> bool {
-        kind_of(path).is_some()
+        path_kind(path).is_some()
     }
 
     /// Answers an authorised request with the list of bridges, or with one bridge's reply.
-    pub async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
+    pub async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
         self.forward(request).await.unwrap_or_else(|error| {
             let response = error.into_response();
             response.map(|body| body.map_err(BoxError::from).boxed_unsync())
@@ -143,14 +143,14 @@ impl Bridges {
 
     async fn forward(&self, request: Request<Body>) -> Result<Response<ResponseBody>, ApiError> {
         let path = request.uri().path().to_owned();
-        let (kind, rest) = kind_of(&path).ok_or_else(no_page)?;
+        let (kind, rest) = path_kind(&path).ok_or_else(no_page)?;
         let bridges = match kind {
             Kind::Cache => &self.caches,
             Kind::Queue => &self.queues,
         };
         let Some((name, route)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, ""))) else {
             let names: Vec<&str> = bridges.iter().map(|bridge| bridge.name.as_str()).collect();
-            return Ok(response_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
+            return Ok(response_with(StatusCode::OK, value_text(&BridgeList { bridges: names })));
         };
         let bridge = bridges.iter().find(|bridge| bridge.name == name).ok_or_else(|| {
             ApiError::new(ErrorClass::NotFound, format!("no {} has this name; see {CACHES} and {QUEUES}", kind.name()))
@@ -162,9 +162,11 @@ impl Bridges {
             None => target,
         };
         let pending = tokio::time::timeout(DEADLINE, self.request(bridge, &target, request));
-        let bridge_reply =
-            pending.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
-        judge(kind, &bridge.name, bridge_reply, shows_token)
+        let bridge_reply = pending
+            .await
+            .unwrap_or(Err(BridgeFailure::Late))
+            .map_err(|failure| failure.describe(kind, &bridge.name))?;
+        evaluate(kind, &bridge.name, bridge_reply, shows_token)
     }
 
     /// Sends a request to a bridge and reads its whole reply.
@@ -177,18 +179,18 @@ impl Bridges {
         let tenant: TenantName = request.extensions().get::<Caller>().ok_or(BridgeFailure::Unclear)?.tenant.clone();
         let _slot = self.requests.take(&tenant).ok_or(BridgeFailure::TooMany)?;
         let (parts, body) = match &bridge.transport {
-            Transport::Beside(answer) => {
+            Transport::Beside(response) => {
                 *request.uri_mut() = target.parse::<Uri>().map_err(|_| BridgeFailure::Unclear)?;
-                answer(request).await.into_parts()
+                response(request).await.into_parts()
             }
             Transport::Remote(remote) => remote.request(target, request).await?.into_parts(),
         };
-        let limits = BodyLimits { budget: self.memory.of(&tenant), bytes_max: RESPONSE_BYTES_MAX };
+        let limits = BodyLimits { budget: self.memory.for_tenant(&tenant), bytes_max: RESPONSE_BYTES_MAX };
         let claimed_bytes = body.size_hint().exact();
         let (body, memory) = collect(body, claimed_bytes, &limits).await.map_err(|error| match error {
             CollectError::TooLarge { .. } => BridgeFailure::TooLong,
             CollectError::Memory { .. } => BridgeFailure::NoMemory,
-            CollectError::Incomplete(cause) => BridgeFailure::Away(cause),
+            CollectError::Incomplete(cause) => BridgeFailure::Unreachable(cause),
         })?;
         Ok(BridgeReply { status: parts.status, body: paid(body, memory) })
     }
@@ -203,7 +205,7 @@ struct BridgeReply {
 
 /// Why a bridge gave no usable answer.
 enum BridgeFailure {
-    Away(String),
+    Unreachable(String),
     Late,
     TooLong,
     NoMemory,
@@ -213,10 +215,10 @@ enum BridgeFailure {
 }
 
 impl BridgeFailure {
-    fn of(self, kind: Kind, name: &str) -> ApiError {
+    fn describe(self, kind: Kind, name: &str) -> ApiError {
         let who = format!("the {} `{name}`", kind.name());
         match self {
-            BridgeFailure::Away(cause) => {
+            BridgeFailure::Unreachable(cause) => {
                 ApiError::new(ErrorClass::Unavailable, format!("{who} is not responding: {cause}"))
             }
             BridgeFailure::Late => {
@@ -243,7 +245,7 @@ impl BridgeFailure {
 }
 
 /// Forwards a reply, and converts a refusal to the error format of this API.
-fn judge(
+fn evaluate(
     kind: Kind,
     name: &str,
     bridge_reply: BridgeReply,
@@ -265,13 +267,13 @@ fn judge(
     }
     // A load balancer in front of the bridge has error pages of its own.
     let error: ErrorBody = serde_json::from_slice(&body).unwrap_or_else(|_| {
-        ApiError::new(class_of(status), format!("the {} `{name}` returned {status}", kind.name())).into_body()
+        ApiError::new(status_class(status), format!("the {} `{name}` returned {status}", kind.name())).into_body()
     });
     let message = shortened(&error.error.message);
-    Ok(response_with(status, text_of(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
+    Ok(response_with(status, value_text(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
 }
 
-fn class_of(status: StatusCode) -> ErrorClass {
+fn status_class(status: StatusCode) -> ErrorClass {
     match status {
         StatusCode::NOT_FOUND => ErrorClass::NotFound,
         StatusCode::FORBIDDEN => ErrorClass::Forbidden,
@@ -296,7 +298,7 @@ fn no_page() -> ApiError {
 }
 
 /// The kind of bridge that a path names, and the rest of the path.
-fn kind_of(path: &str) -> Option<(Kind, &str)> {
+fn path_kind(path: &str) -> Option<(Kind, &str)> {
     let found = [(Kind::Cache, CACHES), (Kind::Queue, QUEUES)];
     let mut found = found.into_iter().filter_map(|(kind, begin)| Some((kind, path.strip_prefix(begin)?)));
     found.find(|(_, rest)| rest.is_empty() || rest.starts_with('/'))

@@ -27,11 +27,11 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 fn list(ctx: &QueryContext<'_>, params: EnvironmentsParams) -> Result<BufferedResponse, ApiError> {
     let range = params.time.range(ctx.state.present(params.time.tz.as_deref())?)?;
-    let known = insights::Environments::of(ctx.state.snapshots(ctx.tenant).each_ref(), range, ctx.guard);
+    let known = insights::Environments::new(ctx.state.snapshots(ctx.tenant).each_ref(), range, ctx.guard);
     let environments = known.0.iter().map(|(environment, senders)| EnvironmentInfo {
         name: environment.0.clone(),
         services: senders.services.len(),
-        q: known.query_of(environment),
+        q: known.query(environment),
     });
     ctx.json(&Environments {
         environments: environments.collect(),

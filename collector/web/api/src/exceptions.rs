@@ -2,7 +2,7 @@
 
 use crate::limits::{GROUPS_DEFAULT, GROUPS_MAX, TREND_BUCKETS};
 use crate::records::histogram::round_interval;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::params::{RangeParams, closed, flag, number};
 use api_core::query::{QueryContext, add_query};
 use api_core::response::BufferedResponse;
@@ -60,21 +60,23 @@ fn list(ctx: &QueryContext<'_>, params: ExceptionsParams) -> Result<BufferedResp
     let (listed, rest) = found.groups.split_at(limit.min(found.groups.len()));
     let groups = listed.iter().chain(rest.iter().filter(|group| group.is_new).take(limit)).map(|group| {
         let mut trend = vec![0; bucket_of(Timestamp(range.end.0.saturating_sub(1))) + 1];
-        group.occurrences.iter().for_each(|(time, _)| trend[bucket_of(*time)] += 1);
-        group_of(group, trend)
+        for (time, _) in group.occurrences.iter() {
+            trend[bucket_of(*time)] += 1;
+        }
+        render_group(group, trend)
     });
     ctx.json(&Exceptions {
         groups: groups.collect(),
         total: found.groups.len(),
-        trend_start: Time::of(trend_start),
+        trend_start: Time::new(trend_start),
         interval_ms: interval.as_secs_f64() * 1000.0,
-        known_from: Time::of(found.known_from),
-        range: range_of(range),
+        known_from: Time::new(found.known_from),
+        range: to_range(range),
         effort: ctx.effort(found.scanned, found.cut_short, is_explained.then_some(&found.work)),
     })
 }
 
-fn group_of(group: &insights::ExceptionGroup, trend: Vec<u64>) -> ExceptionGroup {
+fn render_group(group: &insights::ExceptionGroup, trend: Vec<u64>) -> ExceptionGroup {
     let example = &group.example;
     ExceptionGroup {
         id: format!("{:016x}", group.id),
@@ -90,12 +92,12 @@ fn group_of(group: &insights::ExceptionGroup, trend: Vec<u64>) -> ExceptionGroup
         }),
         count: group.occurrences.len(),
         trend,
-        first_seen: Time::of(group.first),
-        last_seen: Time::of(group.occurrences.last().map_or(group.first, |(time, _)| *time)),
+        first_seen: Time::new(group.first),
+        last_seen: Time::new(group.occurrences.last().map_or(group.first, |(time, _)| *time)),
         is_new: group.is_new,
         versions: group.versions.clone(),
         example: ExceptionExample {
-            time: Time::of(example.time),
+            time: Time::new(example.time),
             message: example.message.clone(),
             stack_trace: example.stack_trace.clone(),
             trace_id: example.trace_id.map(|id| id.to_string()),

@@ -47,7 +47,8 @@ async fn scrape(State(state): State<QueryState>, access: Access, headers: Header
     let scraper =
         headers.contains_key(SCRAPER).then(|| format!("{} {job}{}", access.peer().ip(), text_of("user-agent")));
     let tenant = state.ingest.tenants().find(access.tenant());
-    let (now, memory) = (state.clock.now(), state.pool.text_memory(access.tenant()));
+    let now = state.clock.now();
+    let memory = state.pool.text_memory(access.tenant());
     let write = move |guard: &QueryGuard| {
         let mut text = ResponseWriter::new(memory, guard);
         let mut piece = Vec::new();

@@ -3,7 +3,7 @@
 use crate::limits::FINDINGS_DEFAULT;
 use alerts::RuleRegistry;
 use api_core::access::Access;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::limits::FINDINGS_MAX;
 use api_core::params::{Params, RangeParams, closed, flag, given, number};
 use api_core::query::QueryContext;
@@ -12,7 +12,7 @@ use api_core::render::{AnyRecord, LogRecord};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::findings::{
-    Callee, Fault, FaultCaller, FaultDetail, FaultFigures, FaultValue, Findings, Incident, IncidentId, NewPattern,
+    Callee, Fault, FaultCaller, FaultDetail, FaultStats, FaultValue, Findings, Incident, IncidentId, NewPattern,
     Release, SharedAttribute,
 };
 use api_types::services::NodeKindName;
@@ -93,30 +93,30 @@ async fn by_get(
     access: Access,
     params: Params<FindingsParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let known = Known { file, tracked: book.incidents.of(access.tenant()) };
+    let known = KnownFindings { file, tracked: book.incidents.for_tenant(access.tenant()) };
     state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, &known, params)).await
 }
 
 /// The findings that were made earlier.
-pub(crate) struct Known {
+pub(crate) struct KnownFindings {
     /// If an incident file is open, only its findings count.
     pub(crate) file: Option<Arc<IncidentFile>>,
     pub(crate) tracked: Vec<TrackedIncident>,
 }
 
-fn find(ctx: &QueryContext<'_>, known: &Known, params: FindingsParams) -> Result<BufferedResponse, ApiError> {
+fn find(ctx: &QueryContext<'_>, known: &KnownFindings, params: FindingsParams) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
     let present = state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=FINDINGS_MAX, FINDINGS_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;
-    answer(ctx, known, range, limit, is_explained)
+    respond(ctx, known, range, limit, is_explained)
 }
 
 /// Returns the findings of a range: those of the open file, or else those of the stores.
-pub(crate) fn answer(
+pub(crate) fn respond(
     ctx: &QueryContext<'_>,
-    known: &Known,
+    known: &KnownFindings,
     range: TimeRange,
     limit: usize,
     is_explained: bool,
@@ -130,17 +130,17 @@ pub(crate) fn answer(
     let [logs, spans] = state.snapshots(ctx.tenant);
     let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
     let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
-    let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::of(&logs, &spans) };
-    let answer = findings::findings(sources, &request, ctx.guard)?;
+    let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::new(&logs, &spans) };
+    let response = findings::findings(sources, &request, ctx.guard)?;
     ctx.json(&Findings {
-        range: range_of(range),
-        compared_with: range_of(TimeRange { start: answer.compared_from, end: range.start }),
-        incidents: answer.incidents.iter().map(|one| incident(one, &known.tracked)).collect(),
-        faults: answer.faults.iter().map(fault).collect(),
-        patterns: answer.patterns.iter().map(pattern).collect(),
-        releases: answer.releases.iter().map(release).collect(),
-        has_more: answer.has_more,
-        effort: ctx.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        range: to_range(range),
+        compared_with: to_range(TimeRange { start: response.compared_from, end: range.start }),
+        incidents: response.incidents.iter().map(|candidate| incident(candidate, &known.tracked)).collect(),
+        faults: response.faults.iter().map(fault).collect(),
+        patterns: response.patterns.iter().map(pattern).collect(),
+        releases: response.releases.iter().map(release).collect(),
+        has_more: response.has_more,
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
@@ -152,11 +152,12 @@ fn incident(incident: &findings::Incident, tracked: &[TrackedIncident]) -> Incid
         severity: incident.severity.name().to_owned(),
         title: incident.title.clone(),
         finding: incident.finding.clone(),
-        since: Time::of(incident.since),
-        until: incident.until.map(Time::of),
+        since: Time::new(incident.since),
+        until: incident.until.map(Time::new),
         affects: incident.affects.clone(),
         is_open: tracked.iter().any(|known| known.id == incident.id && known.closed.is_none()),
-        is_dismissed: tracked.iter().any(|one| one.id == incident.id && one.is_dismissed) && incident.until.is_some(),
+        is_dismissed: tracked.iter().any(|candidate| candidate.id == incident.id && candidate.is_dismissed)
+            && incident.until.is_some(),
     }
 }
 
@@ -179,16 +180,16 @@ fn fault(fault: &findings::Fault) -> Fault {
         only: fault.only.as_ref().map(|only| FaultValue {
             field: only.field.to_string(),
             value: only.value.to_string(),
-            others: figures(&only.others),
+            others: stats(&only.others),
         }),
         operations: fault.operations.to_vec(),
-        since: Time::of(fault.since),
-        until: fault.until.map(Time::of),
+        since: Time::new(fault.since),
+        until: fault.until.map(Time::new),
         episodes: fault.episodes,
-        during: figures(&fault.during),
-        counted: Some(range_of(fault.counted)),
-        before: figures(&fault.before),
-        baseline: Some(range_of(fault.baseline)),
+        during: stats(&fault.during),
+        counted: Some(to_range(fault.counted)),
+        before: stats(&fault.before),
+        baseline: Some(to_range(fault.baseline)),
         is_sampled_unevenly: fault.is_sampled_unevenly,
         slow_from_nano: fault.slow_nanos,
         passed_on_by: fault.passed_on_by.to_vec(),
@@ -206,14 +207,14 @@ fn fault(fault: &findings::Fault) -> Fault {
     }
 }
 
-fn figures(of: &findings::FaultFigures) -> FaultFigures {
-    FaultFigures {
-        spans: of.figures.requests,
+fn stats(of: &findings::FaultStats) -> FaultStats {
+    FaultStats {
+        spans: of.stats.requests,
         affected: of.affected,
-        errors: of.figures.errors,
+        errors: of.stats.errors,
         slow: of.slow,
-        p50_nano: of.figures.p50_nanos,
-        p95_nano: of.figures.p95_nanos,
+        p50_nano: of.stats.p50_nanos,
+        p95_nano: of.stats.p95_nanos,
     }
 }
 
@@ -224,12 +225,12 @@ fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_>> {
         service: pattern.service.to_string(),
         pattern: pattern.pattern.to_string(),
         message: pattern.message.to_string(),
-        since: Time::of(pattern.since),
-        until: pattern.until.map(Time::of),
+        since: Time::new(pattern.since),
+        until: pattern.until.map(Time::new),
         records: pattern.records,
-        counted: Some(range_of(pattern.counted)),
+        counted: Some(to_range(pattern.counted)),
         before: pattern.before,
-        baseline: Some(range_of(pattern.baseline)),
+        baseline: Some(to_range(pattern.baseline)),
         shared: pattern.shared.iter().map(shared).collect(),
         record: pattern.record.as_ref().map(render::record),
         q: pattern.query.to_string(),
@@ -249,7 +250,7 @@ fn release(release: &findings::Release) -> Release {
     Release {
         service: release.service.to_string(),
         version: release.version.to_string(),
-        time: Time::of(release.time),
+        time: Time::new(release.time),
         q: release.query.to_string(),
     }
 }

@@ -5,14 +5,14 @@ mod diff;
 mod flagger;
 
 use crate::limits::GATE_CHANGES_MAX;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::query::{QueryContext, add_query};
 use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_core::time_param;
 use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
-use gate::{ChangeKind, Doubt, Effect, GateRequest, GateResult, Sources, Verdict};
+use gate::{ChangeKind, Effect, GateRequest, GateResult, InconclusiveReason, Sources, Verdict};
 use insights::Environments;
 use insights::versions::VERSION_FIELD;
 use model::{Environment, Present, Signal, TimeRange};
@@ -62,25 +62,25 @@ pub(crate) fn declare(routes: &mut Routes) {
              callers saw. Polling does not cause false alarms. The status is 200 for every verdict.",
         )
         .json::<Gate>(200, "The verdict and the changes.");
-    add_query(routes, operation, "gate", |ctx, params: GateParams| answer(ctx, &judged(ctx, &params)?));
+    add_query(routes, operation, "gate", |ctx, params: GateParams| respond(ctx, &evaluated(ctx, &params)?));
     flagger::declare(routes);
     diff::declare(routes);
 }
 
 /// A request and its judgement.
-type Judged = (GateRequest, GateResult);
+type GateEvaluation = (GateRequest, GateResult);
 
-fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiError> {
+fn evaluated(ctx: &QueryContext<'_>, params: &GateParams) -> Result<GateEvaluation, ApiError> {
     let present = ctx.state.present(None)?;
     let request = GateRequest {
-        service: service_of(params.service.as_deref())?,
-        field: field_of(params.field.as_deref())?,
-        version: name_of("version", params.version.as_deref())?,
-        against: name_of("against", params.against.as_deref())?,
-        since: time_of("since", params.since.as_deref(), present)?,
-        length: duration_of("for", params.length.as_deref())?,
-        warm_up: duration_of("warm_up", params.warm_up.as_deref())?,
-        at: time_of("at", params.at.as_deref(), present)?.map_or(present.now, |at| at.min(present.now)),
+        service: parse_service(params.service.as_deref())?,
+        field: parse_field(params.field.as_deref())?,
+        version: parse_name("version", params.version.as_deref())?,
+        against: parse_name("against", params.against.as_deref())?,
+        since: parse_time("since", params.since.as_deref(), present)?,
+        length: parse_duration("for", params.length.as_deref())?,
+        warm_up: parse_duration("warm_up", params.warm_up.as_deref())?,
+        at: parse_time("at", params.at.as_deref(), present)?.map_or(present.now, |at| at.min(present.now)),
     };
     if request.version.is_some() && request.version == request.against {
         return Err(ApiError::parameter("against", "a version cannot be compared with itself"));
@@ -91,7 +91,7 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
     if request.length.is_some_and(|length| length <= request.warm_up.unwrap_or_default()) {
         return Err(ApiError::parameter("for", "`for` must be longer than the warm-up"));
     }
-    let named = name_of("environment", params.environment.as_deref())?.map(Environment);
+    let named = parse_name("environment", params.environment.as_deref())?.map(Environment);
     let [logs, spans] = ctx.state.limited_to(named.as_ref().or(ctx.state.environment.as_ref())).snapshots(ctx.tenant);
     let sources = Sources { logs: &logs, spans: &spans, guard: ctx.guard };
     let start = request.since.unwrap_or(request.at).saturating_sub(ENVIRONMENTS_LOOKBACK);
@@ -107,15 +107,16 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
         response.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
     ctx.is_about_times_until(compared_end.unwrap_or(request.at));
     if !ctx.lacks().is_empty() {
-        (response.verdict, response.is_final) = (Verdict::Inconclusive(Doubt::CutShort), false);
+        response.verdict = Verdict::Inconclusive(InconclusiveReason::CutShort);
+        response.is_final = false;
     }
     Ok((request, response))
 }
 
 /// A version may be healthy in staging and fail in production, so the gate never judges both together.
 fn require_one_environment(sources: Sources<'_>, service: &str, range: TimeRange) -> Result<(), ApiError> {
-    let known = Environments::of([sources.logs, sources.spans], range, sources.guard);
-    let names: Vec<&str> = known.of_service(service).map(|environment| &*environment.0).collect();
+    let known = Environments::new([sources.logs, sources.spans], range, sources.guard);
+    let names: Vec<&str> = known.for_service(service).map(|environment| &*environment.0).collect();
     if sources.spans.environment().is_some() || names.len() < 2 {
         return Ok(());
     }
@@ -126,8 +127,10 @@ fn require_one_environment(sources: Sources<'_>, service: &str, range: TimeRange
 /// Appends the condition for the environment of the sources, if they have one, so that each query finds what was counted.
 fn add_environment<'q>(sources: Sources<'_>, range: TimeRange, queries: impl IntoIterator<Item = &'q mut String>) {
     let Some(environment) = sources.spans.environment() else { return };
-    let condition = Environments::of([sources.logs, sources.spans], range, sources.guard).query_of(environment);
-    queries.into_iter().for_each(|query| query.extend([" ", &condition]));
+    let condition = Environments::new([sources.logs, sources.spans], range, sources.guard).query(environment);
+    for query in queries {
+        query.extend([" ", &condition]);
+    }
 }
 
 fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {
@@ -135,7 +138,7 @@ fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) 
     work(Sources { logs: &logs, spans: &spans, guard: ctx.guard })
 }
 
-fn name_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Box<str>>, ApiError> {
+fn parse_name(parameter: &'static str, text: Option<&str>) -> Result<Option<Box<str>>, ApiError> {
     if text.is_some_and(|text| text.is_empty() || text.len() > NAME_BYTES_MAX) {
         return Err(ApiError::parameter(
             parameter,
@@ -145,85 +148,87 @@ fn name_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Box<str
     Ok(text.map(Box::from))
 }
 
-fn service_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
-    name_of("service", text)?.ok_or_else(|| ApiError::parameter("service", "specify the service to compare"))
+fn parse_service(text: Option<&str>) -> Result<Box<str>, ApiError> {
+    parse_name("service", text)?.ok_or_else(|| ApiError::parameter("service", "specify the service to compare"))
 }
 
-fn field_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
+fn parse_field(text: Option<&str>) -> Result<Box<str>, ApiError> {
     let text = text.unwrap_or(VERSION_FIELD);
     api_core::params::field("field", Some(text), Signal::Spans).map(|_| text.into())
 }
 
-fn time_of(parameter: &'static str, text: Option<&str>, present: Present) -> Result<Option<Timestamp>, ApiError> {
+fn parse_time(parameter: &'static str, text: Option<&str>, present: Present) -> Result<Option<Timestamp>, ApiError> {
     let wrong = |text| ApiError::parameter(parameter, format!("{text:?} is not a time; allowed: RFC 3339, now, -10m"));
     text.map(|text| time_param::parse(text, present).ok_or_else(|| wrong(text))).transpose()
 }
 
-fn duration_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
+fn parse_duration(parameter: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
     let parsed = |text: &str| if text == "0" { Some(0) } else { basics::quantity::parse_duration_ms::<u64>(text).ok() };
     let wrong = |text| ApiError::parameter(parameter, format!("{text:?} is not a duration; examples: 90s, 10m, 1h30m"));
     text.map(|text| parsed(text).map(Duration::from_millis).ok_or_else(|| wrong(text))).transpose()
 }
 
 /// The name of a verdict, its reason, and its words.
-fn labels_of(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) {
-    let doubt = match verdict {
+fn verdict_labels(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) {
+    let inconclusive_reason = match verdict {
         Verdict::NoWorse => return ("no_worse", None, "is no worse"),
         Verdict::Worse => return ("worse", None, "is worse"),
-        Verdict::Inconclusive(doubt) => doubt,
+        Verdict::Inconclusive(inconclusive_reason) => inconclusive_reason,
     };
-    let (reason, words) = match doubt {
-        Doubt::NotSeen => ("not_seen", "has not sent any spans or logs yet"),
-        Doubt::NoVersion => {
+    let (reason, words) = match inconclusive_reason {
+        InconclusiveReason::NotSeen => ("not_seen", "has not sent any spans or logs yet"),
+        InconclusiveReason::NoVersion => {
             ("no_version", "cannot be found: no record has a service.version; omit the version and set `since`")
         }
-        Doubt::NoCanary => ("no_canary", "has no new version running alongside an old one"),
-        Doubt::TooLittleTraffic => ("too_little_traffic", "cannot be judged: one side has too little traffic"),
-        Doubt::Silent => ("silent", "stopped sending data before the end"),
-        Doubt::Unclear => ("unclear", "may be worse"),
-        Doubt::TooEarly => ("too_early", "is still being watched"),
-        Doubt::CutShort => ("cut_short", "cannot be judged: not all records were read"),
+        InconclusiveReason::NoCanary => ("no_canary", "has no new version running alongside an old one"),
+        InconclusiveReason::TooLittleTraffic => {
+            ("too_little_traffic", "cannot be judged: one side has too little traffic")
+        }
+        InconclusiveReason::Silent => ("silent", "stopped sending data before the end"),
+        InconclusiveReason::Unclear => ("unclear", "may be worse"),
+        InconclusiveReason::TooEarly => ("too_early", "is still being watched"),
+        InconclusiveReason::CutShort => ("cut_short", "cannot be judged: not all records were read"),
     };
     ("inconclusive", Some(reason), words)
 }
 
-fn summary((request, answer): &Judged) -> String {
-    let version = answer.compared.as_ref().map_or(&request.version, |compared| &compared.sides[0].0.version);
+fn summary((request, response): &GateEvaluation) -> String {
+    let version = response.compared.as_ref().map_or(&request.version, |compared| &compared.sides[0].0.version);
     let version = version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
-    format!("{}{version} {}", request.service, labels_of(answer.verdict).2)
+    format!("{}{version} {}", request.service, verdict_labels(response.verdict).2)
 }
 
-fn answer(ctx: &QueryContext<'_>, judged: &Judged) -> Result<BufferedResponse, ApiError> {
-    let (request, answer) = judged;
-    let (verdict, reason, _) = labels_of(answer.verdict);
-    let compared = answer.compared.as_ref().map(|compared| {
-        let [new, old] = compared.sides.each_ref().map(|(side, observations)| side_of(side, *observations));
-        Compared { since: Time::of(compared.since), is_beside: compared.is_beside, new, old }
+fn respond(ctx: &QueryContext<'_>, evaluated: &GateEvaluation) -> Result<BufferedResponse, ApiError> {
+    let (request, response) = evaluated;
+    let (verdict, reason, _) = verdict_labels(response.verdict);
+    let compared = response.compared.as_ref().map(|compared| {
+        let [new, old] = compared.sides.each_ref().map(|(side, observations)| render_side(side, *observations));
+        Compared { since: Time::new(compared.since), is_beside: compared.is_beside, new, old }
     });
     ctx.json(&Gate {
         verdict: verdict.to_owned(),
         reason: reason.map(str::to_owned),
-        summary: ctx.lacks().after(summary(judged)),
-        is_final: answer.is_final,
-        at: Time::of(request.at),
-        since: request.since.map(Time::of),
+        summary: ctx.lacks().after(summary(evaluated)),
+        is_final: response.is_final,
+        at: Time::new(request.at),
+        since: request.since.map(Time::new),
         compared,
-        changes: changes_of(&answer.changes),
-        has_more: answer.changes.len() > GATE_CHANGES_MAX,
-        effort: ctx.effort(answer.effort.scanned, answer.effort.cut_short, None),
+        changes: render_changes(&response.changes),
+        has_more: response.changes.len() > GATE_CHANGES_MAX,
+        effort: ctx.effort(response.effort.scanned, response.effort.cut_short, None),
     })
 }
 
-fn side_of(side: &gate::Side, observations: u64) -> Side {
+fn render_side(side: &gate::Side, observations: u64) -> Side {
     Side {
         version: side.version.as_deref().map(str::to_owned),
-        range: range_of(side.range),
+        range: to_range(side.range),
         observations,
         q: side.query.to_string(),
     }
 }
 
-fn changes_of(changes: &[gate::Change]) -> Vec<Change> {
+fn render_changes(changes: &[gate::Change]) -> Vec<Change> {
     let shown = changes.iter().take(GATE_CHANGES_MAX).map(|change| Change {
         kind: match change.kind {
             ChangeKind::Failures => "failures",

@@ -43,8 +43,8 @@ async fn describe(
     access: Access,
 ) -> Result<Json<IncidentSummary>, ApiError> {
     access.require(Scope::Query)?;
-    let absent = || ApiError::new(ErrorClass::NotFound, "this collector shows live data, not an incident file");
-    file.map(|file| Json(file.summary.clone())).ok_or_else(absent)
+    file.map(|file| Json(file.summary.clone()))
+        .ok_or_else(|| ApiError::new(ErrorClass::NotFound, "this collector shows live data, not an incident file"))
 }
 
 async fn save(
@@ -54,9 +54,10 @@ async fn save(
     access: Access,
     params: Params<SaveParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let known = findings::Known { file, tracked: book.incidents.of(access.tenant()) };
-    let work = move |ctx: &QueryContext<'_>, params| {
-        incident::save(ctx, params, &|range| findings::answer(ctx, &known, range, FINDINGS_MAX, false))
-    };
-    state.run_query(&access, "incident file", given(params)?, work).await
+    let known = findings::KnownFindings { file, tracked: book.incidents.for_tenant(access.tenant()) };
+    state
+        .run_query(&access, "incident file", given(params)?, move |ctx: &QueryContext<'_>, params| {
+            incident::save(ctx, params, &|range| findings::respond(ctx, &known, range, FINDINGS_MAX, false))
+        })
+        .await
 }

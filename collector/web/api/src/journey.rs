@@ -38,7 +38,8 @@ async fn show(
 }
 
 fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, ApiError> {
-    let (state, guard) = (&ctx.state, ctx.guard);
+    let state = &ctx.state;
+    let guard = ctx.guard;
     let trace_id = parse_trace_id(&trace_id)?;
     let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
     let [logs, spans] = state.limited_to(None).snapshots(ctx.tenant);
@@ -48,7 +49,8 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     let before = linked_to(&requested.records, trace_id);
-    let (first, last) = (requested.records.first(), requested.records.last());
+    let first = requested.records.first();
+    let last = requested.records.last();
     let moment = |record: Option<&Record>| record.map_or(Timestamp(0), |record| record.position.time);
     let request = TracesRequest {
         filter: linking,
@@ -78,7 +80,7 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
 const AFTER: std::time::Duration = std::time::Duration::from_secs(24 * 3_600);
 
 /// The traces that spans of this one are linked to.
-fn linked_to(spans: &[Record], own: TraceId) -> BTreeSet<TraceId> {
+fn linked_to(spans: &[Record], this_trace: TraceId) -> BTreeSet<TraceId> {
     let links =
         spans.iter().flat_map(|span| span.added_attributes()).filter(|(added, _)| *added == AddedAttribute::Links);
     let lists = links.filter_map(|(_, value)| if let Value::Array(links) = value { Some(links) } else { None });
@@ -89,7 +91,7 @@ fn linked_to(spans: &[Record], own: TraceId) -> BTreeSet<TraceId> {
             _ => None,
         }
     };
-    lists.flatten().filter_map(id).filter(|id| *id != own).collect()
+    lists.flatten().filter_map(id).filter(|id| *id != this_trace).collect()
 }
 
 fn one(
@@ -114,7 +116,7 @@ fn one(
         has_more: spans.has_more || logs.has_more,
         relation,
         steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),
-        time: Time::of(start),
+        time: Time::new(start),
         trace_id: id.to_string(),
     }))
 }

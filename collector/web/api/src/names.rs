@@ -95,7 +95,7 @@ pub(crate) async fn find(
     // A token and a certificate can have the same name, and a token can lose the scope admin.
     let proof = extensions.get::<service::Caller>().map(|caller| caller.proof);
     let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
-    let entry = indexes.of(&tenant, started);
+    let entry = indexes.for_tenant(&tenant, started);
     let missing_bridges = match extensions.get::<Bridges>() {
         Some(bridges) if request.signal.is_none() => {
             entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &indexes.background).await
@@ -107,42 +107,49 @@ pub(crate) async fn find(
     let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the name index is busy; try again"))?;
     job_spec.within = job_spec.within.saturating_sub(state.clock.monotonic().saturating_sub(started));
     let pool = state.pool.clone();
-    let work = move |guard: &QueryGuard| {
+    pool.run(job_spec, move |guard: &QueryGuard| {
         // After a panic the slot is empty, and the index is rebuilt from the data.
-        let mut index = slot.take().unwrap_or_else(|| TenantNames::new(indexes.memory_of(&tenant)));
+        let mut index = slot.take().unwrap_or_else(|| TenantNames::new(indexes.memory(&tenant)));
         entry.listings.apply_to(&mut index, &credential);
         let is_lacking = !state.lacks(TimeRange::ALL).is_empty();
         let found = search(&mut index, &state, &tenant, &request, guard);
         *slot = Some(index);
         drop(slot);
         let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(started));
-        let mut response = names_of(found?, request.signal, missing_bridges, took_ms);
+        let mut response = render_names(found?, request.signal, missing_bridges, took_ms);
         response.cut_short = response.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
         ResponseWriter::new(state.pool.text_memory(&tenant), guard).json(&response)
-    };
-    pool.run(job_spec, work).await
+    })
+    .await
 }
 
 fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError> {
     if params.q.len() > NAME_BYTES_MAX {
         return Err(ApiError::parameter("q", format!("q must be at most {NAME_BYTES_MAX} bytes")));
     }
-    let parse_kind = |text: &str| {
-        let (kind, _, scope) = KINDS.into_iter().find(|(_, name, _)| *name == text.trim()).ok_or_else(|| {
-            let allowed = KINDS.map(|(_, name, _)| name).join(", ");
-            ApiError::parameter("kind", format!("unknown kind {text:?}; allowed: {allowed}"))
-        })?;
-        access.require(scope).map(|()| kind)
-    };
     let kinds = match &params.kind {
-        Some(text) => text.split(',').take(KINDS.len() * 2).map(parse_kind).collect::<Result<_, _>>()?,
+        Some(text) => text
+            .split(',')
+            .take(KINDS.len() * 2)
+            .map(|text| {
+                let (kind, _, scope) =
+                    KINDS.into_iter().find(|(_, name, _)| *name == text.trim()).ok_or_else(|| {
+                        let allowed = KINDS.map(|(_, name, _)| name).join(", ");
+                        ApiError::parameter("kind", format!("unknown kind {text:?}; allowed: {allowed}"))
+                    })?;
+                access.require(scope).map(|()| kind)
+            })
+            .collect::<Result<_, _>>()?,
         None => KINDS.into_iter().filter(|(.., scope)| access.allows(*scope)).map(|(kind, ..)| kind).collect(),
     };
-    let parse_signal = |text: &str| {
-        let signal = Telemetry::ALL.into_iter().find(|signal| signal.name() == text);
-        signal.ok_or_else(|| ApiError::parameter("signal", "signal must be logs, spans or metrics"))
-    };
-    let signal = params.signal.as_deref().map(parse_signal).transpose()?;
+    let signal = params
+        .signal
+        .as_deref()
+        .map(|text| {
+            let signal = Telemetry::ALL.into_iter().find(|signal| signal.name() == text);
+            signal.ok_or_else(|| ApiError::parameter("signal", "signal must be logs, spans or metrics"))
+        })
+        .transpose()?;
     let limit = number("limit", params.limit.as_deref(), 1..=NAMES_MAX, NAMES_DEFAULT)?;
     Ok(NamesRequest { text: params.q, kinds, signal, parent: params.parent, limit })
 }
@@ -154,11 +161,13 @@ fn search(
     request: &NamesRequest,
     guard: &QueryGuard,
 ) -> Result<NamesResult, ApiError> {
-    let (clock, tenant) = (&*state.clock, state.ingest.tenants().find(tenant));
-    let records = [&state.logs, &state.spans].map(|signal| signal.store.snapshot_of(tenant));
+    let clock = &*state.clock;
+    let tenant = state.ingest.tenants().find(tenant);
+    let records = [&state.logs, &state.spans].map(|signal| signal.store.snapshot_for(tenant));
     let found = match tenant {
         Some(tenant) => {
-            let (newest, history) = (&state.metrics.latest, &state.metrics.history);
+            let newest = &state.metrics.latest;
+            let history = &state.metrics.history;
             let metrics = MetricSources { families: &|| newest.families(tenant), series: &|| history.snapshot(tenant) };
             index.search(&NameSources { records: &records, metrics: Some(metrics), clock }, request, guard)
         }
@@ -167,7 +176,7 @@ fn search(
     found.map_err(|error| ApiError::new(error.class(), error.to_string()))
 }
 
-fn names_of(found: NamesResult, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
+fn render_names(found: NamesResult, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
     let of_data = found.cut_short.map(|reason| match reason {
         CutShort::Replaying => NamesCutShort::Replaying,
         CutShort::Damaged => NamesCutShort::Damaged,
@@ -177,11 +186,11 @@ fn names_of(found: NamesResult, signal: Option<Telemetry>, missing_bridges: Vec<
     });
     let of_bridges = (!missing_bridges.is_empty()).then_some(NamesCutShort::Bridge);
     let cut_short = of_data.or(of_bridges).or(found.is_truncated.then_some(NamesCutShort::Limit));
-    let names = found.names.iter().map(|found| hit_of(found, signal)).collect();
+    let names = found.names.iter().map(|found| render_hit(found, signal)).collect();
     Names { names, has_more: found.has_more, cut_short, missing_bridges, took_ms }
 }
 
-fn hit_of(found: &FoundName, only: Option<Telemetry>) -> NameHit {
+fn render_hit(found: &FoundName, only: Option<Telemetry>) -> NameHit {
     let name = &*found.name;
     let kind = match name.kind {
         NameKind::Service => NameHitKind::Service,

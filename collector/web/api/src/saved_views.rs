@@ -135,16 +135,19 @@ async fn change(
 ) -> Result<BufferedResponse, ApiError> {
     let changed = store.clone();
     state.change_on_disk(access, move |tenant| alter(&changed, tenant)).await?;
-    let (tenant, caller) = (access.tenant(), access.name());
+    let tenant = access.tenant();
+    let caller = access.name();
     tracing::info!(target: AUDIT_TARGET, %tenant, caller, name = name.as_str(), done, "saved views changed");
     shown(state, store, access).await
 }
 
 async fn shown(state: &QueryState, store: Arc<ViewStore>, access: &Access) -> Result<BufferedResponse, ApiError> {
-    let work = move |ctx: &QueryContext<'_>, tenant: TenantName| {
-        let views = store.of(&tenant)?;
-        let views = views.iter().map(|store::View { name, path }| View { name: name.as_str(), path: path.as_str() });
-        ctx.json(&ViewList { views: views.collect() })
-    };
-    state.run_query(access, "views", access.tenant().clone(), work).await
+    state
+        .run_query(access, "views", access.tenant().clone(), move |ctx: &QueryContext<'_>, tenant: TenantName| {
+            let views = store.for_tenant(&tenant)?;
+            let views =
+                views.iter().map(|store::View { name, path }| View { name: name.as_str(), path: path.as_str() });
+            ctx.json(&ViewList { views: views.collect() })
+        })
+        .await
 }

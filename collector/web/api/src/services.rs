@@ -4,17 +4,17 @@
 use crate::limits::BUCKETS_DEFAULT;
 use crate::records::histogram::{parse_interval, round_interval};
 use api_core::access::Access;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::params::{FilterParams, Params, given};
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::services::{
-    GraphEdge, GraphNode, NodeKindName, OperationFigures, Operations, ProxyLayer, ProxyRefusals, RequestFigures,
-    ServiceBucket, ServiceFigures, ServiceGraph, ServiceSeries, Services,
+    GraphEdge, GraphNode, NodeKindName, OperationStats, Operations, ProxyLayer, ProxyRefusals, RequestStats,
+    ServiceBucket, ServiceGraph, ServiceSeries, ServiceStats, Services,
 };
 use axum::extract::{Path, State};
-use insights::{Figures, GroupFigures, ProxyFigures, SeriesShape, ServicesRequest};
+use insights::{GroupStats, ProxyStats, SeriesShape, ServicesRequest, Stats};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -91,8 +91,8 @@ fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedRe
     let response = insights::services(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
     let known = insights::time_with_data(&ctx.snapshot(), range, ctx.guard);
     ctx.json(&Services {
-        services: response.groups.iter().map(|group| service_figures(group, known)).collect(),
-        range: range_of(range),
+        services: response.groups.iter().map(|group| service_stats(group, known)).collect(),
+        range: to_range(range),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
@@ -110,7 +110,7 @@ fn series(ctx: &QueryContext<'_>, params: ServiceSeriesParams) -> Result<Buffere
         services: buckets_by_name(&response.services),
         operations: buckets_by_name(&response.operations),
         interval_ms: interval.as_secs_f64() * 1000.0,
-        range: range_of(range),
+        range: to_range(range),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
@@ -120,7 +120,7 @@ fn buckets_by_name(
 ) -> BTreeMap<Cow<'_, str>, Vec<ServiceBucket>> {
     let bucket = |bucket: &insights::ServiceBucket| {
         let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos } = *bucket;
-        ServiceBucket { start: Time::of(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
+        ServiceBucket { start: Time::new(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
     };
     found.iter().map(|(name, buckets)| (Cow::Borrowed(&**name), buckets.iter().map(bucket).collect())).collect()
 }
@@ -144,15 +144,15 @@ fn operations(
     let known = insights::time_with_data(&ctx.snapshot(), range, ctx.guard);
     let operations = response.groups.iter().filter_map(|group| {
         let operation = group.operation.as_ref()?;
-        Some(OperationFigures {
+        Some(OperationStats {
             name: Cow::Borrowed(&operation.name),
             kind: operation.kind.name().into(),
-            figures: service_figures(group, known),
+            stats: service_stats(group, known),
         })
     });
     ctx.json(&Operations {
         operations: operations.collect(),
-        range: range_of(range),
+        range: to_range(range),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
@@ -164,34 +164,34 @@ fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedRespo
     let nodes = graph.nodes.iter().map(|node| GraphNode {
         name: Cow::Borrowed(&node.name),
         kind: NodeKindName(node.kind.name().into()),
-        requests: request_figures(&node.figures, node.proxy.as_ref(), known),
+        requests: request_stats(&node.stats, node.proxy.as_ref(), known),
     });
     let edges = graph.edges.iter().map(|edge| GraphEdge {
         from: Cow::Borrowed(&edge.from),
         to: Cow::Borrowed(&edge.to),
-        requests: request_figures(&edge.figures, edge.proxy.as_ref(), known),
+        requests: request_stats(&edge.stats, edge.proxy.as_ref(), known),
     });
     ctx.json(&ServiceGraph {
         nodes: nodes.collect(),
         edges: edges.collect(),
-        range: range_of(range),
+        range: to_range(range),
         effort: ctx.effort(graph.scanned, graph.cut_short, is_explained.then_some(&graph.work)),
     })
 }
 
-fn service_figures(group: &GroupFigures, known: TimeRange) -> ServiceFigures<'_> {
-    let requests = request_figures(&group.figures, group.proxy.as_ref(), known);
-    ServiceFigures {
+fn service_stats(group: &GroupStats, known: TimeRange) -> ServiceStats<'_> {
+    let requests = request_stats(&group.stats, group.proxy.as_ref(), known);
+    ServiceStats {
         service: Cow::Borrowed(&group.service),
         spans: group.spans,
-        last_time: Time::of(group.last),
+        last_time: Time::new(group.last),
         requests,
     }
 }
 
 /// `known` is the time that has data.
-fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, known: TimeRange) -> RequestFigures {
-    let Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *figures;
+fn request_stats(stats: &Stats, proxy: Option<&ProxyStats>, known: TimeRange) -> RequestStats {
+    let Stats { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *stats;
     let seconds = known.end.since(known.start).as_secs_f64();
     // Counts of spans are far below 2^53.
     let rate_per_s = (seconds >= RATE_SECONDS_MIN).then(|| requests as f64 / seconds);
@@ -207,13 +207,5 @@ fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, known: TimeR
         p95_nano: proxy.p95_nanos,
         is_only_source: proxy.is_only_source,
     });
-    RequestFigures {
-        requests,
-        errors,
-        rate_per_s,
-        p50_nano: p50_nanos,
-        p95_nano: p95_nanos,
-        p99_nano: p99_nanos,
-        proxy,
-    }
+    RequestStats { requests, errors, rate_per_s, p50_nano: p50_nanos, p95_nano: p95_nanos, p99_nano: p99_nanos, proxy }
 }

@@ -1,7 +1,7 @@
 //! `GET /api/v1/statements`: database statements by their total time.
 
 use crate::limits::{GROUPS_DEFAULT, GROUPS_MAX};
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::params::{RangeParams, closed, flag, number};
 use api_core::query::{QueryContext, add_query};
 use api_core::response::BufferedResponse;
@@ -50,16 +50,16 @@ fn list(ctx: &QueryContext<'_>, params: StatementsParams) -> Result<BufferedResp
     let request = StatementsRequest { range, service: params.service, database: params.database, limit };
     let found = insights::statements(&ctx.snapshot(), &request, ctx.guard)?;
     ctx.json(&Statements {
-        statements: found.statements.iter().map(statement_of).collect(),
+        statements: found.statements.iter().map(render_statement).collect(),
         total: found.count,
         total_nano: found.total_nanos,
         is_sampled: found.is_sampled,
-        range: range_of(range),
+        range: to_range(range),
         effort: ctx.effort(found.scanned, found.cut_short, is_explained.then_some(&found.work)),
     })
 }
 
-fn statement_of(statement: &insights::Statement) -> Statement {
+fn render_statement(statement: &insights::Statement) -> Statement {
     let services = statement.services.iter().cloned().map(|(service, calls)| StatementService { service, calls });
     let callers = statement.callers.iter().map(|caller| StatementCaller {
         service: caller.service.clone(),
@@ -73,17 +73,17 @@ fn statement_of(statement: &insights::Statement) -> Statement {
         id: format!("{:016x}", statement.id),
         database: statement.database.clone(),
         text: statement.text.clone(),
-        calls: statement.figures.requests,
-        errors: statement.figures.errors,
+        calls: statement.stats.requests,
+        errors: statement.stats.errors,
         total_nano: statement.total_nanos,
-        p50_nano: statement.figures.p50_nanos,
-        p95_nano: statement.figures.p95_nanos,
+        p50_nano: statement.stats.p50_nanos,
+        p95_nano: statement.stats.p95_nanos,
         services: services.collect(),
         callers: callers.collect(),
         has_more_callers: statement.has_more_callers,
         is_n_plus_one: statement.callers.iter().any(insights::StatementCaller::is_n_plus_one),
         trace_id: statement.example.map(|(_, id)| id.to_string()),
-        trace_time: statement.example.map(|(time, _)| Time::of(time)),
+        trace_time: statement.example.map(|(time, _)| Time::new(time)),
         q: statement.query.clone(),
     }
 }

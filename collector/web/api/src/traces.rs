@@ -110,7 +110,7 @@ fn summary(trace: &executor::TraceSummary) -> TraceSummary<'_> {
             .map(|of| TraceService { errors: of.errors, service: Cow::Borrowed(&of.service), spans: of.spans })
             .collect(),
         spans: trace.spans,
-        time: Time::of(trace.start),
+        time: Time::new(trace.start),
         time_unix_nano: trace.start.0.to_string(),
         trace_id: trace.trace_id.to_string(),
     }
@@ -132,7 +132,7 @@ struct Sources<'r> {
 }
 
 impl<'r> Sources<'r> {
-    fn index_of(&mut self, stream: &'r Arc<Stream>) -> usize {
+    fn index(&mut self, stream: &'r Arc<Stream>) -> usize {
         *self.indexes.entry(Arc::as_ptr(stream)).or_insert_with(|| {
             self.streams.push(stream);
             self.streams.len() - 1
@@ -157,12 +157,13 @@ async fn one(
 }
 
 fn whole(ctx: &QueryContext<'_>, (trace_id, params): (String, TraceParams)) -> Result<BufferedResponse, ApiError> {
-    let (state, guard) = (&ctx.state, ctx.guard);
+    let state = &ctx.state;
+    let guard = ctx.guard;
     let is_compact = flag("compact", params.compact.as_deref())?;
     let digits = trace_id.trim().len();
     let trace_id = parse_trace_id(&trace_id)?;
-    let spans = executor::trace(&state.spans.store.snapshot_of(ctx.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
-    let mut logs = executor::trace(&state.logs.store.snapshot_of(ctx.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    let spans = executor::trace(&state.spans.store.snapshot_for(ctx.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
+    let mut logs = executor::trace(&state.logs.store.snapshot_for(ctx.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
     spans.adopt_logs(&mut logs.records);
     let lacks = ctx.lacks().near(spans.records.iter().chain(&logs.records));
     let whole = WholeTrace { spans, logs, lacks };
@@ -194,12 +195,12 @@ fn write(
     mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> f64,
 ) -> Result<BufferedResponse, ApiError> {
-    let trace = executor::TraceSummary::of(trace_id, &whole.spans.records);
-    let begin = format!("{{\"trace\":{},\"spans\":[", json::text_of(&trace.as_ref().map(summary)));
+    let trace = executor::TraceSummary::new(trace_id, &whole.spans.records);
+    let begin = format!("{{\"trace\":{},\"spans\":[", json::value_text(&trace.as_ref().map(summary)));
     let mut sources = Sources::default();
-    let labels = render::ServiceLabels::of(whole.spans.records.iter());
+    let labels = render::ServiceLabels::from_records(whole.spans.records.iter());
     let spans = whole.spans.records.iter().map(|span| match is_compact {
-        true => labels.apply(span, render::compact_record(span, sources.index_of(&span.stream))),
+        true => labels.apply(span, render::compact_record(span, sources.index(&span.stream))),
         false => labels.apply(span, render::record(span)),
     });
     put_list(&mut text, &begin, spans)?;

@@ -13,7 +13,7 @@ use api_core::missing::DataGaps;
 use api_core::otlp_json;
 use api_core::params::{number, parse_trace_id};
 use api_core::query::{QueryContext, add_query};
-use api_core::response::{BufferedResponse, JSON, Stopped};
+use api_core::response::{BufferedResponse, JSON, StopReason};
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
@@ -185,7 +185,7 @@ fn write_traces(
         });
         match written {
             Ok(()) => total += 1,
-            Err(Stopped::Memory) if total > 0 => {
+            Err(StopReason::Memory) if total > 0 => {
                 cut_short = cut_short.into_iter().chain([CutShort::Memory]).min();
                 break;
             }
@@ -211,11 +211,12 @@ static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range
 
 /// `GET /api/services`
 async fn services(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
-    let work = |ctx: &QueryContext<'_>, ()| {
-        let (names, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
-        ctx.json(&envelope(&ctx.lacks(), names, cut_short))
-    };
-    state.run_query(&access, "jaeger services", (), work).await
+    state
+        .run_query(&access, "jaeger services", (), |ctx: &QueryContext<'_>, ()| {
+            let (names, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
+            ctx.json(&envelope(&ctx.lacks(), names, cut_short))
+        })
+        .await
 }
 
 /// `GET /api/services/{service}/operations`
@@ -224,14 +225,15 @@ async fn operation_names(
     access: Access,
     Path(service): Path<String>,
 ) -> Result<BufferedResponse, ApiError> {
-    let work = |ctx: &QueryContext<'_>, service: String| {
-        let response = insights::operations(&ctx.snapshot(), &service, &ALL_SPANS, ctx.guard)?;
-        let operations = response.groups.iter().filter_map(|group| group.operation.as_ref());
-        let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
-        names.dedup();
-        ctx.json(&envelope(&ctx.lacks(), names, response.cut_short))
-    };
-    state.run_query(&access, "jaeger operation names", service, work).await
+    state
+        .run_query(&access, "jaeger operation names", service, |ctx: &QueryContext<'_>, service: String| {
+            let response = insights::operations(&ctx.snapshot(), &service, &ALL_SPANS, ctx.guard)?;
+            let operations = response.groups.iter().filter_map(|group| group.operation.as_ref());
+            let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
+            names.dedup();
+            ctx.json(&envelope(&ctx.lacks(), names, response.cut_short))
+        })
+        .await
 }
 
 #[derive(Debug, Clone, JsonSchema)]
@@ -333,7 +335,7 @@ fn search(
     let start = start.unwrap_or_else(|| ctx.state.clock.now().saturating_sub(LOOK_BACK));
     let limit = number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX);
     let request = TracesRequest {
-        filter: filter_of(params)?,
+        filter: filter_from_params(params)?,
         range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
         order: TracesOrder::Newest,
         // One more shows whether the list is cut.
@@ -419,7 +421,7 @@ fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, A
     Ok(parsed.map(Timestamp))
 }
 
-fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
+fn filter_from_params(params: &TracesParams) -> Result<Filter, ApiError> {
     let mut parts = Vec::new();
     let equals = |field, value: &str| Filter::Equals { field, value: value.into() };
     let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
@@ -437,8 +439,8 @@ fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
         parts.push(Filter::Compare { field, comparison, literal: Literal::Amount(amount) });
     }
     for text in params.tags.iter().filter(|text| !text.is_empty()) {
-        let wrong = |_| ApiError::parameter("tags", "tags must be a JSON object of names and values");
-        let tags: Map<String, Value> = serde_json::from_str(text).map_err(wrong)?;
+        let tags: Map<String, Value> = serde_json::from_str(text)
+            .map_err(|_| ApiError::parameter("tags", "tags must be a JSON object of names and values"))?;
         for (name, value) in &tags {
             let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             parts.push(tag(name, &value));

@@ -131,17 +131,19 @@ fn operation(method: Method, path: &str, summary: &'static str, parameters: &[Pa
 
 /// Is not generic, so axum's machinery is compiled once for all these routes.
 fn add_handler(routes: &mut Routes, operation: Operation, route: &'static str, work: Work) {
-    let handler = move |State(state): State<QueryState>,
-                        access: Access,
-                        path: RawPathParams,
-                        headers: HeaderMap,
-                        params: Result<Params, PrometheusError>| async move {
-        let name = path.iter().next().map_or("", |(_, name)| name);
-        let request = Request::new(params.map_err(ApiError::from)?, name, &headers);
-        let work = move |ctx: &QueryContext<'_>, (_, request): (&str, Request)| work(ctx, &request);
-        Ok::<BufferedResponse, LokiError>(state.run_query(&access, "loki", (route, request), work).await?)
-    };
-    routes.add(operation, handler);
+    routes.add(
+        operation,
+        move |State(state): State<QueryState>,
+              access: Access,
+              path: RawPathParams,
+              headers: HeaderMap,
+              params: Result<Params, PrometheusError>| async move {
+            let name = path.iter().next().map_or("", |(_, name)| name);
+            let request = Request::new(params.map_err(ApiError::from)?, name, &headers);
+            let work = move |ctx: &QueryContext<'_>, (_, request): (&str, Request)| work(ctx, &request);
+            Ok::<BufferedResponse, LokiError>(state.run_query(&access, "loki", (route, request), work).await?)
+        },
+    );
 }
 
 /// `query`
@@ -160,7 +162,7 @@ fn range(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, 
     let range = request.range(ctx.state.clock.now())?;
     match selection::parse(request.query()?, &memory)? {
         Query::Metric(metric) => metrics::over_time(ctx, &metric, range, request.step(range)?, &memory),
-        Query::Logs(logs) => streams::answer(ctx, request, &logs, range),
+        Query::Logs(logs) => streams::respond(ctx, request, &logs, range),
     }
 }
 

@@ -56,10 +56,9 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.text(200, "text/plain", "`echo`"), async |_: Access| "echo");
     let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version of this API")
         .named("tempo", "get_tempo_build_info");
-    let info = async |_: Access| {
+    routes.add(operation.json::<BuildInfo>(200, "The version."), async |_: Access| {
         Json(BuildInfo { version: TEMPO_VERSION, branch: "outrigger", revision: env!("CARGO_PKG_VERSION") })
-    };
-    routes.add(operation.json::<BuildInfo>(200, "The version."), info);
+    });
     metrics::declare(routes);
     trace::declare(routes);
     search::declare(routes);
@@ -87,14 +86,15 @@ fn set(text: Option<&String>) -> Option<&str> {
     text.map(|text| text.trim()).filter(|text| !matches!(*text, "" | "0"))
 }
 
-fn range_of(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
+fn parse_range(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
     let time = |name: &'static str, text: Option<&String>| {
         let seconds = set(text).map(str::parse::<u32>).transpose();
         let seconds =
             seconds.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of seconds since 1970")))?;
         Ok::<_, ApiError>(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
     };
-    let (start, end) = (time("start", start)?, time("end", end)?);
+    let start = time("start", start)?;
+    let end = time("end", end)?;
     let start = start.unwrap_or_else(|| end.unwrap_or_else(|| ctx.state.clock.now()).saturating_sub(LOOK_BACK));
     let range = TimeRange { start, end: end.unwrap_or(Timestamp::MAX) };
     ctx.is_about(range);
@@ -102,7 +102,7 @@ fn range_of(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>
 }
 
 /// A count that is capped instead of refused.
-fn count_of(name: &'static str, text: Option<&String>, default: usize, most: usize) -> Result<usize, ApiError> {
+fn parse_count(name: &'static str, text: Option<&String>, default: usize, most: usize) -> Result<usize, ApiError> {
     Ok(api_core::params::number(name, set(text), 1..=usize::MAX, default)?.min(most))
 }
 

@@ -37,7 +37,8 @@ pub(crate) fn parse(response: BufferedResponse) -> Result<Findings, ApiError> {
 /// Findings that were saved before there were incidents get one each.
 pub(crate) fn upgraded(mut found: Findings) -> Findings {
     let incident = |id: &String, service: &String, title: String, since, until| {
-        let (severity, affects) = ("warning".to_owned(), Vec::new());
+        let severity = "warning".to_owned();
+        let affects = Vec::new();
         Incident {
             id: id.clone(),
             finding: id.clone(),
@@ -53,15 +54,16 @@ pub(crate) fn upgraded(mut found: Findings) -> Findings {
         }
     };
     for fault in found.faults.iter_mut().filter(|fault| fault.incident.is_empty()) {
-        for figures in
+        for stats in
             [&mut fault.during, &mut fault.before].into_iter().chain(fault.only.as_mut().map(|only| &mut only.others))
         {
-            figures.affected = if fault.kind == "delay" { figures.slow } else { figures.errors };
+            stats.affected = if fault.kind == "delay" { stats.slow } else { stats.errors };
         }
-        (fault.incident, fault.title) = (fault.id.clone(), format!("{}: {}", fault.service, fault.kind));
+        fault.incident = fault.id.clone();
+        fault.title = format!("{}: {}", fault.service, fault.kind);
         fault.q_all = query_of_service(&fault.service);
-        let own = incident(&fault.id, &fault.service, fault.title.clone(), fault.since, fault.until);
-        found.incidents.push(Incident { affects: fault.passed_on_by.clone(), ..own });
+        let alone = incident(&fault.id, &fault.service, fault.title.clone(), fault.since, fault.until);
+        found.incidents.push(Incident { affects: fault.passed_on_by.clone(), ..alone });
     }
     for (number, pattern) in found.patterns.iter_mut().filter(|pattern| pattern.incident.is_empty()).enumerate() {
         pattern.id = format!("message:{}:{number}", pattern.service);
@@ -75,10 +77,16 @@ pub(crate) fn upgraded(mut found: Findings) -> Findings {
 pub(crate) fn collect_values(found: &Findings, masker: &mut Masker) {
     let mut collect = |key: &str, value: &str| masker.collect_text(&json!({ key: value }).to_string());
     for fault in &found.faults {
-        fault.shared.iter().for_each(|shared| collect(&shared.field, &shared.value));
-        fault.only.iter().for_each(|only| collect(&only.field, &only.value));
+        for shared in fault.shared.iter() {
+            collect(&shared.field, &shared.value);
+        }
+        for only in fault.only.iter() {
+            collect(&only.field, &only.value);
+        }
     }
-    found.patterns.iter().flat_map(|pattern| &pattern.shared).for_each(|shared| collect(&shared.field, &shared.value));
+    for shared in found.patterns.iter().flat_map(|pattern| &pattern.shared) {
+        collect(&shared.field, &shared.value);
+    }
 }
 
 /// Masks the findings, and returns the JSON to store.
@@ -95,31 +103,35 @@ pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
                 fault.q_all = query_of_service(&fault.service);
                 fault.title = fault.title.replace(&only.value, MARKER);
                 let id = fault.id.replace(&only.value, MARKER);
-                found
-                    .incidents
-                    .iter_mut()
-                    .filter(|one| one.finding == fault.id)
-                    .for_each(|one| (one.finding, one.title) = (id.clone(), fault.title.clone()));
+                for incident in found.incidents.iter_mut().filter(|incident| incident.finding == fault.id) {
+                    incident.finding = id.clone();
+                    incident.title = fault.title.clone();
+                }
                 fault.id = id;
             }
             mask_attribute(&only.field, &mut only.value);
         }
-        fault.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
+        for shared in fault.shared.iter_mut() {
+            mask_attribute(&shared.field, &mut shared.value);
+        }
         // A log line is cut off there, and a piece of a secret is not recognised.
         if let Some(lines) = fault.detail.as_mut().filter(|detail| detail.kind == "missing_lines") {
-            (lines.names, fault.title) = (vec![MARKER.into()], format!("{}: requests lack a log line", fault.service));
-            found
-                .incidents
-                .iter_mut()
-                .filter(|one| one.finding == fault.id)
-                .for_each(|one| one.title.clone_from(&fault.title));
+            lines.names = vec![MARKER.into()];
+            fault.title = format!("{}: requests lack a log line", fault.service);
+            for incident in found.incidents.iter_mut().filter(|incident| incident.finding == fault.id) {
+                incident.title.clone_from(&fault.title);
+            }
         }
     }
     for pattern in &mut found.patterns {
         mask_pattern(pattern, masker);
         let title = format!("{}: {}", pattern.service, pattern.message.lines().next().unwrap_or(""));
-        found.incidents.iter_mut().filter(|one| one.finding == pattern.id).for_each(|one| one.title.clone_from(&title));
-        pattern.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
+        for incident in found.incidents.iter_mut().filter(|incident| incident.finding == pattern.id) {
+            incident.title.clone_from(&title);
+        }
+        for shared in pattern.shared.iter_mut() {
+            mask_attribute(&shared.field, &mut shared.value);
+        }
     }
     let mut stored = json!(found);
     mask_strings(&mut stored, masker);
@@ -130,10 +142,16 @@ pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
 fn mask_strings(value: &mut Value, masker: &Masker) {
     match value {
         Value::String(text) => *text = masker.text(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| mask_strings(item, masker)),
+        Value::Array(items) => {
+            for item in items.iter_mut() {
+                mask_strings(item, masker);
+            }
+        }
         Value::Object(entries) => {
             let texts = entries.iter_mut().filter(|(key, _)| *key != "record" && !OWN_KEYS.contains(&key.as_str()));
-            texts.for_each(|(_, inner)| mask_strings(inner, masker));
+            for (_, inner) in texts {
+                mask_strings(inner, masker);
+            }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
@@ -145,7 +163,8 @@ fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
         |record: &Value| Some(&record["message"]).filter(|text| text.is_string()).unwrap_or(&record["body"]).clone();
     // The records of an open incident may have expired or been deleted.
     let Some(original) = finding.record.take() else {
-        (finding.pattern, finding.message) = (MARKER.to_owned(), MARKER.to_owned());
+        finding.pattern = MARKER.to_owned();
+        finding.message = MARKER.to_owned();
         finding.q = query_of_service(&finding.service) + WARNINGS;
         return;
     };
@@ -160,7 +179,8 @@ fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
     let message = message_of(finding.record.insert(record.into()));
     if message != before {
         let message = message.as_str().unwrap_or(MARKER).to_owned();
-        (finding.pattern, finding.message) = (message.clone(), message);
+        finding.pattern = message.clone();
+        finding.message = message;
         finding.q = query_of_service(&finding.service) + WARNINGS;
     }
 }
@@ -178,7 +198,9 @@ impl IncidentFile {
         };
         let mut found = self.findings.clone();
         found.incidents.retain(|incident| overlaps(incident.since, incident.until));
-        found.incidents.iter_mut().for_each(|incident| incident.is_open = false);
+        for incident in found.incidents.iter_mut() {
+            incident.is_open = false;
+        }
         found.faults.retain(|fault| overlaps(fault.since, fault.until));
         found.patterns.retain(|pattern| overlaps(pattern.since, pattern.until));
         found.releases.retain(|release| overlaps(release.time, Some(release.time)));

@@ -209,9 +209,13 @@ impl Masker {
         if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.texts.contains(number)) {
             *otlp = json!({ "stringValue": number });
         } else if let Json::Array(items) = otlp {
-            items.iter_mut().for_each(|item| self.spell_numbers(item));
+            for item in items.iter_mut() {
+                self.spell_numbers(item);
+            }
         } else if let Json::Object(entries) = otlp {
-            entries.values_mut().for_each(|inner| self.spell_numbers(inner));
+            for inner in entries.values_mut() {
+                self.spell_numbers(inner);
+            }
         }
     }
 
@@ -227,7 +231,9 @@ impl Masker {
         let job =
             MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: Some(&tagger) };
         let masked = mask_request(request, &job)?;
-        self.rules.iter_mut().zip(masked.counts).for_each(|((_, shown), count)| shown.count += count);
+        for ((_, shown), count) in self.rules.iter_mut().zip(masked.counts) {
+            shown.count += count;
+        }
         Ok(masked.message)
     }
 }

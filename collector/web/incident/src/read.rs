@@ -46,7 +46,8 @@ pub enum IncidentData<'a> {
 /// When the input is not a complete incident file of a known version.
 pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -> Result<IncidentFile, IncidentError> {
     let mut archive = ArchiveReader::new(input)?;
-    let (mut memory_bytes, mut findings) = (0, None);
+    let mut memory_bytes = 0;
+    let mut findings = None;
     let summary: IncidentSummary = loop {
         let (member, bytes) = archive.next()?;
         memory_bytes += archive::charge(bytes.len());
@@ -82,9 +83,9 @@ fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, IncidentError> {
 }
 
 /// The verdict on a request.
-pub(crate) struct Validated(Validation);
+pub(crate) struct RequestVerdict(Validation);
 
-impl Validated {
+impl RequestVerdict {
     pub(crate) fn rejected(&self) -> Vec<u32> {
         self.0.rejected.iter().map(|rejection| rejection.ordinal).collect()
     }
@@ -111,12 +112,12 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
     }
 }
 
-pub(crate) fn validate(member: Member, request: &[u8]) -> Result<Validated, CodecError> {
+pub(crate) fn validate(member: Member, request: &[u8]) -> Result<RequestVerdict, CodecError> {
     match member.form() {
         RequestForm::Otlp(_) | RequestForm::Loki | RequestForm::Zipkin => {
-            records::validate(request, &limits(member), Timestamp(0)).map(Validated)
+            records::validate(request, &limits(member), Timestamp(0)).map(RequestVerdict)
         }
-        RequestForm::RemoteWrite => remote_write::validate(request, &limits(member)).map(Validated),
+        RequestForm::RemoteWrite => remote_write::validate(request, &limits(member)).map(RequestVerdict),
     }
 }
 

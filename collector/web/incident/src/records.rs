@@ -22,7 +22,8 @@ pub(crate) fn write(
     range: TimeRange,
     out: &mut Output<'_>,
 ) -> Result<u64, ApiError> {
-    let (mut request, mut count) = (Request::default(), 0);
+    let mut request = Request::default();
+    let mut count = 0;
     each_of_incident(ctx, signal, range, &mut |record| {
         // Records of one time stay in one request if they can, which keeps their order.
         let is_same_time = request.last_time == Some(record.position.time);
@@ -63,7 +64,8 @@ fn each_of_incident(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, ta
 }
 
 fn each(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
-    let snapshot = ctx.state.about(signal).store.snapshot_of(ctx.tenant).in_environment(ctx.state.environment.as_ref());
+    let snapshot =
+        ctx.state.about(signal).store.snapshot_for(ctx.tenant).in_environment(ctx.state.environment.as_ref());
     let request = ExportRequest { filter: Filter::All, range, before: None, columns: None };
     let mut outcome = Ok(());
     let response = executor::export(&snapshot, &request, ctx.guard, &mut |row| {
@@ -96,7 +98,8 @@ impl Request {
         let mut stored = otlp_json::stored_record(record);
         masker.spell_numbers(&mut stored);
         let text = stored.to_string();
-        (self.bytes, self.last_time) = (self.bytes + text.len(), Some(record.position.time));
+        self.bytes = self.bytes + text.len();
+        self.last_time = Some(record.position.time);
         self.records.entry(stream.clone()).or_default().push(text);
     }
 

@@ -53,9 +53,10 @@ pub fn save(
     params: SaveParams,
     findings_of: &dyn Fn(TimeRange) -> Result<BufferedResponse, ApiError>,
 ) -> Result<BufferedResponse, ApiError> {
-    let range = range_of(&params, ctx.state.present(params.tz.as_deref())?)?;
+    let range = range_from_params(&params, ctx.state.present(params.tz.as_deref())?)?;
     ctx.is_about(range);
-    let (start, end) = (range.start.to_string(), range.end.to_string());
+    let start = range.start.to_string();
+    let end = range.end.to_string();
     let view = params.view.unwrap_or_else(|| format!("{VIEW_DEFAULT}?start={start}&end={end}"));
     if !is_view(&view) {
         let message = format!("view must be a URL-encoded path under /ui/ of at most {INCIDENT_VIEW_BYTES_MAX} bytes");
@@ -82,7 +83,7 @@ pub fn save(
     let logs = records::write(ctx, Signal::Logs, range, &mut out)?;
     let spans = records::write(ctx, Signal::Spans, range, &mut out)?;
     let (series, samples) = series::write(ctx, range, &mut out)?;
-    out.alerts.sort_by(|one, other| one.since.cmp(&other.since));
+    out.alerts.sort_by(|left, right| left.since.cmp(&right.since));
     let summary = IncidentSummary {
         about: out.masker.text(&params.about),
         start,
@@ -98,12 +99,12 @@ pub fn save(
         lacks: out.lacks().into_iter().chain(ctx.lacks().phrases()).collect(),
     };
     out.add(Member::Findings, found.to_string().as_bytes())?;
-    out.add(Member::Summary, api_core::json::text_of(&summary).as_bytes())?;
+    out.add(Member::Summary, api_core::json::value_text(&summary).as_bytes())?;
     let text = out.archive.finish().map_err(|_| too_large("memory"))?;
     Ok(text.finish(MEDIA_TYPE, String::new()))
 }
 
-fn range_of(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError> {
+fn range_from_params(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError> {
     let [start, end] = [&params.start, &params.end].map(|text| {
         let text = text.as_deref()?;
         Some(time_of_day(text, present).map_or_else(|| text.to_owned(), |time| time.to_string()))
@@ -120,7 +121,11 @@ fn range_of(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError
 /// Reads `12:30` as that time of today.
 fn time_of_day(text: &str, present: Present) -> Option<Timestamp> {
     let (hour, minute) = text.split_once(':')?;
-    let (hour, minute) = (hour.parse::<u64>().ok()?, minute.parse::<u64>().ok()?);
-    let midnight = search_lang::parse_time("today", present).filter(|_| hour < 24 && minute < 60)?;
+    let hour = hour.parse::<u64>().ok()?;
+    let minute = minute.parse::<u64>().ok()?;
+    let midnight = search_lang::parse_time("today", present)?;
+    if hour >= 24 || minute >= 60 {
+        return None;
+    }
     Some(midnight.saturating_add(Duration::from_secs(hour * 3_600 + minute * 60)))
 }

@@ -37,17 +37,21 @@ fn refused(ctx: &QueryContext<'_>, error: &SeriesError) -> ApiError {
 pub(crate) fn write(ctx: &QueryContext<'_>, range: TimeRange, out: &mut Output<'_>) -> Result<(u64, u64), ApiError> {
     let Some(tenant) = ctx.tenant else { return Ok((0, 0)) };
     let store = &ctx.state.metrics.history;
-    let (snapshot, selection, watch) = (store.snapshot(tenant), selection(range), ctx.guard.for_series());
+    let snapshot = store.snapshot(tenant);
+    let selection = selection(range);
+    let watch = ctx.guard.for_series();
     let mut found = snapshot.find(&selection, &watch).map_err(|error| refused(ctx, &error))?;
     found.retain(|series| ctx.state.shows(&series.labels));
-    let (mut plain, mut deltas) = (Request::new(Member::Metrics), Request::new(Member::Deltas));
-    let (mut counts, mut outcome) = ((0, 0), Ok(()));
-    let read = snapshot.read(&selection, &found, &watch, &mut |place, samples| {
+    let mut plain = Request::new(Member::Metrics);
+    let mut deltas = Request::new(Member::Deltas);
+    let mut counts = (0, 0);
+    let mut outcome = Ok(());
+    let read = snapshot.read(&selection, &found, &watch, &mut |index, samples| {
         counts = (counts.0 + u64::from(!samples.times_ms.is_empty()), counts.1 + samples.times_ms.len() as u64);
         let (of_deltas, others): (Vec<_>, Vec<_>) = samples.iter().partition(
             |sample| matches!(sample.value, SampleValue::Histogram(histogram) if histogram.reset_hint == ResetHint::Delta),
         );
-        let labels = &found[place].labels;
+        let labels = &found[index].labels;
         if labels.get(NAME_LABEL) == "ALERTS" && labels.get("alertstate") == "firing" {
             note_alert(labels, samples, range, out);
         }
@@ -75,13 +79,15 @@ pub(crate) fn write(ctx: &QueryContext<'_>, range: TimeRange, out: &mut Output<'
 
 /// Lists the times in the range during which an alert fired. A stale marker ends one.
 fn note_alert(labels: &LabelSet, samples: &Samples, range: TimeRange, out: &mut Output<'_>) {
-    let own = labels.iter().filter(|(name, _)| ![NAME_LABEL, "alertstate"].contains(&&**name));
-    let own = api_core::json::text_of(&own.map(|(name, value)| (&**name, &**value)).collect::<BTreeMap<_, _>>());
-    let labels: BTreeMap<String, String> = serde_json::from_str(&out.masker.text(&own)).unwrap_or_default();
+    let shown_labels = labels.iter().filter(|(name, _)| ![NAME_LABEL, "alertstate"].contains(&&**name));
+    let shown_labels =
+        api_core::json::value_text(&shown_labels.map(|(name, value)| (&**name, &**value)).collect::<BTreeMap<_, _>>());
+    let labels: BTreeMap<String, String> = serde_json::from_str(&out.masker.text(&shown_labels)).unwrap_or_default();
     let times = samples.times_ms.iter().map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
     let points: Vec<(Timestamp, bool)> = times.zip(samples.values.iter().map(|value| is_stale(*value))).collect();
     for run in points.split_inclusive(|(_, is_end)| *is_end) {
-        let ((since, is_empty), (last, is_end)) = (run[0], run[run.len() - 1]);
+        let (since, is_empty) = run[0];
+        let (last, is_end) = run[run.len() - 1];
         if !is_empty && last >= range.start && out.alerts.len() < INCIDENT_ALERTS_MAX {
             let until = is_end.then(|| last.to_string());
             out.alerts.push(FiredAlert { labels: labels.clone(), since: since.to_string(), until });
@@ -106,12 +112,15 @@ impl Request {
         write: fn(&mut MessageWriter<'_>, &T),
         out: &mut Output<'_>,
     ) -> Result<(), ApiError> {
-        items.chunks(SAMPLES_PER_PIECE).try_for_each(|piece| {
+        for piece in items.chunks(SAMPLES_PER_PIECE) {
             self.add(1, out, |series| {
                 labels(series, of);
-                piece.iter().for_each(|item| write(series, item));
-            })
-        })
+                for item in piece.iter() {
+                    write(series, item);
+                }
+            })?;
+        }
+        Ok(())
     }
 
     fn add(
@@ -154,7 +163,8 @@ fn exemplar(out: &mut MessageWriter<'_>, exemplar: &Exemplar) {
 }
 
 fn sample(out: &mut MessageWriter<'_>, sample: &Sample<'_>) {
-    let (time_ms, start_ms) = (sample.time_ms.cast_unsigned(), sample.start_ms.max(0).cast_unsigned());
+    let time_ms = sample.time_ms.cast_unsigned();
+    let start_ms = sample.start_ms.max(0).cast_unsigned();
     match sample.value {
         SampleValue::Float(value) => nested(out, 2, |out| {
             out.fixed64(1, value.to_bits());
@@ -196,7 +206,7 @@ fn histogram(out: &mut MessageWriter<'_>, histogram: &NativeHistogram) {
 
 fn buckets(out: &mut MessageWriter<'_>, (spans, counts): (u32, u32), buckets: &[Bucket]) {
     let mut next = 0;
-    for run in buckets.chunk_by(|one, other| one.index + 1 == other.index) {
+    for run in buckets.chunk_by(|left, right| left.index + 1 == right.index) {
         nested(out, spans, |span| {
             span.zigzag(1, i64::from(run[0].index) - next);
             span.varint(2, run.len() as u64);

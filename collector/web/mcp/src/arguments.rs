@@ -54,7 +54,9 @@ impl Call {
             };
             given.insert(parameter.name, checked(parameter, value)?);
         }
-        if let Some(missing) = parameters.iter().find(|one| one.is_required && !given.contains_key(one.name)) {
+        if let Some(missing) =
+            parameters.iter().find(|parameter| parameter.is_required && !given.contains_key(parameter.name))
+        {
             return Err(ApiError::parameter(missing.name, format!("{} is required", missing.name)));
         }
         let [since, start, end] = ["since", "start", "end"].map(|name| given.remove(name));
@@ -155,6 +157,7 @@ pub(crate) fn address(path: &str, parameters: &[(&str, &str)]) -> String {
 }
 
 fn during(path: &str, parameters: &[(&str, &str)], range: TimeRange) -> String {
-    let (start, end) = (range.start.to_string(), range.end.to_string());
+    let start = range.start.to_string();
+    let end = range.end.to_string();
     address(path, &[parameters, &[("start", &start), ("end", &end)]].concat())
 }

@@ -27,7 +27,7 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
 
 pub(crate) fn report(call: &Call, _: &[Bytes]) -> serde_json::Result<Report> {
     let (sections, wanted) = sections(call);
-    let mut report = Report::of_manual();
+    let mut report = Report::for_manual();
     let found = sections.iter().find(|(heading, _)| heading.eq_ignore_ascii_case(wanted));
     report.put("text", found.map_or("", |(_, text)| text.trim()));
     report.put("sections", sections.iter().map(|(heading, _)| *heading).collect::<Value>());
@@ -37,7 +37,8 @@ pub(crate) fn report(call: &Call, _: &[Bytes]) -> serde_json::Result<Report> {
 /// The headings and texts of the call's topic, and the heading that it wants.
 fn sections(call: &Call) -> (Vec<(&'static str, String)>, &str) {
     let (page, overview) = PAGES[TOPICS.iter().position(|topic| *topic == call.text("topic")).unwrap_or(0)];
-    let (mut sections, mut is_code) = (Vec::<(&str, String)>::new(), false);
+    let mut sections = Vec::<(&str, String)>::new();
+    let mut is_code = false;
     for line in page.split_inclusive('\n') {
         is_code ^= line.starts_with("```");
         if line.starts_with('#') && !is_code {

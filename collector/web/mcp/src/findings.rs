@@ -39,8 +39,11 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     for (index, fault) in faults.iter().enumerate().take(TOOL_FINDINGS_SUGGESTED) {
         suggest_for(&mut report, call, index, fault);
     }
-    if let Some(message) = messages.first().filter(|_| faults.is_empty()) {
-        let arguments = within(time_of(call, message.since, message.until), json!({ "q": message.q, "limit": 3 }));
+    if let Some(message) = messages.first()
+        && faults.is_empty()
+    {
+        let arguments =
+            within(requested_range(call, message.since, message.until), json!({ "q": message.q, "limit": 3 }));
         report.suggest("new_messages[0]: matching logs", "search", arguments);
     }
     if faults.is_empty() && messages.is_empty() {
@@ -63,8 +66,9 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
             "example": { "body": record["body"], "trace_id": record["trace_id"] },
         })
     });
-    let releases =
-        releases.iter().map(|one| json!({ "service": one.service, "version": one.version, "time": one.time }));
+    let releases = releases
+        .iter()
+        .map(|release| json!({ "service": release.service, "version": release.version, "time": release.time }));
     report.put("faults", faults);
     report.add("new_messages", messages.collect::<Value>());
     report.add("deployments", releases.collect::<Value>());
@@ -98,7 +102,7 @@ fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
 }
 
 fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
-    let range = time_of(call, fault.since, fault.until);
+    let range = requested_range(call, fault.since, fault.until);
     if let Some(metric) = fault.detail.as_ref().filter(|detail| detail.kind == "metric" && fault.kind != "memory") {
         let before = TimeRange { start: range.start.saturating_sub(LEAD), ..range };
         return report.suggest(
@@ -123,7 +127,7 @@ fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
 }
 
 /// The time of a finding; its `until` is inclusive.
-fn time_of(call: &Call, since: Time, until: Option<Time>) -> TimeRange {
+fn requested_range(call: &Call, since: Time, until: Option<Time>) -> TimeRange {
     let end = until.map_or(call.range.end, |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
     TimeRange { start: since.timestamp(), end }
 }

@@ -20,7 +20,8 @@ const SECOND: i64 = 1_000_000_000;
 
 /// The first time, the step and the last time of the evaluation, in seconds. It ends with the range.
 fn grid(call: &Call) -> (i64, i64, i64) {
-    let (start, end) = (call.range.start.0 / SECOND, call.range.end.0 / SECOND);
+    let start = call.range.start.0 / SECOND;
+    let end = call.range.end.0 / SECOND;
     let step = ((end - start + STEPS / 2) / STEPS).max(1);
     (end - (end - start) / step * step, step, end)
 }
@@ -38,7 +39,7 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     let response: Value = from_slice(&bodies[0])?;
     let all = entries(&response["data"], "result");
     let mut common: Map<String, Value> =
-        all.first().and_then(|one| one["metric"].as_object().cloned()).unwrap_or_default();
+        all.first().and_then(|series| series["metric"].as_object().cloned()).unwrap_or_default();
     common.retain(|name, value| all.iter().all(|series| series["metric"][name] == *value));
     let common_names: Vec<&str> = common.keys().map(String::as_str).collect();
     let mut series: Vec<Value> = all.iter().map(|series| summary(call, series, &common_names)).collect();
@@ -78,10 +79,13 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
 
 fn summary(call: &Call, series: &Value, common: &[&str]) -> Value {
     let (start, step, end) = grid(call);
-    let point = |pair: &Value| Some((pair[0].as_i64()?, text(&pair[1]).parse::<f64>().ok()?));
-    let points: Vec<(i64, f64)> = entries(series, "values").iter().filter_map(point).collect();
+    let points: Vec<(i64, f64)> = entries(series, "values")
+        .iter()
+        .filter_map(|pair| Some((pair[0].as_i64()?, text(&pair[1]).parse::<f64>().ok()?)))
+        .collect();
     let mut shown = json!({ "labels": without(&series["metric"], common) });
-    let (Some(first), Some(last)) = (points.first(), points.last()) else { return shown };
+    let Some(first) = points.first() else { return shown };
+    let Some(last) = points.last() else { return shown };
     if first.0 > start {
         shown["since"] = time(first.0);
     }
@@ -121,7 +125,8 @@ pub(crate) fn alerts(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     let response: Alerting<'_> = from_slice(&bodies[0])?;
     let link = call.timeless_link("alerts", &[("service", call.text("service"))]);
     let mut report = Report::new(link, "filter by service or keyword");
-    let (all, rules) = (&response.alerts, &response.rules);
+    let all = &response.alerts;
+    let rules = &response.rules;
     let rule_of = |alert: &ShownAlert<'_>| rules.iter().find(|rule| rule.id == alert.rule);
     if let Some(rule) = all.first().and_then(rule_of) {
         let (tool, arguments) = match &*rule.signal {

@@ -44,13 +44,14 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         return Ok(report);
     }
     report.has_more = matches!(&response, QueryResponse::Records(records) if records.summary.has_more);
-    let (all, mut room) = (response.records(), TOOL_DATA_BYTES_MAX);
+    let all = response.records();
+    let mut available = TOOL_DATA_BYTES_MAX;
     let mut shown = Vec::new();
     for record in all {
         let record = report.shortener.record(record);
-        match room.checked_sub(size(&record) + 1) {
+        match available.checked_sub(size(&record) + 1) {
             None if !shown.is_empty() => break,
-            left => room = left.unwrap_or(0),
+            left => available = left.unwrap_or(0),
         }
         shown.push(record);
     }
@@ -184,10 +185,11 @@ pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     let mut report = Report::new(link, "open the link for the full list");
     report.note_completeness(&response.effort.cut_short);
     let all = &response.differences;
-    let own = all.iter().filter(|one| one.explained_by.is_none());
-    let own: Vec<Value> = own.map(|one| json!({ "filter": one.q, "counts": one.counts })).collect();
-    if own.len() < all.len() {
-        let count = all.len() - own.len();
+    let independent = all.iter().filter(|difference| difference.explained_by.is_none());
+    let independent: Vec<Value> =
+        independent.map(|difference| json!({ "filter": difference.q, "counts": difference.counts })).collect();
+    if independent.len() < all.len() {
+        let count = all.len() - independent.len();
         report.leave_out(format!(
             "Differences explained by those shown are omitted ({count}); open the link for the full list."
         ));
@@ -201,13 +203,13 @@ pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     if response.has_more_operations || response.totals.slow_operations > response.slow_operations.len() {
         report.leave_out("More operations may have slow spans; narrow the filter.");
     }
-    let elsewhere = response.traces.iter().flat_map(|traces| &traces.differences).map(|one| {
+    let elsewhere = response.traces.iter().flat_map(|traces| &traces.differences).map(|difference| {
         json!({
-            "field": one.field, "relation": one.relation, "value": one.value, "counts": one.counts, "q": one.q,
-            "explained_by": one.explained_by,
+            "field": difference.field, "relation": difference.relation, "value": difference.value, "counts": difference.counts, "q": difference.q,
+            "explained_by": difference.explained_by,
         })
     });
-    report.add("differences", own);
+    report.add("differences", independent);
     report.add("differences_elsewhere_in_their_traces", elsewhere.collect::<Value>());
     report.add("matched", &response.matched);
     report.add("compared", &response.compared);

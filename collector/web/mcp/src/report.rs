@@ -36,7 +36,7 @@ pub(crate) struct Report {
 
 /// A report as it is sent. The notice comes before the data that it is about.
 #[derive(Serialize)]
-pub(crate) struct Shown {
+pub(crate) struct ReportBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     notice: Option<&'static str>,
     data: Map<String, Value>,
@@ -53,7 +53,7 @@ impl Report {
         Report { link: Some(link), for_the_rest, ..Report::default() }
     }
 
-    pub(crate) fn of_manual() -> Report {
+    pub(crate) fn for_manual() -> Report {
         Report { is_manual: true, ..Report::default() }
     }
 
@@ -64,7 +64,9 @@ impl Report {
 
     /// Adds these fields of a route's response, shortened. Fields that are missing are skipped.
     pub(crate) fn copy(&mut self, response: &Value, names: &[&str]) {
-        names.iter().for_each(|name| self.add(name, &response[*name]));
+        for name in names.iter() {
+            self.add(name, &response[*name]);
+        }
     }
 
     /// Adds a value, shortened, unless it is null.
@@ -97,7 +99,7 @@ impl Report {
         }
     }
 
-    pub(crate) fn shown(mut self, call: &Call) -> Shown {
+    pub(crate) fn shown(mut self, call: &Call) -> ReportBody {
         if !self.is_manual {
             self.fit();
         }
@@ -119,13 +121,16 @@ impl Report {
         }));
         let Report { data, left_out, next, link, is_manual, .. } = self;
         let link = link.filter(|link| link.len() <= TOOL_HINT_BYTES_MAX);
-        Shown { notice: (!is_manual).then_some(UNTRUSTED), data, left_out, next, link }
+        ReportBody { notice: (!is_manual).then_some(UNTRUSTED), data, left_out, next, link }
     }
 
     /// Drops entries from the end of the largest list until the data fits.
     fn fit(&mut self) {
-        let sizes_of = |value: &Value| value.as_array().into_iter().flatten().map(|entry| size(entry) + 1).collect();
-        let mut lists: Vec<Vec<usize>> = self.data.values().map(sizes_of).collect();
+        let mut lists: Vec<Vec<usize>> = self
+            .data
+            .values()
+            .map(|value| value.as_array().into_iter().flatten().map(|entry| size(entry) + 1).collect())
+            .collect();
         let mut totals: Vec<usize> = lists.iter().map(|sizes| sizes.iter().sum()).collect();
         while totals.iter().sum::<usize>() > TOOL_DATA_BYTES_MAX {
             let longer = lists.iter_mut().zip(&mut totals).filter(|(sizes, _)| sizes.len() > 1);
@@ -134,7 +139,8 @@ impl Report {
         }
         for ((name, value), kept) in self.data.iter_mut().zip(lists) {
             if let Some(list) = value.as_array_mut().filter(|list| list.len() > kept.len()) {
-                let (shown, all) = (kept.len(), list.len());
+                let shown = kept.len();
+                let all = list.len();
                 self.left_out.push(format!("{name}: {shown} of {all} are shown; {}.", self.for_the_rest));
                 list.truncate(shown);
             }
@@ -168,7 +174,7 @@ pub(crate) fn error_text(tool: &str, body: &Value) -> String {
         report.suggest("Search language reference", "docs", json!({ "topic": topic }));
     }
     let Report { data, next, .. } = report;
-    let shown = Shown { notice: Some(UNTRUSTED), data, left_out: Vec::new(), next, link: None };
+    let shown = ReportBody { notice: Some(UNTRUSTED), data, left_out: Vec::new(), next, link: None };
     serde_json::to_string(&shown).unwrap_or_default()
 }
 

@@ -185,7 +185,7 @@ impl From<ApiError> for ToolError {
 
 impl Server {
     async fn run(&self, tool: &'static Tool, arguments: Map<String, Value>) -> Result<String, ToolError> {
-        let access = Access::of(self.caller.clone());
+        let access = Access::from_caller(self.caller.clone());
         let present = self.state.query.present(None)?;
         let now = self.state.incident_end.unwrap_or(present.now);
         let call_context = CallContext { present, now, tenant: &self.caller.tenant, origin: &self.origin };
@@ -194,8 +194,16 @@ impl Server {
         for target in (tool.targets)(&call)? {
             bodies.push(self.get(&access, &target).await?);
         }
-        let work = move |ctx: &QueryContext<'_>, (_, call, bodies)| ctx.json(&shortened(ctx, tool, &call, &bodies)?);
-        let response = self.state.query.run_query(&access, "tool", (tool.name, call, Bodies(bodies)), work).await?;
+        let response = self
+            .state
+            .query
+            .run_query(
+                &access,
+                "tool",
+                (tool.name, call, Bodies(bodies)),
+                move |ctx: &QueryContext<'_>, (_, call, bodies)| ctx.json(&shortened(ctx, tool, &call, &bodies)?),
+            )
+            .await?;
         let text =
             self.state.query.read_body(&access, response.into_response().into_body(), TOOL_INPUT_BYTES_MAX).await?;
         Ok(String::from_utf8_lossy(&text).into_owned())
@@ -216,7 +224,12 @@ impl Server {
     }
 }
 
-fn shortened(ctx: &QueryContext<'_>, tool: &Tool, call: &Call, bodies: &Bodies) -> Result<report::Shown, ApiError> {
+fn shortened(
+    ctx: &QueryContext<'_>,
+    tool: &Tool,
+    call: &Call,
+    bodies: &Bodies,
+) -> Result<report::ReportBody, ApiError> {
     let memory = ctx.guard.for_series();
     let bytes = bodies.0.iter().map(Bytes::len).sum::<usize>() * TOOL_PARSED_TIMES;
     memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| {

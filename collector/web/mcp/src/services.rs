@@ -3,7 +3,7 @@
 use crate::arguments::{Call, address, encoded, within};
 use crate::report::Report;
 use api_types::names::Names;
-use api_types::services::{Operations, RequestFigures, ServiceGraph, Services};
+use api_types::services::{Operations, RequestStats, ServiceGraph, Services};
 use axum::body::Bytes;
 use serde_json::{Value, from_slice, json};
 use service::ApiError;
@@ -25,7 +25,7 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         let response: Services<'_> = from_slice(&bodies[0])?;
         let mut report = Report::new(call.link("services", &[]), "sorted by errors; set `service` to see one service");
         report.note_completeness(&response.effort.cut_short);
-        match response.services.iter().min_by_key(|one| rank(&one.requests)) {
+        match response.services.iter().min_by_key(|service| rank(&service.requests)) {
             Some(first) => {
                 let arguments = within(call.range, json!({ "service": first.service }));
                 report.suggest("The first service in detail", "services", arguments);
@@ -36,7 +36,8 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
                 within(call.range, json!({ "field": "service" })),
             ),
         }
-        let services = response.services.iter().map(|one| (json!({ "service": one.service }), &one.requests));
+        let services =
+            response.services.iter().map(|service| (json!({ "service": service.service }), &service.requests));
         report.add("services", by_errors(services));
         return Ok(report);
     };
@@ -47,14 +48,14 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     report.note_completeness(&response.effort.cut_short);
     report.note_completeness(&graph.effort.cut_short);
     let operations = &response.operations;
-    let q = search_lang::render(&insights::of_service(service), model::Signal::Spans).unwrap_or_default();
+    let q = search_lang::render(&insights::service_filter(service), model::Signal::Spans).unwrap_or_default();
     if operations.is_empty() {
         report.suggest(
             "No spans from this service; find similar names",
             "names",
             json!({ "q": service, "kind": "service" }),
         );
-    } else if operations.iter().any(|operation| operation.figures.requests.errors != 0) {
+    } else if operations.iter().any(|operation| operation.stats.requests.errors != 0) {
         let arguments = within(call.range, json!({ "q": q, "selected": "status:error" }));
         report.suggest("Common attributes of failed spans", "compare", arguments);
     } else {
@@ -65,8 +66,9 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         "patterns",
         within(call.range, json!({ "q": format!("{q} level>=warn") })),
     );
-    let operations =
-        operations.iter().map(|one| (json!({ "name": one.name, "kind": one.kind }), &one.figures.requests));
+    let operations = operations
+        .iter()
+        .map(|operation| (json!({ "name": operation.name, "kind": operation.kind }), &operation.stats.requests));
     let callers = graph.edges.iter().filter(|edge| edge.to == service);
     let callees = graph.edges.iter().filter(|edge| edge.from == service);
     report.add("operations", by_errors(operations));
@@ -76,21 +78,21 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
 }
 
 /// Those with most errors first, then those with most requests.
-fn rank(figures: &RequestFigures) -> Reverse<(u64, u64)> {
-    Reverse((figures.errors, figures.requests))
+fn rank(stats: &RequestStats) -> Reverse<(u64, u64)> {
+    Reverse((stats.errors, stats.requests))
 }
 
 /// Adds its figures to each object, and sorts the objects by [`rank`].
-fn by_errors<'a>(all: impl Iterator<Item = (Value, &'a RequestFigures)>) -> Vec<Value> {
+fn by_errors<'a>(all: impl Iterator<Item = (Value, &'a RequestStats)>) -> Vec<Value> {
     let mut all: Vec<_> = all.collect();
-    all.sort_by_key(|(_, figures)| rank(figures));
-    let rows = all.into_iter().map(|(mut row, figures)| {
-        row["requests"] = json!(figures.requests);
-        row["errors"] = json!(figures.errors);
-        row["p50_nano"] = json!(figures.p50_nano);
-        row["p95_nano"] = json!(figures.p95_nano);
-        row["p99_nano"] = json!(figures.p99_nano);
-        row["proxy"] = json!(figures.proxy);
+    all.sort_by_key(|(_, stats)| rank(stats));
+    let rows = all.into_iter().map(|(mut row, stats)| {
+        row["requests"] = json!(stats.requests);
+        row["errors"] = json!(stats.errors);
+        row["p50_nano"] = json!(stats.p50_nano);
+        row["p95_nano"] = json!(stats.p95_nano);
+        row["p99_nano"] = json!(stats.p99_nano);
+        row["proxy"] = json!(stats.proxy);
         row
     });
     rows.collect()

@@ -48,7 +48,7 @@ impl Shortener {
     fn own(&mut self, value: &Value) -> Value {
         let Value::Object(fields) = value else {
             return match value {
-                Value::Array(entries) => self.first_of(entries, |shortener, entry| Some(shortener.own(entry))),
+                Value::Array(entries) => self.first_for(entries, |shortener, entry| Some(shortener.own(entry))),
                 Value::Number(number) if number.is_f64() => rounded(number.as_f64().unwrap_or_default()),
                 other => self.foreign(other),
             };
@@ -73,7 +73,9 @@ impl Shortener {
         let mut record = crate::report::without(record, &NOISE);
         let Some(fields) = record.as_object_mut() else { return record };
         fields.remove("duration");
-        if let Some(resource) = fields.get_mut("resource").and_then(Value::as_object_mut).filter(|_| !self.is_full) {
+        if let Some(resource) = fields.get_mut("resource").and_then(Value::as_object_mut)
+            && !self.is_full
+        {
             let instance = ["k8s.pod.name", "service.instance.id", "host.name"];
             let instance = instance.into_iter().find(|name| resource.contains_key(*name));
             resource.retain(|name, _| name == "service.version" || Some(name.as_str()) == instance);
@@ -87,12 +89,12 @@ impl Shortener {
         self.within(value, &mut if self.is_full { TOOL_DATA_BYTES_MAX } else { TOOL_ENTRY_BYTES_MAX })
     }
 
-    fn within(&mut self, value: &Value, room: &mut usize) -> Value {
-        *room = room.saturating_sub(8);
+    fn within(&mut self, value: &Value, available: &mut usize) -> Value {
+        *available = available.saturating_sub(8);
         match value {
-            Value::String(text) => self.text(text, room).into(),
+            Value::String(text) => self.text(text, available).into(),
             Value::Array(entries) => {
-                self.first_of(entries, |shortener, entry| (*room > 0).then(|| shortener.within(entry, room)))
+                self.first_for(entries, |shortener, entry| (*available > 0).then(|| shortener.within(entry, available)))
             }
             Value::Object(fields) => {
                 // The short values come first, so that one long value does not push out the others.
@@ -100,11 +102,11 @@ impl Shortener {
                 fields.sort_by_key(|(_, value)| value.as_str().map_or(usize::from(value.is_object()) << 20, str::len));
                 let mut kept = Map::new();
                 for (shown, (name, value)) in fields.iter().enumerate() {
-                    if *room == 0 {
+                    if *available == 0 {
                         kept.insert("…".to_owned(), self.more(fields.len() - shown));
                         break;
                     }
-                    kept.insert(self.text(name, room), self.within(value, room));
+                    kept.insert(self.text(name, available), self.within(value, available));
                 }
                 Value::Object(kept)
             }
@@ -112,13 +114,13 @@ impl Shortener {
         }
     }
 
-    fn first_of(&mut self, entries: &[Value], mut each: impl FnMut(&mut Self, &Value) -> Option<Value>) -> Value {
+    fn first_for(&mut self, entries: &[Value], mut each: impl FnMut(&mut Self, &Value) -> Option<Value>) -> Value {
         let most = if self.is_full { usize::MAX } else { TOOL_LIST_ENTRIES_MAX };
-        let mut room = if self.is_full { TOOL_DATA_BYTES_MAX } else { TOOL_DATA_BYTES_MAX / 3 };
+        let mut available = if self.is_full { TOOL_DATA_BYTES_MAX } else { TOOL_DATA_BYTES_MAX / 3 };
         let mut kept = Vec::new();
         for entry in entries.iter().take(most) {
-            let Some(entry) = each(self, entry).filter(|_| room > 0) else { break };
-            room = room.saturating_sub(size(&entry));
+            let Some(entry) = each(self, entry).filter(|_| available > 0) else { break };
+            available = available.saturating_sub(size(&entry));
             kept.push(entry);
         }
         if kept.len() < entries.len() {
@@ -133,16 +135,17 @@ impl Shortener {
     }
 
     /// Keeps both ends of a long text: a stack trace has its cause at the end in Python and Java, and else at the start.
-    fn text(&mut self, text: &str, room: &mut usize) -> String {
-        let most = if self.is_full { *room } else { TOOL_TEXT_BYTES_MAX.min(*room) }.max(60);
+    fn text(&mut self, text: &str, available: &mut usize) -> String {
+        let most = if self.is_full { *available } else { TOOL_TEXT_BYTES_MAX.min(*available) }.max(60);
         let shown = if text.len() <= most {
             visible(text)
         } else {
             self.has_cut = true;
-            let (head, tail) = (text.floor_char_boundary(most * 2 / 3), text.ceil_char_boundary(text.len() - most / 3));
+            let head = text.floor_char_boundary(most * 2 / 3);
+            let tail = text.ceil_char_boundary(text.len() - most / 3);
             format!("{} … {}", visible(&text[..head]), visible(&text[tail..]))
         };
-        *room = room.saturating_sub(shown.len());
+        *available = available.saturating_sub(shown.len());
         shown
     }
 }

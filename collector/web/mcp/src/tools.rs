@@ -183,8 +183,10 @@ impl Tool {
 
     /// The JSON Schema of its arguments. It is flat, without references or unions, which some models refuse.
     pub(crate) fn input_schema(&self) -> Map<String, Value> {
-        let properties: Map<String, Value> = self.parameters().map(|one| (one.name.to_owned(), one.schema())).collect();
-        let required: Vec<&str> = self.parameters().filter(|one| one.is_required).map(|one| one.name).collect();
+        let properties: Map<String, Value> =
+            self.parameters().map(|parameter| (parameter.name.to_owned(), parameter.schema())).collect();
+        let required: Vec<&str> =
+            self.parameters().filter(|parameter| parameter.is_required).map(|parameter| parameter.name).collect();
         let schema = [("type", "object".into()), ("properties", properties.into()), ("required", required.into())];
         schema.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
     }

@@ -33,7 +33,7 @@ pub(crate) fn list(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> 
     let all = &response.traces;
     let traces = all.iter().map(|trace| {
         let failed = trace.services.iter().filter(|service| service.errors != 0);
-        let mut shown = summary_of(trace);
+        let mut shown = trace_summary(trace);
         shown["root"] =
             trace.root.as_ref().map_or(json!({}), |root| json!({ "name": root.name, "service": root.service }));
         shown["errors_in"] = failed.map(|service| &*service.service).collect();
@@ -54,7 +54,7 @@ pub(crate) fn list(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> 
     Ok(report)
 }
 
-fn summary_of(trace: &TraceSummary<'_>) -> Value {
+fn trace_summary(trace: &TraceSummary<'_>) -> Value {
     json!({
         "clock_skews": trace.clock_skews, "duration_nano": trace.duration_nano, "errors": trace.errors,
         "first": trace.first, "root": trace.root, "spans": trace.spans, "time": trace.time, "trace_id": trace.trace_id,
@@ -69,29 +69,34 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
     let response: Trace = from_slice(&bodies[0])?;
     let mut report = Report::new(link_to_trace(call), "`search` with `trace_id=` finds the others");
     report.note_completeness(&response.end.cut_short);
-    let (trace, spans, logs) = (response.trace.as_ref(), &response.spans, &response.logs);
+    let trace = response.trace.as_ref();
+    let spans = &response.spans;
+    let logs = &response.logs;
     // A trace whose spans were not sampled may still have log records.
-    let times = || logs.iter().map(time_of);
+    let times = || logs.iter().map(record_time);
     let start = trace.map_or_else(|| times().min().unwrap_or(call.range.start), |trace| trace.time.timestamp());
     let shortened = |report: &mut Report, record: &Value, dropped: &[&str]| {
         let mut shown = without(record, dropped);
         let source =
             record["source"].as_u64().and_then(|index| response.sources.as_ref()?.get(usize::try_from(index).ok()?));
         // Which instance and version matters where something went wrong.
-        if let Some(source) = source.filter(|_| record["status"] == "error") {
+        if let Some(source) = source
+            && record["status"] == "error"
+        {
             shown["resource"] = source["resource"].clone();
         }
         let mut shown = report.shortener.record(&shown);
-        shown["at_ms"] = milliseconds(time_of(record).0.saturating_sub(start.0) as f64);
+        shown["at_ms"] = milliseconds(record_time(record).0.saturating_sub(start.0) as f64);
         shown
     };
-    let mut room = TOOL_DATA_BYTES_MAX / 3;
+    let mut available = TOOL_DATA_BYTES_MAX / 3;
     let mut by_level: Vec<usize> = (0..logs.len()).collect();
     by_level.sort_by_key(|index| Reverse(logs[*index]["severity_number"].as_u64().filter(|level| *level >= WARN)));
-    let shown_logs = chosen(by_level, &mut room, |index| shortened(&mut report, &logs[index], &["time", "trace_id"]));
-    room += TOOL_DATA_BYTES_MAX - TOOL_DATA_BYTES_MAX / 3;
-    let tree = Tree::of(spans);
-    let mut shown_spans = chosen(tree.by_weight(spans), &mut room, |index| {
+    let shown_logs =
+        chosen(by_level, &mut available, |index| shortened(&mut report, &logs[index], &["time", "trace_id"]));
+    available += TOOL_DATA_BYTES_MAX - TOOL_DATA_BYTES_MAX / 3;
+    let tree = Tree::new(spans);
+    let mut shown_spans = chosen(tree.by_weight(spans), &mut available, |index| {
         let mut shown = shortened(&mut report, &spans[index], &["time", "trace_id", "parent_span_id"]);
         shown["depth"] = tree.depths[index].into();
         shown
@@ -120,7 +125,7 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
     } else {
         report.suggest("The request's steps, including across queues", "journey", json!({ "trace_id": trace_id }));
     }
-    let mut summary = trace.map_or(json!({}), summary_of);
+    let mut summary = trace.map_or(json!({}), trace_summary);
     summary["time"] = start.to_string().into();
     report.add("trace", summary);
     report.put("spans", tree.order.iter().filter_map(|index| shown_spans.remove(index)).collect::<Value>());
@@ -129,20 +134,20 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
 }
 
 /// Takes entries in this order until the room is used up.
-fn chosen(order: Vec<usize>, room: &mut usize, mut shown: impl FnMut(usize) -> Value) -> BTreeMap<usize, Value> {
+fn chosen(order: Vec<usize>, available: &mut usize, mut shown: impl FnMut(usize) -> Value) -> BTreeMap<usize, Value> {
     let mut kept = BTreeMap::new();
     for index in order {
         let entry = shown(index);
-        match room.checked_sub(size(&entry) + 1) {
+        match available.checked_sub(size(&entry) + 1) {
             None if !kept.is_empty() => break,
-            left => *room = left.unwrap_or(0),
+            left => *available = left.unwrap_or(0),
         }
         kept.insert(index, entry);
     }
     kept
 }
 
-fn time_of(record: &Value) -> Timestamp {
+fn record_time(record: &Value) -> Timestamp {
     Timestamp(text(&record["time_unix_nano"]).parse().unwrap_or(0))
 }
 
@@ -155,10 +160,11 @@ struct Tree {
 }
 
 impl Tree {
-    fn of(spans: &[Value]) -> Tree {
+    fn new(spans: &[Value]) -> Tree {
         let by_id: HashMap<&str, usize> = spans.iter().map(|span| text(&span["span_id"])).zip(0..).collect();
         let parent_of = |span: &Value| by_id.get(span["parent_span_id"].as_str()?).copied();
-        let (mut roots, mut children) = (Vec::new(), vec![Vec::new(); spans.len()]);
+        let mut roots = Vec::new();
+        let mut children = vec![Vec::new(); spans.len()];
         for (index, span) in spans.iter().enumerate() {
             parent_of(span).map_or(&mut roots, |parent| &mut children[parent]).push(index);
         }
@@ -184,7 +190,8 @@ impl Tree {
         failed.sort_by_key(|index| Reverse(self.depths[*index]));
         let mut longest: Vec<usize> = (0..spans.len()).collect();
         longest.sort_by_cached_key(|index| Reverse(spans[*index]["duration_nano"].as_u64()));
-        let (mut order, mut is_taken) = (Vec::new(), vec![false; spans.len()]);
+        let mut order = Vec::new();
+        let mut is_taken = vec![false; spans.len()];
         for (rank, long) in longest.into_iter().enumerate() {
             for first in failed.get(rank).copied().into_iter().chain([long]) {
                 let above = std::iter::successors(Some(first), |index| self.parents[*index]);
@@ -214,7 +221,9 @@ pub(crate) fn journey(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     }
     let mut steps = Vec::new();
     for (index, trace) in traces.iter().enumerate() {
-        trace.cut_short.reason().into_iter().for_each(|reason| report.leave_out(incomplete(reason)));
+        for reason in trace.cut_short.reason() {
+            report.leave_out(incomplete(reason));
+        }
         for step in &trace.steps {
             let [errors, warnings] = [step.errors, step.warnings].map(|count| (count > 0).then_some(count));
             steps.push(json!({
@@ -224,8 +233,7 @@ pub(crate) fn journey(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
             }));
         }
     }
-    let has_failed = |trace: &&JourneyTrace| trace.steps.iter().any(|step| step.errors != 0);
-    if let Some(trace) = traces.iter().find(has_failed) {
+    if let Some(trace) = traces.iter().find(|trace| trace.steps.iter().any(|step| step.errors != 0)) {
         report.suggest("The trace in which a step failed", "trace", json!({ "trace_id": trace.trace_id }));
     }
     let traces = traces.iter().map(|trace| {

@@ -89,7 +89,7 @@ pub(crate) struct Jar<'a> {
 
 impl<'a> Jar<'a> {
     /// `public_origin` is where the configuration says that browsers reach us.
-    pub(crate) fn of(request: &'a Parts, public_origin: Option<&str>) -> Jar<'a> {
+    pub(crate) fn new(request: &'a Parts, public_origin: Option<&str>) -> Jar<'a> {
         let text = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         // These headers need no trust: a false claim only makes the rules stricter for its own sender.
         let is_https = request.extensions.get::<ConnectionInfo>().is_some_and(|connection| connection.is_tls)
@@ -122,7 +122,8 @@ impl<'a> Jar<'a> {
             Cookie::Session | Cookie::Failure => "Strict",
             Cookie::Login(_) => "Lax",
         };
-        let (name, seconds) = (self.name(cookie), lifetime.as_secs());
+        let name = self.name(cookie);
+        let seconds = lifetime.as_secs();
         let line = format!("{prefix}{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite={same_site}{secure}");
         let mut line = HeaderValue::try_from(line).expect("names and values are ASCII");
         line.set_sensitive(true);

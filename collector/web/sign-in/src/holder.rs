@@ -76,7 +76,8 @@ impl Holder {
         };
         let confirmed = Timestamp(input.i64()?);
         let mut texts = std::iter::from_fn(|| input.text().map(str::to_owned));
-        let (renewal, client) = (renewal(Secret::new(texts.next()?)), texts.next()?);
+        let renewal = renewal(Secret::new(texts.next()?));
+        let client = texts.next()?;
         let identity =
             Identity { subject: texts.next()?, name: texts.next()?, email: texts.next()?, groups: texts.collect() };
         Some(Holder::Person(Person { client, identity, confirmed, renewal }))

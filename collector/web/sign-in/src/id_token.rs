@@ -44,7 +44,7 @@ pub enum IdTokenError {
 
 /// What a token must say.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Expected<'a> {
+pub(crate) struct ExpectedClaims<'a> {
     pub(crate) issuer: &'a str,
     pub(crate) client_id: &'a str,
     /// `None` for a token that came with a refresh.
@@ -53,7 +53,7 @@ pub(crate) struct Expected<'a> {
 }
 
 /// Returns the claims of a token that one key of `key_set` has signed.
-pub(crate) fn verify(token: &str, key_set: &Value, expected: Expected<'_>) -> Result<Value, IdTokenError> {
+pub(crate) fn verify(token: &str, key_set: &Value, expected: ExpectedClaims<'_>) -> Result<Value, IdTokenError> {
     let json = |part: &str| serde_json::from_slice::<Value>(&decoded(part)?).ok().filter(Value::is_object);
     let parts = || {
         let (signed, signature) = token.rsplit_once('.')?;
@@ -84,7 +84,8 @@ fn decoded(text: &str) -> Option<Vec<u8>> {
 fn check_signature(key: &Value, algorithm: &str, message: &[u8], signed: &[u8]) -> Option<()> {
     let number = |name: &str| decoded(key[name].as_str()?);
     let rsa = |parameters: &RsaParameters| {
-        let (modulus, exponent) = (number("n")?, number("e")?);
+        let modulus = number("n")?;
+        let exponent = number("e")?;
         // Some providers write the modulus with a sign byte, which ring refuses.
         let n = modulus.strip_prefix(&[0]).unwrap_or(&modulus);
         RsaPublicKeyComponents { n, e: &exponent[..] }.verify(parameters, message, signed).ok()
@@ -107,7 +108,7 @@ fn check_signature(key: &Value, algorithm: &str, message: &[u8], signed: &[u8]) 
     }
 }
 
-fn check_claims(claims: &Value, expected: Expected<'_>) -> Result<(), IdTokenError> {
+fn check_claims(claims: &Value, expected: ExpectedClaims<'_>) -> Result<(), IdTokenError> {
     if claims["iss"] != expected.issuer {
         return Err(IdTokenError::Issuer);
     }
@@ -139,7 +140,7 @@ pub(crate) fn claim_at<'a>(claims: &'a Value, name: &str) -> &'a Value {
 
 /// Reads an identity from the claims of an ID token and of userinfo; the first source that has a claim counts.
 /// `None` without a subject.
-pub(crate) fn identity_of(sources: &[Value], config: &OidcConfig) -> Option<Identity> {
+pub(crate) fn resolve_identity(sources: &[Value], config: &OidcConfig) -> Option<Identity> {
     let source_of = |name: &str| sources.iter().find(|claims| !claim_at(claims, name).is_null());
     let claim = |name: &str| source_of(name).map_or(&Value::Null, |claims| claim_at(claims, name));
     let usable = |value: &Value| {

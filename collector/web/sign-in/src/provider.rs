@@ -9,7 +9,7 @@
 use crate::config::{OidcConfig, is_protected};
 use crate::cookie::BrowserKey;
 use crate::holder::{Identity, Person, Renewal};
-use crate::id_token::{self, ALGORITHMS, Expected, IdTokenError, claim_at, identity_of};
+use crate::id_token::{self, ALGORITHMS, ExpectedClaims, IdTokenError, claim_at, resolve_identity};
 use crate::limits::{
     DOCUMENT_AGE_MAX, FETCH_INTERVAL_MIN, PROVIDER_DEADLINE, PROVIDER_TOKEN_BYTES_MAX, RESPONSE_BYTES_MAX,
 };
@@ -41,7 +41,7 @@ pub enum ProviderError {
     Settings(String),
     /// It cannot be reached, or it fails.
     #[error("the identity provider is not responding: {0}")]
-    Away(String),
+    Unreachable(String),
     /// It says that the code or token is not valid.
     #[error("the identity provider refused the request: {0}")]
     Refused(String),
@@ -59,7 +59,9 @@ impl ProviderError {
         match self {
             ProviderError::Settings(_) => ErrorClass::Invalid,
             ProviderError::Refused(_) => ErrorClass::Forbidden,
-            ProviderError::Away(_) | ProviderError::Unusable(_) | ProviderError::IdToken(_) => ErrorClass::Unavailable,
+            ProviderError::Unreachable(_) | ProviderError::Unusable(_) | ProviderError::IdToken(_) => {
+                ErrorClass::Unavailable
+            }
         }
     }
 }
@@ -126,7 +128,7 @@ impl Provider {
             let configured = parameters.entry("prompt".to_owned()).or_default();
             *configured = format!("{prompt} {configured}").trim_end().to_owned();
         }
-        let own = [
+        let own_parameters = [
             ("response_type", "code".to_owned()),
             ("client_id", self.config.client_id.clone()),
             ("redirect_uri", self.config.redirect_uri()),
@@ -136,14 +138,15 @@ impl Provider {
             ("code_challenge", challenge),
             ("code_challenge_method", "S256".to_owned()),
         ];
-        parameters.extend(own.map(|(name, value)| (name.to_owned(), value)));
+        parameters.extend(own_parameters.map(|(name, value)| (name.to_owned(), value)));
         let query = form(parameters.iter().map(|(name, value)| (name.as_str(), value.as_str())));
         Ok(format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' }))
     }
 
     /// Exchanges the code with which a browser came back.
     pub(crate) async fn redeem(&self, code: &str, login: &BrowserKey) -> Result<Person, ProviderError> {
-        let (redirect_uri, verifier) = (self.config.redirect_uri(), login.derive_text("verifier"));
+        let redirect_uri = self.config.redirect_uri();
+        let verifier = login.derive_text("verifier");
         let grant = vec![
             ("grant_type", "authorization_code"),
             ("code", code),
@@ -179,7 +182,8 @@ impl Provider {
         if identity.subject != person.identity.subject {
             return Err(ProviderError::Refused("it identifies a different user".to_owned()));
         }
-        (person.identity, person.confirmed) = (identity, self.clock.now());
+        person.identity = identity;
+        person.confirmed = self.clock.now();
         Ok(())
     }
 
@@ -193,7 +197,10 @@ impl Provider {
         });
         let mut sources = Vec::from_iter(claims);
         let description = self.description().await?;
-        if let Some(token) = access_token.filter(|_| !is_complete && !description["userinfo_endpoint"].is_null()) {
+        if let Some(token) = access_token
+            && !is_complete
+            && !description["userinfo_endpoint"].is_null()
+        {
             let request = Request::get(endpoint(&description, "userinfo_endpoint")?);
             let (status, info) =
                 self.send(request.header(AUTHORIZATION, format!("Bearer {token}")), String::new()).await?;
@@ -206,14 +213,15 @@ impl Provider {
             }
             sources.push(info);
         }
-        identity_of(&sources, &self.config).ok_or_else(|| ProviderError::Refused("it has no subject".to_owned()))
+        resolve_identity(&sources, &self.config).ok_or_else(|| ProviderError::Refused("it has no subject".to_owned()))
     }
 
     async fn verify(&self, token: &str, nonce: Option<&str>) -> Result<Value, ProviderError> {
         let description = self.description().await?;
         let url = endpoint(&description, "jwks_uri")?;
-        let (issuer, client_id) = (&self.config.issuer, &self.config.client_id);
-        let expected = Expected { issuer, client_id, nonce, now: self.clock.now() };
+        let issuer = &self.config.issuer;
+        let client_id = &self.config.client_id;
+        let expected = ExpectedClaims { issuer, client_id, nonce, now: self.clock.now() };
         let keys = self.keys.get(None, self.fetch(url)).await?;
         let verified = match id_token::verify(token, &keys, expected) {
             Err(IdTokenError::Signature) => {
@@ -283,16 +291,18 @@ impl Provider {
             let bytes = body.collect().await.map_err(|error| error.to_string())?.to_bytes();
             Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
         };
-        let late = |_| Err(format!("no response within {} s", PROVIDER_DEADLINE.as_secs()));
-        tokio::time::timeout(PROVIDER_DEADLINE, exchange).await.unwrap_or_else(late).map_err(ProviderError::Away)
+        tokio::time::timeout(PROVIDER_DEADLINE, exchange)
+            .await
+            .unwrap_or_else(|_| Err(format!("no response within {} s", PROVIDER_DEADLINE.as_secs())))
+            .map_err(ProviderError::Unreachable)
     }
 }
 
 /// A cached document of the provider. One caller fetches it while the others wait.
 #[derive(Default)]
-struct Document(Mutex<Option<Fetched>>);
+struct Document(Mutex<Option<FetchedDocument>>);
 
-struct Fetched {
+struct FetchedDocument {
     /// The last good copy, or the error if there has never been one.
     result: Result<Arc<Value>, ProviderError>,
     at: Instant,
@@ -306,7 +316,7 @@ impl Document {
         fetch: impl Future<Output = Result<Value, ProviderError>>,
     ) -> Result<Arc<Value>, ProviderError> {
         let mut last = self.0.lock().await;
-        if let Some(Fetched { result, at }) = &*last {
+        if let Some(FetchedDocument { result, at }) = &*last {
             let is_good = result.as_ref().is_ok_and(|copy| !outdated.is_some_and(|old| Arc::ptr_eq(old, copy)));
             if at.elapsed() < if is_good { DOCUMENT_AGE_MAX } else { FETCH_INTERVAL_MIN } {
                 return result.clone();
@@ -314,7 +324,7 @@ impl Document {
         }
         let fetched = fetch.await.map(Arc::new);
         let result = fetched.or_else(|error| last.take().and_then(|last| last.result.ok()).ok_or(error));
-        *last = Some(Fetched { result: result.clone(), at: Instant::now() });
+        *last = Some(FetchedDocument { result: result.clone(), at: Instant::now() });
         result
     }
 }
@@ -333,7 +343,7 @@ fn successful(what: &str, status: StatusCode, response: Value) -> Result<Value, 
         return if response.is_object() { Ok(response) } else { Err(unusable(format!("{what} did not return JSON"))) };
     }
     let message = format!("{what} returned {status} {}", oauth_error(&response)).trim_end().to_owned();
-    Err(if status.is_server_error() { ProviderError::Away(message) } else { ProviderError::Unusable(message) })
+    Err(if status.is_server_error() { ProviderError::Unreachable(message) } else { ProviderError::Unusable(message) })
 }
 
 /// Tells whether the token endpoint refuses this person. Errors about our client or the provider's load must not sign

@@ -18,14 +18,16 @@ pub(crate) struct Rights {
 }
 
 impl Rights {
-    pub(crate) fn of_token(TokenRights { name, scopes, tenants }: TokenRights) -> Rights {
+    pub(crate) fn from_token(TokenRights { name, scopes, tenants }: TokenRights) -> Rights {
         Rights { name, grants: vec![(scopes, tenants)] }
     }
 
-    pub(crate) fn of_person(identity: &Identity, roles: &[RoleConfig]) -> Rights {
-        let grant =
-            |role: &RoleConfig| (role.scopes.iter().map(|word| word.scope()).collect(), parse_tenants(&role.tenants));
-        let grants = roles.iter().filter(|role| applies(role, identity)).map(grant).collect();
+    pub(crate) fn for_person(identity: &Identity, roles: &[RoleConfig]) -> Rights {
+        let grants = roles
+            .iter()
+            .filter(|role| applies(role, identity))
+            .map(|role| (role.scopes.iter().map(|word| word.scope()).collect(), parse_tenants(&role.tenants)))
+            .collect();
         Rights { name: identity.name.as_str().into(), grants }
     }
 

@@ -5,7 +5,7 @@
 //! - the provider's answer counts only in the browser that began the sign-in;
 //! - the return from the provider leads into the web UI and nowhere else.
 //!
-//! Start at [`SignIn::answer`].
+//! Start at [`SignIn::respond`].
 
 mod schema;
 
@@ -52,24 +52,24 @@ impl RouteError {
         RouteError(status, class, message.into())
     }
 
-    fn answer(self) -> HttpResponse {
+    fn respond(self) -> HttpResponse {
         let RouteError(status, class, message) = self;
-        let mut answer = json_response(&json!(service::ApiError::new(class, message).into_body()));
-        *answer.status_mut() = status;
+        let mut response = json_response(&json!(service::ApiError::new(class, message).into_body()));
+        *response.status_mut() = status;
         if class.is_retryable() {
-            answer.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
         }
-        answer
+        response
     }
 }
 
 impl SignIn {
     /// Answers a request to a path that begins with [`SESSION_PATH`].
-    pub async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
+    pub async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
         let (request, body) = request.into_parts();
-        let mut answer = self.route(&request, body).await.unwrap_or_else(RouteError::answer);
-        answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-        answer
+        let mut response = self.route(&request, body).await.unwrap_or_else(RouteError::respond);
+        response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        response
     }
 
     async fn route(&self, request: &Parts, body: Body) -> Result<HttpResponse, RouteError> {
@@ -94,19 +94,20 @@ impl SignIn {
     }
 
     fn provider(&self) -> Result<&Provider, RouteError> {
-        let absent =
-            || RouteError::new(StatusCode::NOT_FOUND, "no identity provider is configured in collector.sign_in.oidc");
-        self.0.provider.as_ref().ok_or_else(absent)
+        self.0.provider.as_ref().ok_or_else(|| {
+            RouteError::new(StatusCode::NOT_FOUND, "no identity provider is configured in collector.sign_in.oidc")
+        })
     }
 
     async fn state(&self, request: &Parts, peer: IpAddr) -> HttpResponse {
-        let (jar, current) = (self.jar(request), self.current(request, peer).await);
+        let jar = self.jar(request);
+        let current = self.current(request, peer).await;
         let failure = jar.get(Cookie::Failure).filter(|_| is_from_own_page(request));
         let state = SessionState {
             takes_tokens: self.0.auth.has_tokens(),
             provider: self.0.provider.as_ref().map(|provider| provider.config.shown_name()),
             ended: current.as_ref().and_then(|found| found.as_ref().err().copied()),
-            signed_in: current.and_then(Result::ok).map(|(_, current)| SignedIn::of(&current.rights)),
+            signed_in: current.and_then(Result::ok).map(|(_, current)| SignedIn::from_rights(&current.rights)),
             failure: failure.as_ref().and_then(|text| serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()),
         };
         with_cookies(json_response(&state), failure.map(|_| jar.remove(Cookie::Failure)))
@@ -118,7 +119,7 @@ impl SignIn {
         typed: TokenSignIn,
         peer: IpAddr,
     ) -> Result<HttpResponse, RouteError> {
-        let Some(rights) = self.0.auth.rights_of(typed.token.expose()).map(Rights::of_token) else {
+        let Some(rights) = self.0.auth.rights(typed.token.expose()).map(Rights::from_token) else {
             tracing::warn!(reason = Refusal::UnknownCredential.name(), ?peer, path = SESSION_PATH, "request refused");
             self.0.auth.punish(peer, &Refusal::UnknownCredential).await;
             return Err(RouteError::new(StatusCode::UNAUTHORIZED, "the token is unknown or was revoked"));
@@ -128,7 +129,7 @@ impl SignIn {
             return Err(RouteError::new(StatusCode::FORBIDDEN, message));
         }
         let cookie = self.begin_session(request, &Holder::Token(typed.token), &rights, peer).await;
-        Ok(with_cookies(json_response(&SignedIn::of(&rights)), [cookie]))
+        Ok(with_cookies(json_response(&SignedIn::from_rights(&rights)), [cookie]))
     }
 
     async fn begin_session(&self, request: &Parts, holder: &Holder, rights: &Rights, peer: IpAddr) -> HeaderValue {
@@ -137,7 +138,7 @@ impl SignIn {
     }
 
     async fn sign_out(&self, request: &Parts) -> Result<HttpResponse, RouteError> {
-        if let Some(Ok(session)) = self.session_of(request)
+        if let Some(Ok(session)) = self.session(request)
             && !session.sign_out().await
         {
             let message = "the session has ended, but this could not be saved to disk, so a restart would restore it";
@@ -147,10 +148,11 @@ impl SignIn {
     }
 
     async fn begin_login(&self, request: &Parts, params: LoginRequest) -> Result<HttpResponse, RouteError> {
-        let (provider, return_to) = (self.provider()?, inside_page(&params.return_to));
+        let provider = self.provider()?;
+        let return_to = inside_page(&params.return_to);
         let origin = provider.config.public_origin();
         // The provider sends people back to the public URL, where a cookie set under another name would be missing.
-        if request.headers.get(ORIGIN).is_none_or(|own| own != origin.as_str()) {
+        if request.headers.get(ORIGIN).is_none_or(|sent| sent != origin.as_str()) {
             return Ok(json_response(&LoginPage {
                 url: format!("{origin}{}{return_to}", provider.config.base_path()),
             }));
@@ -165,7 +167,8 @@ impl SignIn {
 
     /// Always leads back to the web UI. The reason of a failure travels in a cookie, where no link can forge it.
     async fn finish_login(&self, provider: &Provider, request: &Parts, peer: IpAddr) -> HttpResponse {
-        let (jar, query) = (self.jar(request), query_of(request));
+        let jar = self.jar(request);
+        let query = request_query(request);
         let state = query["state"].as_str().unwrap_or_default();
         let login = jar.get(Cookie::Login(state)).and_then(|cookie| {
             let (key, return_to) = cookie.split_once('.')?;
@@ -195,7 +198,7 @@ impl SignIn {
         login: &BrowserKey,
         peer: IpAddr,
     ) -> Result<HeaderValue, SignInFailure> {
-        let query = query_of(request);
+        let query = request_query(request);
         let redeemed = match query["code"].as_str() {
             // RFC 9207.
             _ if query["iss"].as_str().is_some_and(|issuer| issuer != provider.config.issuer) => {
@@ -212,7 +215,7 @@ impl SignIn {
                 return Err(SignInFailure::Provider { message });
             }
         };
-        let rights = Rights::of_person(&person.identity, &provider.config.roles);
+        let rights = Rights::for_person(&person.identity, &provider.config.roles);
         if rights.first_tenant().is_none() {
             tracing::info!(target: AUDIT_TARGET, caller = &*rights.name, %peer, "sign-in refused: no role");
             return Err(SignInFailure::no_role(person.identity));
@@ -230,16 +233,15 @@ impl SignIn {
 /// The address if it lies inside the web UI, else the web UI's start. Parameters that do not fit into a cookie are left out.
 fn inside_page(address: &str) -> &str {
     let path = address.split(['?', '#']).next().unwrap_or_default();
-    let is_dots = |segment: &str| matches!(&*percent_decode_str(segment).decode_utf8_lossy(), "." | "..");
     let is_inside = path.starts_with(PAGE)
         && address.bytes().all(|byte| byte.is_ascii_graphic())
         && !path.contains('\\')
-        && !path.split('/').any(is_dots);
+        && !path.split('/').any(|segment| matches!(&*percent_decode_str(segment).decode_utf8_lossy(), "." | ".."));
     [address, path].into_iter().find(|kept| is_inside && kept.len() <= COOKIE_TEXT_BYTES_MAX).unwrap_or(PAGE)
 }
 
 /// The query parameters as a JSON object.
-fn query_of(request: &Parts) -> Value {
+fn request_query(request: &Parts) -> Value {
     let decode = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
     let pairs = request.uri.query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
     pairs.map(|(name, value)| (decode(name), decode(value))).collect()

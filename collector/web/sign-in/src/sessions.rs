@@ -22,7 +22,8 @@ use service::auth::{Auth, named_tenant};
 use service::session::{SessionLookup, Sessions};
 use service::telemetry::AUDIT_TARGET;
 use service::{
-    Caller, ConnectionInfo, ProcessContext, Proof, Refusal, Revocable, Scope, Secret, ShownCredential, Standing, Tasks,
+    Caller, ConnectionInfo, CredentialCheck, ProcessContext, Proof, Refusal, Revocable, Scope, Secret, ShownCredential,
+    Tasks,
 };
 use std::fmt;
 use std::net::IpAddr;
@@ -38,9 +39,9 @@ const TENANT: &str = "x-scope-orgid";
 
 /// The sessions of the web listener. Clones share them.
 #[derive(Clone)]
-pub struct SignIn(pub(crate) Arc<Shared>);
+pub struct SignIn(pub(crate) Arc<SharedState>);
 
-pub(crate) struct Shared {
+pub(crate) struct SharedState {
     pub(crate) auth: Arc<Auth>,
     pub(crate) provider: Option<Provider>,
     pub(crate) max_age: Duration,
@@ -83,7 +84,7 @@ impl SignIn {
     pub fn open(config: &SignInConfig, context: &ProcessContext) -> Result<SignIn, ProviderError> {
         let ProcessContext { auth, clock, disk, data_dir, .. } = context;
         let max_age = config.max_age.0;
-        Ok(SignIn(Arc::new(Shared {
+        Ok(SignIn(Arc::new(SharedState {
             auth: auth.clone(),
             provider: config.oidc.clone().map(|oidc| Provider::new(oidc, clock.clone())).transpose()?,
             max_age,
@@ -104,13 +105,16 @@ impl SignIn {
     }
 
     pub(crate) fn jar<'a>(&self, request: &'a Parts) -> Jar<'a> {
-        Jar::of(request, self.0.provider.as_ref().map(|provider| provider.config.public_origin()).as_deref())
+        Jar::new(request, self.0.provider.as_ref().map(|provider| provider.config.public_origin()).as_deref())
     }
 
     /// The session of a request; `None` if no cookie counts for it.
-    pub(crate) fn session_of(&self, request: &Parts) -> Option<Result<OpenSession, Ending>> {
+    pub(crate) fn session(&self, request: &Parts) -> Option<Result<OpenSession, Ending>> {
         let is_possible = self.0.auth.has_tokens() || self.0.provider.is_some();
-        let cookie = self.jar(request).get(Cookie::Session).filter(|_| is_possible && is_from_own_page(request))?;
+        let cookie = self.jar(request).get(Cookie::Session)?;
+        if !is_possible || !is_from_own_page(request) {
+            return None;
+        }
         let open = |key| Some(OpenSession { sign_in: self.clone(), session: self.0.store.find(&key)?, key });
         Some(BrowserKey::parse(&cookie).and_then(open).ok_or(Ending::Unknown))
     }
@@ -121,7 +125,7 @@ impl SignIn {
         request: &Parts,
         peer: IpAddr,
     ) -> Option<Result<(OpenSession, Current), Ending>> {
-        match self.session_of(request)? {
+        match self.session(request)? {
             Ok(open) => Some(open.checked().await.map(|current| (open, current))),
             Err(ending) => {
                 self.0.auth.punish(peer, &Refusal::UnknownCredential).await;
@@ -132,7 +136,7 @@ impl SignIn {
 
     /// Begins a session in the place of the request's own, and returns its key.
     pub(crate) async fn begin(&self, request: &Parts, holder: &Holder, name: &str, peer: IpAddr) -> BrowserKey {
-        if let Some(Ok(old)) = self.session_of(request) {
+        if let Some(Ok(old)) = self.session(request) {
             old.session.end(Ending::SignedOut);
         }
         let (by, owner) = match holder {
@@ -157,7 +161,7 @@ impl SignIn {
         peer: IpAddr,
     ) -> Result<Person, ProviderError> {
         let turn = timeout(PROVIDER_DEADLINE, self.0.codes.take(peer)).await;
-        let _turn = turn.map_err(|_| ProviderError::Away("too many sign-ins are waiting for it".to_owned()))?;
+        let _turn = turn.map_err(|_| ProviderError::Unreachable("too many sign-ins are waiting for it".to_owned()))?;
         provider.redeem(code, login).await
     }
 
@@ -188,14 +192,16 @@ impl SignIn {
         let (open, Current { rights, token, is_overdue, .. }) =
             found.map_err(|ending| Refusal::SessionEnded(ending.message()))?;
         if is_overdue {
-            return Err(Refusal::ProviderAway);
+            return Err(Refusal::ProviderUnreachable);
         }
         let tenant = named_tenant(&request.headers)?.or_else(|| rights.first_tenant()).ok_or(Refusal::Tenant)?;
         let scopes = rights.scopes_for(&tenant).ok_or(Refusal::Tenant)?;
         if let Some(Ok(bearer)) = token.map(|token| HeaderValue::try_from(format!("Bearer {}", token.expose()))) {
             request.extensions.insert(ShownCredential::new(bearer));
         }
-        let (name, peer, standing) = (rights.name, connection.peer, Standing::of(open));
+        let name = rights.name;
+        let peer = connection.peer;
+        let standing = CredentialCheck::from_credential(open);
         Ok(Some(Caller { tenant, name, scopes, proof: Proof::Session, peer, standing }))
     }
 }
@@ -231,12 +237,12 @@ impl OpenSession {
 
     /// What the session may do. Ends it if that is nothing, and starts a recheck if one is due.
     fn now(&self) -> Result<Current, Ending> {
-        let judged = self.judge(self.session.holder(&self.key)?);
-        judged.inspect_err(|ending| self.end(*ending))
+        let evaluated = self.evaluate(self.session.holder(&self.key)?);
+        evaluated.inspect_err(|ending| self.end(*ending))
     }
 
-    fn judge(&self, holder: Holder) -> Result<Current, Ending> {
-        let Shared { auth, provider, max_age, clock, .. } = &*self.sign_in.0;
+    fn evaluate(&self, holder: Holder) -> Result<Current, Ending> {
+        let SharedState { auth, provider, max_age, clock, .. } = &*self.sign_in.0;
         let now = clock.now();
         if now.since(self.session.started) >= *max_age {
             return Err(Ending::Expired);
@@ -244,17 +250,18 @@ impl OpenSession {
         let person = match holder {
             Holder::Person(person) => person,
             Holder::Token(token) => {
-                let rights = auth.rights_of(token.expose()).map(Rights::of_token);
+                let rights = auth.rights(token.expose()).map(Rights::from_token);
                 let rights = rights.filter(|rights| rights.first_tenant().is_some()).ok_or(Ending::TokenRevoked)?;
                 return Ok(Current { rights, token: Some(token), is_pending: false, is_overdue: false });
             }
         };
         let provider = provider.as_ref().filter(|provider| provider.client_name() == person.client);
         let config = &provider.ok_or(Ending::Unknown)?.config;
-        let rights = Rights::of_person(&person.identity, &config.roles);
+        let rights = Rights::for_person(&person.identity, &config.roles);
         rights.first_tenant().ok_or(Ending::RoleLost)?;
         let age = apart(now, person.confirmed);
-        let (is_due, is_overdue) = (age >= config.recheck.0, age >= config.recheck.0 + config.grace.0);
+        let is_due = age >= config.recheck.0;
+        let is_overdue = age >= config.recheck.0 + config.grace.0;
         let failed_at = *self.session.failed_at.lock();
         if is_due && failed_at.is_none_or(|at| apart(now, at) >= RECHECK_RETRY.min(config.recheck.0)) {
             self.start_recheck(person.confirmed);
@@ -273,11 +280,10 @@ impl OpenSession {
     }
 
     async fn recheck(&self, confirmed: Timestamp) {
-        let Shared { provider, rechecks, clock, .. } = &*self.sign_in.0;
+        let SharedState { provider, rechecks, clock, .. } = &*self.sign_in.0;
         let slot = rechecks.acquire().await;
-        let (Some(provider), Ok(Holder::Person(mut person))) = (provider, self.session.holder(&self.key)) else {
-            return;
-        };
+        let Some(provider) = provider else { return };
+        let Ok(Holder::Person(mut person)) = self.session.holder(&self.key) else { return };
         // Another recheck may have finished since the caller looked.
         if person.confirmed != confirmed {
             return;
@@ -286,7 +292,8 @@ impl OpenSession {
         drop(slot);
         *self.session.failed_at.lock() = outcome.is_err().then(|| clock.now());
         if let Err(error) = &outcome {
-            let (caller, error) = (person.identity.name.as_str(), error.to_string());
+            let caller = person.identity.name.as_str();
+            let error = error.to_string();
             tracing::warn!(caller, error = error.as_str(), "cannot verify a session");
         }
         match outcome {
@@ -300,7 +307,7 @@ impl OpenSession {
         let caller = match self.session.holder(&self.key) {
             Ok(Holder::Person(person)) => Some(person.identity.name),
             Ok(Holder::Token(token)) => {
-                self.sign_in.0.auth.rights_of(token.expose()).map(|rights| rights.name.to_string())
+                self.sign_in.0.auth.rights(token.expose()).map(|rights| rights.name.to_string())
             }
             Err(_) => None,
         };
@@ -328,8 +335,8 @@ impl fmt::Debug for OpenSession {
 }
 
 /// The time between two moments in either order, so that a clock that was set back does not postpone rechecks.
-fn apart(one: Timestamp, other: Timestamp) -> Duration {
-    one.since(other).max(other.since(one))
+fn apart(timestamp: Timestamp, other: Timestamp) -> Duration {
+    timestamp.since(other).max(other.since(timestamp))
 }
 
 /// Turns a last query parameter `x-scope-orgid` into the header, so that handlers never see it.

@@ -70,7 +70,8 @@ pub(crate) struct Session {
 
 impl Session {
     fn new(owner: u64, started: Timestamp, contents: Arc<[u8]>) -> Arc<Session> {
-        let (contents, recheck_turn) = (Mutex::new(Ok(contents)), Arc::new(Semaphore::new(1)));
+        let contents = Mutex::new(Ok(contents));
+        let recheck_turn = Arc::new(Semaphore::new(1));
         Arc::new(Session { owner, started, contents, recheck_turn, failed_at: Mutex::new(None) })
     }
 
@@ -187,9 +188,13 @@ fn evict_one(table: &mut Table) {
 }
 
 fn parse(bytes: &[u8]) -> Option<Table> {
-    let (mut input, mut table) = (ByteReader(bytes), Table::new());
+    let mut input = ByteReader(bytes);
+    let mut table = Table::new();
     while !input.0.is_empty() && table.len() < SESSIONS_MAX {
-        let (id, owner, started, length) = (input.array()?, input.u64()?, input.i64()?, input.u32()?);
+        let id = input.array()?;
+        let owner = input.u64()?;
+        let started = input.i64()?;
+        let length = input.u32()?;
         let contents = input.take(usize::try_from(length).ok()?)?;
         table.insert(id, Session::new(owner, Timestamp(started), contents.into()));
     }

@@ -23,11 +23,11 @@ impl Turns {
 
     /// Waits for a turn, which lasts until the result is dropped.
     pub(crate) async fn take(&self, peer: IpAddr) -> Option<(OwnedSemaphorePermit, SemaphorePermit<'_>)> {
-        let own = self.queue_of(peer).acquire_owned().await.ok()?;
-        Some((own, self.all.acquire().await.ok()?))
+        let peer_permit = self.queue(peer).acquire_owned().await.ok()?;
+        Some((peer_permit, self.all.acquire().await.ok()?))
     }
 
-    fn queue_of(&self, peer: IpAddr) -> Arc<Semaphore> {
+    fn queue(&self, peer: IpAddr) -> Arc<Semaphore> {
         // One subscriber usually has a whole /64 of IPv6.
         let network = match peer.to_canonical() {
             IpAddr::V6(ip) => IpAddr::V6(Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64)),

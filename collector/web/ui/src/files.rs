@@ -21,8 +21,9 @@ static FILES: LazyLock<Vec<File>> =
 static PAGES: LazyLock<Vec<File>> = LazyLock::new(|| {
     let Some(page) = find("index.html") else { return Vec::new() };
     let text = String::from_utf8_lossy(&page.bytes);
-    let at_depth = |depth| File::new(page.name, text.replace("=\"./", &format!("=\"./{}", "../".repeat(depth))).into());
-    (0..=DEPTH_MAX).map(at_depth).collect()
+    (0..=DEPTH_MAX)
+        .map(|depth| File::new(page.name, text.replace("=\"./", &format!("=\"./{}", "../".repeat(depth))).into()))
+        .collect()
 });
 
 /// One file of the web UI.
@@ -45,7 +46,7 @@ pub(crate) fn page(depth: usize) -> Option<&'static File> {
 
 impl File {
     fn new(name: &'static str, bytes: Bytes) -> File {
-        File { name, tag: tag_of(&bytes), bytes, packed: OnceLock::new() }
+        File { name, tag: entity_tag(&bytes), bytes, packed: OnceLock::new() }
     }
 
     /// The content in gzip, compressed on first use.
@@ -76,7 +77,7 @@ fn gzip(bytes: &[u8]) -> Bytes {
     packer.finish().expect("memory takes what is written to it").into()
 }
 
-fn tag_of(bytes: &[u8]) -> HeaderValue {
+fn entity_tag(bytes: &[u8]) -> HeaderValue {
     HeaderValue::try_from(format!("\"{:016x}\"", xxh3_64(bytes)))
         .expect("quotes and hexadecimal digits are a header value")
 }

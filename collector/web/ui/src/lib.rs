@@ -9,7 +9,7 @@
 //! - browsers revalidate each file and get 304 while it is unchanged, so a new version never mixes with an old one;
 //! - no HTML file holds an inline script, since the content security policy set by `service` forbids it.
 //!
-//! Start at [`answer`].
+//! Start at [`respond`].
 
 mod endpoints;
 mod files;
@@ -33,7 +33,7 @@ const FROM_ROOT: &str = "ui/";
 const ELSEWHERE: &str = "The web UI is at /ui/ and the API at /api/v1/openapi.json.\n";
 
 /// Answers a request for the web UI or one of its files; `None` when it is about something else.
-pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<ResponseBody>> {
+pub fn respond(request: &Parts, endpoints: Endpoints) -> Option<Response<ResponseBody>> {
     let path = request.uri.path();
     if path == "/" || path == "/ui" {
         return Some(lead_to_page());

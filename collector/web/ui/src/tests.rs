@@ -19,7 +19,7 @@ fn ask(path: &str, headers: &[(&str, &str)]) -> Option<Response<ResponseBody>> {
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    answer(&request.body(()).unwrap().into_parts().0, endpoints())
+    respond(&request.body(()).unwrap().into_parts().0, endpoints())
 }
 
 async fn text(response: Response<ResponseBody>) -> String {

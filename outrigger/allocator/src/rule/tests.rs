@@ -4,11 +4,13 @@ const BUDGET: u64 = 2_048 * MIB;
 
 /// How often the rule collects in a minute, while `used` MiB are in use and `free` more are resident at first.
 fn collections(rule: &mut PurgeRule, used: u64, mut free: u64) -> usize {
-    let (mut passed, mut count) = (Duration::ZERO, 0);
+    let mut passed = Duration::ZERO;
+    let mut count = 0;
     while passed < Duration::from_secs(59) {
         let step = rule.decide((used + free) * MIB);
         if step.collects {
-            (free, count) = (0, count + 1);
+            free = 0;
+            count = count + 1;
             rule.note_collected(used * MIB);
         }
         passed += step.pause;

@@ -97,7 +97,7 @@ fn a_mark_behind_wide_letters_stands_under_its_place() {
 
 #[test]
 fn a_response_becomes_a_page() {
-    let page = page_of(response(json!({
+    let page = page_from_response(response(json!({
         "records": [{ "sequence": "7" }, { "sequence": "6" }],
         "next": "1_2",
         "cut_short": null,
@@ -105,8 +105,9 @@ fn a_response_becomes_a_page() {
     })));
     assert_eq!((page.records.len(), page.newest_sequence), (2, Some(u64::MAX.to_string())));
     assert_eq!((page.next.as_deref(), page.cut_short), (Some("1_2"), None));
-    let page =
-        page_of(response(json!({ "records": [], "next": null, "cut_short": "replaying", "newest_sequence": null })));
+    let page = page_from_response(response(
+        json!({ "records": [], "next": null, "cut_short": "replaying", "newest_sequence": null }),
+    ));
     assert_eq!((page.newest_sequence, page.cut_short.as_deref()), (None, Some("replaying")));
 }
 

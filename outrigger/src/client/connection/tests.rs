@@ -51,10 +51,11 @@ fn the_url_of_a_configuration_is_where_this_machine_reaches_its_listener() {
         ("127.0.0.1:0", None),
     ] {
         config.collector.http.listen = listen.parse().unwrap();
-        assert_eq!(url_of(&config).as_deref(), url);
+        assert_eq!(url_from_config(&config).as_deref(), url);
     }
-    (config.collector.http.listen, config.tls.certificate_file) = ("10.0.0.1:1".parse().unwrap(), Some("a.pem".into()));
-    assert_eq!(url_of(&config).unwrap(), "https://10.0.0.1:1");
+    config.collector.http.listen = "10.0.0.1:1".parse().unwrap();
+    config.tls.certificate_file = Some("a.pem".into());
+    assert_eq!(url_from_config(&config).unwrap(), "https://10.0.0.1:1");
 }
 
 #[test]
@@ -66,14 +67,15 @@ fn the_token_of_a_remote_collector_is_not_sent_to_the_default_address_of_a_bridg
         ("localhost:7070", "", true),
         ("", "", true),
     ] {
-        let environment = |variable: &str| match variable {
-            URL_VARIABLE => Some(collector.into()),
-            TOKEN_VARIABLE => Some("shop.token".into()),
-            "BRIDGE" => Some(bridge.into()),
-            _ => None,
-        };
         let connection =
-            ConnectionArgs::default().resolve_for_bridge_with("BRIDGE", "http://127.0.0.1:7072", environment);
+            ConnectionArgs::default().resolve_for_bridge_with("BRIDGE", "http://127.0.0.1:7072", |variable: &str| {
+                match variable {
+                    URL_VARIABLE => Some(collector.into()),
+                    TOKEN_VARIABLE => Some("shop.token".into()),
+                    "BRIDGE" => Some(bridge.into()),
+                    _ => None,
+                }
+            });
         assert_eq!(connection.token_file.is_some(), has_token, "{collector} and {bridge}");
     }
 }

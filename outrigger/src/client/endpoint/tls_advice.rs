@@ -4,7 +4,7 @@ use rustls::{AlertDescription, CertificateError};
 use std::error::Error;
 
 /// The advice for an error, if it is a TLS error.
-pub(super) fn of(error: &(dyn Error + 'static)) -> Option<&'static str> {
+pub(super) fn for_error(error: &(dyn Error + 'static)) -> Option<&'static str> {
     let mut next = Some(error);
     while let Some(error) = next {
         if let Some(found) = error.downcast_ref() {

@@ -51,24 +51,24 @@ pub(crate) struct DeleteArgs {
     key: KeyArgs,
 }
 
-fn of_database(database: Option<usize>) -> String {
+fn database_suffix(database: Option<usize>) -> String {
     database.map_or_else(String::new, |number| format!("&database={number}"))
 }
 
 impl KeyArgs {
     async fn call(&self, method: &str) -> Result<serde_json::Value, Failure> {
-        let path = format!("/v1/key?key={}{}", encoded(&self.key), of_database(self.database));
+        let path = format!("/v1/key?key={}{}", encoded(&self.key), database_suffix(self.database));
         client(&self.connection)?.call(method, &path).await
     }
 }
 
 pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
-    let (client, cursor) =
-        (client(&args.connection)?, args.cursor.map(|cursor| format!("&cursor={}", encoded(&cursor))));
+    let client = client(&args.connection)?;
+    let cursor = args.cursor.map(|cursor| format!("&cursor={}", encoded(&cursor)));
     let path = format!(
         "/v1/keys?prefix={}{}{}",
         encoded(&args.prefix),
-        of_database(args.database),
+        database_suffix(args.database),
         cursor.unwrap_or_default()
     );
     let KeyPage { prefixes, keys, cursor } = decode(client.call("GET", &path).await?)?;
@@ -76,8 +76,9 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
     let folders = prefixes
         .into_iter()
         .map(|(prefix, keys)| [prefix, "prefix".into(), format!("{at_least}{}", counted(keys, "key")), String::new()]);
-    let rows: Vec<[String; 4]> =
-        folders.chain(keys.iter().map(|key| [key.key.clone(), key.kind.clone(), size_of(key), ttl_of(key)])).collect();
+    let rows: Vec<[String; 4]> = folders
+        .chain(keys.iter().map(|key| [key.key.clone(), key.kind.clone(), format_size(key), format_ttl(key)]))
+        .collect();
     if rows.is_empty() {
         note(if cursor.is_some() { "no keys with this prefix so far" } else { "no keys with this prefix" });
     } else {
@@ -85,9 +86,9 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
             &Table::new(rows).header(["key", "type", "size", "expires in"]).align_right([2, 3]).to_string(),
         )?;
     }
-    cursor
-        .iter()
-        .for_each(|cursor| note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor)))));
+    for cursor in cursor.iter() {
+        note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor))));
+    }
     if args.database.is_none() && args.prefix.is_empty() {
         let Databases { databases, default } = decode(client.call("GET", "/v1/databases").await?)?;
         for other in databases.iter().filter(|other| other.number != default) {
@@ -97,11 +98,11 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn size_of(key: &KeySummary) -> String {
+fn format_size(key: &KeySummary) -> String {
     key.bytes.map(size).or_else(|| key.elements.map(|count| counted(count, "element"))).unwrap_or_default()
 }
 
-fn ttl_of(key: &KeySummary) -> String {
+fn format_ttl(key: &KeySummary) -> String {
     key.ttl_ms.map_or_else(|| "never".to_owned(), |millis| format!("{}s", millis.div_ceil(1_000)))
 }
 
@@ -109,8 +110,8 @@ pub(super) async fn show(args: KeyArgs) -> Result<(), Failure> {
     let KeyContent { summary, value, entries } = decode(args.call("GET").await?)?;
     let facts = [
         ["type".to_owned(), summary.kind.clone()],
-        ["size".to_owned(), size_of(&summary)],
-        ["expires in".to_owned(), ttl_of(&summary)],
+        ["size".to_owned(), format_size(&summary)],
+        ["expires in".to_owned(), format_ttl(&summary)],
     ];
     if let Some((rows, all)) = entries.as_ref().zip(summary.elements).filter(|(rows, all)| (rows.len() as u64) < *all) {
         note(&format!("showing {} of {all} elements", rows.len()));
@@ -123,7 +124,7 @@ pub(super) async fn show(args: KeyArgs) -> Result<(), Failure> {
 pub(super) async fn delete(DeleteArgs { yes, key }: DeleteArgs) -> Result<(), Failure> {
     if !yes {
         let KeyContent { summary, .. } = decode(key.call("GET").await?)?;
-        let what = format!("a {} of {}", escaped(&summary.kind), size_of(&summary));
+        let what = format!("a {} of {}", escaped(&summary.kind), format_size(&summary));
         return Err(Failure::usage(format!("this would delete {what} for good; add --yes to do it")));
     }
     key.call("DELETE").await?;

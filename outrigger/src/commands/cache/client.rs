@@ -46,7 +46,8 @@ impl CacheClient {
         mut take: impl FnMut(&Value) -> Result<ControlFlow<()>, Failure>,
     ) -> Result<(), Failure> {
         let response = self.0.accepted(self.0.post(path, "null").await?).await?;
-        let (mut body, mut text) = (response.into_body(), Vec::new());
+        let mut body = response.into_body();
+        let mut text = Vec::new();
         while let Some(frame) = body.frame().await {
             let frame =
                 frame.map_err(|error| Failure::unavailable(format!("the response was interrupted: {error}")))?;

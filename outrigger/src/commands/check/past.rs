@@ -1,6 +1,6 @@
 //! `outrigger check --since`: asks a running collector when the alerts of rule files would have fired.
 
-use super::Checked;
+use super::CheckedFiles;
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
@@ -42,8 +42,9 @@ impl PastArgs {
     }
 
     /// Prints the result of the check of the files, and then the alerts of each rule.
-    pub(super) async fn run(&self, checked: &Checked) -> Result<(), Failure> {
-        let (files, config) = (&checked.rule_files, checked.config.as_ref());
+    pub(super) async fn run(&self, checked: &CheckedFiles) -> Result<(), Failure> {
+        let files = &checked.rule_files;
+        let config = checked.config.as_ref();
         if files.is_empty() {
             let message = "no rules to backtest; pass rule files, or a configuration that sets collector.rules.files";
             return Err(Failure::usage(message.to_owned()));
@@ -52,7 +53,7 @@ impl PastArgs {
         let rules = config.map(|config| &config.collector.rules);
         let interval = rules.map_or_else(|| collector::RulesConfig::default().interval.0, |rules| rules.interval.0);
         let mut live_tenant = rules.map(|rules| &rules.tenant);
-        let client = ApiClient::of(&connection, "/api/v1/rules/check")?;
+        let client = ApiClient::from_connection(&connection, "/api/v1/rules/check")?;
         let files: Vec<Value> = files.iter().map(|(name, text)| json!({ "name": name, "text": text })).collect();
         let mut request = json!({
             "files": files, "since": self.since, "start": self.start, "end": self.end, "step": self.step,
@@ -60,7 +61,8 @@ impl PastArgs {
         });
         let text_only = |text: &str| if self.json { Ok(()) } else { crate::terminal::print(text) };
         text_only(&checked.text)?;
-        let (mut totals, mut took_ms) = ([0; 4], 0.0);
+        let mut totals = [0; 4];
+        let mut took_ms = 0.0;
         let range = loop {
             let response: RulesCheck<Value> = decode(client.post(&request, "").await?)?;
             if let Some(live) = live_tenant.take().filter(|live| response.tenant != **live) {
@@ -73,19 +75,24 @@ impl PastArgs {
             for json in &response.rules {
                 let rule: CheckedRule<'_> = decode(json)?;
                 crate::terminal::print(&if self.json { format!("{json}\n") } else { shown(&rule) })?;
-                let own = [1, rule.evaluations, rule.fired as u64, u64::from(rule.error.is_some())];
-                totals.iter_mut().zip(own).for_each(|(total, own)| *total += own);
+                let counts = [1, rule.evaluations, rule.fired as u64, u64::from(rule.error.is_some())];
+                for (total, count) in totals.iter_mut().zip(counts) {
+                    *total += count;
+                }
             }
             took_ms += response.took_ms;
             // All requests are about the range of the first.
-            (request["since"], request["first"]) = (Value::Null, json!(response.next));
-            (request["start"], request["end"]) = (json!(response.range.start), json!(response.range.end));
+            request["since"] = Value::Null;
+            request["first"] = json!(response.next);
+            request["start"] = json!(response.range.start);
+            request["end"] = json!(response.range.end);
             if response.next.is_none() {
                 break response.range;
             }
         };
-        let ([rules, evaluations, fired, failed], start, end) =
-            (totals, time(Some(range.start)), time(Some(range.end)));
+        let [rules, evaluations, fired, failed] = totals;
+        let start = time(Some(range.start));
+        let end = time(Some(range.end));
         text_only(&format!(
             "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
         ))?;
@@ -110,10 +117,14 @@ fn duration(seconds: f64) -> ConfigDuration {
 
 /// The alerts of one rule, as a table.
 pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
-    let (fired, only_pending, alerts) = (rule.fired, rule.only_pending, &rule.alerts);
-    let (name, group) = (escaped(&rule.name), escaped(&rule.group));
+    let fired = rule.fired;
+    let only_pending = rule.only_pending;
+    let alerts = &rule.alerts;
+    let name = escaped(&rule.name);
+    let group = escaped(&rule.group);
     let mut out = format!("\n{name} (group {group}): {fired} fired, {only_pending} pending without firing\n");
-    let (step, interval) = (duration(rule.step_seconds), duration(rule.interval_seconds));
+    let step = duration(rule.step_seconds);
+    let interval = duration(rule.interval_seconds);
     if step != interval {
         out += &format!("  note: evaluated every {step} instead of every {interval}, so short alerts may be missing\n");
     }

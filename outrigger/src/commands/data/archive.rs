@@ -18,7 +18,8 @@ const FORMAT: &str = "outrigger backup 1\n";
 
 /// Writes the entries and their manifest.
 pub(super) fn write(entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
-    let (mut archive, mut manifest) = (Builder::new(out), FORMAT.to_owned());
+    let mut archive = Builder::new(out);
+    let mut manifest = FORMAT.to_owned();
     for Entry { source, name, bytes, .. } in entries {
         let file = File::open(source)?;
         let mut header = header(*bytes);
@@ -39,10 +40,13 @@ pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidData, reason);
     // The library's message would quote the raw bytes of the header.
     let unreadable = |_| invalid("it is truncated, damaged or compressed (decompress it first)".to_owned());
-    let (mut archive, mut manifest, mut folders) = (Archive::new(input), FORMAT.to_owned(), vec![to.to_owned()]);
+    let mut archive = Archive::new(input);
+    let mut manifest = FORMAT.to_owned();
+    let mut folders = vec![to.to_owned()];
     for entry in archive.entries()? {
         let mut entry = entry.map_err(unreadable)?;
-        let (name, kind) = (entry.path()?.into_owned(), entry.header().entry_type());
+        let name = entry.path()?.into_owned();
+        let kind = entry.header().entry_type();
         if name == Path::new(MANIFEST) {
             let mut stated = Vec::new();
             entry.take(manifest.len() as u64 + 1).read_to_end(&mut stated)?;
@@ -54,7 +58,8 @@ pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
         if !files::is_inside(&name) || !(kind.is_dir() || kind.is_file()) {
             return Err(invalid(format!("{} does not belong in a data directory", name.display())));
         }
-        let (target, mut contents) = (to.join(&name), Crc32cReader::new(&mut entry));
+        let target = to.join(&name);
+        let mut contents = Crc32cReader::new(&mut entry);
         let mut bytes = 0;
         if kind.is_dir() {
             files::create_dir(&target)?;

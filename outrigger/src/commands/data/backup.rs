@@ -49,9 +49,9 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
             "refusing to write an archive to a terminal; add `> backup.tar`, and omit `-t` after `exec`".to_owned(),
         ));
     }
-    let mut snapshots = vec![Snapshot::of_collector(&data_dir, &args).await?];
+    let mut snapshots = vec![Snapshot::for_collector(&data_dir, &args).await?];
     for folder in files::BRIDGE_FOLDERS.into_iter().filter(|folder| data_dir.join(folder).is_dir()) {
-        snapshots.push(Snapshot::of_bridge(&data_dir, folder)?);
+        snapshots.push(Snapshot::for_bridge(&data_dir, folder)?);
     }
     let mut entries = Vec::new();
     for snapshot in &snapshots {
@@ -70,7 +70,8 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
         return Ok(());
     }
     write_directory(&entries, &args.to)?;
-    let (from, to) = (data_dir.display(), args.to.display());
+    let from = data_dir.display();
+    let to = args.to.display();
     warn_of_evicted(&args.to, &format!("on {to}"));
     crate::terminal::print(&format!(
         "backed up {from} to {to}: {contents}; to use the backup, run `outrigger --data-dir {to}`\n"
@@ -82,7 +83,7 @@ fn cannot(to: &Path, error: &io::Error) -> Failure {
 }
 
 /// Says that a backup lacks the parts that are only in the bucket.
-fn warn_of_evicted(collector_dir: &Path, place: &str) {
+fn warn_of_evicted(collector_dir: &Path, location: &str) {
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let evicted = Telemetry::ALL.into_iter().filter_map(|signal| {
         basics::ignore_error(
@@ -94,7 +95,7 @@ fn warn_of_evicted(collector_dir: &Path, place: &str) {
     if parts > 0 {
         eprintln!(
             "warning: the backup lacks {} stored only in the bucket, where parts are deleted once they are \
-             merged or expire; run `outrigger data fetch` {place} now to complete the backup",
+             merged or expire; run `outrigger data fetch` {location} now to complete the backup",
             counted(parts, "part")
         );
     }
@@ -103,7 +104,8 @@ fn warn_of_evicted(collector_dir: &Path, place: &str) {
 /// Later backups would include such a backup.
 fn refuse_among_data(to: &Path, data_dir: &Path) -> Result<(), Failure> {
     let absolute = |path| std::path::absolute(path).map_err(|error| cannot(to, &error));
-    let (target, data_dir) = (absolute(to)?, absolute(data_dir)?);
+    let target = absolute(to)?;
+    let data_dir = absolute(data_dir)?;
     if target.strip_prefix(&data_dir).is_ok_and(|inner| files::is_inside(inner) && !inner.starts_with(files::BACKUPS)) {
         return Err(Failure::usage(format!(
             "{} is inside the live data; choose a path outside the data directory, or in {}",

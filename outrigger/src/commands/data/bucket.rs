@@ -7,7 +7,7 @@ use crate::plural::counted;
 use crate::terminal::text::escaped;
 use basics::{Disk, OsDisk};
 use clap::Args;
-use collector::{Adopted, BucketConfig, CollectorError, Fetched};
+use collector::{AdoptionResult, BucketConfig, CollectorError, FetchStats};
 use service::DataLock;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -52,7 +52,7 @@ pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
     };
     let (_lock, disk) = lock(&dir)?;
     let adopted = collector::adopt_into(&bucket, name, args.force, &disk, &dir).await.map_err(failure)?;
-    let Adopted { parts, requests, lost_since, lost_objects } = adopted;
+    let AdoptionResult { parts, requests, lost_since, lost_objects } = adopted;
     warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
     crate::terminal::print(&format!(
         "{} is now {name}: {} in the bucket, and {} not yet in parts; start it with the same bucket\n",
@@ -67,7 +67,7 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
     let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
     let dir = data_dir(args.dir.as_ref(), &args.config)?;
     let (_lock, disk) = lock(&dir)?;
-    let (Fetched { files, bytes, missing }, others) =
+    let (FetchStats { files, bytes, missing }, others) =
         collector::fetch_evicted(&bucket, &disk, &dir).await.map_err(failure)?;
     crate::terminal::print(&format!("fetched {} ({bytes} bytes)\n", counted(files, "file")))?;
     if let Some(first) = missing.first() {
@@ -108,10 +108,10 @@ fn bucket_config(url: Option<&str>, config: &ConfigArgs) -> Result<BucketConfig,
 }
 
 fn lock(dir: &Path) -> Result<(DataLock, Arc<dyn Disk>), Failure> {
-    let lock = DataLock::take(dir).map_err(|error| Failure::of(error.class(), &error))?;
+    let lock = DataLock::take(dir).map_err(|error| Failure::new(error.class(), &error))?;
     Ok((lock, Arc::new(OsDisk)))
 }
 
 fn failure(error: CollectorError) -> Failure {
-    Failure::of(error.class(), &error)
+    Failure::new(error.class(), &error)
 }

@@ -53,7 +53,9 @@ fn add(source: PathBuf, name: PathBuf, entries: &mut Vec<Entry>) -> io::Result<(
         entries.push(Entry { source, name, bytes: Some(metadata.len()), may_link });
     } else if metadata.is_dir() {
         entries.push(Entry { source: source.clone(), name: name.clone(), bytes: None, may_link });
-        names(&source)?.iter().try_for_each(|inner| add(source.join(inner), name.join(inner), entries))?;
+        for inner in names(&source)?.iter() {
+            add(source.join(inner), name.join(inner), entries)?;
+        }
     }
     Ok(())
 }
@@ -91,7 +93,9 @@ pub(super) fn copy_all(entries: &[Entry], to: &Path) -> io::Result<()> {
             sync(&target)?;
         }
     }
-    entries.iter().filter(|entry| entry.bytes.is_none()).try_for_each(|folder| sync(&to.join(&folder.name)))?;
+    for folder in entries.iter().filter(|entry| entry.bytes.is_none()) {
+        sync(&to.join(&folder.name))?;
+    }
     sync(to)
 }
 

@@ -48,7 +48,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let bridges = BRIDGE_FOLDERS.map(|folder| dir.join(folder));
     let locks =
         [&dir].into_iter().chain(bridges.iter().filter(|bridge| bridge.is_dir())).map(|dir| DataLock::take(dir));
-    let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| Failure::of(error.class(), &error))?;
+    let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| Failure::new(error.class(), &error))?;
     let failed = |error: io::Error| match error.kind() {
         io::ErrorKind::InvalidData => {
             Failure::corrupt(format!("the archive is not a complete backup: {error}; nothing was restored"))
@@ -110,11 +110,15 @@ fn install(unpacked: &Path, dir: &Path) -> io::Result<Option<PathBuf>> {
     files::while_unfinished(dir, || {
         if !old.is_empty() {
             files::create_dir(&replaced)?;
-            old.iter().try_for_each(|name| fs::rename(dir.join(name), replaced.join(name)))?;
+            for name in old.iter() {
+                fs::rename(dir.join(name), replaced.join(name))?;
+            }
             files::sync(&replaced)?;
             files::sync(&dir.join(BACKUPS))?;
         }
-        new.iter().try_for_each(|name| fs::rename(unpacked.join(name), dir.join(name)))?;
+        for name in new.iter() {
+            fs::rename(unpacked.join(name), dir.join(name))?;
+        }
         files::sync(dir)
     })?;
     Ok((!old.is_empty()).then_some(replaced))

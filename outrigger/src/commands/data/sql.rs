@@ -26,7 +26,7 @@ pub(crate) fn sql(args: &SqlArgs) -> Result<(), Failure> {
     let dir = std::path::absolute(&dir).unwrap_or(dir);
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let views =
-        collector::sql_views(&disk, &dir, tenant, fields).map_err(|error| Failure::of(error.class(), &error))?;
+        collector::sql_views(&disk, &dir, tenant, fields).map_err(|error| Failure::new(error.class(), &error))?;
     let views = views.ok_or_else(|| Failure::usage(format!("{} has no tenant {tenant}", dir.display())))?;
     crate::terminal::print(&format!(
         "-- DuckDB views of the tenant {tenant}. They lack the newest records, which are not sealed into parts yet.\n\

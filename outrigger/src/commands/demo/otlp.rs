@@ -13,10 +13,10 @@ pub(super) fn spans(spans: &[Span], opened: Timestamp) -> Value {
     let mut by_resource: BTreeMap<Instance, Vec<Value>> = BTreeMap::new();
     for span in spans {
         let resource = Instance { service: span.service, version: span.version.clone(), host: span.host };
-        by_resource.entry(resource).or_default().push(span_of(span, opened));
+        by_resource.entry(resource).or_default().push(span_to_json(span, opened));
     }
     let resources = by_resource.into_iter().map(|(resource, spans)| {
-        json!({ "resource": resource_of(&resource, None), "scopeSpans": [{ "scope": scope(), "spans": spans }] })
+        json!({ "resource": instance_resource(&resource, None), "scopeSpans": [{ "scope": scope(), "spans": spans }] })
     });
     json!({ "resourceSpans": resources.collect::<Vec<Value>>() })
 }
@@ -26,10 +26,10 @@ pub(super) fn records(records: &[LogRecord], opened: Timestamp) -> Value {
     let mut by_resource: BTreeMap<Instance, Vec<Value>> = BTreeMap::new();
     for record in records {
         let resource = Instance { service: record.service, version: record.version.clone(), host: record.host };
-        by_resource.entry(resource).or_default().push(record_of(record, opened));
+        by_resource.entry(resource).or_default().push(record_to_json(record, opened));
     }
     let resources = by_resource.into_iter().map(|(resource, records)| {
-        json!({ "resource": resource_of(&resource, None), "scopeLogs": [{ "scope": scope(), "logRecords": records }] })
+        json!({ "resource": instance_resource(&resource, None), "scopeLogs": [{ "scope": scope(), "logRecords": records }] })
     });
     json!({ "resourceLogs": resources.collect::<Vec<Value>>() })
 }
@@ -71,7 +71,7 @@ pub(super) fn metrics(readings: &[Reading], opened: Timestamp) -> (Value, usize)
             _ => json!({ "name": name, "unit": unit, "gauge": { "dataPoints": samples } }),
         });
         let scopes = json!([{ "scope": scope(), "metrics": metrics.collect::<Vec<Value>>() }]);
-        json!({ "resource": resource_of(instance, reason), "scopeMetrics": scopes })
+        json!({ "resource": instance_resource(instance, reason), "scopeMetrics": scopes })
     });
     (json!({ "resourceMetrics": resources.collect::<Vec<Value>>() }), count)
 }
@@ -80,7 +80,7 @@ fn scope() -> Value {
     json!({ "name": "outrigger-demo" })
 }
 
-fn resource_of(instance: &Instance, terminated_reason: Option<&str>) -> Value {
+fn instance_resource(instance: &Instance, terminated_reason: Option<&str>) -> Value {
     let Instance { service, version, host } = instance;
     let mut all = vec![
         ("service.name", json!(service.name())),
@@ -93,7 +93,7 @@ fn resource_of(instance: &Instance, terminated_reason: Option<&str>) -> Value {
     json!({ "attributes": attributes(&all) })
 }
 
-fn span_of(span: &Span, opened: Timestamp) -> Value {
+fn span_to_json(span: &Span, opened: Timestamp) -> Value {
     let kind = match span.kind {
         SpanKind::Server => 2,
         SpanKind::Client => 3,
@@ -118,7 +118,7 @@ fn span_of(span: &Span, opened: Timestamp) -> Value {
     shown
 }
 
-fn record_of(record: &LogRecord, opened: Timestamp) -> Value {
+fn record_to_json(record: &LogRecord, opened: Timestamp) -> Value {
     let (number, text) = match record.severity {
         Severity::Debug => (5, "DEBUG"),
         Severity::Info => (9, "INFO"),

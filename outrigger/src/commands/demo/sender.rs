@@ -63,7 +63,8 @@ impl Sender {
         let timeout = Instant::now() + TIMEOUT;
         loop {
             let response = self.0.post(path.text(), body.clone()).await?;
-            let (status, pause) = (response.status(), pause_after(response.headers()));
+            let status = response.status();
+            let pause = pause_after(response.headers());
             match status {
                 StatusCode::OK => {
                     let refused = rejected(path, &self.0.json(response).await?).min(count);

@@ -57,7 +57,7 @@ impl Shop {
             rate,
             requests: 0,
             orders: ORDERS_BEFORE,
-            incidents: Incidents::of(&[]),
+            incidents: Incidents::new(&[]),
             redelivery: None,
             next_reading: 0,
         }
@@ -90,8 +90,8 @@ impl Shop {
         let mut request = Request::new(&mut self.rng, emitted, self.incidents);
         match kind {
             25..55 if self.incidents.has(Incident::SlowTenant) => request.list_invoices(at),
-            0..45 => request.look_at_product(at),
-            45..75 => request.look_at_cart(at),
+            0..45 => request.view_product(at),
+            45..75 => request.view_cart(at),
             75.. => {
                 self.orders += 1;
                 request.order(at, self.orders);

@@ -19,10 +19,10 @@ pub(super) async fn check(config: &OutriggerConfig, connection: &Connection) -> 
     let warnings = Credentials::open(config).map(|credentials| config.collector.rules.warnings(&credentials.auth));
     let mut found: Vec<_> = warnings.unwrap_or_default().into_iter().map(|what| Finding::warn(what, "")).collect();
     let rules = get(connection, "/api/v1/rules", &[("exclude_alerts", "true".to_owned())], "").await;
-    found.extend(of_rules(&rules.unwrap_or_default()["data"]));
+    found.extend(check_rules(&rules.unwrap_or_default()["data"]));
     let receivers = get(connection, "/api/v1/alerts/receivers", &[], "").await;
     if let Ok(AlertReceiverList { receivers }) = receivers.and_then(decode) {
-        found.extend(receivers.iter().map(of_receiver));
+        found.extend(receivers.iter().map(check_receiver));
     }
     found
 }
@@ -31,21 +31,25 @@ fn text(value: &Value) -> String {
     escaped(value.as_str().unwrap_or_default())
 }
 
-fn of_rules(data: &Value) -> Vec<Finding> {
+fn check_rules(data: &Value) -> Vec<Finding> {
     let rules = || list(data, "groups").iter().flat_map(|group| list(group, "rules"));
     let failing: Vec<&Value> = rules().filter(|rule| rule["health"] == "err").collect();
     let advice = "see /api/v1/rules for all errors, and validate rule files with `outrigger check`";
-    let finding = |rule: &&Value| {
-        Finding::fail(format!("rule {} is failing: {}", text(&rule["name"]), text(&rule["lastError"])), advice)
-    };
-    let mut found: Vec<Finding> = failing.iter().take(RULES_SHOWN_MAX).map(finding).collect();
-    let (more, working) = (failing.len() - found.len(), rules().count() - failing.len());
+    let mut found: Vec<Finding> = failing
+        .iter()
+        .take(RULES_SHOWN_MAX)
+        .map(|rule| {
+            Finding::fail(format!("rule {} is failing: {}", text(&rule["name"]), text(&rule["lastError"])), advice)
+        })
+        .collect();
+    let more = failing.len() - found.len();
+    let working = rules().count() - failing.len();
     found.extend((more > 0).then(|| Finding::fail(format!("other failing rules: {more}"), advice)));
     found.extend((working > 0).then(|| Finding::ok(format!("healthy rules: {working}"))));
     found
 }
 
-pub(super) fn of_receiver(receiver: &AlertReceiver) -> Finding {
+pub(super) fn check_receiver(receiver: &AlertReceiver) -> Finding {
     let AlertReceiver { sent, waiting, kept, .. } = *receiver;
     let name = escaped(&receiver.receiver);
     if receiver.failing {

@@ -111,7 +111,7 @@ fn millis(time: Duration) -> String {
 pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
     let mut found: Vec<Finding> =
         config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string())).collect();
-    let cache = config.cache.backend.url.as_deref().filter(|_| config.cache.backend.sentinels.is_empty());
+    let cache = if config.cache.backend.sentinels.is_empty() { config.cache.backend.url.as_deref() } else { None };
     found.extend(cache.map(|url| backend("cache.backend.url", url, 6_379)));
     for (host, port) in config.queue.broker_nodes() {
         let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
@@ -139,7 +139,8 @@ fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
     let Some(uri) = url.parse::<Uri>().ok().filter(|uri| uri.host().is_some()) else {
         return Finding::fail(format!("{key} is not a URL"), "run `outrigger check` to see the expected format");
     };
-    let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(usual_port));
+    let host = uri.host().unwrap_or_default();
+    let port = uri.port_u16().unwrap_or(usual_port);
     let target = (host.trim_matches(['[', ']']), port);
     let connected = target.to_socket_addrs().and_then(|mut addresses| {
         let address = addresses.next().ok_or(io::ErrorKind::NotFound)?;

@@ -12,11 +12,13 @@ pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let Ok(IngestPage { retention, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
         return Vec::new();
     };
-    let of_signal = |signal: &'static str| {
-        let rules = retention.get(signal).map_or(&[][..], Vec::as_slice);
-        rules.iter().map(move |rule| Finding::ok(format!("{signal}: {}", describe(rule, rules.len() == 1))))
-    };
-    ["logs", "spans", "metrics"].into_iter().flat_map(of_signal).collect()
+    ["logs", "spans", "metrics"]
+        .into_iter()
+        .flat_map(|signal| {
+            let rules = retention.get(signal).map_or(&[][..], Vec::as_slice);
+            rules.iter().map(move |rule| Finding::ok(format!("{signal}: {}", describe(rule, rules.len() == 1))))
+        })
+        .collect()
 }
 
 fn describe(rule: &Retention, is_alone: bool) -> String {

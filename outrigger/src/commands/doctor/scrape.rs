@@ -13,8 +13,10 @@ const TARGETS_SHOWN: usize = 10;
 pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let Ok(response) = get(connection, "/api/v1/targets", &[], "").await else { return Vec::new() };
     let text = |value: &Value| escaped(value.as_str().unwrap_or(""));
-    let in_file = |error| Finding::warn(text(error), "correct the file; its last valid contents are in use");
-    let mut found: Vec<Finding> = list(&response["data"], "configErrors").iter().map(in_file).collect();
+    let mut found: Vec<Finding> = list(&response["data"], "configErrors")
+        .iter()
+        .map(|error| Finding::warn(text(error), "correct the file; its last valid contents are in use"))
+        .collect();
     let targets = list(&response["data"], "activeTargets");
     let failing: Vec<&Value> = targets.iter().filter(|target| target["lastError"] != "").collect();
     found.extend(failing.iter().take(TARGETS_SHOWN).map(|target| {

@@ -7,7 +7,8 @@ use service::escape::escaped;
 /// Finds nothing without `collector.sign_in.oidc`.
 pub(super) async fn check(config: &OutriggerConfig) -> Vec<Finding> {
     let Some(oidc) = &config.collector.sign_in.oidc else { return Vec::new() };
-    let (name, mut found) = (oidc.shown_name(), Vec::new());
+    let name = oidc.shown_name();
+    let mut found = Vec::new();
     match collector::probe_provider(oidc).await {
         Ok(report) if report.key_count == 0 => {
             found.push(Finding::fail(format!("{name} publishes no keys"), "configure a signing key at the provider"));

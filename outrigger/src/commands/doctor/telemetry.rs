@@ -66,7 +66,7 @@ fn has_received(accounts: &[Account], signal: &str) -> bool {
 /// Records by service.
 async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTreeMap<String, u64>, String> {
     let query = "* | stats count() as records by service";
-    let client = ApiClient::of(connection, path).map_err(|failure| failure.message)?;
+    let client = ApiClient::from_connection(connection, path).map_err(|failure| failure.message)?;
     let response = client.post(&json!({ "q": query, "since": since }), query).await;
     let table: QueryTable = response.and_then(decode).map_err(|failure| failure.message)?;
     let row = |row: &Vec<Value>| Some((row.first()?.as_str().unwrap_or("").to_owned(), row.get(1)?.as_u64()?));
@@ -80,8 +80,8 @@ async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
         Ok(list) => list,
         Err(failure) => return vec![Finding::warn(failure.message, "the senders could not be checked; try again")],
     };
-    let finding = |one: &Advice| Finding::warn(escaped(&one.message), escaped(&one.remedy));
-    let mut found: Vec<Finding> = advice.iter().map(finding).collect();
+    let mut found: Vec<Finding> =
+        advice.iter().map(|entry| Finding::warn(escaped(&entry.message), escaped(&entry.remedy))).collect();
     if cut_short.reason() == Some(MISSING) {
         found.push(Finding::warn(
             "the senders of an unavailable collector could not be checked",
@@ -107,21 +107,23 @@ async fn overflow(connection: &Connection) -> Vec<Finding> {
     let jobs = list(&response["data"], "result")
         .iter()
         .map(|series| escaped(series["metric"]["job"].as_str().unwrap_or("a service")));
-    let finding = |job| {
+    jobs.map(|job| {
         Finding::warn(
             format!("{job}: a metric exceeded the SDK's cardinality limit, so some of its series were merged"),
             "drop the high-cardinality label with an SDK view, or raise the cardinality limit",
         )
-    };
-    jobs.map(finding).collect()
+    })
+    .collect()
 }
 
 /// Finds stalled event loops of Outrigger's own processes. Only callers that may read its tenant see them.
 async fn stalls(connection: &Connection, since: &str) -> Vec<Finding> {
     let query =
         format!("sum by (job, loop) (increase(outrigger_event_loop_stall_seconds_sum[{since}])) > {STALL_REPORTED_S}");
-    let own = Connection { tenant: Some("_self".to_owned()), ..connection.clone() };
-    let Ok(response) = get(&own, "/api/v1/query", &[("query", query.clone())], &query).await else { return Vec::new() };
+    let self_connection = Connection { tenant: Some("_self".to_owned()), ..connection.clone() };
+    let Ok(response) = get(&self_connection, "/api/v1/query", &[("query", query.clone())], &query).await else {
+        return Vec::new();
+    };
     list(&response["data"], "result").iter().map(|series| stall(series, since)).collect()
 }
 
@@ -142,22 +144,24 @@ fn stall(series: &Value, since: &str) -> Finding {
 /// Reports senders whose requests were refused in the time range.
 async fn refusals(connection: &Connection, since: &str) -> Vec<Finding> {
     let response = get(connection, "/api/v1/ingest/refused", &[], "").await.and_then(decode);
-    let (Ok(RefusedRequests { refused }), Ok(since)) = (response, basics::quantity::parse_duration(since)) else {
-        return Vec::new();
-    };
+    let Ok(RefusedRequests { refused }) = response else { return Vec::new() };
+    let Ok(since) = basics::quantity::parse_duration(since) else { return Vec::new() };
     let start = service::SystemClock::new().now().saturating_sub(since);
-    let finding = |one: &RefusedRequest<'_>| {
-        let what = format!(
-            "{} from {} to {}{}: {}",
-            counted(one.requests, "request"),
-            one.address,
-            one.path,
-            if one.reason == "rejected" { "" } else { " refused" },
-            one.message
-        );
-        Finding::warn(escaped(&what), escaped(&one.remedy))
-    };
-    refused.iter().filter(|one| one.time.timestamp() >= start).map(finding).collect()
+    refused
+        .iter()
+        .filter(|refusal| refusal.time.timestamp() >= start)
+        .map(|refusal| {
+            let what = format!(
+                "{} from {} to {}{}: {}",
+                counted(refusal.requests, "request"),
+                refusal.address,
+                refusal.path,
+                if refusal.reason == "rejected" { "" } else { " refused" },
+                refusal.message
+            );
+            Finding::warn(escaped(&what), escaped(&refusal.remedy))
+        })
+        .collect()
 }
 
 /// Lists the ways by which records have come.

@@ -37,7 +37,7 @@ fn a_receiver_that_refuses_every_alert_is_bad_and_one_that_refuses_some_is_weak(
             "receiver": "chat", "failing": false, "waiting": 0, "sent": sent, "refused": kept, "dropped": 0,
             "expired": 0, "kept": kept, "kept_alerts": [alert],
         });
-        let found = alerts::of_receiver(&serde_json::from_value(receiver).unwrap());
+        let found = alerts::check_receiver(&serde_json::from_value(receiver).unwrap());
         assert_eq!((found.health, found.what.contains("400 odd")), (health, kept > 0), "{found:?}");
     }
 }

@@ -61,8 +61,10 @@ fn an_ended_fault_is_in_the_past_tense() {
 fn slow_calls_name_what_is_called() {
     let mut found = findings();
     let fault = &mut found["faults"][0];
-    (fault["kind"], fault["calls"]) = (json!("delay"), json!({ "name": "postgresql/stock", "kind": "database" }));
-    (fault["slow_from_nano"], fault["during"]["slow"]) = (json!(64_000_000), json!(200));
+    fault["kind"] = json!("delay");
+    fault["calls"] = json!({ "name": "postgresql/stock", "kind": "database" });
+    fault["slow_from_nano"] = json!(64_000_000);
+    fault["during"]["slow"] = json!(200);
     let text = shown(&response(found.clone()), "");
     assert!(text.starts_with("payment: calls to postgresql/stock have been slow since"), "{text}");
     assert!(text.contains("200 of 400 took 64ms or more; previously 0 of 2000"), "{text}");
@@ -75,7 +77,8 @@ fn a_fault_of_one_value_names_it_and_says_how_the_others_did() {
     let fault = &mut found["faults"][0];
     fault["only"] =
         json!({ "field": "tenant.id", "value": "coral", "others": { "spans": 9_000, "errors": 2, "slow": 0 } });
-    (fault["episodes"], fault["before"]["spans"]) = (json!(3), json!(0));
+    fault["episodes"] = json!(3);
+    fault["before"]["spans"] = json!(0);
     let wanted = "\
 payment has been failing for tenant.id=coral since 2026-12-22T03:07:12Z, in 3 bursts
   POST /charges: 376 of 400 failed; no earlier data
@@ -89,7 +92,8 @@ payment has been failing for tenant.id=coral since 2026-12-22T03:07:12Z, in 3 bu
 fn calls_that_a_breaker_refuses_are_attributed_to_the_service_they_were_meant_for() {
     let mut found = findings();
     let fault = &mut found["faults"][0];
-    (fault["service"], fault["caller"]) = (json!("stock"), json!({ "name": "checkout", "refused": true }));
+    fault["service"] = json!("stock");
+    fault["caller"] = json!({ "name": "checkout", "refused": true });
     let text = shown(&response(found.clone()), "");
     assert!(text.starts_with("stock: calls from checkout have been failing since"), "{text}");
     assert!(text.contains("refused by a proxy with 503: a circuit breaker is open"), "{text}");

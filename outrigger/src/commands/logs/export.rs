@@ -25,7 +25,8 @@ const LAST_LINE_BYTES_MAX: usize = 4_096;
 
 /// Writes the whole export.
 pub(super) async fn run(args: &LogsArgs, format: Format) -> Result<(), Failure> {
-    let mut body = ApiClient::of(&args.connection.resolve(), &path(args, format))?.open(&args.query).await?;
+    let mut body =
+        ApiClient::from_connection(&args.connection.resolve(), &path(args, format))?.open(&args.query).await?;
     let mut end = End::default();
     let mut stdout = io::stdout().lock();
     while let Some(frame) = body.frame().await {
@@ -50,7 +51,7 @@ pub(super) async fn run(args: &LogsArgs, format: Format) -> Result<(), Failure> 
 fn path(args: &LogsArgs, format: Format) -> String {
     let name = if format == Format::Csv { "csv" } else { "ndjson" };
     let mut path = format!("/api/v1/logs/export?format={name}&q={}", encoded(&args.query));
-    let since = Some(&args.since).filter(|_| args.start.is_none() && args.end.is_none());
+    let since = if args.start.is_none() && args.end.is_none() { Some(&args.since) } else { None };
     let limit = args.limit.map(|limit| limit.to_string());
     let all = [
         ("since", since),

@@ -47,7 +47,7 @@ pub(super) async fn run(
     let mut tries = 0;
     loop {
         let path = follower.path(&args.query);
-        let opened = match ApiClient::of(connection, &path) {
+        let opened = match ApiClient::from_connection(connection, &path) {
             Ok(client) => client.open(&args.query).await,
             Err(failure) => Err(failure),
         };

@@ -1,7 +1,7 @@
 //! Pagination, against a fake collector.
 
 use super::*;
-use crate::client::api::sequence_of;
+use crate::client::api::record_sequence;
 use crate::client::connection::Connection;
 use clap::Parser;
 use std::io::{BufRead, BufReader, Read};
@@ -26,7 +26,8 @@ fn collector(responses: Vec<&'static str>) -> (SocketAddr, Receiver<serde_json::
     std::thread::spawn(move || {
         for (number, stream) in listener.incoming().enumerate() {
             let mut reader = BufReader::new(stream.unwrap());
-            let (mut line, mut length) = (String::new(), 0);
+            let mut line = String::new();
+            let mut length = 0;
             while line != "\r\n" {
                 line.clear();
                 reader.read_line(&mut line).unwrap();
@@ -83,16 +84,16 @@ async fn pages_are_requested_until_there_are_enough() {
     let second = r#"{"records":[{"sequence":"2"},{"sequence":"1"}],"next":"1","cut_short":null,"newest_sequence":"8",
         "matched":0,"scanned":0,"took_ms":0}"#;
     let (page, requests) = fetched(vec![first, second], 3).await;
-    assert_eq!(page.records.iter().map(sequence_of).collect::<Vec<_>>(), [4, 3, 2]);
+    assert_eq!(page.records.iter().map(record_sequence).collect::<Vec<_>>(), [4, 3, 2]);
     assert_eq!((requests[1]["cursor"].as_str(), requests[1]["limit"].as_u64()), (Some("3"), Some(1)));
     assert_eq!(page.newest_sequence.as_deref(), Some("4"), "what came meanwhile is left to who follows");
 }
 
 #[tokio::test]
 async fn a_limit_of_zero_still_returns_the_position_to_follow_from() {
-    let one = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":null,"newest_sequence":"9",
+    let single = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":null,"newest_sequence":"9",
         "matched":0,"scanned":0,"took_ms":0}"#;
-    let (page, requests) = fetched(vec![one], 0).await;
+    let (page, requests) = fetched(vec![single], 0).await;
     assert_eq!((page.records.len(), page.newest_sequence.as_deref()), (0, Some("9")));
     assert_eq!(requests[0]["limit"], 1, "the API takes no less");
 }

@@ -32,12 +32,12 @@ pub(super) async fn query(
             "--where and --by need the name of a metric, as `outrigger metrics` lists it".to_owned(),
         ));
     }
-    Ok(written(name, &type_of(connection, name).await?, matchers, by))
+    Ok(written(name, &metric_type(connection, name).await?, matchers, by))
 }
 
 /// The query for p50, p95 and p99 of all series together, if `query` is only the name of a histogram.
 pub(super) async fn percentiles(connection: &Connection, query: &str) -> Result<Option<String>, Failure> {
-    let is_histogram = is_name(query) && type_of(connection, query).await? == "histogram";
+    let is_histogram = is_name(query) && metric_type(connection, query).await? == "histogram";
     let buckets = format!("sum by (le) (rate({query}_bucket[5m]))");
     Ok(is_histogram.then(|| format!("histogram_quantiles({buckets}, \"quantile\", {})", SHARES.join(", "))))
 }
@@ -47,7 +47,7 @@ fn is_name(text: &str) -> bool {
 }
 
 /// Empty if the type is unknown.
-async fn type_of(connection: &Connection, name: &str) -> Result<String, Failure> {
+async fn metric_type(connection: &Connection, name: &str) -> Result<String, Failure> {
     let metadata = get(connection, "/api/v1/metadata", &[("metric", name.to_owned())], "").await?;
     Ok(metadata["data"][name][0]["type"].as_str().unwrap_or_default().to_owned())
 }

@@ -35,7 +35,7 @@ pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
 pub(super) fn curves(lines: &[Line], columns: usize) -> String {
     let all = || lines.iter().flat_map(|line| &line.samples);
     let fold = |of: fn(&(f64, f64)) -> f64| {
-        all().map(of).fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), one| (low.min(one), high.max(one)))
+        all().map(of).fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), value| (low.min(value), high.max(value)))
     };
     let (first, last) = fold(|sample| sample.0);
     let (least, most) = fold(|sample| sample.1);
@@ -48,11 +48,12 @@ pub(super) fn curves(lines: &[Line], columns: usize) -> String {
         let picture = dots(lines, (first, last), (scale.at(0), scale.at(scale.steps)), wide);
         for (row, characters) in picture.chunks(wide).enumerate() {
             let rows = (ROWS - 1) / scale.steps;
-            let scale = if row % rows == 0 { scale.figure(scale.steps - row / rows) } else { String::new() };
+            let scale = if row % rows == 0 { scale.statistic(scale.steps - row / rows) } else { String::new() };
             let curve: String = characters.iter().map(|dots| char::from_u32(BLANK + dots).unwrap_or(' ')).collect();
             push(&mut text, format_args!("{scale:>SCALE$} {}\n", curve.trim_end_matches('\u{2800}')));
         }
-        let (from, to) = (clock(first), clock(last));
+        let from = clock(first);
+        let to = clock(last);
         let gap = wide.saturating_sub(from.len() + to.len()).max(1);
         push(&mut text, format_args!("{:SCALE$} {from}{:gap$}{to}\n\n", "", ""));
     }
@@ -66,7 +67,7 @@ pub(super) fn table<const N: usize>(
     rows: impl Iterator<Item = (String, [Option<f64>; N])>,
     columns: usize,
 ) -> String {
-    let cell = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), figure);
+    let cell = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), statistic);
     let rows = rows.map(|(name, values)| once(name).chain(values.map(cell)));
     Table::new(rows).header(once(title).chain(heads)).align_right(1..=N).fit(Some(columns)).to_string()
 }
@@ -103,10 +104,10 @@ impl Scale {
     }
 
     /// The number as text, with as many decimals as its step has.
-    fn figure(&self, number: usize) -> String {
+    fn statistic(&self, number: usize) -> String {
         let value = self.at(number);
         let largest = self.at(0).abs().max(self.at(self.steps).abs());
-        let (unit, letter) = unit_of(largest);
+        let (unit, letter) = unit_for_size(largest);
         let plain = (0..=6).map(|decimals| format!("{:.decimals$}", value / unit));
         let exact = plain
             .into_iter()
@@ -114,7 +115,7 @@ impl Scale {
         match exact {
             Some(zero) if value == 0.0 => zero,
             Some(text) if text.len() < SCALE => format!("{text}{letter}"),
-            _ => figure(value),
+            _ => statistic(value),
         }
     }
 }
@@ -124,7 +125,7 @@ impl Scale {
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide: usize) -> Vec<u32> {
     let mut picture = vec![0u32; wide * ROWS];
-    let place = |part: f64, most: usize| (part.clamp(0.0, 1.0) * (most - 1) as f64).round() as usize;
+    let index = |part: f64, most: usize| (part.clamp(0.0, 1.0) * (most - 1) as f64).round() as usize;
     let mut put = |x: usize, y: usize| picture[y / 4 * wide + x / 2] |= DOTS[x % 2][y % 4];
     for line in lines {
         let steps = line.samples.windows(2).map(|pair| pair[1].0 - pair[0].0);
@@ -133,7 +134,8 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
         let mut before: Option<(f64, usize, usize)> = None;
         for (time, value) in &line.samples {
             let part = if last > first { (time - first) / (last - first) } else { 0.0 };
-            let (x, y) = (place(part, wide * 2), place((high - value) / (high - low), ROWS * 4));
+            let x = index(part, wide * 2);
+            let y = index((high - value) / (high - low), ROWS * 4);
             let (old_x, old_y) = before.filter(|(old, ..)| time - old <= joined).map_or((x, y), |(_, x, y)| (x, y));
             // One dot for each column and row between the two points.
             let dots = x.abs_diff(old_x).max(y.abs_diff(old_y)).max(1);
@@ -148,11 +150,11 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
 }
 
 /// Three significant digits, with a suffix for thousands.
-fn figure(value: f64) -> String {
+fn statistic(value: f64) -> String {
     let size = value.abs();
-    let (unit, letter) = unit_of(size);
+    let (unit, letter) = unit_for_size(size);
     if !letter.is_empty() {
-        return format!("{}{letter}", figure(value / unit));
+        return format!("{}{letter}", statistic(value / unit));
     }
     if size >= 100.0 || value.fract() == 0.0 {
         format!("{value:.0}")
@@ -166,7 +168,7 @@ fn figure(value: f64) -> String {
 }
 
 /// The unit for large numbers, and its suffix.
-fn unit_of(size: f64) -> (f64, &'static str) {
+fn unit_for_size(size: f64) -> (f64, &'static str) {
     let units = [(1e12, 1e12, "T"), (1e9, 1e9, "G"), (1e6, 1e6, "M"), (1e4, 1e3, "k")];
     let found = units.into_iter().find(|(from, ..)| size >= *from);
     found.map_or((1.0, ""), |(_, unit, letter)| (unit, letter))

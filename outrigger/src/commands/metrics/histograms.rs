@@ -1,7 +1,7 @@
 //! Shows native histograms: a chart of their percentiles, and the figures of the last value of each.
 
 use super::chart::{self, Line};
-use super::{SERIES_MAX, line_of, shared_labels, shared_line};
+use super::{SERIES_MAX, series_line, shared_labels, shared_line};
 use crate::client::queries::list;
 use serde_json::Value;
 
@@ -24,23 +24,26 @@ pub(super) fn percentiles_query(query: &str) -> String {
 
 /// `percentiles` is the response to [`percentiles_query`]. Empty if `response` has no histograms.
 pub(super) fn drawn(response: &Value, percentiles: &Value, columns: usize) -> String {
-    let (mut lines, mut rows) = (Vec::<Line>::new(), Vec::new());
+    let mut lines = Vec::<Line>::new();
+    let mut rows = Vec::new();
     let all: Vec<&Value> = list(&response["data"], "result").iter().filter(|series| is_one(series)).collect();
     let shared = shared_labels(&all);
     for series in all.into_iter().take(SERIES_MAX) {
         let Some(last) = list(series, "histograms").last() else { continue };
-        let own = SHARES.map(|share| {
-            let is_own = |other: &&Value| other["metric"][SHARE_LABEL] == share && is_of(other, series);
-            list(&percentiles["data"], "result").iter().find(is_own).map(|own| line_of(own, &[]))
+        let quantile_lines = SHARES.map(|share| {
+            list(&percentiles["data"], "result")
+                .iter()
+                .find(|other| other["metric"][SHARE_LABEL] == share && is_of(other, series))
+                .map(|quantile| series_line(quantile, &[]))
         });
         // An empty histogram has no percentiles, and an older one must not stand in for it.
-        let [p50, p95, p99] = own.each_ref().map(|line| {
+        let [p50, p95, p99] = quantile_lines.each_ref().map(|line| {
             let (time, value) = *line.as_ref()?.samples.last()?;
             last[0].as_f64().filter(|last| time >= *last).map(|_| value)
         });
         let number = |key: &str| last[1][key].as_str()?.parse::<f64>().ok().filter(|value| value.is_finite());
-        rows.push((line_of(series, &shared).name, [number("count"), number("sum"), p50, p95, p99]));
-        lines.extend(own.into_iter().flatten());
+        rows.push((series_line(series, &shared).name, [number("count"), number("sum"), p50, p95, p99]));
+        lines.extend(quantile_lines.into_iter().flatten());
     }
     if rows.is_empty() {
         return String::new();

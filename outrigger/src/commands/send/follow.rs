@@ -38,9 +38,9 @@ const ENDED_MAX: usize = 64;
 /// A followed path.
 pub(super) struct Follower {
     source: Source,
-    current: Option<(Opened, LogFile)>,
+    current: Option<(OpenFile, LogFile)>,
     /// The file that ended last.
-    previous: Option<(Opened, LogFile)>,
+    previous: Option<(OpenFile, LogFile)>,
     flushed_at: Instant,
     /// Where to resume, as long as no file is open.
     saved: Option<Position>,
@@ -51,7 +51,7 @@ pub(super) struct Follower {
 }
 
 /// A file that is being read.
-struct Opened {
+struct OpenFile {
     file: File,
     /// `None` for a plain file, which is read at its offset.
     unpacked: Option<Box<dyn Read + Send>>,
@@ -71,7 +71,8 @@ pub(super) fn check(sources: &[Source]) -> Result<(), Failure> {
     for Source { path, .. } in sources {
         // The follower of the live file also reads its rotated files, so their lines could be sent twice.
         if let Some(live) = sources.iter().find(|live| is_rotated(&live.path, path)) {
-            let (path, live) = (path.display(), live.path.display());
+            let path = path.display();
+            let live = live.path.display();
             return Err(Failure::usage(format!(
                 "{path} is a rotated {live}; load it without -f, and follow only {live}"
             )));
@@ -115,7 +116,8 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
 
 impl Follower {
     pub(super) fn new(source: Source, saved: Option<Position>) -> Follower {
-        let (ended, flushed_at) = (VecDeque::new(), Instant::now());
+        let ended = VecDeque::new();
+        let flushed_at = Instant::now();
         Follower { source, current: None, previous: None, flushed_at, saved, ended, problem: String::new() }
     }
 
@@ -160,7 +162,10 @@ impl Follower {
         }
         // Move the recorded end past the late lines, or the file would look unread and be sent again. The recorded time
         // stays, because a later one could hide rotated files that have not been read.
-        if has_read && let (Some(end), Ok(later)) = (self.ended.back_mut(), opened.position(opened.offset)) {
+        if has_read
+            && let Some(end) = self.ended.back_mut()
+            && let Ok(later) = opened.position(opened.offset)
+        {
             *end = Position { modified: end.modified, ..later };
         }
         out.counts.add(lines.take_counts());
@@ -242,7 +247,7 @@ impl Follower {
         Ok(has_ended)
     }
 
-    fn next_file(&mut self, out: &mut Batcher) -> io::Result<Opened> {
+    fn next_file(&mut self, out: &mut Batcher) -> io::Result<OpenFile> {
         let path = &self.source.path;
         // A file that cannot be opened at the moment may still be the saved one.
         if let Some(error) = File::open(path).err().filter(|error| error.kind() != ErrorKind::NotFound) {
@@ -267,45 +272,54 @@ impl Follower {
         // are coarse, so an equal time counts as newer, and the contents decide whether a file was already read.
         let since = self.ended.back().map_or(i64::MAX, |end| end.modified);
         let newer = rotated.iter().filter(|path| path.metadata().is_ok_and(|file| modified(&file).0 >= since));
-        let is_unread = |(path, opened): &(&PathBuf, Opened)| {
+        let unread = newer.filter_map(|path| Some((path, OpenFile::new(path).ok()?))).find(|(path, opened)| {
             !opened.head.is_empty() && !self.ended.iter().any(|end| opened.begins_like(end) && ends_at(path, end))
-        };
-        let unread = newer.filter_map(|path| Some((path, Opened::new(path).ok()?))).find(is_unread);
-        unread.map_or_else(|| Opened::new(path), |(_, opened)| Ok(opened))
+        });
+        unread.map_or_else(|| OpenFile::new(path), |(_, opened)| Ok(opened))
     }
 }
 
 /// Opens the file that has a position, at that position. The same inode is preferred, and then the newest file.
-fn find(position: &Position, mut paths: Vec<PathBuf>) -> Option<Opened> {
+fn find(position: &Position, mut paths: Vec<PathBuf>) -> Option<OpenFile> {
     // The inode only sets the order of the search: a copy has another one, and a deleted file's inode can be reused.
     // The sort is stable, so the other files stay in order of age.
     paths.sort_by_cached_key(|path| path.metadata().is_ok_and(|file| file.ino() == position.inode));
-    let opened = paths.iter().rev().filter_map(|path| Opened::new(path).ok());
+    let opened = paths.iter().rev().filter_map(|path| OpenFile::new(path).ok());
     opened.filter(|opened| opened.begins_like(position)).find_map(|opened| opened.skipped_to(position))
 }
 
 /// True for the file that ended at this position, or a copy of it.
 fn ends_at(path: &Path, end: &Position) -> bool {
-    let Some(mut opened) = Opened::new(path).ok().and_then(|opened| opened.skipped_to(end)) else { return false };
+    let Some(mut opened) = OpenFile::new(path).ok().and_then(|opened| opened.skipped_to(end)) else { return false };
     // A damaged archive has ended where it breaks off.
     opened.read().ok().flatten().is_none_or(|more| more.is_empty())
 }
 
-impl Opened {
-    fn new(path: &Path) -> io::Result<Opened> {
+impl OpenFile {
+    fn new(path: &Path) -> io::Result<OpenFile> {
         let file = File::open(path)?;
-        let (mut head, (mut text, is_compressed)) = (Vec::new(), decoded(file.try_clone()?)?);
+        let mut head = Vec::new();
+        let (mut text, is_compressed) = decoded(file.try_clone()?)?;
         text.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
         // A gzip stream cannot seek, so the bytes that were consumed to identify the file are put back in front of it.
         let unpacked =
             is_compressed.then(|| Box::new(io::Cursor::new(head.clone()).chain(text)) as Box<dyn Read + Send>);
         let known_bytes = file.metadata()?.len();
         let last_read = Instant::now();
-        Ok(Opened { file, unpacked, head, tail: Vec::new(), offset: 0, last_read, known_bytes, has_later_write: false })
+        Ok(OpenFile {
+            file,
+            unpacked,
+            head,
+            tail: Vec::new(),
+            offset: 0,
+            last_read,
+            known_bytes,
+            has_later_write: false,
+        })
     }
 
     /// `None` if the file is shorter, or has other bytes before the position.
-    fn skipped_to(mut self, position: &Position) -> Option<Opened> {
+    fn skipped_to(mut self, position: &Position) -> Option<OpenFile> {
         let mut tail = vec![0; position.tail_bytes.min(TAIL_BYTES)];
         let start = position.offset.checked_sub(tail.len() as u64)?;
         let length = match &mut self.unpacked {
@@ -317,7 +331,7 @@ impl Opened {
             None => self.file.read_exact_at(&mut tail, start).and_then(|()| self.file.metadata()).ok()?.len(),
         };
         let has_position = length >= position.offset && xxh3_64(&tail) == position.tail_xxh3;
-        has_position.then_some(Opened { offset: position.offset, tail, ..self })
+        has_position.then_some(OpenFile { offset: position.offset, tail, ..self })
     }
 
     /// The next bytes, which are none at its end; `None` if it was truncated.
@@ -347,7 +361,8 @@ impl Opened {
             self.head.extend(chunk.iter().skip(known.unwrap_or(length)).take(HEAD_BYTES - self.head.len()));
             self.tail.extend_from_slice(&chunk[length.saturating_sub(TAIL_BYTES)..]);
             self.tail.drain(..self.tail.len().saturating_sub(TAIL_BYTES));
-            (self.offset, self.last_read) = (self.offset + length as u64, Instant::now());
+            self.offset = self.offset + length as u64;
+            self.last_read = Instant::now();
         }
         Ok(Some(chunk))
     }

@@ -31,9 +31,9 @@ pub(super) struct PositionFile {
 
 impl PositionFile {
     pub(super) fn open(folder: Option<&Path>, destination: &str, followed: &Path) -> Result<PositionFile, Failure> {
-        let no_folder =
-            || Failure::usage("HOME is not set; name a directory for the positions with --state-dir".to_owned());
-        let folder = folder.map(Path::to_owned).or_else(default_folder).ok_or_else(no_folder)?;
+        let folder = folder.map(Path::to_owned).or_else(default_folder).ok_or_else(|| {
+            Failure::usage("HOME is not set; name a directory for the positions with --state-dir".to_owned())
+        })?;
         // The hash keeps paths and destinations apart. The file's name is included only for people who list the folder.
         let hash = xxh3_64(format!("{destination}\n{}", followed.display()).as_bytes());
         let name: String = followed.file_name().unwrap_or_default().to_string_lossy().chars().take(40).collect();
@@ -68,7 +68,8 @@ impl PositionFile {
     /// Replaces the saved position, if it has changed.
     pub(super) fn save(&mut self, position: Option<Position>) -> Result<(), Failure> {
         let Some(position) = position.filter(|position| self.saved != Some(*position)) else { return Ok(()) };
-        let (new, text) = (self.path.with_extension("new"), serde_json::json!(position).to_string());
+        let new = self.path.with_extension("new");
+        let text = serde_json::json!(position).to_string();
         // The new file is synced before the rename, so a crash leaves the old position or the new one. The old one only
         // causes lines to be sent again.
         let written =

@@ -156,8 +156,9 @@ impl Source {
             true => Box::new(io::stdin()),
             false => Box::new(File::open(&self.path)?),
         };
-        let chunks = chunks_of(out.progress.wrap_read(raw))?;
-        let (mut stopped_at, mut flushed_at) = (None, Instant::now());
+        let chunks = read_chunks(out.progress.wrap_read(raw))?;
+        let mut stopped_at = None;
+        let mut flushed_at = Instant::now();
         let is_pipe = self.is_pipe();
         // How long we have waited for input since the last line with a time.
         let mut waited = Duration::ZERO;
@@ -268,7 +269,7 @@ pub(super) fn modified(file: &std::fs::Metadata) -> Timestamp {
 }
 
 /// Reads on a thread of its own, because a read from a pipe has no timeout. The thread ends with the input, or with the process.
-fn chunks_of(raw: impl Read + Send + 'static) -> io::Result<Receiver<io::Result<Vec<u8>>>> {
+fn read_chunks(raw: impl Read + Send + 'static) -> io::Result<Receiver<io::Result<Vec<u8>>>> {
     let (tx, rx) = sync_channel(4);
     Tasks::new().thread("input", ThreadKind::Writer, move || {
         let read = decoded(raw).and_then(|(mut text, _)| {
@@ -296,5 +297,5 @@ pub(super) fn flush_quiet(lines: &mut LogFile, flushed_at: &mut Instant, out: &m
 }
 
 fn builder() -> RequestBuilder {
-    RequestBuilder::of_stream(SystemClock::new().now())
+    RequestBuilder::from_stream(SystemClock::new().now())
 }

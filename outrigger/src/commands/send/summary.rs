@@ -1,6 +1,6 @@
 //! What `outrigger send` tells its user: warnings as they arise, and the totals at the end.
 
-use super::upload::Uploaded;
+use super::upload::UploadResult;
 use crate::failure::Failure;
 use crate::plural::counted;
 use basics::Clock;
@@ -30,10 +30,12 @@ impl Summary {
 
     pub(super) fn note_errors(&mut self, errors: Vec<String>) {
         self.errors += errors.len();
-        errors.iter().for_each(|error| self.warn(error));
+        for error in errors.iter() {
+            self.warn(error);
+        }
     }
 
-    pub(super) fn add(&mut self, counts: Counts, Uploaded { records, rejection, is_of_file }: Uploaded) {
+    pub(super) fn add(&mut self, counts: Counts, UploadResult { records, rejection, is_of_file }: UploadResult) {
         if counts.omitted_messages > 0 && self.counts.omitted_messages == 0 {
             self.warn("journalctl has omitted long messages; run it with --all");
         }

@@ -25,7 +25,7 @@ pub(super) struct Uploader {
 
 /// What became of the records of a batch.
 #[derive(Debug, Default)]
-pub(super) struct Uploaded {
+pub(super) struct UploadResult {
     pub(super) records: u64,
     pub(super) rejection: PartialSuccess,
     /// The batch was a request in a file, and not lines.
@@ -44,14 +44,20 @@ impl Uploader {
     }
 
     /// A retry has the same bytes, so the collector stores them once.
-    pub(super) async fn upload(&self, request: Option<Request>, progress: &ProgressBar) -> Result<Uploaded, Failure> {
-        let Some(Request { body, records, json_signal }) = request else { return Ok(Uploaded::default()) };
-        let (body, begun, mut is_first) = (Bytes::from(body), Instant::now(), true);
+    pub(super) async fn upload(
+        &self,
+        request: Option<Request>,
+        progress: &ProgressBar,
+    ) -> Result<UploadResult, Failure> {
+        let Some(Request { body, records, json_signal }) = request else { return Ok(UploadResult::default()) };
+        let body = Bytes::from(body);
+        let begun = Instant::now();
+        let mut is_first = true;
         loop {
             let mut headers = HeaderMap::new();
             let failure = match self.attempt(body.clone(), json_signal, &mut headers).await {
                 Ok(rejection) => {
-                    return Ok(Uploaded { records: records as u64, rejection, is_of_file: json_signal.is_some() });
+                    return Ok(UploadResult { records: records as u64, rejection, is_of_file: json_signal.is_some() });
                 }
                 Err(failure) => failure,
             };

@@ -7,10 +7,10 @@ fn a_table_shows_shares_of_errors_beside_their_number() {
     let row =
         json!({ "service": "cart\u{1b}[31m", "requests": 200, "errors": 3, "rate_per_s": 1.5, "p50_nano": 1_000_000 });
     let row = service_row(completed(json!({ "spans": 200, "last_time": TIME }), row));
-    let text = figures_table(&["service"], &[row]);
+    let text = stats_table(&["service"], &[row]);
     assert!(text.contains("3 (1.5%)") && text.contains("1ms") && text.contains("requests"), "{text}");
     assert!(!text.contains('\u{1b}'), "{text:?}");
-    assert_eq!(figures_table(&["service"], &[]), "");
+    assert_eq!(stats_table(&["service"], &[]), "");
 }
 
 #[test]

@@ -20,10 +20,11 @@ const BAR_COLUMNS_MIN: usize = 16;
 
 /// The whole trace as text.
 pub(super) fn drawn(response: &Trace, columns: usize) -> String {
-    let (spans, logs) = (&response.spans, &response.logs);
+    let spans = &response.spans;
+    let logs = &response.logs;
     let skews = response.trace.as_ref().and_then(|trace| trace.clock_skews.as_deref());
     let mut out = headline(response, logs.len()) + &super::clock_lines(skews);
-    let drawing = Drawing::of(spans, logs, columns);
+    let drawing = Drawing::new(spans, logs, columns);
     // Spans whose parent is missing are not indented: each is the root of a partial branch.
     let mut is_drawn = vec![false; spans.len()];
     for root in drawing.children.get("").into_iter().flatten() {
@@ -33,7 +34,7 @@ pub(super) fn drawn(response: &Trace, columns: usize) -> String {
     for number in 0..spans.len() {
         drawing.span(number, &mut is_drawn, &mut out);
     }
-    drawing.view.logs_of(drawing.logs.get("").map_or(&[], Vec::as_slice), 0, &mut out);
+    drawing.view.logs(drawing.logs.get("").map_or(&[], Vec::as_slice), 0, &mut out);
     if response.end.has_more_spans {
         out.push_str("the trace is truncated: showing its root, errors and longest spans\n");
     }
@@ -76,7 +77,7 @@ struct Drawing<'a> {
 struct LogView(View);
 
 impl LogView {
-    fn logs_of(&self, logs: &[&Value], indent: usize, out: &mut String) {
+    fn logs(&self, logs: &[&Value], indent: usize, out: &mut String) {
         for record in logs {
             let mut line = String::new();
             self.0.render(record, &mut line);
@@ -86,34 +87,35 @@ impl LogView {
     }
 }
 
-fn id_of<'a>(record: &'a Value, key: &str) -> &'a str {
+fn read_id<'a>(record: &'a Value, key: &str) -> &'a str {
     record[key].as_str().unwrap_or("")
 }
 
-fn start_of(span: &Value) -> i64 {
+fn span_start(span: &Value) -> i64 {
     span["time_unix_nano"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
-fn length_of(span: &Value) -> i64 {
+fn span_length(span: &Value) -> i64 {
     span["duration_nano"].as_i64().unwrap_or(0).max(0)
 }
 
 impl<'a> Drawing<'a> {
-    fn of(spans: &'a [Value], logs: &'a [Value], columns: usize) -> Drawing<'a> {
-        let known: HashMap<&str, ()> = spans.iter().map(|span| (id_of(span, "span_id"), ())).collect();
-        let place = |id: &'a str| if known.contains_key(id) { id } else { "" };
+    fn new(spans: &'a [Value], logs: &'a [Value], columns: usize) -> Drawing<'a> {
+        let known: HashMap<&str, ()> = spans.iter().map(|span| (read_id(span, "span_id"), ())).collect();
+        let index = |id: &'a str| if known.contains_key(id) { id } else { "" };
         let mut children: HashMap<&str, Vec<usize>> = HashMap::new();
         for (number, span) in spans.iter().enumerate() {
-            let (own, parent) = (id_of(span, "span_id"), place(id_of(span, "parent_span_id")));
+            let span_id = read_id(span, "span_id");
+            let parent = index(read_id(span, "parent_span_id"));
             // A span that names itself as its parent is a root.
-            children.entry(if parent == own { "" } else { parent }).or_default().push(number);
+            children.entry(if parent == span_id { "" } else { parent }).or_default().push(number);
         }
         let mut logs_by_span: HashMap<&str, Vec<&Value>> = HashMap::new();
         for record in logs {
-            logs_by_span.entry(place(id_of(record, "span_id"))).or_default().push(record);
+            logs_by_span.entry(index(read_id(record, "span_id"))).or_default().push(record);
         }
-        let start = spans.iter().map(start_of).min().unwrap_or(0);
-        let end = spans.iter().map(|span| start_of(span).saturating_add(length_of(span))).max().unwrap_or(0);
+        let start = spans.iter().map(span_start).min().unwrap_or(0);
+        let end = spans.iter().map(|span| span_start(span).saturating_add(span_length(span))).max().unwrap_or(0);
         let name_columns = (columns * 2 / 5).max(NAME_COLUMNS_MIN);
         let bar_columns = columns.saturating_sub(name_columns + DURATION_COLUMNS + 3).max(BAR_COLUMNS_MIN);
         let view = LogView(View { palette: Palette::Plain, columns: None, shows_bodies: false });
@@ -131,7 +133,8 @@ impl<'a> Drawing<'a> {
             let span = &self.spans[number];
             let indent = 2 * level.min(INDENT_LEVELS_MAX);
             let mark = if span["status"] == "error" { "! " } else { "" };
-            let (service, layer) = (text(span["service"].as_str().unwrap_or_default()), proxies::layer_of(span));
+            let service = text(span["service"].as_str().unwrap_or_default());
+            let layer = proxies::span_layer(span);
             let name = format!(
                 "{}{mark}{service} {layer}{}",
                 " ".repeat(indent),
@@ -141,7 +144,7 @@ impl<'a> Drawing<'a> {
             out.push_str(&format!(
                 "{} {took:>DURATION_COLUMNS$} {}\n",
                 fitted(&name, self.name_columns),
-                self.bar(start_of(span), length_of(span))
+                self.bar(span_start(span), span_length(span))
             ));
             if let Some(message) = span["status_message"].as_str() {
                 let message = escaped(message);
@@ -150,8 +153,8 @@ impl<'a> Drawing<'a> {
             if let Some(refusal) = proxies::refusal(span["attributes"]["outrigger.proxy.refusal"].as_str()) {
                 out.push_str(&format!("{}  {refusal}\n", " ".repeat(indent)));
             }
-            let id = id_of(span, "span_id");
-            self.view.logs_of(self.logs.get(id).filter(|_| !id.is_empty()).map_or(&[], Vec::as_slice), indent + 2, out);
+            let id = read_id(span, "span_id");
+            self.view.logs(self.logs.get(id).filter(|_| !id.is_empty()).map_or(&[], Vec::as_slice), indent + 2, out);
             let children = self.children.get(id).filter(|_| !id.is_empty()).into_iter().flatten();
             let mut children: Vec<(usize, usize)> = children.map(|child| (*child, level + 1)).collect();
             children.reverse();
@@ -163,8 +166,8 @@ impl<'a> Drawing<'a> {
     fn bar(&self, start: i64, length: i64) -> String {
         let columns = i128::try_from(self.bar_columns).unwrap_or(i128::MAX);
         let scaled = |nanos: i64| {
-            let place = i128::from(nanos) * columns / i128::from(self.length);
-            usize::try_from(place.clamp(0, columns)).unwrap_or(0)
+            let index = i128::from(nanos) * columns / i128::from(self.length);
+            usize::try_from(index.clamp(0, columns)).unwrap_or(0)
         };
         let before = scaled(start.saturating_sub(self.start)).min(self.bar_columns.saturating_sub(1));
         let behind = scaled(start.saturating_sub(self.start).saturating_add(length));

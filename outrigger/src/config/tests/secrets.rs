@@ -41,20 +41,19 @@ const JOBS: [&str; 5] = [
 ];
 
 /// The errors of a configuration; empty if it has none.
-fn errors_of(text: &str, secret: &str) -> String {
-    let env = |name: &str| match name {
+fn config_errors(text: &str, secret: &str) -> String {
+    let parsed = service::config::parse::<OutriggerConfig>("outrigger.yaml", text, &|name: &str| match name {
         "WORD" => Some(secret.to_owned()),
         "SIZE" => Some(format!("1{secret}")),
         _ => None,
-    };
-    let parsed = service::config::parse::<OutriggerConfig>("outrigger.yaml", text, &env);
+    });
     parsed.err().map(|errors| errors.to_string()).unwrap_or_default()
 }
 
 fn errors_of_job(job: &str, folder: &Path) -> String {
     let path = folder.join("prometheus.yml");
     std::fs::write(&path, format!("scrape_configs:\n{job}")).unwrap();
-    errors_of(&format!("collector: {{ scrape: {{ files: [{path:?}] }} }}"), "")
+    config_errors(&format!("collector: {{ scrape: {{ files: [{path:?}] }} }}"), "")
 }
 
 /// A secret that may hold a character with a meaning in YAML or in a URL.
@@ -110,7 +109,7 @@ fn check_broken(texts: &[&str], cases: u32, errors_of: impl Fn(&str, &str) -> St
 
 #[test]
 fn no_error_of_a_broken_configuration_shows_a_secret() {
-    check_broken(&SECTIONS, 140, errors_of);
+    check_broken(&SECTIONS, 140, config_errors);
 }
 
 #[test]
@@ -122,7 +121,7 @@ fn no_error_of_a_broken_scrape_job_shows_a_secret() {
 #[test]
 fn a_file_of_secrets_that_is_taken_for_the_configuration_is_not_shown() {
     for text in ["SECRET\n", "otr_SECRET: a\n", "USER=kim\nPASSWORD=SECRET\n", "-----BEGIN KEY-----\nSECRET\n"] {
-        let errors = errors_of(&text.replace("SECRET", MARKER), "");
+        let errors = config_errors(&text.replace("SECRET", MARKER), "");
         assert!(!errors.is_empty() && !errors.contains(MARKER), "{errors}");
     }
 }
@@ -139,7 +138,7 @@ fn an_address_with_a_secret_in_place_of_its_port_is_refused() {
         "collector: { rules: { webhooks: [\"http://kim:SECRET/in\"] } }",
         "collector: { forward: [{ name: a, endpoint: \"http://kim:SECRET\" }] }",
     ] {
-        let errors = errors_of(&text.replace("SECRET", MARKER), "");
+        let errors = config_errors(&text.replace("SECRET", MARKER), "");
         assert!(!errors.is_empty() && !errors.contains(MARKER), "{text}: {errors}");
     }
 }

@@ -14,7 +14,7 @@ fn a_message_from_telemetry_cannot_leave_its_place_in_any_format() {
         "compared": { "since": TIME, "is_beside": false, "new": side, "old": side },
     }));
     let connection = Connection { url: "http://h:1".into(), environment: Some("eu 1".into()), ..Connection::default() };
-    let report = Report::of_gate(&gate, &connection);
+    let report = Report::from_gate(&gate, &connection);
 
     let commands = report.shown(Format::Github);
     assert_eq!(commands.lines().count(), 2, "{commands}");

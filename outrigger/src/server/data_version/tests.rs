@@ -2,19 +2,19 @@ use super::*;
 use basics::OsDisk;
 
 /// What a start of `own` says after `before` has run.
-fn refusal_of(before: &str, own: &str, downgrade: Downgrade) -> Option<String> {
+fn refusal_of(before: &str, running: &str, downgrade: Downgrade) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     let dirs = [folder.path().to_owned()];
     record(&OsDisk, &dirs, before);
-    let failure = refuse_newer(&OsDisk, &dirs, own, downgrade).err()?;
+    let failure = refuse_newer(&OsDisk, &dirs, running, downgrade).err()?;
     assert_eq!(failure.exit_code, 78);
     Some(failure.message.replace(folder.path().to_str().unwrap(), "DIR"))
 }
 
 #[test]
 fn data_of_the_same_or_an_older_version_is_used() {
-    for (before, own) in [("0.1.0", "0.1.0"), ("0.1.0", "0.1.1"), ("0.9.0", "0.10.0"), ("0.2.0", "0.2.0-rc.1")] {
-        assert_eq!(refusal_of(before, own, Downgrade::Refused), None, "{before} to {own}");
+    for (before, running) in [("0.1.0", "0.1.0"), ("0.1.0", "0.1.1"), ("0.9.0", "0.10.0"), ("0.2.0", "0.2.0-rc.1")] {
+        assert_eq!(refusal_of(before, running, Downgrade::Refused), None, "{before} to {running}");
     }
 }
 
@@ -37,7 +37,8 @@ fn data_of_a_later_minor_release_is_never_used() {
 #[test]
 fn a_file_of_an_unknown_layout_is_refused_and_a_damaged_one_is_replaced() {
     let folder = tempfile::tempdir().unwrap();
-    let (dirs, path) = ([folder.path().to_owned()], folder.path().join(FILE_NAME));
+    let dirs = [folder.path().to_owned()];
+    let path = folder.path().join(FILE_NAME);
     StateFormat { version: 2, ..FORMAT }.write(&OsDisk, &path, &[b"anything"]).unwrap();
     assert!(refuse_newer(&OsDisk, &dirs, "0.1.0", Downgrade::Allowed).is_err());
 

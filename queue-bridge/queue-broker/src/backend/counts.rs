@@ -6,7 +6,7 @@ use crate::catalogue::{Subscription, Topic};
 use crate::limits::{COUNT_INTERVAL, COUNTS_AT_ONCE};
 use crate::names;
 use crate::session::Session;
-use crate::window::Parcel;
+use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use futures_util::future::{join_all, try_join_all};
 use queue_backend::BackendError;
@@ -20,20 +20,20 @@ const RETRY_BUCKET_NANOS: i64 = 100_000_000;
 /// What this replica remembers, by the names at the broker.
 #[derive(Debug, Default)]
 pub(super) struct Counts {
-    topics: HashMap<String, TopicFigures>,
-    queues: HashMap<String, QueueFigures>,
+    topics: HashMap<String, TopicStats>,
+    queues: HashMap<String, QueueStats>,
     /// Messages in the delay steps that it owns.
     pub(super) delayed: u64,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct TopicFigures {
+pub(super) struct TopicStats {
     pub(super) counts: TopicCounts,
     messages: u64,
 }
 
 #[derive(Debug, Default)]
-struct QueueFigures {
+struct QueueStats {
     /// As last read.
     at_broker: QueueCounts,
     /// Of the sessions that have ended.
@@ -45,23 +45,23 @@ struct QueueFigures {
 }
 
 impl Counts {
-    pub(super) fn of_topic(&mut self, name: &str) -> &mut TopicFigures {
+    pub(super) fn for_topic(&mut self, name: &str) -> &mut TopicStats {
         self.topics.entry(name.to_owned()).or_default()
     }
 
     pub(super) fn note_end(&mut self, session: &Session) {
-        let figures = self.queues.entry(session.queue().name.clone()).or_default();
+        let stats = self.queues.entry(session.queue().name.clone()).or_default();
         session.read(|window, _| {
-            figures.ended = sum(figures.ended, window.counts);
-            figures.at_broker.waiting += window.len() as u64;
-            figures.waiting_since = window.oldest_at().or(figures.waiting_since);
+            stats.ended = sum(stats.ended, window.counts);
+            stats.at_broker.waiting += window.len() as u64;
+            stats.waiting_since = window.oldest_at().or(stats.waiting_since);
         });
     }
 
     pub(super) fn note_retries<'p>(
         &mut self,
         queue: &Queue,
-        parcels: impl Iterator<Item = &'p Parcel>,
+        republishes: impl Iterator<Item = &'p Republish>,
         now: Timestamp,
     ) {
         if queue.topic.is_none() {
@@ -69,21 +69,23 @@ impl Counts {
         }
         let retries = &mut self.queues.entry(queue.name.clone()).or_default().retries;
         *retries = retries.split_off(&(now.0 / RETRY_BUCKET_NANOS));
-        let is_retry = |parcel: &&Parcel| matches!(parcel.destination, Destination::Queue(_));
-        for due in parcels.filter(is_retry).filter_map(|parcel| parcel.envelope.deliver_at).filter(|due| *due > now) {
+        let is_retry = |republish: &&Republish| matches!(republish.destination, Destination::Queue(_));
+        for due in
+            republishes.filter(is_retry).filter_map(|republish| republish.envelope.deliver_at).filter(|due| *due > now)
+        {
             *retries.entry(due.0 / RETRY_BUCKET_NANOS).or_default() += 1;
         }
     }
 }
 
-fn sum(one: SubscriptionCounts, other: SubscriptionCounts) -> SubscriptionCounts {
+fn sum(counts: SubscriptionCounts, other: SubscriptionCounts) -> SubscriptionCounts {
     SubscriptionCounts {
-        delivered: one.delivered + other.delivered,
-        redelivered: one.redelivered + other.redelivered,
-        done: one.done + other.done,
-        dead_lettered: one.dead_lettered + other.dead_lettered,
-        expired: one.expired + other.expired,
-        ..one
+        delivered: counts.delivered + other.delivered,
+        redelivered: counts.redelivered + other.redelivered,
+        done: counts.done + other.done,
+        dead_lettered: counts.dead_lettered + other.dead_lettered,
+        expired: counts.expired + other.expired,
+        ..counts
     }
 }
 
@@ -98,22 +100,25 @@ impl BrokerBackend {
 
     fn last_view(&self, subscription: &Subscription) -> SubscriptionView {
         let session = self.session(&subscription.queue.name);
-        let read = |session: Arc<Session>| {
-            session
-                .read(|window, now| (window.len() as u64, window.leased_count(now), window.oldest_at(), window.counts))
-        };
-        let (held, in_flight, oldest_held, counts) = session.map(read).unwrap_or_default();
-        let (now, mut all) = (self.context.clock.now(), self.counts.lock());
-        let figures = all.queues.entry(subscription.queue.name.clone()).or_default();
-        let retrying: u64 = figures.retries.range(now.0 / RETRY_BUCKET_NANOS..).map(|(_, count)| count).sum();
-        let depth = figures.at_broker.waiting + held + retrying;
-        figures.waiting_since = (depth > 0).then(|| oldest_held.or(figures.waiting_since).unwrap_or(now));
+        let (held, in_flight, oldest_held, counts) = session
+            .map(|session| {
+                session.read(|window, now| {
+                    (window.len() as u64, window.leased_count(now), window.oldest_at(), window.counts)
+                })
+            })
+            .unwrap_or_default();
+        let now = self.context.clock.now();
+        let mut all = self.counts.lock();
+        let stats = all.queues.entry(subscription.queue.name.clone()).or_default();
+        let retrying: u64 = stats.retries.range(now.0 / RETRY_BUCKET_NANOS..).map(|(_, count)| count).sum();
+        let depth = stats.at_broker.waiting + held + retrying;
+        stats.waiting_since = (depth > 0).then(|| oldest_held.or(stats.waiting_since).unwrap_or(now));
         SubscriptionView {
             depth,
             in_flight,
-            dead: figures.at_broker.dead,
-            oldest_at: figures.waiting_since,
-            counts: sum(figures.ended, counts),
+            dead: stats.at_broker.dead,
+            oldest_at: stats.waiting_since,
+            counts: sum(stats.ended, counts),
             ..uncounted(subscription)
         }
     }
@@ -133,17 +138,21 @@ impl BrokerBackend {
     async fn view(&self, topic: &Topic) -> Result<TopicView, BackendError> {
         let name = names::topic(&topic.tenant, &topic.name);
         let messages = self.broker.topic_size(&name).await?;
-        self.counts.lock().of_topic(&name).messages = messages;
-        let (all, mut views) = (self.catalogue.read().subscriptions_of(&name).cloned().collect::<Vec<_>>(), Vec::new());
-        for one in all {
-            views.push(if self.owns(&one.queue.name) { self.count(&one).await? } else { uncounted(&one) });
+        self.counts.lock().for_topic(&name).messages = messages;
+        let (all, mut views) = (self.catalogue.read().subscriptions(&name).cloned().collect::<Vec<_>>(), Vec::new());
+        for subscription in all {
+            views.push(if self.owns(&subscription.queue.name) {
+                self.count(&subscription).await?
+            } else {
+                uncounted(&subscription)
+            });
         }
         Ok(self.topic_view(topic, views))
     }
 
     fn topic_view(&self, topic: &Topic, subscriptions: Vec<SubscriptionView>) -> TopicView {
         let mut all = self.counts.lock();
-        let TopicFigures { counts, messages } = *all.of_topic(&names::topic(&topic.tenant, &topic.name));
+        let TopicStats { counts, messages } = *all.for_topic(&names::topic(&topic.tenant, &topic.name));
         let Topic { tenant, name, created_at, .. } = topic.clone();
         let settings = TopicSettings::default();
         TopicView { tenant, name, settings, created_at, messages, bytes: 0, next_sequence: 0, counts, subscriptions }
@@ -175,7 +184,8 @@ impl BrokerBackend {
                 let at_broker = self.broker.counts(session.queue()).await.unwrap_or_default();
                 delayed += at_broker.waiting + session.held_count() as u64;
             }
-            let (catalogue, mut counts) = (self.catalogue.read(), self.counts.lock());
+            let catalogue = self.catalogue.read();
+            let mut counts = self.counts.lock();
             counts.delayed = delayed;
             counts.topics.retain(|name, _| catalogue.topics.contains_key(name));
             counts.queues.retain(|name, _| catalogue.subscriptions.contains_key(name));

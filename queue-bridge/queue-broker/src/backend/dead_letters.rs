@@ -1,13 +1,13 @@
 //! Lists, redrives and deletes dead letters. Each request reads through them, one request of a subscription at a time.
 
 use super::BrokerBackend;
-use crate::broker::{DeadLetterScan, Destination, Outgoing, Queue, Received};
+use crate::broker::{DeadLetterScan, Destination, OutgoingMessage, Queue, ReceivedMessage};
 use crate::envelope::Envelope;
 use crate::limits::DEAD_LISTED_MAX;
 use crate::names::internal;
 use queue_backend::BackendError;
 use queue_engine::limits::SELECTED_MAX;
-use queue_engine::{DeadLetter, DeadReason, PageSize, QueueError, Redriven, Selected};
+use queue_engine::{DeadLetter, DeadLetterSelection, DeadReason, PageSize, QueueError, Redriven};
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// What happens to the selected dead letters.
@@ -44,7 +44,10 @@ impl BrokerBackend {
         most: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
         let mut page: BTreeMap<u64, Vec<DeadLetter>> = BTreeMap::new();
-        let (mut read_count, mut count, mut bytes, mut next) = (0, 0, 0, None);
+        let mut read_count = 0;
+        let mut count = 0;
+        let mut bytes = 0;
+        let mut next = None;
         let bytes_of =
             |letters: &[DeadLetter]| letters.iter().map(|letter| letter.message.stored_len() as u64).sum::<u64>();
         while read_count < DEAD_LISTED_MAX {
@@ -58,13 +61,16 @@ impl BrokerBackend {
                 if sequence < from || next.is_some_and(|next| sequence >= next) {
                     continue;
                 }
-                (count, bytes) = (count + 1, bytes + letter.message.stored_len() as u64);
+                count = count + 1;
+                bytes = bytes + letter.message.stored_len() as u64;
                 page.entry(sequence).or_default().push(letter);
                 while (count > most.messages || bytes > most.bytes)
                     && page.len() > 1
                     && let Some((last, letters)) = page.pop_last()
                 {
-                    (count, bytes, next) = (count - letters.len(), bytes - bytes_of(&letters), Some(last));
+                    count = count - letters.len();
+                    bytes = bytes - bytes_of(&letters);
+                    next = Some(last);
                 }
             }
         }
@@ -74,14 +80,16 @@ impl BrokerBackend {
     pub(super) async fn take_dead(
         &self,
         queue: &Queue,
-        which: &Selected,
+        which: &DeadLetterSelection,
         fate: Fate,
     ) -> Result<Redriven, BackendError> {
-        if matches!(which, Selected::Sequences(sequences) if sequences.len() > SELECTED_MAX) {
+        if matches!(which, DeadLetterSelection::Sequences(sequences) if sequences.len() > SELECTED_MAX) {
             return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")).into());
         }
         let _alone = self.lock_dead(queue).await;
-        if let (Selected::Sequences(sequences), Fate::Delete) = (which, fate) {
+        if let DeadLetterSelection::Sequences(sequences) = which
+            && let Fate::Delete = fate
+        {
             let mut scan = self.broker.scan_dead_letters(queue).await?;
             let checked = self.check_unambiguous(scan.as_mut(), sequences).await;
             scan.finish().await;
@@ -96,7 +104,9 @@ impl BrokerBackend {
     /// Two replicas can give one sequence to different messages. Deleting those takes the sequence once for each.
     async fn check_unambiguous(&self, scan: &mut dyn DeadLetterScan, sequences: &[u64]) -> Result<(), BackendError> {
         let mut selected: HashMap<u64, (usize, HashSet<String>)> = HashMap::new();
-        sequences.iter().for_each(|sequence| selected.entry(*sequence).or_default().0 += 1);
+        for sequence in sequences.iter() {
+            selected.entry(*sequence).or_default().0 += 1;
+        }
         loop {
             let batch = scan.next_batch().await?;
             if batch.is_empty() {
@@ -119,19 +129,20 @@ impl BrokerBackend {
         &self,
         scan: &mut dyn DeadLetterScan,
         queue: &Queue,
-        which: &Selected,
+        which: &DeadLetterSelection,
         fate: Fate,
     ) -> Result<Redriven, BackendError> {
         let sequences: HashSet<u64> = match which {
-            Selected::Sequences(sequences) => sequences.iter().copied().collect(),
-            Selected::All | Selected::Reason(_) => HashSet::new(),
+            DeadLetterSelection::Sequences(sequences) => sequences.iter().copied().collect(),
+            DeadLetterSelection::All | DeadLetterSelection::Reason(_) => HashSet::new(),
         };
         let is_selected = |letter: &DeadLetter| match which {
-            Selected::All => true,
-            Selected::Reason(reason) => letter.reason == *reason,
-            Selected::Sequences(_) => sequences.contains(&letter.message.sequence()),
+            DeadLetterSelection::All => true,
+            DeadLetterSelection::Reason(reason) => letter.reason == *reason,
+            DeadLetterSelection::Sequences(_) => sequences.contains(&letter.message.sequence()),
         };
-        let (destination, mut taken) = (Destination::Queue(queue.name.clone()), Redriven::default());
+        let destination = Destination::Queue(queue.name.clone());
+        let mut taken = Redriven::default();
         loop {
             let batch = scan.next_batch().await?;
             if batch.is_empty() {
@@ -151,7 +162,7 @@ impl BrokerBackend {
                         is_requeued: true,
                         ..Envelope::default()
                     };
-                    (Outgoing { message, envelope }, &destination)
+                    (OutgoingMessage { message, envelope }, &destination)
                 });
                 let outcomes = self.send(again.collect()).await;
                 tags = tags
@@ -168,7 +179,7 @@ impl BrokerBackend {
         }
     }
 
-    fn open_dead(&self, received: Received) -> (DeadLetter, Envelope) {
+    fn open_dead(&self, received: ReceivedMessage) -> (DeadLetter, Envelope) {
         let (message, envelope) = Envelope::open(received, &self.context.sequences, self.context.clock.now());
         let (reason, dead_since) = envelope.dead.unwrap_or((DeadReason::Refused, message.published_at()));
         (

@@ -30,7 +30,7 @@ impl BrokerBackend {
     /// The subscriptions that this replica serves.
     pub(super) fn owned_subscriptions(&self) -> Vec<Arc<Subscription>> {
         let mut all: Vec<_> = self.catalogue.read().subscriptions.values().cloned().collect();
-        all.retain(|one| self.has_started() && self.owns(&one.queue.name));
+        all.retain(|subscription| self.has_started() && self.owns(&subscription.queue.name));
         all
     }
 
@@ -48,7 +48,8 @@ impl BrokerBackend {
             self.broker.create_topic(&name).await?;
             let created_at = self.context.clock.now().0;
             let generation = self.catalogue.read().next_generation(&Destination::Topic(name.clone()));
-            let (tenant, topic) = (tenant.to_string(), topic.to_string());
+            let tenant = tenant.to_string();
+            let topic = topic.to_string();
             self.write(&key, Change::Topic { tenant, topic, created_at, generation }).await?;
         }
         Ok(name)
@@ -100,7 +101,8 @@ impl BrokerBackend {
         }
         let name = names::queue(of);
         if let Some(other) = self.catalogue.read().subscriptions.get(&name) {
-            let (subscription, topic) = (&other.id.subscription, &other.id.topic);
+            let subscription = &other.id.subscription;
+            let topic = &other.id.topic;
             return Err(QueueError::Invalid(format!(
                 "the subscription {subscription} of the topic {topic} already has the name {name} at the broker; choose another name"
             ))
@@ -109,7 +111,7 @@ impl BrokerBackend {
         self.admit_definition(of.tenant, &name)?;
         let topic = self.ensure_topic(of.tenant, of.topic).await?;
         let others: Vec<bool> =
-            self.catalogue.read().subscriptions_of(&topic).map(|one| one.queue.takes_backlog).collect();
+            self.catalogue.read().subscriptions(&topic).map(|subscription| subscription.queue.takes_backlog).collect();
         if others.len() >= SUBSCRIPTIONS_PER_TOPIC_MAX {
             return Err(
                 QueueError::TooMany { what: "subscriptions of a topic", limit: SUBSCRIPTIONS_PER_TOPIC_MAX }.into()
@@ -144,7 +146,7 @@ impl BrokerBackend {
                 format!("with a broker, tenant, topic and subscription may have {bytes_max} characters together");
             return Err(QueueError::Invalid(message));
         }
-        if self.catalogue.read().count_of(tenant) >= DEFINITIONS_PER_TENANT_MAX {
+        if self.catalogue.read().count_for(tenant) >= DEFINITIONS_PER_TENANT_MAX {
             return Err(QueueError::TooMany { what: "topics and subscriptions", limit: DEFINITIONS_PER_TENANT_MAX });
         }
         Ok(())
@@ -173,7 +175,7 @@ impl BrokerBackend {
         let name = names::topic(tenant, topic);
         let generation = self.catalogue.read().topics.get(&name).map(|found| found.generation);
         let generation = generation.ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
-        let subscriptions: Vec<_> = self.catalogue.read().subscriptions_of(&name).cloned().collect();
+        let subscriptions: Vec<_> = self.catalogue.read().subscriptions(&name).cloned().collect();
         for subscription in subscriptions {
             self.remove_subscription(&subscription).await?;
         }

@@ -77,7 +77,8 @@ impl BrokerBackend {
     /// too, so that a client finds its change at any of them.
     pub(super) async fn write(&self, key: &str, change: Change) -> Result<(), BackendError> {
         // The nonce is registered before the append, because the reader may see the record before the append returns.
-        let (nonce, (sender, read_back)) = (random_u64(), oneshot::channel());
+        let nonce = random_u64();
+        let (sender, read_back) = oneshot::channel();
         {
             let mut awaited = self.awaited.lock();
             awaited.retain(|_, sender| !sender.is_closed());
@@ -117,7 +118,8 @@ impl BrokerBackend {
         let mut reader = self.broker.follow(Log::Catalogue).await?;
         // The reader cannot tell where the log ends, so a marker is appended: reading it back proves that all earlier
         // records were read. Requests use the old catalogue until then, and never see a partly replayed one.
-        let (mut fresh, marker) = (Catalogue::default(), random_u64());
+        let mut fresh = Catalogue::default();
+        let marker = random_u64();
         let marked = self.append("marker", Record { nonce: marker, change: Change::Marker }).await;
         let mut read_back = Vec::new();
         loop {
@@ -139,7 +141,10 @@ impl BrokerBackend {
         // Switch to the new catalogue, and follow the log from here on.
         let mut offset = fresh.offset;
         *self.catalogue.write() = fresh;
-        self.startup.send_modify(|startup| (startup.has_catalogue, startup.error) = (true, None));
+        self.startup.send_modify(|startup| {
+            startup.has_catalogue = true;
+            startup.error = None;
+        });
         loop {
             // Sessions are updated before a writer is released, so its next pull sees the change. The announcement
             // tells writers at other replicas how far this one has read.
@@ -228,7 +233,7 @@ impl BrokerBackend {
 
     /// Logs each new reason for an outage, and pauses.
     async fn note_failure(&self, error: &BackendError) {
-        let reason = reason_of(error);
+        let reason = error_reason(error);
         let mut is_first = false;
         self.startup.send_modify(|Startup { error, logged, .. }| {
             is_first = logged.len() < LOGGED_REASONS_MAX && !logged.contains(&reason);
@@ -236,7 +241,8 @@ impl BrokerBackend {
             *error = Some(reason.clone());
         });
         if is_first {
-            let (broker, error) = (self.kind().name(), reason.as_str());
+            let broker = self.kind().name();
+            let error = reason.as_str();
             tracing::warn!(broker, error, "the queue-bridge cannot reach its broker, and keeps trying");
         }
         self.report_health();
@@ -245,7 +251,7 @@ impl BrokerBackend {
 }
 
 /// The text of an error without the name of the broker.
-pub(super) fn reason_of(error: &BackendError) -> String {
+pub(super) fn error_reason(error: &BackendError) -> String {
     match error {
         BackendError::Unavailable { reason, .. } | BackendError::Unconfirmed { reason, .. } => reason.clone(),
         other => other.to_string(),

@@ -1,45 +1,53 @@
 //! Publishes new messages, retries and dead letters: to their destination, or to the delay ladder until they are due.
 
 use super::BrokerBackend;
-use crate::broker::{Destination, Outgoing};
+use crate::broker::{Destination, OutgoingMessage};
 use crate::delays::{Step, next_step};
 use crate::envelope::Envelope;
 use basics::{TenantName, Timestamp};
 use futures_util::future::{join_all, try_join_all};
 use queue_backend::{BackendError, Capability, QueueBackend, Verdicts};
 use queue_engine::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX};
-use queue_engine::{Name, NewMessage, Published, QueueError};
+use queue_engine::{Name, NewMessage, PublishOutcome, QueueError};
 use std::collections::BTreeMap;
 
 /// The header that a CloudEvent has, and other messages have not.
 const EVENT_SOURCE: &str = "ce-source";
 
 /// Each message of a publish with its envelope, or why it is refused.
-pub(crate) type Admitted<'m> = Vec<Result<Outgoing<'m>, BackendError>>;
+pub(crate) type AdmittedMessages<'m> = Vec<Result<OutgoingMessage<'m>, BackendError>>;
 
 impl BrokerBackend {
     /// Validates new messages, and gives them their envelopes.
-    pub(crate) fn admit<'m>(&self, messages: &'m [NewMessage], now: Timestamp) -> Result<Admitted<'m>, BackendError> {
+    pub(crate) fn admit<'m>(
+        &self,
+        messages: &'m [NewMessage],
+        now: Timestamp,
+    ) -> Result<AdmittedMessages<'m>, BackendError> {
         if messages.len() > PUBLISH_MESSAGES_MAX {
             return Err(
                 QueueError::Invalid(format!("a batch may contain at most {PUBLISH_MESSAGES_MAX} messages")).into()
             );
         }
-        let (first, mut bytes) = (self.context.sequences.take(messages.len() as u64, now), 0);
-        let admit = |(message, sequence): (&'m NewMessage, u64)| {
-            bytes += message.check()?;
-            // This backend cannot deduplicate, so an idempotency key is refused rather than ignored. Every CloudEvent
-            // has an id, so that id is not taken as a request for deduplication.
-            if message.is_id_idempotent && !message.headers.iter().any(|(name, _)| name == EVENT_SOURCE) {
-                return Err(self.kind().unsupported(Capability::IdempotencyKeys));
-            }
-            let envelope = Envelope::of_new(message, sequence, now);
-            if envelope.deliver_at.is_some_and(|at| at.since(now) > DELAY_MAX) {
-                return Err(QueueError::Invalid("a message may be delayed by at most a year".to_owned()).into());
-            }
-            self.broker.check(message).map(|()| Outgoing { message, envelope })
-        };
-        let admitted = messages.iter().zip(first..).map(admit).collect();
+        let first = self.context.sequences.take(messages.len() as u64, now);
+        let mut bytes = 0;
+        let admitted = messages
+            .iter()
+            .zip(first..)
+            .map(|(message, sequence)| {
+                bytes += message.check()?;
+                // This backend cannot deduplicate, so an idempotency key is refused rather than ignored. Every CloudEvent
+                // has an id, so that id is not taken as a request for deduplication.
+                if message.is_id_idempotent && !message.headers.iter().any(|(name, _)| name == EVENT_SOURCE) {
+                    return Err(self.kind().unsupported(Capability::IdempotencyKeys));
+                }
+                let envelope = Envelope::for_new(message, sequence, now);
+                if envelope.deliver_at.is_some_and(|at| at.since(now) > DELAY_MAX) {
+                    return Err(QueueError::Invalid("a message may be delayed by at most a year".to_owned()).into());
+                }
+                self.broker.check(message).map(|()| OutgoingMessage { message, envelope })
+            })
+            .collect();
         if bytes > PUBLISH_BYTES_MAX {
             return Err(QueueError::TooLarge { bytes, limit_bytes: PUBLISH_BYTES_MAX }.into());
         }
@@ -51,13 +59,14 @@ impl BrokerBackend {
         &self,
         tenant: &TenantName,
         topic: &Name,
-        admitted: Admitted<'_>,
+        admitted: AdmittedMessages<'_>,
     ) -> Result<Verdicts, BackendError> {
         let name = self.ensure_topic(tenant, topic).await?;
-        let (mut verdicts, mut sending) = (Vec::with_capacity(admitted.len()), Vec::with_capacity(admitted.len()));
+        let mut verdicts = Vec::with_capacity(admitted.len());
+        let mut sending = Vec::with_capacity(admitted.len());
         let destination = Destination::Topic(name.clone());
         // A delayed message carries the topic's generation, so it does not reach a later topic of the same name.
-        let generation = self.catalogue.read().generation_of(&destination).unwrap_or(0);
+        let generation = self.catalogue.read().generation(&destination).unwrap_or(0);
         for outgoing in admitted {
             let outgoing = match outgoing {
                 // A delayed message reaches its topic only after the publisher has had its response. The topic's size
@@ -71,7 +80,7 @@ impl BrokerBackend {
                 outgoing.envelope.generation = generation;
                 let sequence = outgoing.envelope.sequence;
                 sending.push((outgoing, &destination));
-                Published { sequence, is_duplicate: false }
+                PublishOutcome { sequence, is_duplicate: false }
             }));
         }
         let mut outcomes = self.send(sending).await;
@@ -89,17 +98,20 @@ impl BrokerBackend {
                 *verdict = Err(error);
             }
         }
-        self.counts.lock().of_topic(&name).counts.published += stored_count as u64;
+        self.counts.lock().for_topic(&name).counts.published += stored_count as u64;
         Ok(verdicts)
     }
 
     /// Publishes messages to their destinations, or to a delay step if they are not due. Returns an outcome for each.
-    pub(super) async fn send(&self, messages: Vec<(Outgoing<'_>, &Destination)>) -> Vec<Result<(), BackendError>> {
+    pub(super) async fn send(
+        &self,
+        messages: Vec<(OutgoingMessage<'_>, &Destination)>,
+    ) -> Vec<Result<(), BackendError>> {
         let now = self.context.clock.now();
         let mut outcomes: Vec<_> = messages.iter().map(|_| Err(BackendError::Internal)).collect();
         // Messages are grouped by the destination or delay step that they go to next. The groups are published
         // concurrently, and order is kept only within each.
-        let mut groups: BTreeMap<_, (Vec<usize>, Vec<Outgoing<'_>>)> = BTreeMap::new();
+        let mut groups: BTreeMap<_, (Vec<usize>, Vec<OutgoingMessage<'_>>)> = BTreeMap::new();
         for (index, (mut outgoing, destination)) in messages.into_iter().enumerate() {
             let step = next_step(&mut outgoing.envelope, destination, now);
             let (indexes, group) = groups.entry(step.map_or(Ok(destination), Err)).or_default();
@@ -108,7 +120,9 @@ impl BrokerBackend {
         }
         let sent = join_all(groups.iter().map(|(way, (_, group))| self.send_group(*way, group))).await;
         for ((indexes, _), group_outcomes) in groups.values().zip(sent) {
-            indexes.iter().zip(group_outcomes).for_each(|(index, outcome)| outcomes[*index] = outcome);
+            for (index, outcome) in indexes.iter().zip(group_outcomes) {
+                outcomes[*index] = outcome;
+            }
         }
         outcomes
     }
@@ -117,24 +131,25 @@ impl BrokerBackend {
     async fn send_to_restored(
         &self,
         topic: &str,
-        group: &[Outgoing<'_>],
+        group: &[OutgoingMessage<'_>],
         mut outcomes: Vec<Result<(), BackendError>>,
     ) -> Vec<Result<(), BackendError>> {
-        let queues = Vec::from_iter(self.catalogue.read().subscriptions_of(topic).map(|one| one.queue.clone()));
+        let queues =
+            Vec::from_iter(self.catalogue.read().subscriptions(topic).map(|subscription| subscription.queue.clone()));
         let restored = tokio::try_join!(
             self.broker.create_topic(topic),
             try_join_all(queues.iter().map(|queue| self.broker.create_queue(queue)))
         );
         // Only the messages that found no topic are sent again, because the others may already be stored.
         let missed = group.iter().zip(&mut outcomes).filter(|(_, outcome)| lacks_topic(outcome));
-        let (again, places): (Vec<_>, Vec<_>) = missed.map(|(outgoing, place)| (outgoing.clone(), place)).unzip();
+        let (again, positions): (Vec<_>, Vec<_>) = missed.map(|(outgoing, index)| (outgoing.clone(), index)).unzip();
         let sent = match restored {
             Ok(_) => self.broker.publish(&Destination::Topic(topic.to_owned()), &again).await,
             Err(error) => again.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
         };
         // There is no third attempt. If the topic is missing again, the publisher gets an error that it can retry.
-        for (place, outcome) in places.into_iter().zip(sent) {
-            *place = if lacks_topic(&outcome) {
+        for (index, outcome) in positions.into_iter().zip(sent) {
+            *index = if lacks_topic(&outcome) {
                 Err(self.kind().unavailable("the topic is being deleted"))
             } else {
                 outcome
@@ -146,7 +161,7 @@ impl BrokerBackend {
     async fn send_group(
         &self,
         way: Result<&Destination, Step>,
-        group: &[Outgoing<'_>],
+        group: &[OutgoingMessage<'_>],
     ) -> Vec<Result<(), BackendError>> {
         match way {
             Ok(destination) => {

@@ -1,16 +1,16 @@
 //! Opens a session at the first pull, leases and settles in it, moves its parcels, and closes it when it is not needed.
 
 use super::BrokerBackend;
-use super::logs::reason_of;
-use crate::broker::{Destination, Outgoing, Queue};
+use super::logs::error_reason;
+use crate::broker::{Destination, OutgoingMessage, Queue};
 use crate::catalogue::Change;
 use crate::limits::{MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
 use crate::names;
 use crate::session::{Phase, Session};
-use crate::window::Parcel;
+use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use queue_backend::{BackendError, PullOutcome, QueueBackend};
-use queue_engine::{Action, NewMessage, PullRequest, Receipt, Settled, SubscriptionRef, SubscriptionSettings};
+use queue_engine::{Action, NewMessage, PullRequest, Receipt, SettleOutcome, SubscriptionRef, SubscriptionSettings};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -82,10 +82,10 @@ impl BrokerBackend {
         &self,
         queue: &str,
         actions: Vec<(Receipt, Action)>,
-    ) -> Result<Vec<Settled>, BackendError> {
+    ) -> Result<Vec<SettleOutcome>, BackendError> {
         // Leases live only in a session's memory. Once it closes, the broker delivers their messages again.
         let Some(session) = self.session(queue).filter(|session| !session.closing.is_requested()) else {
-            return Ok(vec![Settled::LeaseLost; actions.len()]);
+            return Ok(vec![SettleOutcome::LeaseLost; actions.len()]);
         };
         let tags: Vec<Option<u64>> = session.change(|window, now| {
             actions.into_iter().map(|(receipt, action)| window.settle(receipt, action, now)).collect()
@@ -109,11 +109,12 @@ impl BrokerBackend {
                 }
             }
         };
-        let late = |_| self.kind().unconfirmed("a retry or a dead letter is still being sent");
-        timeout(MOVE_DEADLINE, all_moved).await.map_err(late)?;
+        timeout(MOVE_DEADLINE, all_moved)
+            .await
+            .map_err(|_| self.kind().unconfirmed("a retry or a dead letter is still being sent"))?;
         // A message that did not move before the session ended comes again as it was.
         let is_done = |tag: &Option<u64>| tag.is_some() && (moving.is_empty() || !is_moving(tag));
-        Ok(tags.iter().map(|tag| if is_done(tag) { Settled::Done } else { Settled::LeaseLost }).collect())
+        Ok(tags.iter().map(|tag| if is_done(tag) { SettleOutcome::Done } else { SettleOutcome::LeaseLost }).collect())
     }
 
     fn open_session(&self, queue: &Queue, settings: &SubscriptionSettings) -> Result<Arc<Session>, BackendError> {
@@ -145,11 +146,13 @@ impl BrokerBackend {
         // Moving stops with the consumer, because an original can no longer be acknowledged after that.
         let outcome = tokio::select! {
             outcome = self.broker.consume(&session) => outcome,
-            never = self.move_parcels(&session) => match never {},
+            never = self.move_republishes(&session) => match never {},
         };
-        let (queue, was_open) = (session.queue().name.as_str(), *session.phase.borrow() == Phase::Open);
+        let queue = session.queue().name.as_str();
+        let was_open = *session.phase.borrow() == Phase::Open;
         if let Err(error) = &outcome {
-            let (error, held) = (reason_of(error), session.held_count());
+            let error = error_reason(error);
+            let held = session.held_count();
             tracing::warn!(
                 queue,
                 error = error.as_str(),
@@ -157,9 +160,11 @@ impl BrokerBackend {
                 "a consumer of the broker ended; its messages are delivered again"
             );
         }
-        if let (Err(error), false) = (&outcome, was_open) {
+        if let Err(error) = &outcome
+            && !was_open
+        {
             // It stays for a moment, so that pulls get its error instead of each trying to connect.
-            session.phase.send_replace(Phase::Failed(reason_of(error)));
+            session.phase.send_replace(Phase::Failed(error_reason(error)));
             ignore_error(timeout(RETRY_PAUSE, self.stop.requested()).await, "the pause is over");
         }
         session.closing.request();
@@ -178,70 +183,73 @@ impl BrokerBackend {
     }
 
     /// Publishes a session's retries, dead letters and delayed messages when they are due.
-    async fn move_parcels(&self, session: &Session) -> Infallible {
+    async fn move_republishes(&self, session: &Session) -> Infallible {
         loop {
-            let parcels = session.change(|window, now| window.take_parcels(now));
-            if parcels.is_empty() {
-                let wait = session.read(|window, now| window.next_parcel().map(|at| at.saturating_sub(now.steady)));
+            let republishes = session.change(|window, now| window.take_republishes(now));
+            if republishes.is_empty() {
+                let wait = session.read(|window, now| window.next_republish().map(|at| at.saturating_sub(now.steady)));
                 ignore_error(
-                    timeout(wait.unwrap_or(SESSION_IDLE), session.parcels.notified()).await,
+                    timeout(wait.unwrap_or(SESSION_IDLE), session.republishes.notified()).await,
                     "a parcel is due",
                 );
                 continue;
             }
-            let outcomes = self.send_parcels(&parcels).await;
-            if let Some((parcel, Err(error))) = parcels.iter().zip(&outcomes).find(|(_, outcome)| outcome.is_err()) {
+            let outcomes = self.send_republishes(&republishes).await;
+            if let Some((republish, Err(error))) =
+                republishes.iter().zip(&outcomes).find(|(_, outcome)| outcome.is_err())
+            {
                 let (Destination::Topic(to) | Destination::Queue(to) | Destination::DeadLetters(to)) =
-                    &parcel.destination;
-                let error = reason_of(error);
+                    &republish.destination;
+                let error = error_reason(error);
                 tracing::warn!(
                     destination = to.as_str(),
-                    id = parcel.message.id(),
+                    id = republish.message.id(),
                     error = error.as_str(),
                     "a retry, dead letter or delayed message was not stored, and is sent again"
                 );
             }
-            let confirmed = parcels.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
+            let confirmed = republishes.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
             self.counts.lock().note_retries(
                 session.queue(),
-                confirmed.map(|(parcel, _)| parcel),
+                confirmed.map(|(republish, _)| republish),
                 self.context.clock.now(),
             );
             // Only a confirmed copy lets the original be acknowledged. A crash in between duplicates the message, but
             // cannot lose it.
             session.change(|window, now| {
-                parcels
-                    .iter()
-                    .zip(outcomes)
-                    .for_each(|(parcel, outcome)| window.moved(parcel.tag, outcome.is_ok(), now));
+                for (republish, outcome) in republishes.iter().zip(outcomes) {
+                    window.moved(republish.tag, outcome.is_ok(), now);
+                }
             });
             session.moved.notify_waiters();
         }
     }
 
     /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
-    async fn send_parcels(&self, parcels: &[Parcel]) -> Vec<Result<(), BackendError>> {
-        let exists =
-            |parcel: &Parcel| !self.catalogue.read().is_deleted(&parcel.destination, parcel.envelope.generation);
-        let mut is_wanted: Vec<bool> = parcels.iter().map(exists).collect();
+    async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
+        let exists = |republish: &Republish| {
+            !self.catalogue.read().is_deleted(&republish.destination, republish.envelope.generation)
+        };
+        let mut is_wanted: Vec<bool> = republishes.iter().map(exists).collect();
         // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
         // back a marker proves that the catalogue is current.
         if is_wanted.contains(&false) {
             if let Err(error) = self.write("marker", Change::Marker).await {
-                return parcels.iter().map(|_| Err(error.repeated(self.kind()))).collect();
+                return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect();
             }
-            is_wanted = parcels.iter().map(exists).collect();
+            is_wanted = republishes.iter().map(exists).collect();
         }
-        let wanted = parcels.iter().zip(&is_wanted).filter(|(_, is_wanted)| **is_wanted);
-        let messages: Vec<(NewMessage, &Parcel)> =
-            wanted.map(|(parcel, _)| (parcel.message.to_new(), parcel)).collect();
-        let sending = messages
-            .iter()
-            .map(|(message, parcel)| (Outgoing { message, envelope: parcel.envelope.clone() }, &parcel.destination));
+        let wanted = republishes.iter().zip(&is_wanted).filter(|(_, is_wanted)| **is_wanted);
+        let messages: Vec<(NewMessage, &Republish)> =
+            wanted.map(|(republish, _)| (republish.message.to_new(), republish)).collect();
+        let sending = messages.iter().map(|(message, republish)| {
+            (OutgoingMessage { message, envelope: republish.envelope.clone() }, &republish.destination)
+        });
         let mut outcomes = self.send(sending.collect()).await.into_iter();
-        let outcome =
-            |is_wanted| if is_wanted { outcomes.next().unwrap_or(Err(BackendError::Internal)) } else { Ok(()) };
-        is_wanted.into_iter().map(outcome).collect()
+        is_wanted
+            .into_iter()
+            .map(|is_wanted| if is_wanted { outcomes.next().unwrap_or(Err(BackendError::Internal)) } else { Ok(()) })
+            .collect()
     }
 
     pub(super) async fn supervise_sessions(self: Arc<Self>) {
@@ -269,7 +277,8 @@ impl BrokerBackend {
             // The comparison includes the generation, so a subscription that was deleted and created again gets a new
             // session.
             if !self.owns(&queue.name)
-                || (queue.topic.is_some() && subscription.as_ref().is_none_or(|one| one.queue != *queue))
+                || (queue.topic.is_some()
+                    && subscription.as_ref().is_none_or(|subscription| subscription.queue != *queue))
             {
                 session.closing.request();
             } else if let Some(subscription) = subscription {

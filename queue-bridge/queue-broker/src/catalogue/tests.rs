@@ -19,14 +19,14 @@ fn stored_records_are_read_and_written_alike() {
         assert_eq!(serde_json::to_string(&record).unwrap(), text);
         catalogue.apply(record.change).unwrap();
     }
-    let billing = catalogue.subscriptions_of("_shop.orders").next().unwrap();
+    let billing = catalogue.subscriptions("_shop.orders").next().unwrap();
     assert_eq!(serde_json::to_string(&Record { nonce: 2, change: billing.to_change() }).unwrap(), RECORDS[1]);
     let audit = Destination::Queue("_shop.orders.audit".to_owned());
-    assert_eq!((catalogue.generation_of(&audit), catalogue.next_generation(&audit)), (None, 5));
-    assert_eq!(catalogue.subscriptions_of("_shop").count(), 0);
+    assert_eq!((catalogue.generation(&audit), catalogue.next_generation(&audit)), (None, 5));
+    assert_eq!(catalogue.subscriptions("_shop").count(), 0);
 }
 
-fn catalogue_of(records: &[&str]) -> Catalogue {
+fn catalogue_from_records(records: &[&str]) -> Catalogue {
     let mut catalogue = Catalogue::default();
     for text in records {
         catalogue.apply(serde_json::from_str::<Record>(text).unwrap().change).unwrap();
@@ -36,14 +36,14 @@ fn catalogue_of(records: &[&str]) -> Catalogue {
 
 #[test]
 fn of_two_subscriptions_that_claim_the_backlog_the_first_keeps_it() {
-    let catalogue = catalogue_of(&[RECORDS[1], &RECORDS[1].replace("billing", "audit"), RECORDS[1]]);
-    let takers = catalogue.subscriptions_of("_shop.orders").filter(|one| one.queue.takes_backlog);
-    assert_eq!(Vec::from_iter(takers.map(|one| one.queue.name.as_str())), ["_shop.orders.billing"]);
+    let catalogue = catalogue_from_records(&[RECORDS[1], &RECORDS[1].replace("billing", "audit"), RECORDS[1]]);
+    let takers = catalogue.subscriptions("_shop.orders").filter(|subscription| subscription.queue.takes_backlog);
+    assert_eq!(Vec::from_iter(takers.map(|taker| taker.queue.name.as_str())), ["_shop.orders.billing"]);
 }
 
 #[test]
 fn a_destination_counts_as_deleted_only_if_a_record_says_so() {
-    let catalogue = catalogue_of(&RECORDS);
+    let catalogue = catalogue_from_records(&RECORDS);
     for (name, generation, is_deleted) in
         [("audit", 4, true), ("audit", 5, false), ("billing", 0, true), ("billing", 1, false), ("unknown", 0, false)]
     {

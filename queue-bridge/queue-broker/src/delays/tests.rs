@@ -5,7 +5,8 @@ const START: Timestamp = Timestamp(1_800_000_000_000_000_000);
 /// The steps that a delay goes through when each owner is `late` in moving it, and when it arrives.
 fn climb(delay: Duration, late: Duration) -> (Vec<u64>, Duration) {
     let mut envelope = Envelope { deliver_at: Some(START.saturating_add(delay)), ..Envelope::default() };
-    let (mut now, mut steps) = (START, Vec::new());
+    let mut now = START;
+    let mut steps = Vec::new();
     while let Some(Step(seconds)) = next_step(&mut envelope, &Destination::Topic("orders".to_owned()), now) {
         steps.push(seconds);
         now = envelope.delayed.as_ref().map_or(now, |(_, wake_at)| wake_at.saturating_add(late)).max(now);

@@ -8,7 +8,9 @@ fn announcement(id: u64, claims: &[(&str, i64)]) -> Announcement {
 /// The replica `id`, which has heard all of `all`.
 fn view(id: u64, all: &[Announcement]) -> Replicas {
     let mut replicas = Replicas::new(id);
-    all.iter().for_each(|one| replicas.hear(one.clone(), Duration::ZERO));
+    for member in all.iter() {
+        replicas.hear(member.clone(), Duration::ZERO);
+    }
     replicas
 }
 
@@ -30,7 +32,7 @@ fn all_replicas_agree_on_owners_and_each_gets_a_share() {
 #[test]
 fn a_claim_outlasts_new_replicas_and_the_later_of_two_wins() {
     let all = Vec::from_iter((2..50).map(|id| announcement(id, if id == 2 { &[("q", 10)] } else { &[] })));
-    assert_eq!([None, Some(9), Some(11)].map(|own| owner(&view(1, &all), "q", own)), [2, 2, 1]);
+    assert_eq!([None, Some(9), Some(11)].map(|claim| owner(&view(1, &all), "q", claim)), [2, 2, 1]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::simulated_broker::Publishes;
 use basics::Timestamp;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use queue_engine::{Action, Delivery, NewMessage, PullRequest, Settled, SubscriptionSettings, When};
+use queue_engine::{Action, Delivery, NewMessage, PullRequest, SettleOutcome, SubscriptionSettings, When};
 use std::time::Duration;
 
 const ATTEMPTS_MAX: u32 = 3;
@@ -65,7 +65,7 @@ fn step_or_fault() -> impl Strategy<Value = Step> {
 
 /// What the publisher and the consumer know about one message. Its id is its index.
 #[derive(Debug)]
-struct Tracked {
+struct TrackedMessage {
     key: Option<u8>,
     is_confirmed: bool,
     /// It must not be delivered before this time: the end of its delay, its lease or its pause.
@@ -77,7 +77,7 @@ struct Tracked {
     is_rejected: bool,
 }
 
-impl Tracked {
+impl TrackedMessage {
     fn may_be_dead(&self) -> bool {
         self.is_rejected || self.attempts >= ATTEMPTS_MAX
     }
@@ -87,7 +87,7 @@ struct Series {
     replica: Replica,
     /// After a fault a message may come twice, early or out of order. It still must not be lost.
     has_had_fault: bool,
-    messages: Vec<Tracked>,
+    messages: Vec<TrackedMessage>,
     deliveries: Vec<Delivery>,
     restart_count: u64,
 }
@@ -135,7 +135,7 @@ impl Series {
         };
         let is_confirmed = self.replica.try_publish(new).await.is_ok();
         assert!(is_confirmed || self.has_had_fault);
-        self.messages.push(Tracked {
+        self.messages.push(TrackedMessage {
             key,
             is_confirmed,
             due_at,
@@ -150,7 +150,7 @@ impl Series {
         let deliveries = self.replica.try_pull(PullRequest { messages_max, ..REQUEST }, wait).await.unwrap();
         assert!(deliveries.len() <= messages_max);
         for delivery in deliveries {
-            let id = id_of(&delivery);
+            let id = delivery_id(&delivery);
             assert_eq!(delivery.message.payload(), id.to_string().as_bytes());
             if !self.has_had_fault {
                 self.check_delivery(id, &delivery);
@@ -180,10 +180,10 @@ impl Series {
 
     async fn settle(&mut self, index: usize, action: Action) {
         let delivery = &self.deliveries[index];
-        let tracked = &mut self.messages[id_of(delivery)];
+        let tracked = &mut self.messages[delivery_id(delivery)];
         let now = self.replica.now();
         let outcome = self.replica.try_settle(&[(delivery, action.clone())]).await;
-        let is_done = outcome.as_ref().is_ok_and(|results| results == &[Settled::Done]);
+        let is_done = outcome.as_ref().is_ok_and(|results| results == &[SettleOutcome::Done]);
         if self.has_had_fault {
             // Even a settlement that was not confirmed may take effect.
             tracked.is_acknowledged |= is_done && matches!(action, Action::Ack);
@@ -191,7 +191,7 @@ impl Series {
             return;
         }
         if tracked.open_delivery != Some(index) {
-            assert_eq!(outcome.unwrap(), [Settled::LeaseLost], "an old receipt was accepted: {tracked:?}");
+            assert_eq!(outcome.unwrap(), [SettleOutcome::LeaseLost], "an old receipt was accepted: {tracked:?}");
             return;
         }
         // A receipt counts after its lease too, unless a pull has found the attempts used up.
@@ -248,7 +248,7 @@ impl Series {
     }
 }
 
-fn id_of(delivery: &Delivery) -> usize {
+fn delivery_id(delivery: &Delivery) -> usize {
     delivery.message.id().parse().unwrap()
 }
 

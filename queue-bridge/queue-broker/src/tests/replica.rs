@@ -4,7 +4,7 @@ use super::simulated_broker::SimulatedBroker;
 use crate::{BrokerBackend, BrokerSettings};
 use basics::{Clock, MIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use queue_backend::{BackendError, Pull, QueueBackend, ReplicaAddress};
-use queue_engine::{Action, DeadReason, Delivery, Name, NewMessage, PageSize, PullRequest, Settled};
+use queue_engine::{Action, DeadReason, Delivery, Name, NewMessage, PageSize, PullRequest, SettleOutcome};
 use queue_engine::{SubscriptionRef, SubscriptionSettings, TopicPosition};
 use service::auth::Auth;
 use service::{ConnectionPlan, Connections, Guard, Health, ProcessContext, Registry, Secret, Server, Shutdown};
@@ -121,12 +121,12 @@ impl Replica {
         deliveries
     }
 
-    pub(super) async fn try_settle(&self, actions: &[(&Delivery, Action)]) -> Result<Vec<Settled>, BackendError> {
+    pub(super) async fn try_settle(&self, actions: &[(&Delivery, Action)]) -> Result<Vec<SettleOutcome>, BackendError> {
         let actions = actions.iter().map(|(delivery, action)| (delivery.receipt, action.clone())).collect();
         self.backend.settle(self.subscription(), actions).await
     }
 
-    pub(super) async fn settle(&self, delivery: &Delivery, action: Action) -> Settled {
+    pub(super) async fn settle(&self, delivery: &Delivery, action: Action) -> SettleOutcome {
         self.try_settle(&[(delivery, action)]).await.unwrap().remove(0)
     }
 

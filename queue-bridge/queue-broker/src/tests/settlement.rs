@@ -3,7 +3,9 @@
 use super::replica::{MEMORY_BYTES, QUEUE, REQUEST, Replica, ids, message, nack, reject, wait};
 use super::simulated_broker::Publishes;
 use queue_backend::{BackendError, QueueBackend};
-use queue_engine::{Action, NewMessage, PullRequest, QueueError, Selected, Settled, SubscriptionSettings, When};
+use queue_engine::{
+    Action, DeadLetterSelection, NewMessage, PullRequest, QueueError, SettleOutcome, SubscriptionSettings, When,
+};
 use std::time::Duration;
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -42,7 +44,7 @@ async fn a_rejection_that_the_end_of_its_session_interrupts_is_lost_and_its_mess
         replica.broker.disconnect_consumers();
     };
     let (outcome, ()) = tokio::join!(replica.try_settle(&actions), disconnect);
-    assert_eq!(outcome.unwrap(), [Settled::LeaseLost, Settled::Done]);
+    assert_eq!(outcome.unwrap(), [SettleOutcome::LeaseLost, SettleOutcome::Done]);
     replica.pull(&["a"]).await;
 }
 
@@ -52,9 +54,9 @@ async fn a_receipt_of_an_earlier_session_settles_nothing() {
     let earlier = replica.pull(&["a"]).await;
     replica.broker.disconnect_consumers();
     wait(1).await;
-    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, Settled::LeaseLost);
+    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, SettleOutcome::LeaseLost);
     replica.pull(&["a"]).await;
-    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, Settled::LeaseLost);
+    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, SettleOutcome::LeaseLost);
     wait(1).await;
     assert_eq!(replica.broker.unacknowledged_ids(), ["a"]);
 }
@@ -71,7 +73,7 @@ async fn a_replica_that_is_stopping_leases_and_settles_nothing() {
         (settled, pulled.len())
     };
     let ((), outcome) = tokio::join!(biased; replica.stop(), meanwhile);
-    assert_eq!(outcome, (Settled::LeaseLost, 0));
+    assert_eq!(outcome, (SettleOutcome::LeaseLost, 0));
     replica.pull(&[]).await;
     assert_eq!(replica.broker.fetched_count(QUEUE), None);
     replica.start_another(2).await.pull(&["a", "b"]).await;
@@ -83,7 +85,7 @@ async fn a_session_without_pulls_returns_its_messages_unless_one_is_leased() {
     let request = PullRequest { messages_max: 1, lease: Some(HOUR), ..REQUEST };
     let deliveries = replica.try_pull(request, HOUR).await.unwrap();
     wait(300).await;
-    assert_eq!(replica.settle(&deliveries[0], Action::Ack).await, Settled::Done);
+    assert_eq!(replica.settle(&deliveries[0], Action::Ack).await, SettleOutcome::Done);
     wait(2).await;
     assert_eq!(replica.broker.fetched_count(QUEUE), None);
     assert_eq!(replica.broker.unacknowledged_ids(), ["b"]);
@@ -189,7 +191,7 @@ async fn new_settings_apply_to_the_messages_that_are_already_leased() {
     let replica = replica_with(&["a"]).await;
     let deliveries = replica.pull(&["a"]).await;
     replica.subscribe(SubscriptionSettings { attempts_max: 1, ..SubscriptionSettings::default() }).await;
-    assert_eq!(replica.settle(&deliveries[0], nack(0)).await, Settled::Done);
+    assert_eq!(replica.settle(&deliveries[0], nack(0)).await, SettleOutcome::Done);
     assert_eq!(replica.dead_letter_ids().await, ["a"]);
 }
 
@@ -208,11 +210,11 @@ async fn a_dead_letter_stays_until_its_redriven_copy_is_confirmed() {
     let deliveries = replica.pull(&["a"]).await;
     replica.settle(&deliveries[0], reject()).await;
     replica.broker.set_publishes(Publishes::Refused);
-    assert!(replica.backend.redrive(replica.subscription(), Selected::All).await.is_err());
+    assert!(replica.backend.redrive(replica.subscription(), DeadLetterSelection::All).await.is_err());
     assert_eq!(replica.dead_letter_ids().await, ["a"]);
 
     replica.broker.set_publishes(Publishes::Confirmed);
-    assert_eq!(replica.backend.redrive(replica.subscription(), Selected::All).await.unwrap().count, 1);
+    assert_eq!(replica.backend.redrive(replica.subscription(), DeadLetterSelection::All).await.unwrap().count, 1);
     assert!(replica.dead_letter_ids().await.is_empty());
     assert_eq!(replica.pull(&["a"]).await[0].attempt, 1);
 }

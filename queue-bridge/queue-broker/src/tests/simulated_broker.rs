@@ -1,7 +1,7 @@
 //! A broker in memory, whose publishes and connections fail on demand.
 
-use crate::{Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, Outgoing};
-use crate::{Queue, QueueCounts, Received, Session};
+use crate::{Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, OutgoingMessage};
+use crate::{Queue, QueueCounts, ReceivedMessage, Session};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
@@ -96,7 +96,7 @@ impl SimulatedBroker {
             if session.held_count() >= usize::from(session.prefetch()) || session.is_out_of_memory() {
                 break;
             }
-            session.deliver(vec![Received { tag, message: message.clone(), published_at: None }]);
+            session.deliver(vec![ReceivedMessage { tag, message: message.clone(), published_at: None }]);
             *last_tag = tag;
         }
         queue.fetched_count = Some(session.held_count());
@@ -122,7 +122,7 @@ impl SimulatedBroker {
 }
 
 impl State {
-    fn store(&mut self, to: &Destination, outgoing: &Outgoing<'_>) {
+    fn store(&mut self, to: &Destination, outgoing: &OutgoingMessage<'_>) {
         let mut message = outgoing.message.clone();
         for (name, text) in outgoing.envelope.headers() {
             message.headers.push((name.to_owned(), HeaderValue::Text(text)));
@@ -185,7 +185,7 @@ impl Broker for SimulatedBroker {
         Ok(QueueCounts { waiting: waiting as u64, dead: stored.dead_letters.len() as u64 })
     }
 
-    async fn publish(&self, to: &Destination, messages: &[Outgoing<'_>]) -> Vec<Result<(), BackendError>> {
+    async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
         let mut state = self.state.lock();
         let mut outcomes = Vec::new();
         for outgoing in messages {
@@ -265,13 +265,13 @@ struct Scan {
 
 #[async_trait]
 impl DeadLetterScan for Scan {
-    async fn next_batch(&mut self) -> Result<Vec<Received>, BackendError> {
+    async fn next_batch(&mut self) -> Result<Vec<ReceivedMessage>, BackendError> {
         if self.is_read {
             return Ok(Vec::new());
         }
         self.is_read = true;
         let letters = self.broker.state.lock().queues[&self.queue].dead_letters.clone();
-        Ok(letters.into_iter().map(|(tag, message)| Received { tag, message, published_at: None }).collect())
+        Ok(letters.into_iter().map(|(tag, message)| ReceivedMessage { tag, message, published_at: None }).collect())
     }
 
     async fn remove(&mut self, tags: &[u64]) -> Result<(), BackendError> {

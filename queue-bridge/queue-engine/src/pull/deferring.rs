@@ -17,9 +17,11 @@ impl Selection<'_> {
 
     /// Keeps a message until those before it with its key are settled.
     pub(super) fn block(&mut self, message: &Message, open: OpenMessage) {
-        let (sequence, key) = (message.sequence(), open.key);
+        let sequence = message.sequence();
+        let key = open.key;
         let Ok(subscription) = self.view() else { return };
-        let (backlog, is_open) = (subscription.backlog(key), subscription.get(sequence).is_some());
+        let backlog = subscription.backlog(key);
+        let is_open = subscription.get(sequence).is_some();
         // An open message would overtake the deferred ones before it.
         let should_defer = backlog.first < sequence || self.is_crowded();
         // A bit cannot count attempts.
@@ -35,7 +37,7 @@ impl Selection<'_> {
 
     /// Defers an open message that waits, or ends the pull if there is none. Messages can fill the limit that were opened
     /// under a higher one, such as before a restart with less memory.
-    pub(super) fn make_room(&mut self) -> Result<(), Stop> {
+    pub(super) fn free_capacity(&mut self) -> Result<(), Stop> {
         let (sequence, open) = self.view()?.last_deferrable().ok_or(Stop::End)?;
         match self.message_at(sequence)? {
             Some(message) if open.state == OpenState::Blocked => self.block(&message, open),
@@ -50,7 +52,7 @@ impl Selection<'_> {
 
     fn defer(&mut self, cause: Cause, message: &Message) {
         let Ok(subscription) = self.view() else { return };
-        let mut chunk = subscription.deferred(cause).chunk_of(message.sequence());
+        let mut chunk = subscription.deferred(cause).chunk(message.sequence());
         chunk.insert(message.sequence());
         chunk.due.include(message.not_before().filter(|_| cause == Cause::Delayed));
         chunk.expires.include(message.expires_rounded());
@@ -63,7 +65,8 @@ impl Selection<'_> {
         if from == 0 {
             chunk.due = Earliest::NEVER;
         }
-        let (mut steps, mut outcome) = (0, Ok(()));
+        let mut steps = 0;
+        let mut outcome = Ok(());
         for sequence in chunk.sequences_from(from) {
             let may_open = self.may_open_deferred();
             if may_open {
@@ -94,7 +97,8 @@ impl Selection<'_> {
     /// Looks for the first deferred message with a key among those of all keys, and opens it. Returns the steps it cost.
     pub(super) fn search_backlog(&mut self, key: u64) -> Result<usize, Stop> {
         let mut backlog = self.view()?.backlog(key);
-        let (mut steps, mut found) = (0, Ok(None));
+        let mut steps = 0;
+        let mut found = Ok(None);
         while steps < SCAN_STEPS_MAX {
             let Some(sequence) = self.view()?.deferred(Cause::Blocked).within(backlog.first..=backlog.last).next()
             else {
@@ -120,11 +124,12 @@ impl Selection<'_> {
     /// Opens a blocked message that is the first deferred one of its key, or forgets it if it is missing.
     pub(super) fn open_blocked(&mut self, sequence: u64) -> Result<(), Stop> {
         let message = self.message_at(sequence)?;
-        let mut chunk = self.view()?.deferred(Cause::Blocked).chunk_of(sequence);
+        let mut chunk = self.view()?.deferred(Cause::Blocked).chunk(sequence);
         chunk.remove(sequence);
         self.changes.put_chunk(Cause::Blocked, chunk);
         let Some(message) = message else { return Ok(()) };
-        let (key, open) = (message.key_hash(), OpenMessage::new(&message));
+        let key = message.key_hash();
+        let open = OpenMessage::new(&message);
         let backlog = Backlog { first: sequence + 1, ..self.view()?.backlog(key) };
         self.changes.put_backlog(key, backlog);
         self.note(sequence, OpenMessage { state: OpenState::Blocked, ..open });

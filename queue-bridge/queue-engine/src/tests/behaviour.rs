@@ -1,9 +1,9 @@
 //! What publishers and consumers notice.
 
-use super::harness::{Queue, SECOND, ids_of, message, name, settings, tenant};
+use super::harness::{Queue, SECOND, delivery_ids, message, name, settings, tenant};
 use crate::{
-    Action, DeadReason, Filter, HeaderValue, NewMessage, Overflow, QueueError, Selected, Settled, SubscriptionSettings,
-    TopicPosition, TopicSettings, When,
+    Action, DeadLetterSelection, DeadReason, Filter, HeaderValue, NewMessage, Overflow, QueueError, SettleOutcome,
+    SubscriptionSettings, TopicPosition, TopicSettings, When,
 };
 use basics::{Clock, Timestamp};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ fn a_message_is_pulled_as_it_was_published_and_gone_once_it_is_settled() {
     assert_eq!(got.headers(), sent.headers);
     assert_eq!((delivery.attempt, got.published_at()), (1, queue.clock.now()));
     assert!(queue.pull("billing", 10).is_empty(), "it is in flight");
-    assert_eq!(queue.settle("billing", delivery.receipt, Action::Ack), Settled::Done);
+    assert_eq!(queue.settle("billing", delivery.receipt, Action::Ack), SettleOutcome::Done);
     queue.clock.pass(3600 * SECOND);
     assert!(queue.pull("billing", 10).is_empty());
 }
@@ -54,12 +54,12 @@ fn a_lease_that_ends_gives_the_message_to_the_next_consumer_and_the_old_receipt_
     queue.clock.pass(2 * SECOND);
     let second = queue.pull("billing", 1).remove(0);
     assert_eq!(second.attempt, 2);
-    assert_eq!(queue.settle("billing", first.receipt, Action::Ack), Settled::LeaseLost);
-    assert_eq!(queue.settle("billing", second.receipt, Action::Extend(60 * SECOND)), Settled::Done);
+    assert_eq!(queue.settle("billing", first.receipt, Action::Ack), SettleOutcome::LeaseLost);
+    assert_eq!(queue.settle("billing", second.receipt, Action::Extend(60 * SECOND)), SettleOutcome::Done);
     queue.clock.pass(45 * SECOND);
     assert!(queue.pull("billing", 1).is_empty(), "it was extended");
-    assert_eq!(queue.settle("billing", second.receipt, Action::Ack), Settled::Done);
-    assert_eq!(queue.settle("billing", second.receipt, Action::Ack), Settled::LeaseLost);
+    assert_eq!(queue.settle("billing", second.receipt, Action::Ack), SettleOutcome::Done);
+    assert_eq!(queue.settle("billing", second.receipt, Action::Ack), SettleOutcome::LeaseLost);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_late_consumer_may_settle_as_long_as_nobody_else_was_handed_the_message() {
     queue.publish_ids(&["a"]);
     let late = queue.pull("billing", 1).remove(0);
     queue.clock.pass(300 * SECOND);
-    assert_eq!(queue.settle("billing", late.receipt, Action::Ack), Settled::Done);
+    assert_eq!(queue.settle("billing", late.receipt, Action::Ack), SettleOutcome::Done);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_released_message_comes_back_at_once_and_has_not_used_an_attempt() {
         let delivery = queue.pull("billing", 1).remove(0);
         assert_eq!(delivery.attempt, 1);
         queue.settle("billing", delivery.receipt, Action::Release);
-        assert_eq!(queue.settle("billing", delivery.receipt, Action::Ack), Settled::LeaseLost);
+        assert_eq!(queue.settle("billing", delivery.receipt, Action::Ack), SettleOutcome::LeaseLost);
     }
 }
 
@@ -151,19 +151,19 @@ fn dead_letters_are_sent_back_or_deleted_one_by_one_or_all_together() {
         queue.settle("billing", delivery.receipt, reject);
     }
     assert_eq!(queue.dead_ids("billing"), ["a", "b", "c", "d"]);
-    let redrive = |which: Selected| {
+    let redrive = |which: DeadLetterSelection| {
         queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &which, done))).unwrap()
     };
-    let delete = |which: Selected| {
+    let delete = |which: DeadLetterSelection| {
         queue.wait(|done| queue.with("billing", |of| queue.engine.delete_dead(of, &which, done))).unwrap()
     };
-    assert_eq!(redrive(Selected::Sequences(vec![2, 99])).count, 1);
-    assert_eq!(ids_of(&queue.pull("billing", 4)), ["b"]);
-    assert_eq!(delete(Selected::Sequences(vec![1])), 1);
-    assert_eq!(redrive(Selected::Reason(DeadReason::AttemptsUsed)).count, 0);
-    assert_eq!(redrive(Selected::All).count, 2);
+    assert_eq!(redrive(DeadLetterSelection::Sequences(vec![2, 99])).count, 1);
+    assert_eq!(delivery_ids(&queue.pull("billing", 4)), ["b"]);
+    assert_eq!(delete(DeadLetterSelection::Sequences(vec![1])), 1);
+    assert_eq!(redrive(DeadLetterSelection::Reason(DeadReason::AttemptsUsed)).count, 0);
+    assert_eq!(redrive(DeadLetterSelection::All).count, 2);
     let again = queue.pull("billing", 4);
-    assert_eq!((ids_of(&again), again[0].attempt), (vec!["c".to_owned(), "d".to_owned()], 1));
+    assert_eq!((delivery_ids(&again), again[0].attempt), (vec!["c".to_owned(), "d".to_owned()], 1));
     assert!(queue.dead_ids("billing").is_empty());
 }
 
@@ -173,15 +173,15 @@ fn messages_with_one_key_are_in_flight_one_after_the_other_and_hold_up_no_other_
     let messages = [keyed("a1", "a"), keyed("a2", "a"), keyed("b1", "b"), keyed("a3", "a"), message("free")];
     queue.publish("orders", &messages).unwrap();
     let first = queue.pull("billing", 10);
-    assert_eq!(ids_of(&first), ["a1", "b1", "free"]);
+    assert_eq!(delivery_ids(&first), ["a1", "b1", "free"]);
     queue.settle("billing", first[0].receipt, nack("later"));
     assert!(queue.pull("billing", 10).is_empty(), "a failed message holds its key");
     queue.clock.pass(2 * SECOND);
     let again = queue.pull("billing", 10);
-    assert_eq!(ids_of(&again), ["a1"]);
+    assert_eq!(delivery_ids(&again), ["a1"]);
     queue.settle("billing", again[0].receipt, Action::Ack);
     let second = queue.pull("billing", 10);
-    assert_eq!(ids_of(&second), ["a2"]);
+    assert_eq!(delivery_ids(&second), ["a2"]);
     let reject = Action::Reject { error: String::new(), reason: DeadReason::Rejected };
     queue.settle("billing", second[0].receipt, reject);
     assert_eq!(queue.pull_ids("billing", 10), ["a3"], "a dead letter does not hold its key");
@@ -202,12 +202,12 @@ fn dead_letters_with_one_key_are_sent_back_in_their_order_and_before_what_came_l
     }
     let third = queue.pull("billing", 10).remove(0);
     assert_eq!(third.message.id(), "a3");
-    queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &Selected::All, done))).unwrap();
+    queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &DeadLetterSelection::All, done))).unwrap();
     assert!(queue.pull("billing", 10).is_empty(), "a3 is in flight");
     queue.settle("billing", third.receipt, Action::Ack);
     for wanted in ["a1", "a2", "a4"] {
         let pulled = queue.pull("billing", 10);
-        assert_eq!(ids_of(&pulled), [wanted]);
+        assert_eq!(delivery_ids(&pulled), [wanted]);
         queue.settle("billing", pulled[0].receipt, Action::Ack);
     }
 }
@@ -217,7 +217,7 @@ fn a_request_names_a_bounded_number_of_dead_letters() {
     let queue = Queue::new();
     queue.publish_ids(&["a"]);
     queue.subscribe("billing");
-    let which = Selected::Sequences(vec![1; 10_001]);
+    let which = DeadLetterSelection::Sequences(vec![1; 10_001]);
     let refused = queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &which, done)));
     assert!(matches!(refused, Err(QueueError::Invalid(_))), "{refused:?}");
 }
@@ -230,12 +230,12 @@ fn a_receipt_from_before_a_seek_changes_nothing_also_after_a_restart() {
     let old = queue.pull("billing", 1).remove(0).receipt;
     queue.wait(|done| queue.with("billing", |of| queue.engine.seek(of, 1, done))).unwrap();
     let new = queue.pull("billing", 1).remove(0).receipt;
-    assert_eq!(queue.settle("billing", old, Action::Ack), Settled::LeaseLost);
+    assert_eq!(queue.settle("billing", old, Action::Ack), SettleOutcome::LeaseLost);
     queue.engine.checkpoint().unwrap();
     drop(queue);
     let queue = Queue::open(&disk, settings()).unwrap();
-    assert_eq!(queue.settle("billing", old, Action::Ack), Settled::LeaseLost);
-    assert_eq!(queue.settle("billing", new.to_string().parse().unwrap(), Action::Ack), Settled::Done);
+    assert_eq!(queue.settle("billing", old, Action::Ack), SettleOutcome::LeaseLost);
+    assert_eq!(queue.settle("billing", new.to_string().parse().unwrap(), Action::Ack), SettleOutcome::Done);
 }
 
 #[test]
@@ -278,7 +278,8 @@ fn new_messages_keep_their_order_among_refused_ones_and_duplicates() {
     queue.engine.publish(&tenant(), &name("orders"), &batch, Box::new(move |all| sender.send(all).unwrap())).unwrap();
     let verdicts = receiver.recv().unwrap().unwrap().into_iter();
     let found: Vec<_> = verdicts.map(|verdict| verdict.ok().map(|new| (new.sequence, new.is_duplicate))).collect();
-    let (new, again) = (|sequence| Some((sequence, false)), |sequence| Some((sequence, true)));
+    let new = |sequence| Some((sequence, false));
+    let again = |sequence| Some((sequence, true));
     assert_eq!(found, [None, new(1), again(1), new(2), None, None, new(3), again(3)]);
     assert_eq!(queue.kept_ids(), ["a", "longer", "b"]);
 }
@@ -332,8 +333,9 @@ fn a_subscription_sees_only_what_its_filter_admits() {
     {
         let subscription = format!("filtered-{number}");
         let settings = SubscriptionSettings { filter: Some(filter.clone()), ..SubscriptionSettings::default() };
-        let set = |done| queue.with(&subscription, |of| queue.engine.set_subscription(of, settings, 1, done));
-        queue.wait(set).unwrap();
+        queue
+            .wait(|done| queue.with(&subscription, |of| queue.engine.set_subscription(of, settings, 1, done)))
+            .unwrap();
         assert_eq!(queue.pull_ids(&subscription, 10), wanted, "{filter:?}");
     }
 }
@@ -346,10 +348,10 @@ fn a_subscription_can_be_moved_to_a_time_a_sequence_or_an_end() {
     let middle = queue.clock.now();
     queue.publish_ids(&["b", "c"]);
     assert_eq!(queue.pull("billing", 10).len(), 3);
-    let check = |place: TopicPosition, wanted: &[&str]| {
-        let next = queue.engine.sequence_of(&tenant(), &name("orders"), place).unwrap();
+    let check = |index: TopicPosition, wanted: &[&str]| {
+        let next = queue.engine.sequence(&tenant(), &name("orders"), index).unwrap();
         queue.wait(|done| queue.with("billing", |of| queue.engine.seek(of, next, done))).unwrap();
-        assert_eq!(queue.pull_ids("billing", 10), wanted, "{place:?}");
+        assert_eq!(queue.pull_ids("billing", 10), wanted, "{index:?}");
     };
     for _ in 0..2 {
         check(TopicPosition::Time(middle), &["b", "c"]);
@@ -455,10 +457,14 @@ fn everything_is_there_again_after_a_restart() {
         queue.engine.checkpoint().unwrap();
     }
     let queue = open();
-    assert_eq!(queue.settle("billing", pulled[1].receipt, Action::Ack), Settled::Done, "a lease outlives a restart");
+    assert_eq!(
+        queue.settle("billing", pulled[1].receipt, Action::Ack),
+        SettleOutcome::Done,
+        "a lease outlives a restart"
+    );
     clock.pass(2 * SECOND);
     let rest = queue.pull("billing", 10);
-    assert_eq!((ids_of(&rest), rest[0].attempt), (vec!["failed".to_owned(), "once".to_owned()], 2));
+    assert_eq!((delivery_ids(&rest), rest[0].attempt), (vec!["failed".to_owned(), "once".to_owned()], 2));
 }
 
 #[test]
@@ -467,9 +473,9 @@ fn a_consumer_that_begins_anew_gets_what_it_had_first_and_in_order_and_it_costs_
     queue.publish_ids(&["a", "b", "c"]);
     let first = queue.pull("billing", 2);
     assert_eq!(queue.wait(|done| queue.with("billing", |of| queue.engine.take_back(of, done))).unwrap(), 2);
-    assert_eq!(queue.settle("billing", first[0].receipt, Action::Ack), Settled::LeaseLost);
+    assert_eq!(queue.settle("billing", first[0].receipt, Action::Ack), SettleOutcome::LeaseLost);
     let again = queue.pull("billing", 10);
-    assert_eq!(ids_of(&again), ["a", "b", "c"]);
+    assert_eq!(delivery_ids(&again), ["a", "b", "c"]);
     assert!(again.iter().all(|delivery| delivery.attempt == 1));
     assert_eq!(
         queue.wait(|done| queue.with("shipping", |of| queue.engine.take_back(of, done))).map_err(|_| "none"),
@@ -535,7 +541,7 @@ fn the_oldest_message_has_its_own_time_within_a_part_and_is_shown_without_a_leas
     let peeked =
         queue.with("slow", |of| queue.engine.peek(of, crate::PageSize { messages: 5, bytes: 1 << 20 })).unwrap();
     assert_eq!(
-        peeked.iter().map(|one| (one.message.sequence(), one.is_leased)).collect::<Vec<_>>(),
+        peeked.iter().map(|entry| (entry.message.sequence(), entry.is_leased)).collect::<Vec<_>>(),
         [(2, false), (3, false)]
     );
     assert_eq!(queue.pull_ids("slow", 5), ["b", "c"]);
@@ -595,13 +601,14 @@ fn a_dead_letter_that_is_sent_back_arrives_although_its_time_to_live_is_over() {
     queue.clock.pass(10 * SECOND);
     queue.engine.maintain().unwrap();
     assert_eq!(queue.dead_ids("billing"), ["a", "b"]);
-    let redriven =
-        queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &Selected::All, done))).unwrap();
+    let redriven = queue
+        .wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &DeadLetterSelection::All, done)))
+        .unwrap();
     assert_eq!((redriven.count, redriven.without_ttl), (2, 1));
     queue.engine.maintain().unwrap();
     queue.engine.checkpoint().unwrap();
     let pulled = queue.pull("billing", 10);
-    assert_eq!((ids_of(&pulled), pulled[0].expires_in), (vec!["a".to_owned(), "b".to_owned()], None));
+    assert_eq!((delivery_ids(&pulled), pulled[0].expires_in), (vec!["a".to_owned(), "b".to_owned()], None));
 }
 
 #[test]
@@ -634,8 +641,9 @@ fn thousands_of_dead_letters_are_sent_back_in_their_order() {
     for _ in 0..2_500 {
         make_dead(&queue);
     }
-    let redriven =
-        queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &Selected::All, done))).unwrap();
+    let redriven = queue
+        .wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &DeadLetterSelection::All, done)))
+        .unwrap();
     assert_eq!(redriven.count, 2_500);
     for number in 0..5 {
         let delivery = queue.pull("billing", 10).remove(0);

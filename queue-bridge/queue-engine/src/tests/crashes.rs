@@ -1,16 +1,16 @@
 //! The program ends, or a call fails, at every call to the disk in turn. Everything that was acknowledged still holds afterwards.
 
-use super::harness::{HandClock, Queue, SECOND, ids_of, message, name, settings, tenant};
-use crate::{Action, DeadReason, NewMessage, QueueError, Selected, Settled, TopicSettings};
+use super::harness::{HandClock, Queue, SECOND, delivery_ids, message, name, settings, tenant};
+use crate::{Action, DeadLetterSelection, DeadReason, NewMessage, QueueError, SettleOutcome, TopicSettings};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use testkit::eventually;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 /// What callers were told.
 #[derive(Debug, Default)]
-struct Acknowledged {
+struct Acknowledgements {
     /// Acknowledged.
     published: BTreeSet<String>,
     /// Tried, whatever the response.
@@ -22,7 +22,7 @@ struct Acknowledged {
     dead: BTreeSet<String>,
 }
 
-impl Acknowledged {
+impl Acknowledgements {
     fn publish(&mut self, queue: &Queue, ids: &[&str]) {
         self.attempted.extend(ids.iter().map(|id| (*id).to_owned()));
         let messages: Vec<NewMessage> =
@@ -41,10 +41,14 @@ impl Acknowledged {
                 self.settling.insert(id.clone());
             }
             let outcome = queue.try_settle("billing", delivery.receipt, action.clone());
-            if let (Ok(Settled::Done), true) = (&outcome, is_last) {
+            if let Ok(SettleOutcome::Done) = &outcome
+                && is_last
+            {
                 self.settled.insert(id.clone());
             }
-            if let (Ok(Settled::Done), Action::Reject { .. }) = (&outcome, action) {
+            if let Ok(SettleOutcome::Done) = &outcome
+                && let Action::Reject { .. } = action
+            {
                 self.dead.insert(id);
             }
         }
@@ -56,7 +60,7 @@ impl Acknowledged {
         let id = letter.message.id().to_owned();
         self.settling.insert(id.clone());
         self.dead.remove(&id);
-        let which = Selected::Sequences(vec![letter.message.sequence()]);
+        let which = DeadLetterSelection::Sequences(vec![letter.message.sequence()]);
         if queue.wait(|done| queue.with("billing", |of| queue.engine.delete_dead(of, &which, done))).is_ok() {
             self.settled.insert(id);
         }
@@ -73,7 +77,7 @@ impl Acknowledged {
             if deliveries.is_empty() {
                 break;
             }
-            found.extend(ids_of(&deliveries));
+            found.extend(delivery_ids(&deliveries));
         }
         let dead = queue.dead_ids("billing");
         assert!(self.dead.iter().all(|id| dead.contains(id)), "{told}: dead letters {dead:?}, {self:#?}");
@@ -107,7 +111,7 @@ fn end_outage(disk: &FaultyDisk, queue: &Queue) {
 
 /// A life of the queue with everything in it: publishes, every way to settle, checkpoints that seal, free, shrink and merge.
 /// Errors are for the acknowledged to remember.
-fn live(disk: &FaultyDisk, acknowledged: &mut Acknowledged) {
+fn live(disk: &FaultyDisk, acknowledged: &mut Acknowledgements) {
     let clock = Arc::new(HandClock::default());
     let Ok(queue) = Queue::open_at(disk, settings(), clock) else { return };
     basics::ignore_error(set_retention(&queue, Duration::ZERO), "the acknowledged judges by messages");
@@ -142,7 +146,8 @@ fn live(disk: &FaultyDisk, acknowledged: &mut Acknowledged) {
 
 #[test]
 fn a_run_without_faults_does_all_that_the_others_are_about() {
-    let (disk, mut acknowledged) = (FaultyDisk::new(5), Acknowledged::default());
+    let disk = FaultyDisk::new(5);
+    let mut acknowledged = Acknowledgements::default();
     live(&disk, &mut acknowledged);
     assert_eq!(
         (acknowledged.published.len(), acknowledged.settled.len(), acknowledged.dead.len()),
@@ -152,20 +157,21 @@ fn a_run_without_faults_does_all_that_the_others_are_about() {
     acknowledged.check(&Queue::open(&disk, settings()).unwrap(), "no fault");
 }
 
-fn at_every_call(fault: Fault, unsynced: Option<Unsynced>) {
+fn at_every_call(fault: Fault, unsynced: Option<UnsyncedFate>) {
     from_every_call(&|disk, call| disk.fail_at(call, fault), &format!("{fault:?}"), unsynced);
 }
 
 /// Runs a life with a fault that begins at every call in turn.
-fn from_every_call(break_at: &dyn Fn(&FaultyDisk, usize), fault: &str, unsynced: Option<Unsynced>) {
+fn from_every_call(break_at: &dyn Fn(&FaultyDisk, usize), fault: &str, unsynced: Option<UnsyncedFate>) {
     let count = {
         let disk = FaultyDisk::new(5);
-        live(&disk, &mut Acknowledged::default());
+        live(&disk, &mut Acknowledgements::default());
         disk.call_count()
     };
     assert!(count > 200, "{count} calls");
     for call in testkit::random_cases::sampled(0..count) {
-        let (disk, mut acknowledged) = (FaultyDisk::new(5 + call as u64), Acknowledged::default());
+        let disk = FaultyDisk::new(5 + call as u64);
+        let mut acknowledged = Acknowledgements::default();
         break_at(&disk, call);
         live(&disk, &mut acknowledged);
         let told = format!("{fault} at call {call} ({:?}), then {unsynced:?}", disk.calls().get(call));
@@ -200,7 +206,7 @@ fn what_a_failed_write_held_back_is_logged_before_what_builds_on_it() {
     assert_eq!(delivery.message.id(), "b");
     queue.settle("billing", delivery.receipt, Action::Ack);
     drop(queue);
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     let queue = Queue::open(&disk, settings()).unwrap();
     queue.clock.pass(3600 * SECOND);
     assert_eq!(queue.pull_ids("billing", 10), ["a"]);
@@ -214,7 +220,8 @@ fn what_is_published_during_a_checkpoint_is_there_after_a_crash() {
     let mut crashes = Vec::new();
     std::thread::scope(|scope| {
         let publishers = [0, 1].map(|publisher| {
-            let (queue, responses) = (&queue, &responses);
+            let queue = &queue;
+            let responses = &responses;
             scope.spawn(move || {
                 for number in 0..400 {
                     let id = format!("{publisher}-{number}");
@@ -234,7 +241,7 @@ fn what_is_published_during_a_checkpoint_is_there_after_a_crash() {
     });
     assert!(crashes.len() > 3, "{} checkpoints", crashes.len());
     for (disk, responses) in crashes {
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         let queue = Queue::open(&disk, settings()).unwrap();
         let kept: BTreeSet<String> = queue.kept_ids().into_iter().collect();
         let lost: Vec<&String> = responses.difference(&kept).collect();
@@ -279,7 +286,7 @@ mod suite_proofs {
 
     #[test]
     fn a_power_cut_at_any_call_loses_nothing() {
-        for unsynced in [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot] {
+        for unsynced in [UnsyncedFate::Lost, UnsyncedFate::Kept, UnsyncedFate::ByLot] {
             at_every_call(Fault::StopBefore, Some(unsynced));
             at_every_call(Fault::StopAfter, Some(unsynced));
         }
@@ -290,7 +297,7 @@ mod suite_proofs {
         for fault in
             [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::FlippedRead, Fault::LostSync]
         {
-            at_every_call(fault, Some(Unsynced::Lost));
+            at_every_call(fault, Some(UnsyncedFate::Lost));
         }
     }
 
@@ -298,7 +305,7 @@ mod suite_proofs {
     fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_acknowledged_before_or_after() {
         for fault in [Fault::Eio, Fault::Enospc] {
             let begin = |disk: &FaultyDisk, call| disk.fail_from(call, fault);
-            from_every_call(&begin, &format!("lasting {fault:?}"), Some(Unsynced::Lost));
+            from_every_call(&begin, &format!("lasting {fault:?}"), Some(UnsyncedFate::Lost));
         }
     }
 
@@ -330,7 +337,7 @@ mod suite_proofs {
             });
             drop(queue);
             disk.fail_no_more();
-            disk.cut_power(Unsynced::Lost);
+            disk.cut_power(UnsyncedFate::Lost);
             let queue = Queue::open(&disk, settings()).unwrap();
             let view = queue.engine.topic(&tenant(), &name("orders")).unwrap();
             assert_eq!(view.subscriptions[0].dead, 15_000, "a crash {call} calls after the outage");

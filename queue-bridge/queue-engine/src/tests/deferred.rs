@@ -39,7 +39,7 @@ fn view(queue: &Queue) -> SubscriptionView {
     queue.with("billing", |of| queue.engine.subscription(of)).unwrap()
 }
 
-fn number_of(delivery: &Delivery) -> usize {
+fn delivery_number(delivery: &Delivery) -> usize {
     delivery.message.id().parse().unwrap()
 }
 
@@ -68,17 +68,18 @@ fn drain(queue: &Queue) -> Vec<Delivery> {
 fn check(deliveries: &[Delivery], is_wanted: impl Fn(usize) -> bool) {
     let mut last_of_key = BTreeMap::new();
     for delivery in deliveries {
-        let before = delivery.message.ordering_key().and_then(|key| last_of_key.insert(key, number_of(delivery)));
-        assert!(before < Some(number_of(delivery)), "{} came after {before:?}", number_of(delivery));
+        let before = delivery.message.ordering_key().and_then(|key| last_of_key.insert(key, delivery_number(delivery)));
+        assert!(before < Some(delivery_number(delivery)), "{} came after {before:?}", delivery_number(delivery));
     }
-    let mut numbers: Vec<usize> = deliveries.iter().map(number_of).collect();
+    let mut numbers: Vec<usize> = deliveries.iter().map(delivery_number).collect();
     numbers.sort_unstable();
     assert_eq!(numbers, (0..COUNT).filter(|number| is_wanted(*number)).collect::<Vec<_>>());
 }
 
 #[test]
 fn delayed_messages_hold_up_no_other_and_each_arrives_at_its_time_also_after_restarts() {
-    let (disk, clock) = (FaultyDisk::new(1), Arc::new(HandClock::default()));
+    let disk = FaultyDisk::new(1);
+    let clock = Arc::new(HandClock::default());
     let minutes_of = |number: usize| [3, 1, 0, 2, 1][number % 5];
     let mut queue = filled(&disk, &clock, |number, message| {
         let delay: Duration = 60 * SECOND * minutes_of(number);
@@ -100,7 +101,8 @@ fn delayed_messages_hold_up_no_other_and_each_arrives_at_its_time_also_after_res
 
 #[test]
 fn messages_behind_a_stuck_key_hold_up_no_other_key_and_keep_their_order() {
-    let (disk, clock) = (FaultyDisk::new(1), Arc::new(HandClock::default()));
+    let disk = FaultyDisk::new(1);
+    let clock = Arc::new(HandClock::default());
     let key_of = |number: usize| ["stuck", "a", "stuck", "b", "a", "", "c"][number % 7];
     let queue = filled(&disk, &clock, |number, message| message.ordering_key = Some(key_of(number).to_owned()));
     let first = queue.pull("billing", 1).remove(0);
@@ -139,7 +141,8 @@ fn delayed_messages_with_keys_that_are_due_together_keep_their_order_and_hold_up
 
 #[test]
 fn waiting_messages_hold_up_no_other_after_a_restart_with_less_memory() {
-    let (disk, clock) = (FaultyDisk::new(1), Arc::new(HandClock::default()));
+    let disk = FaultyDisk::new(1);
+    let clock = Arc::new(HandClock::default());
     drop(filled(&disk, &clock, |number, message| match number % 2 {
         0 => message.ordering_key = Some("stuck".to_owned()),
         _ => message.not_before = Some(When::In(60 * SECOND)),
@@ -210,7 +213,7 @@ fn a_new_message_arrives_although_others_are_always_due() {
         let actions = deliveries.iter().map(|delivery| (delivery.receipt, postpone())).collect();
         queue.wait(|done| queue.with("billing", |of| queue.engine.settle(of, actions, done))).unwrap();
         queue.clock.pass(SECOND);
-        deliveries.iter().any(|delivery| number_of(delivery) == 100)
+        deliveries.iter().any(|delivery| delivery_number(delivery) == 100)
     });
     assert!(has_arrived);
 }

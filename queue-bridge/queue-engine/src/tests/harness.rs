@@ -1,8 +1,8 @@
 //! A queue on a disk in memory, with one topic and one subscription that most tests use.
 
 use crate::{
-    Action, Delivery, Engine, EngineContext, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, Published,
-    PullRequest, Pulled, QueueError, Receipt, Settled, SubscriptionNumber, SubscriptionRef, WhenDurable,
+    Action, Delivery, Engine, EngineContext, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, PublishOutcome,
+    PullBatch, PullRequest, QueueError, Receipt, SettleOutcome, SubscriptionNumber, SubscriptionRef, WhenDurable,
 };
 use basics::{Clock, Disk, GIB, MIB, MemoryBudget, TenantName, Timestamp};
 use bytes::Bytes;
@@ -123,7 +123,7 @@ impl Queue {
         Ok(Queue { engine: opened.engine, clock, report: opened.report, ready, writer: Some(writer) })
     }
 
-    pub(super) fn publish(&self, topic: &str, messages: &[NewMessage]) -> Result<Vec<Published>, QueueError> {
+    pub(super) fn publish(&self, topic: &str, messages: &[NewMessage]) -> Result<Vec<PublishOutcome>, QueueError> {
         let (sender, receiver) = sync_channel(1);
         let done = Box::new(move |outcome| sender.send(outcome).unwrap());
         self.engine.publish(&tenant(), &name(topic), messages, done)?;
@@ -142,7 +142,9 @@ impl Queue {
 
     /// Does something to a subscription of `orders`.
     pub(super) fn with<T>(&self, subscription: &str, work: impl FnOnce(SubscriptionRef<'_>) -> T) -> T {
-        let (tenant, topic, subscription) = (tenant(), name("orders"), name(subscription));
+        let tenant = tenant();
+        let topic = name("orders");
+        let subscription = name(subscription);
         work(SubscriptionRef { tenant: &tenant, topic: &topic, subscription: &subscription })
     }
 
@@ -152,13 +154,13 @@ impl Queue {
             let (done, receiver) = durable();
             let request = PullRequest { messages_max, bytes_max: MIB, lease: Some(30 * SECOND) };
             match self.engine.pull(number, request, done)? {
-                Pulled::Messages(deliveries) => {
+                PullBatch::Messages(deliveries) => {
                     receiver.recv().unwrap()?;
                     return Ok(deliveries);
                 }
-                Pulled::Nothing { .. } => return Ok(Vec::new()),
-                Pulled::Unread(group) => self.engine.read(&group)?,
-                Pulled::Again => {}
+                PullBatch::Nothing { .. } => return Ok(Vec::new()),
+                PullBatch::Unread(group) => self.engine.read(&group)?,
+                PullBatch::Again => {}
             }
         }
     }
@@ -169,7 +171,7 @@ impl Queue {
 
     /// The ids of what a pull gives.
     pub(super) fn pull_ids(&self, subscription: &str, messages_max: usize) -> Vec<String> {
-        ids_of(&self.pull(subscription, messages_max))
+        delivery_ids(&self.pull(subscription, messages_max))
     }
 
     pub(super) fn try_settle(
@@ -177,14 +179,14 @@ impl Queue {
         subscription: &str,
         receipt: Receipt,
         action: Action,
-    ) -> Result<Settled, QueueError> {
+    ) -> Result<SettleOutcome, QueueError> {
         let (done, receiver) = durable();
         let settled = self.with(subscription, |of| self.engine.settle(of, vec![(receipt, action)], done))?;
         receiver.recv().unwrap()?;
         Ok(settled[0])
     }
 
-    pub(super) fn settle(&self, subscription: &str, receipt: Receipt, action: Action) -> Settled {
+    pub(super) fn settle(&self, subscription: &str, receipt: Receipt, action: Action) -> SettleOutcome {
         self.try_settle(subscription, receipt, action).unwrap()
     }
 
@@ -224,6 +226,6 @@ impl Drop for Queue {
     }
 }
 
-pub(super) fn ids_of(deliveries: &[Delivery]) -> Vec<String> {
+pub(super) fn delivery_ids(deliveries: &[Delivery]) -> Vec<String> {
     deliveries.iter().map(|delivery| delivery.message.id().to_owned()).collect()
 }

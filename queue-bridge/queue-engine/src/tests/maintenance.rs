@@ -28,7 +28,7 @@ fn one_old_dead_letter_holds_up_nothing_but_itself() {
     let messages: Vec<NewMessage> = (0..100).map(|number| large(&number.to_string())).collect();
     queue.publish("orders", &messages).unwrap();
     queue.engine.checkpoint().unwrap();
-    let before: usize = parts(&disk).iter().map(|path| disk.bytes_of(path).len()).sum();
+    let before: usize = parts(&disk).iter().map(|path| disk.bytes(path).len()).sum();
     for delivery in queue.pull("billing", 100) {
         let is_bad = delivery.message.id() == "50";
         let reject = Action::Reject { error: "bad".into(), reason: DeadReason::Rejected };
@@ -36,10 +36,10 @@ fn one_old_dead_letter_holds_up_nothing_but_itself() {
     }
     queue.clock.pass(SECOND);
     queue.engine.checkpoint().unwrap();
-    let after: usize = parts(&disk).iter().map(|path| disk.bytes_of(path).len()).sum();
+    let after: usize = parts(&disk).iter().map(|path| disk.bytes(path).len()).sum();
     assert!(after * 20 < before, "{after} of {before} bytes are left");
     assert_eq!(queue.dead_ids("billing"), ["50"]);
-    let all = crate::Selected::All;
+    let all = crate::DeadLetterSelection::All;
     queue.wait(|done| queue.with("billing", |of| queue.engine.delete_dead(of, &all, done))).unwrap();
     queue.engine.checkpoint().unwrap();
     assert!(parts(&disk).is_empty());
@@ -100,7 +100,7 @@ fn a_damaged_group_costs_its_messages_alone_and_is_counted_and_kept() {
     assert!(disk.paths().contains(&kept), "{:?}", disk.paths());
 }
 
-fn of_one_key(id: &str) -> NewMessage {
+fn message_with_same_key(id: &str) -> NewMessage {
     NewMessage { ordering_key: Some("key".to_owned()), ..large(id) }
 }
 
@@ -108,10 +108,10 @@ fn of_one_key(id: &str) -> NewMessage {
 fn a_damaged_message_does_not_hold_up_those_behind_it_with_its_key() {
     let disk = FaultyDisk::new(1);
     let queue = Queue::open(&disk, settings()).unwrap();
-    queue.publish("orders", &[of_one_key("a")]).unwrap();
+    queue.publish("orders", &[message_with_same_key("a")]).unwrap();
     assert_eq!(queue.pull_ids("billing", 10), ["a"]);
     queue.engine.checkpoint().unwrap();
-    queue.publish("orders", &[of_one_key("b")]).unwrap();
+    queue.publish("orders", &[message_with_same_key("b")]).unwrap();
     assert!(queue.pull("billing", 10).is_empty(), "it waits for a");
     disk.flip(&parts(&disk)[0], 100, 3);
     queue.clock.pass(31 * SECOND);
@@ -123,10 +123,10 @@ fn a_dropped_message_does_not_hold_up_those_behind_it_with_its_key() {
     let queue = Queue::new();
     let settings = TopicSettings { bytes_max: Some(2_500), overflow: Overflow::DropOldest, ..TopicSettings::default() };
     queue.wait(|done| queue.engine.set_topic(&tenant(), &name("orders"), settings, done)).unwrap();
-    queue.publish("orders", &[of_one_key("a")]).unwrap();
+    queue.publish("orders", &[message_with_same_key("a")]).unwrap();
     assert_eq!(queue.pull_ids("billing", 10), ["a"]);
     queue.engine.checkpoint().unwrap();
-    queue.publish("orders", &[of_one_key("b")]).unwrap();
+    queue.publish("orders", &[message_with_same_key("b")]).unwrap();
     assert!(queue.pull("billing", 10).is_empty(), "it waits for a");
     queue.publish("orders", &[large("c")]).unwrap();
     queue.ready.lock().unwrap().clear();
@@ -159,7 +159,7 @@ fn a_start_without_its_state_file_is_refused() {
         queue.engine.checkpoint().unwrap();
     }
     drop(queue);
-    let state = disk.bytes_of(&PathBuf::from("/queue/state"));
+    let state = disk.bytes(&PathBuf::from("/queue/state"));
     for (offset, bit) in [(3, 1), (20, 0), (61, 5), (70, 2), (state.len() as u64 - 1, 7)] {
         disk.put(&PathBuf::from("/queue/state"), &state);
         disk.flip(&PathBuf::from("/queue/state"), offset, bit);
@@ -309,7 +309,8 @@ fn a_checkpoint_leaves_messages_alone_that_came_after_its_mark() {
     queue.publish_ids(&["a"]);
     assert_eq!(queue.pull_ids("billing", 1), ["a"]);
     let state = queue.engine.shared.lock();
-    let (topic, subscriptions) = (&state.topics[&1], state.subscriptions.values().collect());
+    let topic = &state.topics[&1];
+    let subscriptions = state.subscriptions.values().collect();
     let now = queue.engine.shared.now();
     let (jobs, messages) =
         CompactionInput { topic, subscriptions, now, sealed_to: 0, is_short_of_space: false }.decide();

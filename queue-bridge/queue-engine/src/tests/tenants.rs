@@ -3,7 +3,8 @@
 use super::harness::{Queue, SECOND, message, name, settings, tenant};
 use crate::limits::{DEFINITION_BYTES, OPEN_MESSAGE_BYTES};
 use crate::{
-    EngineSettings, NewMessage, Published, PullRequest, Pulled, QueueError, SubscriptionNumber, SubscriptionRef, When,
+    EngineSettings, NewMessage, PublishOutcome, PullBatch, PullRequest, QueueError, SubscriptionNumber,
+    SubscriptionRef, When,
 };
 use std::sync::mpsc::sync_channel;
 use testkit::faulty_disk::FaultyDisk;
@@ -14,7 +15,7 @@ fn small(disk: &FaultyDisk) -> Queue {
     Queue::open(disk, EngineSettings { table_bytes_max: TABLE_BYTES, ..settings() }).unwrap()
 }
 
-fn publish_as_other(queue: &Queue, messages: &[NewMessage]) -> Published {
+fn publish_as_other(queue: &Queue, messages: &[NewMessage]) -> PublishOutcome {
     let (sender, receiver) = sync_channel(1);
     let done = Box::new(move |outcome| sender.send(outcome).unwrap());
     queue.engine.publish(&"other".parse().unwrap(), &name("mails"), messages, done).unwrap();
@@ -22,7 +23,8 @@ fn publish_as_other(queue: &Queue, messages: &[NewMessage]) -> Published {
 }
 
 fn subscribe_as_other(queue: &Queue) -> SubscriptionNumber {
-    let (tenant, mails) = ("other".parse().unwrap(), name("mails"));
+    let tenant = "other".parse().unwrap();
+    let mails = name("mails");
     queue.engine.subscribe(SubscriptionRef { tenant: &tenant, topic: &mails, subscription: &mails }).unwrap()
 }
 
@@ -51,7 +53,7 @@ fn delayed_messages_of_one_tenant_take_bounded_memory_and_hold_up_no_other() {
     publish_as_other(&queue, &vec![message("b"); 100]);
     let request = PullRequest { messages_max: 100, bytes_max: u64::MAX, lease: None };
     let pulled = queue.engine.pull(subscribe_as_other(&queue), request, Box::new(|_| ())).unwrap();
-    assert!(matches!(pulled, Pulled::Messages(all) if all.len() == 100));
+    assert!(matches!(pulled, PullBatch::Messages(all) if all.len() == 100));
 }
 
 #[test]

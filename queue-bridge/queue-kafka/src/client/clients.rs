@@ -254,7 +254,9 @@ impl<T: Send + Sync + 'static> Deref for OffLoop<T> {
 
 impl<T: Send + Sync + 'static> Drop for OffLoop<T> {
     fn drop(&mut self) {
-        if let (Some(client), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+        if let Some(client) = self.0.take()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
             drop(runtime.spawn_blocking(move || drop(client)));
         }
     }

@@ -8,13 +8,13 @@ use super::offsets::{Positions, committed, to_commit};
 use super::records::received;
 use super::topics::{KafkaPartition, Purpose};
 use super::{Kafka, read_topics};
-use crate::progress::Fetched;
+use crate::progress::FetchAction;
 use basics::ignore_error;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
-use queue_broker::{Broker, Received, Session};
+use queue_broker::{Broker, ReceivedMessage, Session};
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance, StreamConsumer};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
@@ -62,7 +62,8 @@ impl ConsumerContext for Member {
     fn pre_rebalance(&self, consumer: &BaseConsumer<Self>, rebalance: &Rebalance<'_>) {
         // An assignment is only noted here. The callback runs inside a poll, and reading the committed offsets blocks.
         if let Rebalance::Assign(list) = rebalance {
-            let partitions = list.elements().iter().map(|one| (one.topic().to_owned(), one.partition())).collect();
+            let partitions =
+                list.elements().iter().map(|element| (element.topic().to_owned(), element.partition())).collect();
             *self.assigned.lock() = Some(partitions);
         } else if !self.is_revoked.swap(true, Ordering::Relaxed) && !consumer.assignment_lost() {
             // The partitions are still ours during this callback, and the client waits for the commit before it rejoins.
@@ -84,7 +85,7 @@ struct Feed<'f> {
     session: &'f Session,
     consumer: &'f Arc<StreamConsumer<Member>>,
     /// The index of the partition and the offset of each message that the session holds.
-    places: HashMap<u64, (usize, i64)>,
+    positions: HashMap<u64, (usize, i64)>,
     last_tag: u64,
     /// Partitions whose end has to be reached before an empty session means an empty queue.
     unread_count: Option<usize>,
@@ -117,7 +118,7 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
         kafka,
         session,
         consumer: &consumer,
-        places: HashMap::new(),
+        positions: HashMap::new(),
         last_tag: 0,
         unread_count: None,
         has_reached_end: false,
@@ -144,13 +145,14 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
 
 impl Feed<'_> {
     async fn run(&mut self) -> Result<std::convert::Infallible, BackendError> {
-        let (consumer, session) = (self.consumer, self.session);
+        let consumer = self.consumer;
+        let session = self.session;
         let member = consumer.context();
         let mut ticks = tokio::time::interval(COMMIT_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            let room = self.room();
-            self.pause_or_resume(room).map_err(|error| self.kafka.clients.failed(&error))?;
+            let available = self.capacity();
+            self.pause_or_resume(available).map_err(|error| self.kafka.clients.failed(&error))?;
             // Group changes come first and records last, so a busy topic cannot delay a revocation or a commit. A full
             // session stops polling until its partitions are paused, since a poll could return another record.
             tokio::select! {
@@ -158,29 +160,29 @@ impl Feed<'_> {
                 () = member.changed.notified() => self.follow_group().await?,
                 () = session.acks_due() => self.acknowledge(),
                 _ = ticks.tick() => self.commit(),
-                first = consumer.recv(), if room > 0 || self.is_paused => {
+                first = consumer.recv(), if available > 0 || self.is_paused => {
                     // Polling runs the callbacks.
                     self.follow_group().await?;
-                    self.deliver(first, room)?;
+                    self.deliver(first, available)?;
                 }
             }
         }
     }
 
     /// How many more messages the session may take.
-    fn room(&self) -> usize {
+    fn capacity(&self) -> usize {
         let free = usize::from(self.session.prefetch()).saturating_sub(self.session.held_count());
         if self.session.is_out_of_memory() { 0 } else { free }
     }
 
-    fn pause_or_resume(&mut self, room: usize) -> KafkaResult<()> {
-        self.full_since = (room == 0).then(|| self.full_since.unwrap_or_else(Instant::now));
+    fn pause_or_resume(&mut self, available: usize) -> KafkaResult<()> {
+        self.full_since = (available == 0).then(|| self.full_since.unwrap_or_else(Instant::now));
         // Fetching resumes only when over a tenth of the prefetch is free. Otherwise a slow consumer would cause a
         // pause and a new fetch for every message that it settles.
         if !self.is_paused && self.full_since.is_some_and(|since| since.elapsed() > PAUSE_AFTER) {
             self.consumer.pause(&self.consumer.assignment()?)?;
             self.is_paused = true;
-        } else if self.is_paused && room > usize::from(self.session.prefetch()) / 10 {
+        } else if self.is_paused && available > usize::from(self.session.prefetch()) / 10 {
             self.consumer.resume(&self.consumer.assignment()?)?;
             self.is_paused = false;
         }
@@ -204,11 +206,16 @@ impl Feed<'_> {
     }
 
     /// Hands a record, and those that are ready after it, to the session.
-    fn deliver(&mut self, first: KafkaResult<BorrowedMessage<'_>>, room: usize) -> Result<(), BackendError> {
-        let (consumer, mut batch, mut bytes, mut next) = (self.consumer, Vec::new(), 0, Some(first));
+    fn deliver(&mut self, first: KafkaResult<BorrowedMessage<'_>>, available: usize) -> Result<(), BackendError> {
+        let consumer = self.consumer;
+        let mut batch = Vec::new();
+        let mut bytes = 0;
+        let mut next = Some(first);
         let mut step_count = 0;
         // Any poll may run the revocation callback. A record that comes after it is left to the partition's next owner.
-        while let Some(polled) = next.take().filter(|_| !consumer.context().is_revoked.load(Ordering::Relaxed)) {
+        while let Some(polled) = next.take()
+            && !consumer.context().is_revoked.load(Ordering::Relaxed)
+        {
             match polled {
                 Ok(record) => {
                     bytes += record.payload_len() as u64;
@@ -220,7 +227,7 @@ impl Feed<'_> {
             // Before the first assignment is processed, another poll could return a record whose partition has no
             // position yet. The byte limit is needed because the session's memory is checked only between batches.
             let is_assigned = self.unread_count.is_some();
-            if is_assigned && step_count < room.min(BATCH_MESSAGES.into()) && bytes < basics::MIB {
+            if is_assigned && step_count < available.min(BATCH_MESSAGES.into()) && bytes < basics::MIB {
                 next = consumer.recv().now_or_never();
             }
         }
@@ -234,21 +241,21 @@ impl Feed<'_> {
         Ok(())
     }
 
-    fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<Option<Received>, BackendError> {
+    fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<Option<ReceivedMessage>, BackendError> {
         let member = self.consumer.context();
         let mut positions = member.positions.lock();
-        let place = (record.topic(), record.partition());
-        let found = positions.binary_search_by(|((topic, partition), _)| (topic.as_str(), *partition).cmp(&place));
+        let index = (record.topic(), record.partition());
+        let found = positions.binary_search_by(|((topic, partition), _)| (topic.as_str(), *partition).cmp(&index));
         let index = found.map_err(|_| KIND.unavailable("the group is rebalancing"))?;
         match positions[index].1.fetched(record.offset()) {
             // Offsets are unique only within a partition, so the session gets tags that grow in the order of delivery.
-            Fetched::Deliver => {
+            FetchAction::Deliver => {
                 self.last_tag += 1;
-                self.places.insert(self.last_tag, (index, record.offset()));
+                self.positions.insert(self.last_tag, (index, record.offset()));
                 Ok(Some(received(self.last_tag, record, Purpose::Messages)))
             }
-            Fetched::Skip => Ok(None),
-            Fetched::Rewound => Err(KIND.unavailable("a partition went back to an earlier offset")),
+            FetchAction::Skip => Ok(None),
+            FetchAction::Rewound => Err(KIND.unavailable("a partition went back to an earlier offset")),
         }
     }
 
@@ -269,7 +276,8 @@ impl Feed<'_> {
                 | InvalidSessionTimeout,
             ) => return Err(self.kafka.clients.failed(error)),
             other => {
-                let (queue, error) = (self.session.queue().name.as_str(), other.to_string());
+                let queue = self.session.queue().name.as_str();
+                let error = other.to_string();
                 tracing::warn!(queue, error = error.as_str(), "a consumer of Kafka met an error, and keeps trying");
             }
         }
@@ -277,9 +285,10 @@ impl Feed<'_> {
     }
 
     fn acknowledge(&mut self) {
-        let (member, tags) = (self.consumer.context(), self.session.take_acks());
+        let member = self.consumer.context();
+        let tags = self.session.take_acks();
         let mut positions = member.positions.lock();
-        for (index, offset) in tags.iter().filter_map(|tag| self.places.remove(tag)) {
+        for (index, offset) in tags.iter().filter_map(|tag| self.positions.remove(tag)) {
             positions[index].1.settle(offset);
         }
         member.is_dirty.fetch_or(!tags.is_empty(), Ordering::Relaxed);
@@ -292,7 +301,7 @@ impl Feed<'_> {
         if std::mem::take(&mut self.has_reached_end) {
             let read = self.consumer.position().unwrap_or_default();
             for ((topic, partition), progress) in member.positions.lock().iter_mut() {
-                if let Some(Offset::Offset(next)) = read.find_partition(topic, *partition).map(|one| one.offset()) {
+                if let Some(Offset::Offset(next)) = read.find_partition(topic, *partition).map(|entry| entry.offset()) {
                     member.is_dirty.fetch_or(progress.pass(next), Ordering::Relaxed);
                 }
             }

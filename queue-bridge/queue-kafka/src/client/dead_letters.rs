@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_backend::limits::PULL_BYTES_MAX;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
-use queue_broker::{DeadLetterScan, Queue, Received};
+use queue_broker::{DeadLetterScan, Queue, ReceivedMessage};
 use rdkafka::consumer::StreamConsumer;
 use rdkafka::error::KafkaError;
 use rdkafka::message::BorrowedMessage;
@@ -116,7 +116,8 @@ pub(super) struct Scan {
 
 impl Scan {
     pub(super) async fn begin(kafka: &Kafka, queue: &Queue) -> Result<Scan, BackendError> {
-        let (topic, index) = (dead_topic(&queue.name), refresh(kafka, queue).await?);
+        let topic = dead_topic(&queue.name);
+        let index = refresh(kafka, queue).await?;
         let offsets = {
             let index = index.lock();
             index.offsets.values().min().copied().unwrap_or(0)..index.offsets.values().max().map_or(0, |last| last + 1)
@@ -128,9 +129,10 @@ impl Scan {
 
 #[async_trait]
 impl DeadLetterScan for Scan {
-    async fn next_batch(&mut self) -> Result<Vec<Received>, BackendError> {
+    async fn next_batch(&mut self) -> Result<Vec<ReceivedMessage>, BackendError> {
         self.keys.clear();
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while batch.len() < BATCH_MESSAGES.into()
             && bytes < PULL_BYTES_MAX
             && let Some(record) = self.reader.next().await?
@@ -146,10 +148,15 @@ impl DeadLetterScan for Scan {
     }
 
     async fn remove(&mut self, tags: &[u64]) -> Result<(), BackendError> {
-        let tombstone = |key: &Vec<u8>| {
-            self.producer.send_result(FutureRecord::<[u8], [u8]>::to(&self.topic).key(key)).map_err(|(error, _)| error)
-        };
-        let sent: Vec<_> = tags.iter().filter_map(|tag| self.keys.get(tag)).map(tombstone).collect();
+        let sent: Vec<_> = tags
+            .iter()
+            .filter_map(|tag| self.keys.get(tag))
+            .map(|key| {
+                self.producer
+                    .send_result(FutureRecord::<[u8], [u8]>::to(&self.topic).key(key))
+                    .map_err(|(error, _)| error)
+            })
+            .collect();
         for sending in sent {
             confirmed(sending).await.map_err(|error| self.reader.clients.write_failed(&error))?;
         }

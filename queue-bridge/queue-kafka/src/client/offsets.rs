@@ -17,7 +17,9 @@ use std::time::Instant;
 /// The progress in each partition, sorted.
 pub(super) type Positions = Vec<(KafkaPartition, Progress)>;
 
-fn list_of<'p>(partitions: impl Iterator<Item = (&'p KafkaPartition, Offset)>) -> KafkaResult<TopicPartitionList> {
+fn partition_list<'p>(
+    partitions: impl Iterator<Item = (&'p KafkaPartition, Offset)>,
+) -> KafkaResult<TopicPartitionList> {
     let mut list = TopicPartitionList::new();
     for ((topic, partition), offset) in partitions {
         list.add_partition_offset(topic, *partition, offset)?;
@@ -52,7 +54,7 @@ pub(super) async fn committed<C: ConsumerContext + 'static>(
     }
     let consumer = consumer.clone();
     let read = move || {
-        let wanted = list_of(partitions.iter().map(|partition| (partition, Offset::Invalid)))?;
+        let wanted = partition_list(partitions.iter().map(|partition| (partition, Offset::Invalid)))?;
         let found = consumer.committed_offsets(wanted, BROKER_DEADLINE / 2)?;
         let mut positions = Positions::new();
         for element in found.elements() {
@@ -63,7 +65,7 @@ pub(super) async fn committed<C: ConsumerContext + 'static>(
             positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
         }
         // The consumer finds a record's partition by binary search.
-        positions.sort_by(|one, other| one.0.cmp(&other.0));
+        positions.sort_by(|left, right| left.0.cmp(&right.0));
         Ok(positions)
     };
     clients.blocking(move || patiently(&read)).await
@@ -103,7 +105,8 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
     if matches!(to, TopicPosition::Sequence(_)) {
         return Err(KIND.unsupported(Capability::SequencePositions));
     }
-    let (watermarks, topic) = (kafka.topics.watermarks(read_topics(queue)).await?, queue.topic.clone());
+    let watermarks = kafka.topics.watermarks(read_topics(queue)).await?;
+    let topic = queue.topic.clone();
     let owned = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
     let consumer = Arc::clone(&owned);
     let seek = move || {
@@ -111,13 +114,15 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
         let mut at_time = TopicPartitionList::new();
         if let TopicPosition::Time(at) = to {
             let millis = Offset::Offset((at.0 / 1_000_000).max(0));
-            let times = list_of(watermarks.keys().filter(|one| is_published(one)).map(|one| (one, millis)))?;
+            let times = partition_list(watermarks.keys().filter(|key| is_published(key)).map(|key| (key, millis)))?;
             at_time = consumer.offsets_for_times(times, BROKER_DEADLINE / 2)?;
-            at_time.elements().iter().try_for_each(|element| element.error())?;
+            for element in at_time.elements().iter() {
+                element.error()?;
+            }
         }
         // A partition without a record at or after the time moves to its end. The retry topic always does, since a seek
         // refers only to the published topic.
-        let offsets = list_of(watermarks.iter().map(|(partition, (low, high))| {
+        let offsets = partition_list(watermarks.iter().map(|(partition, (low, high))| {
             match at_time.find_partition(&partition.0, partition.1).map(|element| element.offset()) {
                 Some(found @ Offset::Offset(_)) => (partition, found),
                 _ if to == TopicPosition::Earliest && is_published(partition) => (partition, Offset::Offset(*low)),

@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use basics::Timestamp;
 use bytes::Bytes;
 use queue_broker::limits::BATCH_MESSAGES;
-use queue_broker::{Envelope, Outgoing, Received};
+use queue_broker::{Envelope, OutgoingMessage, ReceivedMessage};
 use queue_engine::{HeaderValue, NewMessage};
 use rdkafka::Message;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
@@ -35,11 +35,12 @@ pub(super) async fn publish(
     producers: &Producers,
     topic: &str,
     purpose: Purpose,
-    messages: &[Outgoing<'_>],
+    messages: &[OutgoingMessage<'_>],
 ) -> Vec<KafkaResult<()>> {
     let mut failure =
         producers.is_down.load(Ordering::Relaxed).then_some(KafkaError::Global(RDKafkaErrorCode::AllBrokersDown));
-    let (producer, mut sent) = (producers.messages.get(), Vec::with_capacity(messages.len()));
+    let producer = producers.messages.get();
+    let mut sent = Vec::with_capacity(messages.len());
     for (index, outgoing) in messages.iter().enumerate() {
         let sending = failure.clone().map_or_else(|| send(&producer, topic, purpose, outgoing), Err);
         // Later messages must not overtake one that its publisher has to send again.
@@ -74,9 +75,9 @@ fn send(
     producer: &FutureProducer<Reporter>,
     topic: &str,
     purpose: Purpose,
-    outgoing: &Outgoing<'_>,
+    outgoing: &OutgoingMessage<'_>,
 ) -> KafkaResult<DeliveryFuture> {
-    let Outgoing { message, envelope } = outgoing;
+    let OutgoingMessage { message, envelope } = outgoing;
     let with = |headers: OwnedHeaders, key: &str, value: &[u8]| headers.insert(Header { key, value: Some(value) });
     let mut headers = OwnedHeaders::new_with_capacity(4 + message.headers.len());
     let is_event = message.headers.iter().any(|(name, _)| name == "ce-type");
@@ -114,7 +115,7 @@ fn send(
 }
 
 /// Converts a record. One of a native client without an id gets its place as the id, which stays the same in a redelivery.
-pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose) -> Received {
+pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose) -> ReceivedMessage {
     let mut headers = Vec::new();
     if let Some(all) = record.headers() {
         // The library panics at a name that is not UTF-8, which then costs only that header.
@@ -133,8 +134,10 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
     };
     let id = take(ID).or_else(|| take("ce-id")).filter(|id| !id.is_empty());
     let content_type = take(CONTENT_TYPE).or_else(|| Some(take(SPRING_CONTENT_TYPE)?.trim_matches('"').to_owned()));
-    let key_text = |key: &[u8]| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned);
-    let of_record = record.key().filter(|_| purpose != Purpose::Kept).map(key_text);
+    let of_record = record
+        .key()
+        .filter(|_| purpose != Purpose::Kept)
+        .map(|key| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned));
     let ordering_key = take(ORDERING_KEY).or(of_record);
     headers.retain(|(name, value)| {
         name != SPRING_CONTENT_TYPE || value.text().is_none_or(|text| Some(text) != content_type.as_deref())
@@ -149,5 +152,5 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
         not_before: None,
         expires_at: None,
     };
-    Received { tag, message, published_at: record.timestamp().to_millis().map(Timestamp::from_millis) }
+    ReceivedMessage { tag, message, published_at: record.timestamp().to_millis().map(Timestamp::from_millis) }
 }

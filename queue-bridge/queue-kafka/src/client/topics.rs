@@ -65,14 +65,14 @@ pub(super) struct Topics {
 }
 
 /// What the cluster says about a topic.
-struct Found {
+struct TopicLookup {
     /// `None` if the topic is missing.
     partitions: Option<Vec<i32>>,
     has_leaders: bool,
     broker_count: usize,
 }
 
-fn look_up(client: &FutureProducer<Reporter>, topic: &str) -> KafkaResult<Found> {
+fn look_up(client: &FutureProducer<Reporter>, topic: &str) -> KafkaResult<TopicLookup> {
     let metadata = client.client().fetch_metadata(Some(topic), BROKER_DEADLINE / 2)?;
     let found = metadata.topics().first();
     let partitions = match found.and_then(|found| found.error()).map(RDKafkaErrorCode::from) {
@@ -80,15 +80,16 @@ fn look_up(client: &FutureProducer<Reporter>, topic: &str) -> KafkaResult<Found>
         None | Some(RDKafkaErrorCode::LeaderNotAvailable) => found.map(|found| found.partitions()),
         Some(code) => return Err(KafkaError::MetadataFetch(code)),
     };
-    Ok(Found {
-        has_leaders: partitions.is_some_and(|all| !all.is_empty() && all.iter().all(|one| one.leader() >= 0)),
-        partitions: partitions.map(|all| all.iter().map(|one| one.id()).collect()),
+    Ok(TopicLookup {
+        has_leaders: partitions
+            .is_some_and(|all| !all.is_empty() && all.iter().all(|partition| partition.leader() >= 0)),
+        partitions: partitions.map(|all| all.iter().map(|partition| partition.id()).collect()),
         broker_count: metadata.brokers().len(),
     })
 }
 
 /// Retries for a second: the leader of a new partition takes a moment to know that it is.
-fn watermarks_of(client: &FutureProducer<Reporter>, topic: &str, partition: i32) -> KafkaResult<(i64, i64)> {
+fn fetch_watermarks(client: &FutureProducer<Reporter>, topic: &str, partition: i32) -> KafkaResult<(i64, i64)> {
     let end = Instant::now() + 20 * POLL_INTERVAL;
     loop {
         match client.client().fetch_watermarks(topic, partition, BROKER_DEADLINE / 2) {
@@ -107,14 +108,16 @@ impl Topics {
         Topics { clients, metadata, limits: Mutex::default(), small_warning: Once::new() }
     }
 
-    async fn look_up(&self, topic: &str) -> Result<Found, BackendError> {
-        let (client, topic) = (self.metadata.clone(), topic.to_owned());
+    async fn look_up(&self, topic: &str) -> Result<TopicLookup, BackendError> {
+        let client = self.metadata.clone();
+        let topic = topic.to_owned();
         self.clients.blocking(move || look_up(&client, &topic)).await
     }
 
     /// Creates the topics that are missing, and waits until they can be written.
     pub(super) async fn ensure(&self, topics: &[(&str, Purpose)]) -> Result<(), BackendError> {
-        let (mut missing, mut broker_count) = (Vec::new(), 1);
+        let mut missing = Vec::new();
+        let mut broker_count = 1;
         for (topic, purpose) in topics {
             let found = self.look_up(topic).await?;
             broker_count = found.broker_count;
@@ -169,7 +172,8 @@ impl Topics {
 
     /// Deletes a group, as soon as its last member has left.
     pub(super) async fn delete_group(&self, group: &str) -> Result<(), BackendError> {
-        let (admin, end) = (self.clients.admin()?, Instant::now() + BROKER_DEADLINE / 2);
+        let admin = self.clients.admin()?;
+        let end = Instant::now() + BROKER_DEADLINE / 2;
         loop {
             let deleted = admin.delete_groups(&[group], &options());
             match self.all_done(deleted.await, RDKafkaErrorCode::GroupIdNotFound, "delete the group") {
@@ -199,16 +203,17 @@ impl Topics {
     /// The watermarks of all partitions of some topics. A missing topic has none.
     pub(super) async fn watermarks(&self, topics: Vec<String>) -> Result<Watermarks, BackendError> {
         let client = self.metadata.clone();
-        let read = move || {
-            let mut all = Watermarks::new();
-            for topic in topics {
-                for partition in look_up(&client, &topic)?.partitions.unwrap_or_default() {
-                    all.insert((topic.clone(), partition), watermarks_of(&client, &topic, partition)?);
+        self.clients
+            .blocking(move || {
+                let mut all = Watermarks::new();
+                for topic in topics {
+                    for partition in look_up(&client, &topic)?.partitions.unwrap_or_default() {
+                        all.insert((topic.clone(), partition), fetch_watermarks(&client, &topic, partition)?);
+                    }
                 }
-            }
-            Ok(all)
-        };
-        self.clients.blocking(read).await
+                Ok(all)
+            })
+            .await
     }
 
     pub(super) async fn check_size(&self, topic: &str, bytes: u64) -> Result<(), BackendError> {
@@ -235,7 +240,8 @@ impl Topics {
 
     async fn read_limit(&self, topic: &str) -> Result<u64, BackendError> {
         let admin = self.clients.admin()?;
-        let (resources, options) = ([ResourceSpecifier::Topic(topic)], options());
+        let resources = [ResourceSpecifier::Topic(topic)];
+        let options = options();
         let described = admin.describe_configs(&resources, &options);
         let described = described.await.map_err(|error| self.clients.failed(&error))?.pop().and_then(Result::ok);
         let limit = described.and_then(|config| config.get("max.message.bytes")?.value.as_ref()?.parse().ok());

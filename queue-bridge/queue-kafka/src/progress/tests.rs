@@ -4,7 +4,7 @@ use super::*;
 
 /// Fetches offsets from the commit on, and returns those to deliver.
 fn fetch(progress: &mut Progress, offsets: Range<i64>) -> Vec<i64> {
-    offsets.filter(|offset| progress.fetched(*offset) == Fetched::Deliver).collect()
+    offsets.filter(|offset| progress.fetched(*offset) == FetchAction::Deliver).collect()
 }
 
 fn after_failover(progress: &Progress) -> (Progress, i64) {
@@ -17,7 +17,9 @@ fn after_failover(progress: &Progress) -> (Progress, i64) {
 fn the_next_owner_delivers_exactly_what_is_not_settled_even_after_a_second_failover() {
     let mut progress = Progress::resume(None, "");
     fetch(&mut progress, 10..20);
-    [10, 12, 13, 17, 19].into_iter().for_each(|offset| progress.settle(offset));
+    for offset in [10, 12, 13, 17, 19] {
+        progress.settle(offset);
+    }
     let (mut second, from) = after_failover(&progress);
     assert_eq!((from, second.waiting((0, 22))), (11, 7));
     assert_eq!(fetch(&mut second, from..13), [11]);
@@ -29,7 +31,9 @@ fn the_next_owner_delivers_exactly_what_is_not_settled_even_after_a_second_failo
 fn ranges_that_do_not_fit_are_delivered_again_and_no_open_message_is_skipped() {
     let mut progress = Progress::resume(None, "");
     fetch(&mut progress, 0..10_000);
-    (0..10_000).filter(|offset| offset % 2 == 1).for_each(|offset| progress.settle(offset));
+    for offset in (0..10_000).filter(|offset| offset % 2 == 1) {
+        progress.settle(offset);
+    }
     let (mut next, from) = after_failover(&progress);
     let again = fetch(&mut next, from..10_000);
     assert_eq!(again.iter().filter(|offset| *offset % 2 == 0).count(), 5_000);
@@ -47,5 +51,5 @@ fn metadata_of_another_client_or_another_offset_skips_nothing() {
 fn a_partition_that_starts_over_is_delivered_from_its_beginning() {
     let mut progress = Progress::resume(Some(50), "outrigger1 50 1.5");
     assert_eq!(fetch(&mut progress, 0..60).len(), 60);
-    assert_eq!(progress.fetched(3), Fetched::Rewound);
+    assert_eq!(progress.fetched(3), FetchAction::Rewound);
 }

@@ -11,7 +11,7 @@ use super::link::guarded;
 use super::{RabbitMq, layout};
 use crate::connection::{close, lost, queued, within};
 use crate::error::RabbitError;
-use crate::properties::{SEQUENCE_HEADER, message_of, sequence_of};
+use crate::properties::{SEQUENCE_HEADER, read_message, read_sequence};
 use crate::topology::look_up;
 use crate::unreadable::{self, Search};
 use basics::{Clock, Timestamp};
@@ -22,7 +22,7 @@ use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 use queue_backend::BackendError;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
-use queue_broker::{Destination, Envelope, Outgoing, Received, Session};
+use queue_broker::{Destination, Envelope, OutgoingMessage, ReceivedMessage, Session};
 use queue_engine::{DeadReason, HeaderValue};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -54,11 +54,12 @@ struct Feed<'s> {
     was_starved: bool,
     /// The largest payload and the number of messages since the prefetch was last evaluated.
     largest: usize,
-    judged_count: u32,
+    evaluated_count: u32,
 }
 
 pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), BackendError> {
-    let (mut prefetch, mut tag_base) = (session.prefetch(), 0);
+    let mut prefetch = session.prefetch();
+    let mut tag_base = 0;
     // Each pass is one connection. A session outlives its connection only when it reconnects on purpose, while it is
     // empty, to fetch dropped deliveries again or to change the prefetch.
     loop {
@@ -80,7 +81,7 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             dropped_tags: Vec::new(),
             was_starved: false,
             largest: 0,
-            judged_count: 0,
+            evaluated_count: 0,
         };
         let outcome = feed.run(&connection).await;
         if outcome.is_err() {
@@ -89,7 +90,10 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
         }
         close(&connection).await;
         match outcome {
-            Ok(Some(next)) => (prefetch, tag_base) = (next, tag_base + feed.highest_tag),
+            Ok(Some(next)) => {
+                prefetch = next;
+                tag_base = tag_base + feed.highest_tag;
+            }
             Ok(None) => return Ok(()),
             Err(error) => {
                 // The library ends the connection at a message that it cannot parse. Unless that message is removed,
@@ -109,7 +113,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
 impl Feed<'_> {
     /// Runs until the session closes, or until it needs a new connection with the returned prefetch.
     async fn run(&mut self, connection: &Connection) -> Result<Option<u16>, RabbitError> {
-        let (session, queue) = (self.session, self.session.queue());
+        let session = self.session;
+        let queue = self.session.queue();
         let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
         let open = async {
             // A quorum queue that another program declared may drop messages after a number of deliveries, and each
@@ -183,9 +188,10 @@ impl Feed<'_> {
             // counts as unacknowledged, which keeps a cumulative acknowledgement from covering it.
             self.unacknowledged.extend(self.highest_tag + 1..=delivery.delivery_tag);
             self.highest_tag = self.highest_tag.max(delivery.delivery_tag);
-            (self.largest, self.judged_count) =
-                (self.largest.max(delivery.data.len()), self.judged_count.saturating_add(1));
-            let (tag, received) = (delivery.delivery_tag, received(self.tag_base, delivery));
+            self.largest = self.largest.max(delivery.data.len());
+            self.evaluated_count = self.evaluated_count.saturating_add(1);
+            let tag = delivery.delivery_tag;
+            let received = received(self.tag_base, delivery);
             if is_out_of_memory {
                 self.dropped_tags.push(tag);
                 self.dropped = Some(self.dropped == Some(true) || received.message.ordering_key.is_some());
@@ -205,7 +211,8 @@ impl Feed<'_> {
         if !(std::mem::replace(&mut self.was_starved, is_starved) && is_starved && keeps_order) {
             return Ok(());
         }
-        (self.dropped, self.was_starved) = (None, false);
+        self.dropped = None;
+        self.was_starved = false;
         for tag in std::mem::take(&mut self.dropped_tags) {
             self.unacknowledged.remove(&tag);
             let requeue = channel.basic_reject(tag, BasicRejectOptions { requeue: true });
@@ -218,14 +225,16 @@ impl Feed<'_> {
     fn next_prefetch(&mut self) -> Option<u16> {
         // A new connection is due after deliveries were dropped. A reduced prefetch is also evaluated again after ten
         // times as many messages. Closing a connection returns its messages, so the session must hold none.
-        let (full, is_judged) = (self.session.prefetch(), self.judged_count >= 10 * u32::from(self.prefetch));
-        if (self.dropped.is_none() && (self.prefetch == full || !is_judged)) || self.session.held_count() > 0 {
+        let full = self.session.prefetch();
+        let is_evaluated = self.evaluated_count >= 10 * u32::from(self.prefetch);
+        if (self.dropped.is_none() && (self.prefetch == full || !is_evaluated)) || self.session.held_count() > 0 {
             return None;
         }
         // A full prefetch of the largest recent payload should take at most half of the session's memory.
         let fitting = self.session.bytes_max() / 2 / (self.largest as u64).max(1);
         let fitting = u16::try_from(fitting).unwrap_or(full).clamp(1, full);
-        (self.largest, self.judged_count) = (0, 0);
+        self.largest = 0;
+        self.evaluated_count = 0;
         match self.dropped {
             // A dropped delivery had an ordering key, and a smaller prefetch could reorder the returned messages.
             Some(true) => {
@@ -281,16 +290,16 @@ async fn next_batch(consumers: &mut [Consumer]) -> Result<Vec<Delivery>, RabbitE
 }
 
 /// Converts a delivery. Its routing key is left out when it only names the topic or the queue.
-pub(super) fn received(tag_base: u64, delivery: Delivery) -> Received {
+pub(super) fn received(tag_base: u64, delivery: Delivery) -> ReceivedMessage {
     let Delivery { delivery_tag, exchange, routing_key, properties, data, .. } = delivery;
     let is_own_key = !exchange.as_str().is_empty() && exchange != routing_key;
-    let mut message = message_of(&properties, if is_own_key { routing_key.as_str() } else { "" }, data);
+    let mut message = read_message(&properties, if is_own_key { routing_key.as_str() } else { "" }, data);
     message.headers.retain(|(name, _)| !REDELIVERY_HEADERS.contains(&name.as_str()));
-    let sequence = sequence_of(&properties).map(|sequence| HeaderValue::Text(sequence.to_string()));
+    let sequence = read_sequence(&properties).map(|sequence| HeaderValue::Text(sequence.to_string()));
     message.headers.extend(sequence.map(|sequence| (SEQUENCE_HEADER.to_owned(), sequence)));
     // A publisher's `timestamp` has whole seconds, and some clients write milliseconds there.
     let seconds = properties.timestamp().and_then(|seconds| u32::try_from(seconds).ok());
-    Received {
+    ReceivedMessage {
         tag: tag_base + delivery_tag,
         message,
         published_at: seconds.map(|at| Timestamp::from_seconds(at.into())),
@@ -304,14 +313,15 @@ async fn set_aside_unreadable(broker: &RabbitMq, session: &Session, prefetch: u1
     let mut search = Search::by_consumer(&broker.endpoints, queue, prefetch).await.map_err(RabbitError::from)?;
     while let Some((properties, payload)) = search.next().await.map_err(RabbitError::from)? {
         let now = service::SystemClock::new().now();
-        let mut message = message_of(&properties, "", payload);
+        let mut message = read_message(&properties, "", payload);
         if message.id.is_empty() {
             message.id = queue_backend::new_id(now);
         }
-        let (sequence, dead) = (now.0.unsigned_abs() / 1_000, Some((DeadReason::Refused, now)));
+        let sequence = now.0.unsigned_abs() / 1_000;
+        let dead = Some((DeadReason::Refused, now));
         let envelope = Envelope { sequence, dead, error: unreadable::REASON.to_owned(), ..Envelope::default() };
         // The next step of the search acknowledges the original, so the dead letter must be confirmed first.
-        broker.publish_routed(&destination, &[Outgoing { message: &message, envelope }]).await.remove(0)?;
+        broker.publish_routed(&destination, &[OutgoingMessage { message: &message, envelope }]).await.remove(0)?;
     }
     Ok(())
 }

@@ -14,12 +14,12 @@ use lapin::{Channel, Connection};
 use queue_backend::BackendError;
 use queue_backend::limits::PULL_BYTES_MAX;
 use queue_broker::limits::BATCH_MESSAGES;
-use queue_broker::{DeadLetterScan, Received};
+use queue_broker::{DeadLetterScan, ReceivedMessage};
 use std::time::Duration;
 use tokio::time::timeout;
 
 /// How long a scan waits for a message that was counted, and at its end for the return of the others.
-const PATIENCE: Duration = Duration::from_secs(2);
+const WAIT_MAX: Duration = Duration::from_secs(2);
 const RETURN_INTERVAL: Duration = Duration::from_millis(10);
 /// Messages of the first batch, when their size is not known yet.
 const FIRST_BATCH: u16 = 4;
@@ -47,14 +47,15 @@ impl Scan {
     }
 
     /// Fetches exactly `count` messages, unless another consumer has taken them.
-    async fn fetch(&self, count: u16) -> Result<Vec<Received>, RabbitError> {
+    async fn fetch(&self, count: u16) -> Result<Vec<ReceivedMessage>, RabbitError> {
         within("set the prefetch count", self.channel.basic_qos(count, BasicQosOptions::default())).await?;
-        let (options, arguments) = (BasicConsumeOptions::default(), FieldTable::default());
+        let options = BasicConsumeOptions::default();
+        let arguments = FieldTable::default();
         let consume = self.channel.basic_consume(self.queue.as_str().into(), "".into(), options, arguments);
         let mut consumer = within("start the consumer", consume).await?;
         let mut batch = Vec::with_capacity(count.into());
         while batch.len() < count.into()
-            && let Ok(Some(delivery)) = timeout(PATIENCE, consumer.next()).await
+            && let Ok(Some(delivery)) = timeout(WAIT_MAX, consumer.next()).await
         {
             batch.push(received(0, delivery?));
         }
@@ -65,7 +66,7 @@ impl Scan {
 
 #[async_trait]
 impl DeadLetterScan for Scan {
-    async fn next_batch(&mut self) -> Result<Vec<Received>, BackendError> {
+    async fn next_batch(&mut self) -> Result<Vec<ReceivedMessage>, BackendError> {
         let count = u16::try_from(self.left).unwrap_or(u16::MAX).min(self.batch_size);
         let batch = if count == 0 { Vec::new() } else { guarded(&self.connection, self.fetch(count)).await? };
         self.left -= batch.len() as u64;
@@ -94,7 +95,7 @@ impl DeadLetterScan for Scan {
             }
             Ok::<(), RabbitError>(())
         };
-        basics::ignore_error(timeout(PATIENCE, returned).await, "they return when the connection ends");
+        basics::ignore_error(timeout(WAIT_MAX, returned).await, "they return when the connection ends");
         close(&self.connection).await;
     }
 }

@@ -73,7 +73,8 @@ pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) 
     )?;
     if is_ours {
         let channel = within("open a channel", connection.create_channel()).await?;
-        let (name, options) = (queue.name.as_str().into(), QueueBindOptions::default());
+        let name = queue.name.as_str().into();
+        let options = QueueBindOptions::default();
         within(
             "bind the queue",
             channel.queue_bind(name, topic.as_str().into(), "#".into(), options, FieldTable::default()),
@@ -126,8 +127,8 @@ pub(super) async fn delete_topic(connection: &Connection, topic: &str) -> Result
 
 pub(super) async fn delete_subscription(connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
     let channel = within("open a channel", connection.create_channel()).await?;
-    let own = (!is_foreign(connection, &queue.name).await?).then(|| queue.name.clone());
-    for name in own.into_iter().chain([dead_letters(&queue.name)]) {
+    let managed = (!is_foreign(connection, &queue.name).await?).then(|| queue.name.clone());
+    for name in managed.into_iter().chain([dead_letters(&queue.name)]) {
         within("delete the queue", channel.queue_delete(name.into(), QueueDeleteOptions::default())).await?;
     }
     Ok(())

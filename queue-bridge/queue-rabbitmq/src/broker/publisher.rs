@@ -7,7 +7,7 @@ use super::link::{Link, guarded};
 use super::{RabbitMq, layout};
 use crate::connection::{queued, within};
 use crate::error::{NOT_FOUND, PRECONDITION_FAILED, RabbitError};
-use crate::properties::{self, COPIES, ORDERING_KEY, ROUTING_KEY, properties_of, sequence_of};
+use crate::properties::{self, COPIES, ORDERING_KEY, ROUTING_KEY, message_properties, read_sequence};
 use basics::Clock;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
@@ -15,7 +15,7 @@ use lapin::{BasicProperties, Channel, Connection};
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::limits::BROKER_DEADLINE;
-use queue_broker::{Destination, Envelope, Outgoing, Queue};
+use queue_broker::{Destination, Envelope, OutgoingMessage, Queue};
 use queue_engine::{HeaderValue, QueueError};
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
@@ -81,15 +81,16 @@ impl Publisher {
             self.link.discard(&connection);
         }
         // Even a confirmed message is in doubt: its return may be attached to a confirm that never came.
-        let fate = |_| match error.reply_code() {
-            Some(NOT_FOUND) => Fate::NoExchange,
-            Some(PRECONDITION_FAILED) => Fate::Suspect(error.to_string()),
-            Some(_) if !channel.status().connected() && connection.status().connected() => {
-                Fate::Failed(KIND.unavailable(&error))
-            }
-            _ => Fate::Failed(KIND.unconfirmed(&error)),
-        };
-        (0..count).map(fate).collect()
+        (0..count)
+            .map(|_| match error.reply_code() {
+                Some(NOT_FOUND) => Fate::NoExchange,
+                Some(PRECONDITION_FAILED) => Fate::Suspect(error.to_string()),
+                Some(_) if !channel.status().connected() && connection.status().connected() => {
+                    Fate::Failed(KIND.unavailable(&error))
+                }
+                _ => Fate::Failed(KIND.unconfirmed(&error)),
+            })
+            .collect()
     }
 
     async fn channel(&self) -> Result<(Arc<Connection>, Channel), BackendError> {
@@ -117,27 +118,30 @@ impl Publisher {
 }
 
 async fn confirm_all(channel: &Channel, frames: Vec<Frame<'_>>) -> Result<Vec<Fate>, RabbitError> {
-    let sequences: Vec<Option<u64>> = frames.iter().map(|frame| sequence_of(&frame.properties)).collect();
+    let sequences: Vec<Option<u64>> = frames.iter().map(|frame| read_sequence(&frame.properties)).collect();
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
-    let publish = |Frame { exchange, routing_key, properties, payload }| {
-        channel.basic_publish(
-            ShortString::truncated(exchange),
-            ShortString::truncated(routing_key),
-            options,
-            payload,
-            properties,
-        )
-    };
-    let calls: Vec<_> = frames.into_iter().map(publish).collect();
+    let calls: Vec<_> = frames
+        .into_iter()
+        .map(|Frame { exchange, routing_key, properties, payload }| {
+            channel.basic_publish(
+                ShortString::truncated(exchange),
+                ShortString::truncated(routing_key),
+                options,
+                payload,
+                properties,
+            )
+        })
+        .collect();
     let mut confirms = Vec::with_capacity(calls.len());
     for sending in queued(calls.into_iter()).await {
         confirms.push(sending.await?);
     }
-    let (mut is_stored, mut returned) = (Vec::with_capacity(confirms.len()), HashSet::new());
+    let mut is_stored = Vec::with_capacity(confirms.len());
+    let mut returned = HashSet::new();
     for confirm in confirms {
         let confirmation = confirm.await?;
         is_stored.push(confirmation.is_ack());
-        returned.extend(confirmation.take_message().map(|message| sequence_of(&message.delivery.properties)));
+        returned.extend(confirmation.take_message().map(|message| read_sequence(&message.delivery.properties)));
     }
     let fate = |(sequence, is_stored)| match is_stored {
         _ if returned.contains(&sequence) => Fate::Unrouted,
@@ -151,7 +155,7 @@ impl RabbitMq {
     pub(super) async fn publish_routed(
         &self,
         to: &Destination,
-        messages: &[Outgoing<'_>],
+        messages: &[OutgoingMessage<'_>],
     ) -> Vec<Result<(), BackendError>> {
         let mut outcomes: Vec<Result<(), BackendError>> = Vec::with_capacity(messages.len());
         for window in messages.chunks(WINDOW) {
@@ -165,7 +169,11 @@ impl RabbitMq {
         outcomes
     }
 
-    async fn publish_window(&self, to: &Destination, messages: Vec<&Outgoing<'_>>) -> Vec<Result<(), BackendError>> {
+    async fn publish_window(
+        &self,
+        to: &Destination,
+        messages: Vec<&OutgoingMessage<'_>>,
+    ) -> Vec<Result<(), BackendError>> {
         let dead_letters;
         let (first, second) = match to {
             Destination::Topic(topic) => (Target::Exchange(topic), Some(layout::unrouted(topic))),
@@ -182,14 +190,16 @@ impl RabbitMq {
         if fates.iter().any(|fate| matches!(fate, Fate::Unrouted)) && self.restore(to).await.is_ok() {
             self.send_unrouted(second.as_deref().map_or(first, Target::Queue), &messages, &mut fates).await;
         }
-        let outcome = |fate| match fate {
-            Fate::Stored => Ok(()),
-            Fate::NoExchange => Err(QueueError::NoTopic(String::new()).into()),
-            Fate::Unrouted => Err(KIND.unavailable("a queue is missing, and cannot be created")),
-            Fate::Suspect(reason) => Err(BackendError::TooLarge { backend: KIND, reason }),
-            Fate::Failed(error) => Err(error),
-        };
-        fates.into_iter().map(outcome).collect()
+        fates
+            .into_iter()
+            .map(|fate| match fate {
+                Fate::Stored => Ok(()),
+                Fate::NoExchange => Err(QueueError::NoTopic(String::new()).into()),
+                Fate::Unrouted => Err(KIND.unavailable("a queue is missing, and cannot be created")),
+                Fate::Suspect(reason) => Err(BackendError::TooLarge { backend: KIND, reason }),
+                Fate::Failed(error) => Err(error),
+            })
+            .collect()
     }
 
     /// Declares again what an operator, or the deletion of a topic, has removed.
@@ -209,15 +219,17 @@ impl RabbitMq {
     }
 
     /// Sends the messages that no queue has received to another target.
-    async fn send_unrouted(&self, target: Target<'_>, messages: &[&Outgoing<'_>], fates: &mut [Fate]) {
+    async fn send_unrouted(&self, target: Target<'_>, messages: &[&OutgoingMessage<'_>], fates: &mut [Fate]) {
         let unrouted = messages.iter().zip(fates).filter(|(_, fate)| matches!(fate, Fate::Unrouted));
-        let (again, fates): (Vec<&Outgoing<'_>>, Vec<&mut Fate>) = unrouted.unzip();
+        let (again, fates): (Vec<&OutgoingMessage<'_>>, Vec<&mut Fate>) = unrouted.unzip();
         if !again.is_empty() {
-            fates.into_iter().zip(self.send_to(target, &again).await).for_each(|(fate, next)| *fate = next);
+            for (fate, next) in fates.into_iter().zip(self.send_to(target, &again).await) {
+                *fate = next;
+            }
         }
     }
 
-    async fn send_to(&self, target: Target<'_>, messages: &[&Outgoing<'_>]) -> Vec<Fate> {
+    async fn send_to(&self, target: Target<'_>, messages: &[&OutgoingMessage<'_>]) -> Vec<Fate> {
         let mut fates = self.messages.send(messages.iter().map(|outgoing| frame(target, outgoing)).collect()).await;
         if messages.len() > 1 {
             // The message that fails alone is the cause. Those before it may be stored twice.
@@ -236,11 +248,11 @@ enum Target<'t> {
     Queue(&'t str),
 }
 
-fn frame<'f>(target: Target<'f>, Outgoing { message, envelope }: &'f Outgoing<'_>) -> Frame<'f> {
+fn frame<'f>(target: Target<'f>, OutgoingMessage { message, envelope }: &'f OutgoingMessage<'_>) -> Frame<'f> {
     let is_passed_on = |name: &str| !Envelope::is_own_header(name) && name != ORDERING_KEY && !COPIES.contains(&name);
     let mut headers: Vec<_> = message.headers.iter().filter(|(name, _)| is_passed_on(name)).cloned().collect();
-    let own = envelope.headers().chain(message.ordering_key.clone().map(|key| (ORDERING_KEY, key)));
-    headers.extend(own.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
+    let internal = envelope.headers().chain(message.ordering_key.clone().map(|key| (ORDERING_KEY, key)));
+    headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
     let (exchange, routing_key, expires_at) = match target {
         Target::Exchange(topic) => {
             let key = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY).and_then(|(_, key)| key.text());
@@ -249,7 +261,7 @@ fn frame<'f>(target: Target<'f>, Outgoing { message, envelope }: &'f Outgoing<'_
         // The broker must not expire a dead letter.
         Target::Queue(queue) => ("", queue, None),
     };
-    let properties = properties_of(properties::Outgoing {
+    let properties = message_properties(properties::PropertySource {
         id: &message.id,
         content_type: &message.content_type,
         headers,

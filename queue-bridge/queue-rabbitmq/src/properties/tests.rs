@@ -15,7 +15,7 @@ fn with_header(header: &[u8]) -> BasicProperties {
 }
 
 fn forwarded(headers: Vec<(String, HeaderValue)>) -> BasicProperties {
-    properties_of(Outgoing {
+    message_properties(PropertySource {
         id: "m-1",
         content_type: "",
         headers,
@@ -36,14 +36,14 @@ fn written(properties: &BasicProperties) -> Vec<u8> {
 /// A header has this type and value in the queue, and goes back to the broker with the same bytes.
 #[track_caller]
 fn check(header: &[u8], tag: u8, bytes: &[u8]) {
-    let headers = headers_of(&with_header(header), "");
+    let headers = read_headers(&with_header(header), "");
     assert_eq!(headers[0].1, HeaderValue::Amqp { tag, bytes: bytes.to_vec() });
     let back = written(&forwarded(headers));
     assert!(back.windows(header.len()).any(|window| window == header), "{header:?} became {back:?}");
 }
 
 #[track_caller]
-fn text_of(headers: &[(String, HeaderValue)], name: &str) -> String {
+fn header_text(headers: &[(String, HeaderValue)], name: &str) -> String {
     let found = headers.iter().find(|(other, _)| other == name);
     let (_, value) = found.unwrap_or_else(|| panic!("no {name} in {headers:?}"));
     attribute_text(value.clone()).unwrap()
@@ -85,8 +85,8 @@ fn attributes_of_events_are_read_with_each_prefix_and_written_with_one() {
     for prefix in ["ce-", "cloudEvents:", "cloudEvents_"] {
         let name = format!("{prefix}type");
         let header = [&[u8::try_from(name.len()).unwrap()], name.as_bytes(), b"S\x00\x00\x00\x04paid"].concat();
-        let headers = headers_of(&with_header(&header), "");
-        assert_eq!(text_of(&headers, "ce-type"), "paid");
+        let headers = read_headers(&with_header(&header), "");
+        assert_eq!(header_text(&headers, "ce-type"), "paid");
         let back = written(&forwarded(headers));
         assert!(back.windows(16).any(|window| window == b"\x07ce-typeS\x00\x00\x00\x04pai"), "{back:?}");
     }
@@ -94,7 +94,7 @@ fn attributes_of_events_are_read_with_each_prefix_and_written_with_one() {
 
 #[test]
 fn an_event_keeps_its_id_beside_that_of_its_message() {
-    let mut headers = headers_of(&with_header(b"\x05ce-idS\x00\x00\x00\x01\x37"), "");
+    let mut headers = read_headers(&with_header(b"\x05ce-idS\x00\x00\x00\x01\x37"), "");
     headers.push(("ce-type".to_owned(), HeaderValue::Text("paid".to_owned())));
     let id_in = |properties: &BasicProperties| properties.headers().as_ref().unwrap().inner().get("ce-id").cloned();
     assert_eq!(id_in(&forwarded(headers.clone())), Some(AMQPValue::LongString("7".into())));
@@ -104,11 +104,11 @@ fn an_event_keeps_its_id_beside_that_of_its_message() {
 
 #[test]
 fn booleans_of_events_are_texts_as_they_came_or_as_the_specification_writes_them() {
-    let python = headers_of(&with_header(b"\x09ce-urgentS\x00\x00\x00\x04True"), "");
-    assert_eq!(text_of(&python, "ce-urgent"), "True");
-    assert_eq!(text_of(&headers_of(&with_header(b"\x09ce-urgentt\x01"), ""), "ce-urgent"), "true");
-    let time = headers_of(&with_header(b"\x07ce-timeT\x00\x00\x00\x00\x6b\x2d\x5d\xa0"), "");
-    assert_eq!(text_of(&time, "ce-time"), "2026-12-24T18:00:00Z");
+    let python = read_headers(&with_header(b"\x09ce-urgentS\x00\x00\x00\x04True"), "");
+    assert_eq!(header_text(&python, "ce-urgent"), "True");
+    assert_eq!(header_text(&read_headers(&with_header(b"\x09ce-urgentt\x01"), ""), "ce-urgent"), "true");
+    let time = read_headers(&with_header(b"\x07ce-timeT\x00\x00\x00\x00\x6b\x2d\x5d\xa0"), "");
+    assert_eq!(header_text(&time, "ce-time"), "2026-12-24T18:00:00Z");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn an_expiration_is_milliseconds_as_text_on_either_way() {
     let properties = BasicProperties::default().with_expiration("60000".into());
     assert_eq!(expires_at(&properties), Some(When::In(Duration::from_secs(60))));
     let out = |time| {
-        let message = Outgoing {
+        let message = PropertySource {
             id: "m-1",
             content_type: "",
             headers: Vec::new(),
@@ -124,7 +124,7 @@ fn an_expiration_is_milliseconds_as_text_on_either_way() {
             expires_in: Some(time),
             keeps_routing_key: false,
         };
-        properties_of(message).expiration().as_ref().map(|text| text.as_str().to_owned())
+        message_properties(message).expiration().as_ref().map(|text| text.as_str().to_owned())
     };
     assert_eq!(out(Duration::from_millis(59_500)), Some("59500".to_owned()));
     assert_eq!(out(Duration::from_secs(60 * 86_400)), None, "a broker closes the channel at so long a one");
@@ -133,8 +133,8 @@ fn an_expiration_is_milliseconds_as_text_on_either_way() {
 #[test]
 fn a_delayed_message_of_celery_keeps_its_long_routing_key_for_consumers() {
     let key = "0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.1.0.1.celery";
-    let headers = headers_of(&BasicProperties::default(), key);
-    assert_eq!(text_of(&headers, "amqp-routing-key"), key);
+    let headers = read_headers(&BasicProperties::default(), key);
+    assert_eq!(header_text(&headers, "amqp-routing-key"), key);
     let back = forwarded(headers);
     assert!(!back.headers().as_ref().unwrap().contains_key("amqp-routing-key"), "it goes into the publish itself");
 }
@@ -146,8 +146,8 @@ fn properties_without_a_place_in_the_queue_travel_as_headers() {
         .with_timestamp(1_798_135_200)
         .with_user_id("guest".into())
         .with_type("order".into());
-    let headers = headers_of(&properties, "");
-    assert_eq!(text_of(&headers, "amqp-user-id"), "guest");
+    let headers = read_headers(&properties, "");
+    assert_eq!(header_text(&headers, "amqp-user-id"), "guest");
     let back = forwarded(headers);
     assert_eq!((back.priority(), back.timestamp()), (&Some(5), &Some(1_798_135_200)));
     assert_eq!((back.kind().as_ref().unwrap().as_str(), back.user_id()), ("order", &None));
@@ -155,7 +155,7 @@ fn properties_without_a_place_in_the_queue_travel_as_headers() {
 
 #[test]
 fn values_that_are_no_text_can_be_read_as_json_too() {
-    let value = |header: &[u8]| value_json(headers_of(&with_header(header), "").remove(0).1);
+    let value = |header: &[u8]| value_json(read_headers(&with_header(header), "").remove(0).1);
     for (header, wanted) in [
         (&b"\x05triesI\x00\x00\x00\x05"[..], json!(5)),
         (b"\x01nl\x00\x00\x00\x00\xb2\xd0\x5e\x00", json!(3_000_000_000_u64)),
@@ -172,7 +172,7 @@ fn values_that_are_no_text_can_be_read_as_json_too() {
 #[test]
 fn the_ordering_key_is_read_from_its_header_or_from_an_event() {
     let check = |header: &[u8], key: Option<&str>, header_count: usize| {
-        let mut headers = headers_of(&with_header(header), "");
+        let mut headers = read_headers(&with_header(header), "");
         assert_eq!((take_ordering_key(&mut headers).as_deref(), headers.len()), (key, header_count));
     };
     check(b"\x16outrigger-ordering-keyS\x00\x00\x00\x01k", Some("k"), 0);

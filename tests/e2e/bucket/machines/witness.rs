@@ -10,10 +10,10 @@ use testkit::api_client::search_all;
 use testkit::http_client::{get, percent_encoded};
 use tests::oracle::check_kept;
 use tests::sample_load::{METRIC, as_records};
-use tests::senders::exporters::{Balancer, Exported};
+use tests::senders::exporters::{Balancer, ExportedData};
 use tests::senders::{History, LoadPlan, Outcome, Senders, SentRequest};
 
-/// Running exporters, in the order of [`Exported::ALL`].
+/// Running exporters, in the order of [`ExportedData::ALL`].
 pub(super) struct Load {
     name: String,
     senders: [(Senders, History); 3],
@@ -30,14 +30,15 @@ pub(super) struct Witness {
 
 impl Load {
     pub(super) fn start(number: usize, balancer: &Balancer) -> Load {
-        let (name, pause) = (format!("load{number:04}"), Duration::from_millis(100));
+        let name = format!("load{number:04}");
+        let pause = Duration::from_millis(100);
         let records_per_request = RECORDS_PER_REQUEST;
         let plan = LoadPlan { name: name.clone(), senders: 3, records_per_request, requests_max: u64::MAX, pause };
         let start = |what| {
             let history = History::default();
             (Senders::start_exporters(balancer, what, &plan, &history), history)
         };
-        Load { name, senders: Exported::ALL.map(start) }
+        Load { name, senders: ExportedData::ALL.map(start) }
     }
 
     /// For each signal, the requests that were acknowledged so far.
@@ -65,7 +66,9 @@ impl Load {
 
 impl Witness {
     pub(super) fn add(&mut self, other: Witness) {
-        self.sent.iter_mut().zip(other.sent).for_each(|(all, more)| all.extend(more));
+        for (all, more) in self.sent.iter_mut().zip(other.sent) {
+            all.extend(more);
+        }
         self.repeat_count += other.repeat_count;
     }
 
@@ -76,7 +79,7 @@ impl Witness {
     /// Says what is wrong, unless the process shows each record once, and calls its responses complete.
     pub(super) fn check(&self, web: SocketAddr) -> Result<(), String> {
         let mut faults = Vec::new();
-        for (what, sent) in Exported::ALL.into_iter().zip(&self.sent) {
+        for (what, sent) in ExportedData::ALL.into_iter().zip(&self.sent) {
             let (found, lack) = self.find(what, web).map_err(|error| format!("{what:?}: {error}"))?;
             let kept = check_kept(sent, &found);
             if !kept.is_whole() || !lack.is_null() {
@@ -87,18 +90,18 @@ impl Witness {
     }
 
     /// The records of one signal, and what the response says that it lacks.
-    fn find(&self, what: Exported, web: SocketAddr) -> io::Result<(Vec<Value>, Value)> {
+    fn find(&self, what: ExportedData, web: SocketAddr) -> io::Result<(Vec<Value>, Value)> {
         let query = format!("load.id:{}*", self.name);
         match what {
-            Exported::Logs => search_all(web, &query).map(|found| (found.records, found.cut_short.into())),
-            Exported::Spans => {
+            ExportedData::Logs => search_all(web, &query).map(|found| (found.records, found.cut_short.into())),
+            ExportedData::Spans => {
                 let target = format!("/api/v1/spans/export?since=30d&q={}", percent_encoded(&query));
                 let text = get(web, &target, DEADLINE)?.text();
                 let mut spans = text.lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
                 let end = spans.pop().unwrap_or_default();
                 Ok((spans, if end["summary"].is_object() { end["summary"]["cut_short"].clone() } else { text.into() }))
             }
-            Exported::Samples => {
+            ExportedData::Samples => {
                 let query = percent_encoded(&format!("{METRIC}{{source=~\"{}.*\"}}[1d]", self.name));
                 let response = get(web, &format!("/api/v1/query?query={query}"), DEADLINE)?.json()?;
                 let lack = response.get("error").or(response.get("warnings")).cloned().unwrap_or_default();

@@ -66,7 +66,8 @@ fn the_consumer_of_the_guide_waits_for_the_queue_and_settles() {
 
 /// Calls `generate_and_run` with a directory that has the program and `openapi.json`, and the URL of an embedded queue.
 fn check(program: &str, generate_and_run: fn(&Path, &str)) {
-    let (replica, dir) = (Replica::start(&json!({})), tempfile::tempdir().unwrap());
+    let replica = Replica::start(&json!({}));
+    let dir = tempfile::tempdir().unwrap();
     replica.wait_until_ready();
     let document = get(replica.address(), "/api/v1/openapi.json", DEADLINE).unwrap();
     fs::write(dir.path().join("openapi.json"), document.text()).unwrap();

@@ -25,26 +25,26 @@ const ON_BOTH: &[Case] = cases![
 
 #[test]
 fn pika_and_spring_share_topics_on_rabbitmq() {
-    let own: &[Case] = cases![
+    let broker_cases: &[Case] = cases![
         a_routing_key_selects_native_queues_and_reaches_http_consumers,
         a_native_queue_keeps_its_bindings_and_outlives_its_subscription,
         a_direct_exchange_is_refused_a_subscription_that_would_miss_messages,
         an_unreadable_message_becomes_a_dead_letter_and_its_neighbours_keep_their_order,
     ];
     let cluster = Cluster::start(Backend::RabbitMq, 1);
-    run_cases(&[ON_BOTH, own].concat(), &cluster, &start_replicas(&cluster.config(), 1));
+    run_cases(&[ON_BOTH, broker_cases].concat(), &cluster, &start_replicas(&cluster.config(), 1));
 }
 
 #[test]
 fn confluent_kafka_and_spring_share_topics_on_kafka() {
-    let own: &[Case] = cases![
+    let broker_cases: &[Case] = cases![
         compressed_records_are_read,
         aborted_records_are_neither_delivered_nor_left_in_the_depth,
         a_binary_key_orders_its_records,
         a_cloud_event_follows_the_kafka_binding,
     ];
     let cluster = Cluster::start(Backend::Kafka, 1);
-    run_cases(&[ON_BOTH, own].concat(), &cluster, &start_replicas(&cluster.config(), 1));
+    run_cases(&[ON_BOTH, broker_cases].concat(), &cluster, &start_replicas(&cluster.config(), 1));
 }
 
 fn a_message_from_python_arrives_whole(client: &Client) {
@@ -109,8 +109,10 @@ fn a_native_message_keeps_its_headers_through_a_retry_and_a_redrive(client: &Cli
     });
     let mut wanted = sent["headers"].clone();
     if client.backend == Backend::RabbitMq {
-        (sent["routing_key"], sent["correlation_id"]) = (json!("order.paid"), json!("request-7"));
-        (wanted["amqp-routing-key"], wanted["amqp-correlation-id"]) = (json!("order.paid"), json!("request-7"));
+        sent["routing_key"] = json!("order.paid");
+        sent["correlation_id"] = json!("request-7");
+        wanted["amqp-routing-key"] = json!("order.paid");
+        wanted["amqp-correlation-id"] = json!("request-7");
         // An AMQP value keeps its encoding, which begins with its length.
         wanted["signature"] = json!({ "amqp_type": "x", "base64": "AAAABACfkpY=" });
     }
@@ -211,7 +213,9 @@ fn aborted_records_are_neither_delivered_nor_left_in_the_depth(client: &Client) 
 fn a_binary_key_orders_its_records(client: &Client) {
     client.subscribe(&json!({}));
     let mut messages = numbered(0..3);
-    messages.iter_mut().for_each(|message| message["ordering_key"] = json!({ "base64": BINARY }));
+    for message in messages.iter_mut() {
+        message["ordering_key"] = json!({ "base64": BINARY });
+    }
     Program::Python.run(client, &json!({ "publish": messages }));
     let first = client.take_one();
     assert_eq!([&first["data"], &first["ordering_key"]], [&json!(0), &json!(BINARY)]);
@@ -280,7 +284,7 @@ enum Program {
 
 impl Program {
     /// Starts a job on the client's topic, and waits until the program has declared what it needs.
-    fn start(self, client: &Client, job: &Value) -> Running {
+    fn start(self, client: &Client, job: &Value) -> RunningClient {
         let installed = real_input_dir().join("queue-clients");
         assert!(installed.join("prepared").is_file(), "the clients are not installed; run `cargo xtask test brokers`");
         let mut command;
@@ -301,7 +305,7 @@ impl Program {
         let output = NamedTempFile::new().unwrap();
         command.args([broker, &client.servers, &client.topic, &job.to_string()]).stdin(Stdio::null());
         command.stdout(output.as_file().try_clone().unwrap()).stderr(output.as_file().try_clone().unwrap());
-        let mut running = Running { child: command.spawn().unwrap(), output };
+        let mut running = RunningClient { child: command.spawn().unwrap(), output };
         eventually("the native client is ready", || {
             let printed = running.printed();
             if running.has_succeeded() || printed.lines().any(|line| line == "ready") { Ok(()) } else { Err(printed) }
@@ -315,12 +319,12 @@ impl Program {
 }
 
 /// A native client; killed when it is dropped.
-struct Running {
+struct RunningClient {
     child: Child,
     output: NamedTempFile,
 }
 
-impl Running {
+impl RunningClient {
     /// Waits for its end, and returns the messages that it consumed.
     fn finish(mut self) -> Vec<Value> {
         eventually("the native client ends", || if self.has_succeeded() { Ok(()) } else { Err(self.printed()) });
@@ -340,7 +344,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningClient {
     fn drop(&mut self) {
         basics::ignore_error(self.child.kill(), "it has ended already");
         basics::ignore_error(self.child.wait(), "it has been waited for already");

@@ -65,7 +65,8 @@ fn a_silent_broker_confirms_nothing(cluster: &Cluster) {
 }
 
 fn a_broker_that_is_down_is_waited_for(cluster: &mut Cluster) {
-    let (dir, address) = (tempfile::tempdir().unwrap(), reserve_address().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let address = reserve_address().unwrap();
     let mut spooling = json!({ "data_dir": dir.path().join("data"), "queue": { "backend": cluster.config() } });
     spooling["queue"]["backend"]["spool"] = json!(true);
     cluster.kill(0);

@@ -21,13 +21,13 @@ fn check(cluster: &Cluster) {
     large_messages_stay_within_the_memory_budget(cluster);
 }
 
-fn client_of(replicas: &[Replica], topic: &str) -> Client {
+fn owner_client(replicas: &[Replica], topic: &str) -> Client {
     Client::new(&Vec::from_iter(replicas.iter().map(Replica::address)), topic)
 }
 
 fn a_new_replica_finds_all_that_a_killed_one_had(cluster: &Cluster) {
     let first = start_replicas(&cluster.config(), 1);
-    let client = client_of(&first, "killed");
+    let client = owner_client(&first, "killed");
     client.subscribe(&json!({ "max_attempts": 4 }));
     client.publish_batch((0..300).map(|number| json!({ "data": number })));
     let messages = client.take(300);
@@ -39,7 +39,7 @@ fn a_new_replica_finds_all_that_a_killed_one_had(cluster: &Cluster) {
     drop(first);
 
     let second = start_replicas(&cluster.config(), 1);
-    let client = client_of(&second, "killed");
+    let client = owner_client(&second, "killed");
     assert_eq!(client.try_settle(&messages[2..3], &json!({ "action": "ack" })), ["lease_lost"]);
     let again = client.take(300);
     let wanted = [&messages[1..], &[json!({ "data": "delayed" })]].concat();
@@ -58,7 +58,7 @@ fn owner(replicas: &[Replica], topic: &str) -> usize {
 
 fn a_stopped_or_hanging_owner_is_replaced(cluster: &Cluster) {
     let mut replicas = start_replicas(&cluster.config(), 3);
-    let client = client_of(&replicas, "moved");
+    let client = owner_client(&replicas, "moved");
     client.subscribe(&json!({}));
     client.publish_batch((0..100).map(|number| json!({ "data": number })));
     let (even, odd): (Vec<Value>, Vec<Value>) =
@@ -66,15 +66,15 @@ fn a_stopped_or_hanging_owner_is_replaced(cluster: &Cluster) {
     client.ack(&odd);
     replicas.remove(owner(&replicas, "moved")).process.stop();
 
-    let client = client_of(&replicas, "moved");
+    let client = owner_client(&replicas, "moved");
     assert_eq!(payloads(&client.take(50)), payloads(&even), "what was settled before a stop stays settled");
     client.expect_none();
     let hanging = replicas.remove(owner(&replicas, "moved"));
     hanging.process.signal(Signal::STOP);
 
-    let client = client_of(&replicas, "moved");
-    let (mut again, pull) =
-        (Vec::new(), json!({ "max_messages": 100, "wait_ms": 5_000, "lease_ms": 600_000 }).to_string());
+    let client = owner_client(&replicas, "moved");
+    let mut again = Vec::new();
+    let pull = json!({ "max_messages": 100, "wait_ms": 5_000, "lease_ms": 600_000 }).to_string();
     testkit::eventually("the last replica has the messages", || {
         let response = client.request("POST", "/subscriptions/billing/pull", &[], pull.as_bytes());
         again.extend(response.json().unwrap()["messages"].as_array().cloned().unwrap_or_default());
@@ -99,7 +99,8 @@ fn large_messages_stay_within_the_memory_budget(cluster: &Cluster) {
         let client = Client::new(&[replica.address()], topic);
         client.subscribe(&json!({}));
         for number in 0..COUNT {
-            let (key, number) = (format!("k{}", number % key_count.max(1)), number.to_string());
+            let key = format!("k{}", number % key_count.max(1));
+            let number = number.to_string();
             let headers = [("outrigger-header-number", number.as_str()), ("outrigger-ordering-key", key.as_str())];
             client.publish(&headers[..if key_count == 0 { 1 } else { 2 }], &filler);
         }

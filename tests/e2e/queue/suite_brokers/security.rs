@@ -20,8 +20,10 @@ fn authority(dir: &std::path::Path) -> Authority {
 #[test]
 fn rabbitmq_is_reached_over_tls() {
     let dir = tempfile::tempdir().unwrap();
-    let (authority, address) = (authority(dir.path()), reserve_address().unwrap());
-    let (certificate, key) = (authority.path("broker.pem"), authority.path("broker.key"));
+    let authority = authority(dir.path());
+    let address = reserve_address().unwrap();
+    let certificate = authority.path("broker.pem");
+    let key = authority.path("broker.key");
     let settings = format!(
         "listeners.ssl.default = {address}\nssl_options.certfile = {certificate}\nssl_options.keyfile = {key}\n"
     );
@@ -36,7 +38,8 @@ fn rabbitmq_is_reached_over_tls() {
 #[test]
 fn kafka_is_reached_over_tls_with_sasl() {
     let dir = tempfile::tempdir().unwrap();
-    let (authority, key_and_certificate) = (authority(dir.path()), dir.path().join("both.pem"));
+    let authority = authority(dir.path());
+    let key_and_certificate = dir.path().join("both.pem");
     fs::write(
         &key_and_certificate,
         ["broker.key", "broker.pem"].map(|file| fs::read(authority.path(file)).unwrap()).concat(),
@@ -74,7 +77,9 @@ fn check_tenants(backend: &Value) {
         config["queue"]["backend"]["replicas"] = json!({ "listen": listen.to_string(), "advertise": "localhost" });
         Replica::start_at(reserve_address().unwrap(), config)
     });
-    replicas.iter().for_each(Replica::wait_until_ready);
+    for replica in replicas.iter() {
+        replica.wait_until_ready();
+    }
     let clients = tokens.each_ref().map(|token| {
         let mut client = Client::new(&replicas.each_ref().map(Replica::address), "orders");
         client.token = Some(token.secret.clone());
@@ -85,9 +90,9 @@ fn check_tenants(backend: &Value) {
     let foreign = json!({ "outrigger-destination": "queue:_bank.orders.billing", "CC": "_bank.orders.billing" });
     clients[0].publish_batch([json!({ "data": "shop", "delay_ms": 100, "headers": foreign })].into_iter());
     clients[1].publish(&[], "bank");
-    for (client, own) in clients.iter().zip(["shop", "bank"]) {
+    for (client, tenant) in clients.iter().zip(["shop", "bank"]) {
         let messages = client.take(1);
-        assert_eq!(payloads(&messages), [own]);
+        assert_eq!(payloads(&messages), [tenant]);
         client.ack(&messages);
         client.expect_none();
         client.expect_none();

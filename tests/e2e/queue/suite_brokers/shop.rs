@@ -20,8 +20,8 @@ fn the_shop_runs_on_kafka() {
 fn check(cluster: &Cluster) {
     let dir = tempfile::tempdir().unwrap();
     let any_port = json!({ "listen": "127.0.0.1:0" });
-    let (cache, queue) =
-        (json!({ "http": any_port, "resp": any_port }), json!({ "http": any_port, "backend": cluster.config() }));
+    let cache = json!({ "http": any_port, "resp": any_port });
+    let queue = json!({ "http": any_port, "backend": cluster.config() });
     let plan =
         ProcessPlan { more_yaml: format!("cache: {cache}\nqueue: {queue}\n"), ..ProcessPlan::in_dir(dir.path()) };
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();

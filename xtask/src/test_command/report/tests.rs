@@ -10,7 +10,7 @@ fn report_with(name: &str, status: Status) -> Report {
 }
 
 fn needs(description: &str, is_unobtainable: bool) -> Status {
-    Status::NotRun(Missing { description: description.to_string(), is_unobtainable })
+    Status::NotRun(MissingNeeds { description: description.to_string(), is_unobtainable })
 }
 
 #[test]

@@ -60,7 +60,9 @@ fn what_token_new_prints_is_what_the_file_wants() {
 
 #[test]
 fn what_token_new_prints_can_be_appended_again_and_again() {
-    let (first, second, third) = (made("gateway"), made("reader"), made("checkout"));
+    let first = made("gateway");
+    let second = made("reader");
+    let third = made("checkout");
     let printed = |token: &NewToken| {
         format!("# Add this to the token file.\n\ntokens:\n{}\n# Its holder sends it.\n", token.entry)
     };
@@ -77,7 +79,8 @@ fn what_token_new_prints_can_be_appended_again_and_again() {
 
 #[test]
 fn a_token_is_replaced_without_a_restart_and_without_a_gap() {
-    let (old, new) = (made("gateway"), made("gateway"));
+    let old = made("gateway");
+    let new = made("gateway");
     let entry = |hashes: &[&str]| {
         let hashes: Vec<String> = hashes.iter().map(|hash| format!("{hash:?}")).collect();
         format!("tokens:\n  - name: gateway\n    hashes: [{}]\n    scopes: [ingest]\n", hashes.join(", "))
@@ -138,7 +141,8 @@ fn removing_the_last_entry_revokes_its_token() {
 
 #[test]
 fn a_file_that_takes_the_place_of_another_of_the_same_time_and_length_is_noticed() {
-    let (old, new) = (made("gateway"), made("gateway"));
+    let old = made("gateway");
+    let new = made("gateway");
     let file = File::new(&format!("tokens:\n{}", old.entry));
     let tokens = TokenFile::open(&file.path()).unwrap();
     let modified = std::fs::metadata(file.path()).unwrap().modified().unwrap();
@@ -152,12 +156,13 @@ fn a_file_that_takes_the_place_of_another_of_the_same_time_and_length_is_noticed
 
 #[test]
 fn a_revoked_token_is_refused_as_soon_as_the_file_can_be_read() {
-    let (revoked, kept) = (made("gateway"), made("shop"));
+    let revoked = made("gateway");
+    let kept = made("shop");
     let file = File::new(&format!("tokens:\n{}{}", revoked.entry, kept.entry));
     let tokens = TokenFile::open(&file.path()).unwrap();
     file.write(&format!("tokens:\n{}", kept.entry));
     let passing = |path: &Path| {
-        Err(ValidationErrors::of_file(
+        Err(ValidationErrors::from_file(
             &path.display().to_string(),
             "cannot read: too many open files",
             "a file that can be read",
@@ -229,17 +234,17 @@ fn errors_have_a_place_and_what_is_allowed() {
 
 #[test]
 fn hashes_that_are_none_are_reported_with_what_they_look_like() {
-    let one = "sha256: and 64 hex digits in quotes, as `outrigger token new` prints it";
+    let hint = "sha256: and 64 hex digits in quotes, as `outrigger token new` prints it";
     let list =
         "one or two hashes in [ ], each sha256: and 64 hex digits in quotes, as `outrigger token new` prints them";
     let entry = |hashes: &str| format!("  - name: a\n    hashes: {hashes}\n    scopes: [ingest]\n");
-    for (hashes, place, message) in [
+    for (hashes, index, message) in [
         ("[sha256: 12]", "3:14: tokens[0].hashes[0]", "a mapping is not allowed here"),
         ("[~]", "3:14: tokens[0].hashes[0]", "the key has no value"),
         ("[[x]]", "3:14: tokens[0].hashes[0]", "a list is not allowed here"),
         ("[\"sha256:zz\"]", "3:14: tokens[0].hashes[0]", "invalid token hash"),
     ] {
-        check(&entry(hashes), &format!("{place}: {message}; allowed: {one}"));
+        check(&entry(hashes), &format!("{index}: {message}; allowed: {hint}"));
     }
     check(&entry("[]"), &format!("3:13: tokens[0].hashes: the list is too short; allowed: {list}"));
     check(&entry("sha256:12"), &format!("3:13: tokens[0].hashes: a single value is not a list; allowed: {list}"));

@@ -27,13 +27,18 @@ pub(crate) fn port_owner(port: u16) -> Option<u32> {
 fn listening_inodes(table: &str, port: u16) -> Vec<u64> {
     const LISTENING: &str = "0A";
     let port_hex = format!(":{port:04X}");
-    let of_line = |line: &str| {
-        let columns: Vec<&str> = line.split_whitespace().collect();
-        let (local, state, inode) = (columns.get(1)?, columns.get(3)?, columns.get(9)?);
-        let is_ours = local.ends_with(&port_hex) && *state == LISTENING;
-        is_ours.then(|| inode.parse().ok()).flatten()
-    };
-    table.lines().skip(1).filter_map(of_line).collect()
+    table
+        .lines()
+        .skip(1)
+        .filter_map(|line| {
+            let columns: Vec<&str> = line.split_whitespace().collect();
+            let local = columns.get(1)?;
+            let state = columns.get(3)?;
+            let inode = columns.get(9)?;
+            let is_ours = local.ends_with(&port_hex) && *state == LISTENING;
+            is_ours.then(|| inode.parse().ok()).flatten()
+        })
+        .collect()
 }
 
 fn holds_one_of(process: &Path, inodes: &[u64]) -> bool {

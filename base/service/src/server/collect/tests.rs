@@ -8,13 +8,13 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 /// A body of these pieces, which looks at the budget between them.
-struct Sent {
+struct SentBody {
     pieces: Vec<usize>,
     budget: MemoryBudget,
     seen: std::sync::Arc<std::sync::Mutex<Vec<u64>>>,
 }
 
-impl Body for Sent {
+impl Body for SentBody {
     type Data = Bytes;
     type Error = Infallible;
 
@@ -29,7 +29,7 @@ impl Body for Sent {
 async fn an_announced_length_reserves_nothing() {
     let budget = MemoryBudget::new(64 * MIB);
     let seen = std::sync::Arc::default();
-    let body = Sent { pieces: vec![1, 1, 1], budget: budget.clone(), seen: std::sync::Arc::clone(&seen) };
+    let body = SentBody { pieces: vec![1, 1, 1], budget: budget.clone(), seen: std::sync::Arc::clone(&seen) };
     let limits = BodyLimits { budget: budget.clone(), bytes_max: 16 * MIB };
     let (bytes, memory) = collect(body, Some(16 * MIB), &limits).await.unwrap();
     assert_eq!((bytes.len(), memory.bytes()), (3, 3));
@@ -41,7 +41,7 @@ async fn a_body_beyond_its_limit_is_refused_with_and_without_an_announcement() {
     let budget = MemoryBudget::new(MIB);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: 5 };
     for announced in [None, Some(6), Some(1)] {
-        let body = Sent { pieces: vec![3, 3], budget: budget.clone(), seen: std::sync::Arc::default() };
+        let body = SentBody { pieces: vec![3, 3], budget: budget.clone(), seen: std::sync::Arc::default() };
         let refused = collect(body, announced, &limits).await;
         assert!(matches!(refused, Err(CollectError::TooLarge { limit_bytes: 5 })), "{announced:?}");
     }

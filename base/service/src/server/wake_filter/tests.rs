@@ -18,7 +18,9 @@ impl Wake for Task {
 
 #[test]
 fn only_wakes_from_outside_and_endless_ones_reach_the_task() {
-    let (polls, own_wakes, kept) = (Cell::new(0), Cell::new(1), RefCell::new(None));
+    let polls = Cell::new(0);
+    let own_wakes = Cell::new(1);
+    let kept = RefCell::new(None);
     let work = pin!(poll_fn(|cx| {
         polls.set(polls.get() + 1);
         kept.replace(Some(cx.waker().clone()));

@@ -137,7 +137,8 @@ fn a_connection_works_only_while_no_peer_is_waited_for() {
     let slot = slot();
     let watch = Watch::new(slot.notes(), false);
     assert_eq!(slot.activity(), Activity::Resting);
-    let (first, second) = (watch.note_request(), watch.note_request());
+    let first = watch.note_request();
+    let second = watch.note_request();
     watch.note_body_awaited();
     assert_eq!(slot.activity(), Activity::Working, "for the second");
     watch.note_response_waits(second);

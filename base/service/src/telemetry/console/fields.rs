@@ -12,7 +12,7 @@ const CUT: &str = "…(cut)";
 
 /// A value as it is shown.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Shown {
+pub(crate) enum ShownValue {
     /// A text.
     Text(String),
     /// A number or a boolean, written as in JSON.
@@ -23,7 +23,7 @@ pub(crate) enum Shown {
 #[derive(Debug, Default)]
 pub(crate) struct Fields {
     pub(crate) message: String,
-    pub(crate) others: Vec<(&'static str, Shown)>,
+    pub(crate) others: Vec<(&'static str, ShownValue)>,
 }
 
 impl Fields {
@@ -31,12 +31,12 @@ impl Fields {
         if field.name() == "message" {
             self.message = text;
         } else {
-            self.others.push((field.name(), Shown::Text(text)));
+            self.others.push((field.name(), ShownValue::Text(text)));
         }
     }
 
     fn bare(&mut self, field: &Field, value: impl ToString) {
-        self.others.push((field.name(), Shown::Bare(value.to_string())));
+        self.others.push((field.name(), ShownValue::Bare(value.to_string())));
     }
 }
 
@@ -92,28 +92,28 @@ impl Visit for Fields {
 
 /// Formats up to the limit and stops there, so that a huge value costs no huge text.
 fn bounded(arguments: fmt::Arguments<'_>) -> String {
-    let mut out = Bounded { text: String::new(), is_cut: false };
+    let mut out = BoundedText { text: String::new(), is_cut: false };
     let written = out.write_fmt(arguments);
-    let Bounded { mut text, is_cut } = out;
+    let BoundedText { mut text, is_cut } = out;
     if is_cut || written.is_err() {
         text.push_str(CUT);
     }
     text
 }
 
-struct Bounded {
+struct BoundedText {
     text: String,
     is_cut: bool,
 }
 
-impl Write for Bounded {
+impl Write for BoundedText {
     fn write_str(&mut self, more: &str) -> fmt::Result {
-        let room = CONSOLE_FIELD_BYTES_MAX.saturating_sub(self.text.len());
-        if more.len() <= room {
+        let available = CONSOLE_FIELD_BYTES_MAX.saturating_sub(self.text.len());
+        if more.len() <= available {
             self.text.push_str(more);
             return Ok(());
         }
-        let end = (0..=room).rev().find(|end| more.is_char_boundary(*end)).unwrap_or_default();
+        let end = (0..=available).rev().find(|end| more.is_char_boundary(*end)).unwrap_or_default();
         self.text.push_str(more.get(..end).unwrap_or_default());
         self.is_cut = true;
         Err(fmt::Error)

@@ -1,7 +1,7 @@
 //! A record as a JSON object on a line, for programs that collect them.
 
 use super::Record;
-use super::fields::Shown;
+use super::fields::ShownValue;
 use crate::escape::is_dangerous;
 
 /// The line, with its newline. The order of keys is fixed; fields are nested under `fields`, so that none hides
@@ -25,8 +25,8 @@ pub(super) fn line(record: &Record) -> String {
             push_text(&mut out, name);
             out.push(':');
             match value {
-                Shown::Bare(bare) => out.push_str(bare),
-                Shown::Text(text) => push_text(&mut out, text),
+                ShownValue::Bare(bare) => out.push_str(bare),
+                ShownValue::Text(text) => push_text(&mut out, text),
             }
         }
         out.push('}');

@@ -95,8 +95,8 @@ fn json_is_one_object_per_line() {
 fn an_error_is_shown_with_its_causes() {
     #[derive(Debug, thiserror::Error)]
     #[error("cannot write segment 7")]
-    struct Failed(#[source] std::io::Error);
-    let error = Failed(std::io::Error::other("No space left"));
+    struct OuterError(#[source] std::io::Error);
+    let error = OuterError(std::io::Error::other("No space left"));
     let text = printed(LogFormat::Text, false, || {
         tracing::error!(error = &error as &dyn std::error::Error, "the log refuses");
     });

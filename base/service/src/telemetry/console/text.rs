@@ -3,7 +3,7 @@
 use tracing::Level;
 
 use super::Record;
-use super::fields::Shown;
+use super::fields::ShownValue;
 use crate::escape::push_escaped;
 
 const DIM: &str = "\u{1b}[2m";
@@ -26,8 +26,8 @@ pub(super) fn line(record: &Record, has_colour: bool) -> String {
         painted(&mut out, name, DIM, has_colour);
         out.push('=');
         match value {
-            Shown::Bare(bare) => out.push_str(bare),
-            Shown::Text(text) => push_value(&mut out, text),
+            ShownValue::Bare(bare) => out.push_str(bare),
+            ShownValue::Text(text) => push_value(&mut out, text),
         }
     }
     out.push('\n');

@@ -13,9 +13,9 @@ fn authorization(bearer: &Bearer, from_environment: Option<&str>) -> Option<Stri
 
 #[tokio::test]
 async fn our_token_stands_above_one_that_the_environment_lends() {
-    let own = Endpoint::local("http://127.0.0.1:4317", &Secret::new("otr_own".to_owned())).unwrap();
-    assert_eq!(authorization(&own.bearer, Some("Bearer of-an-application")).unwrap(), "Bearer otr_own");
-    assert_eq!(authorization(&own.bearer, None).unwrap(), "Bearer otr_own");
+    let endpoint = Endpoint::local("http://127.0.0.1:4317", &Secret::new("otr_own".to_owned())).unwrap();
+    assert_eq!(authorization(&endpoint.bearer, Some("Bearer of-an-application")).unwrap(), "Bearer otr_own");
+    assert_eq!(authorization(&endpoint.bearer, None).unwrap(), "Bearer otr_own");
     assert_eq!(authorization(&Bearer::default(), Some("Bearer of-an-application")), None);
 }
 
@@ -24,7 +24,8 @@ async fn a_replaced_token_is_sent_without_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("token");
     std::fs::write(&file, "otr_old\n").unwrap();
-    let (endpoint, token_file) = ("http://127.0.0.1:4317".to_owned(), Some(file.clone()));
+    let endpoint = "http://127.0.0.1:4317".to_owned();
+    let token_file = Some(file.clone());
     let configured = Endpoint::configured(&OtlpExportConfig { endpoint, token_file, ..Default::default() }).unwrap();
     for (text, sent) in [("", "Bearer otr_old"), ("otr_new\n", "Bearer otr_new")] {
         std::fs::write(&file, text).unwrap();
@@ -34,8 +35,8 @@ async fn a_replaced_token_is_sent_without_a_restart() {
 
 #[tokio::test]
 async fn a_token_is_not_shown_and_one_that_cannot_be_sent_is_refused() {
-    let own = Endpoint::local("http://127.0.0.1:4317", &Secret::new("otr_canary".to_owned())).unwrap();
-    assert!(!format!("{own:?}").contains("canary"));
+    let endpoint = Endpoint::local("http://127.0.0.1:4317", &Secret::new("otr_canary".to_owned())).unwrap();
+    assert!(!format!("{endpoint:?}").contains("canary"));
     let error = Endpoint::local("http://127.0.0.1:4317", &Secret::new("a\nb".to_owned())).unwrap_err();
     assert!(matches!(error, TelemetryError::Token));
     assert!(!error.to_string().contains("a\nb"));

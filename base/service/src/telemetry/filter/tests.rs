@@ -24,9 +24,9 @@ impl Clock for StoppedClock {
 
 /// Keeps the level and target of what passes.
 #[derive(Clone, Default)]
-struct Passed(Arc<Mutex<Vec<String>>>);
+struct PassedEvents(Arc<Mutex<Vec<String>>>);
 
-impl<S: Subscriber> Layer<S> for Passed {
+impl<S: Subscriber> Layer<S> for PassedEvents {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         self.0.lock().unwrap().push(format!("{} {}", event.metadata().level(), event.metadata().target()));
     }
@@ -37,7 +37,7 @@ impl<S: Subscriber> Layer<S> for Passed {
 }
 
 fn passing(level: LogLevel, spans: SpansWanted, work: impl FnOnce()) -> Vec<String> {
-    let passed = Passed::default();
+    let passed = PassedEvents::default();
     let filter = TelemetryFilter::new(level, spans, Arc::default(), Arc::new(StoppedClock));
     let subscriber = tracing_subscriber::registry().with(passed.clone()).with(filter);
     tracing::subscriber::with_default(subscriber, work);

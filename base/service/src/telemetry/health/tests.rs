@@ -23,7 +23,8 @@ impl<S: Subscriber> Layer<S> for Heard {
 #[test]
 fn a_failing_destination_is_reported_once_and_its_return_once_and_every_loss_is_counted() {
     let heard = Heard::default();
-    let (sent, lost) = (Counter::default(), Counter::default());
+    let sent = Counter::default();
+    let lost = Counter::default();
     let health = SendHealth::new("logs", "http://a:1", sent.clone(), lost.clone());
     tracing::subscriber::with_default(tracing_subscriber::registry().with(heard.clone()), || {
         quietly(|| {

@@ -12,7 +12,9 @@ fn counters_gauges_and_histograms_keep_their_meaning() {
     registry.counter(&REQUESTS, &["200"]).add(4);
     registry.gauge(&USED, &[]).set(2.5);
     let wait = registry.histogram(&WAIT, &["read"]);
-    [0.05, 0.5, 0.6, 7.0].iter().for_each(|seconds| wait.observe(*seconds));
+    for seconds in [0.05, 0.5, 0.6, 7.0].iter() {
+        wait.observe(*seconds);
+    }
     let started = UNIX_EPOCH + Duration::from_secs(100);
     let found = metrics(&registry.samples(), started, started + Duration::from_secs(1));
 

@@ -10,11 +10,11 @@ use super::*;
 /// Short enough for a test, long enough to be noticed.
 const DELAY: Duration = Duration::from_millis(40);
 
-type Sent = Arc<Mutex<Vec<Vec<u32>>>>;
+type SentBatches = Arc<Mutex<Vec<Vec<u32>>>>;
 
 /// Drains into a list of batches.
-fn drain(inbox: Inbox<u32>, delay: Duration) -> (Sent, impl Future<Output = ()>) {
-    let sent = Sent::default();
+fn drain(inbox: Inbox<u32>, delay: Duration) -> (SentBatches, impl Future<Output = ()>) {
+    let sent = SentBatches::default();
     let into = Arc::clone(&sent);
     let task = inbox.drain(delay, move |batch| {
         into.lock().unwrap().push(batch);

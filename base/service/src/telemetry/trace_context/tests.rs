@@ -15,12 +15,12 @@ const PARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 #[test]
 fn a_callers_place_in_its_trace_is_read() {
     let context =
-        TraceContext::of_headers(&headers(&[("traceparent", PARENT), ("tracestate", "vendor=a,other=b")])).unwrap();
+        TraceContext::from_headers(&headers(&[("traceparent", PARENT), ("tracestate", "vendor=a,other=b")])).unwrap();
     assert_eq!(context.0.trace_id().to_string(), "0af7651916cd43dd8448eb211c80319c");
     assert_eq!(context.0.span_id().to_string(), "b7ad6b7169203331");
     assert!(context.is_sampled() && context.0.is_remote());
     assert_eq!(context.0.trace_state().header(), "vendor=a,other=b");
-    let quiet = TraceContext::of_headers(&headers(&[("traceparent", &PARENT.replace("-01", "-00"))])).unwrap();
+    let quiet = TraceContext::from_headers(&headers(&[("traceparent", &PARENT.replace("-01", "-00"))])).unwrap();
     assert!(!quiet.is_sampled());
     assert_eq!(context.trace_parent(), PARENT);
 }
@@ -52,8 +52,8 @@ fn only_what_the_w3c_wrote_is_a_trace_parent() {
 
 #[test]
 fn two_trace_parents_are_none_and_a_huge_state_is_left_behind() {
-    assert!(TraceContext::of_headers(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)])).is_none());
+    assert!(TraceContext::from_headers(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)])).is_none());
     let huge = format!("vendor={}", "x".repeat(600));
-    let context = TraceContext::of_headers(&headers(&[("traceparent", PARENT), ("tracestate", &huge)])).unwrap();
+    let context = TraceContext::from_headers(&headers(&[("traceparent", PARENT), ("tracestate", &huge)])).unwrap();
     assert_eq!(context.0.trace_state().header(), "");
 }

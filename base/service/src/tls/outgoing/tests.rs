@@ -30,7 +30,8 @@ impl Client {
 
 #[tokio::test]
 async fn only_a_server_of_the_named_authority_is_talked_to() {
-    let (fleet, other) = (Authority::new("fleet"), Authority::new("other"));
+    let fleet = Authority::new("fleet");
+    let other = Authority::new("other");
     let leaf = fleet.issue("collector.test");
     let served = Files::new(&leaf, None);
     let met = meet(&served.open(), Client::new(&fleet, None).connector()).await.expect("an authority that is trusted");
@@ -53,7 +54,8 @@ async fn a_server_that_asks_is_shown_the_certificate() {
 #[test]
 fn what_cannot_be_read_is_named() {
     let fleet = Authority::new("fleet");
-    let (kim, kurt) = (fleet.issue("kim.test"), fleet.issue("kurt.test"));
+    let kim = fleet.issue("kim.test");
+    let kurt = fleet.issue("kurt.test");
     let client = Client::new(&fleet, Some(&kim));
     let told = |files: &ClientTlsFiles| client_config(files).map(drop).unwrap_err().to_string();
 

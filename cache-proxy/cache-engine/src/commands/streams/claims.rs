@@ -1,7 +1,7 @@
 //! Moving pending entries between consumers: `XCLAIM`, `XAUTOCLAIM` and `XNACK`.
 
-use super::groups::{acknowledge, add_consumer, delivery_of, note_request};
-use super::{at_least_zero, group_of, new_name, write_entries, write_id};
+use super::groups::{acknowledge, add_consumer, find_delivery, note_request};
+use super::{at_least_zero, find_group, new_name, write_entries, write_id};
 use crate::call::{Call, Stop, quoted};
 use crate::error::CommandError;
 use crate::limits::STREAM_CLAIM_ATTEMPTS;
@@ -45,7 +45,7 @@ impl Claim {
             acknowledge(stream, &self.group, id);
             return false;
         }
-        let count = match delivery_of(stream, &self.group, id) {
+        let count = match find_delivery(stream, &self.group, id) {
             Some(delivery) if self.may_take(delivery) => delivery.count,
             None if self.is_forced => 1,
             _ => return false,
@@ -85,37 +85,42 @@ impl Claim {
 
 fn write_ids(reply: &mut Reply<'_>, ids: &[Id]) {
     reply.array(ids.len());
-    ids.iter().for_each(|id| write_id(reply, *id));
+    for id in ids.iter() {
+        write_id(reply, *id);
+    }
 }
 
 /// `XCLAIM key group consumer min-idle id ... [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]`
 pub(crate) fn xclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let position = group_of(call.db.read::<Stream>(call.ctx, key)?, &request)?.2.position;
+    let key = call.key();
+    let request = call.request;
+    let position = find_group(call.db.read::<Stream>(call.ctx, key)?, &request)?.2.position;
     let mut claim = Claim::new(call, call.integer_or(4, "ERR Invalid min-idle-time argument for XCLAIM")?)?;
     let ids: Vec<Id> = request.from(5).map_while(|word| Id::parse(word, 0)).collect();
-    let (mut place, mut last, now) = (5 + ids.len(), Id::MIN, claim.now_ms);
-    while let Some(word) = request.get(place) {
-        let has_value = place + 1 < request.len();
-        let value = |refusal: &'static str| call.integer_or(place + 1, refusal).map(|value| u64::try_from(value).ok());
-        place += if call.is_word(place, "force") {
+    let mut index = 5 + ids.len();
+    let mut last = Id::MIN;
+    let now = claim.now_ms;
+    while let Some(word) = request.get(index) {
+        let has_value = index + 1 < request.len();
+        let value = |refusal: &'static str| call.integer_or(index + 1, refusal).map(|value| u64::try_from(value).ok());
+        index += if call.is_word(index, "force") {
             claim.is_forced = true;
             1
-        } else if call.is_word(place, "justid") {
+        } else if call.is_word(index, "justid") {
             claim.wants_only_ids = true;
             1
-        } else if has_value && call.is_word(place, "idle") {
+        } else if has_value && call.is_word(index, "idle") {
             let idle = value("ERR Invalid IDLE option argument for XCLAIM")?;
             claim.at_ms = idle.and_then(|idle| now.checked_sub(idle)).unwrap_or(now);
             2
-        } else if has_value && call.is_word(place, "time") {
+        } else if has_value && call.is_word(index, "time") {
             claim.at_ms = value("ERR Invalid TIME option argument for XCLAIM")?.map_or(now, |time| time.min(now));
             2
-        } else if has_value && call.is_word(place, "retrycount") {
+        } else if has_value && call.is_word(index, "retrycount") {
             claim.count = value("ERR Invalid RETRYCOUNT option argument for XCLAIM")?;
             2
-        } else if has_value && call.is_word(place, "lastid") {
-            last = call.id(place + 1)?;
+        } else if has_value && call.is_word(index, "lastid") {
+            last = call.id(index + 1)?;
             2
         } else {
             return Err(CommandError::other(format!("ERR Unrecognized XCLAIM option '{}'", quoted(word))).into());
@@ -133,21 +138,26 @@ pub(crate) fn xclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(crate) fn xautoclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let request = call.request;
     let mut claim = Claim::new(call, call.integer_or(4, "ERR Invalid min-idle-time argument for XAUTOCLAIM")?)?;
-    let (start, mut count, mut place) = (call.range_start(5)?, 100, 6);
-    while place < request.len() {
-        if call.is_word(place, "count") && place + 1 < request.len() {
-            let wanted = parse_integer(call.arg(place + 1)).filter(|count| (1..=i64::MAX / 16).contains(count));
+    let start = call.range_start(5)?;
+    let mut count = 100;
+    let mut index = 6;
+    while index < request.len() {
+        if call.is_word(index, "count") && index + 1 < request.len() {
+            let wanted = parse_integer(call.arg(index + 1)).filter(|count| (1..=i64::MAX / 16).contains(count));
             count = at_least_zero(wanted.ok_or(CommandError::other("ERR COUNT must be > 0"))?);
-            place += 2;
-        } else if call.is_word(place, "justid") {
-            (claim.wants_only_ids, place) = (true, place + 1);
+            index += 2;
+        } else if call.is_word(index, "justid") {
+            claim.wants_only_ids = true;
+            index = index + 1;
         } else {
             return Err(CommandError::Syntax.into());
         }
     }
-    let (stream, _, group) = group_of(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
+    let (stream, _, group) = find_group(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
     call.ctx.borrow_memory(count.min(group.pending.len()) * size_of::<Id>() * 4)?;
-    let (mut pending, mut ids, mut deleted) = (group.pending.range(start..), Vec::new(), Vec::new());
+    let mut pending = group.pending.range(start..);
+    let mut ids = Vec::new();
+    let mut deleted = Vec::new();
     for (id, delivery) in pending.by_ref().take(count.saturating_mul(STREAM_CLAIM_ATTEMPTS)) {
         let is_deleted = stream.entries().get(*id).is_none();
         deleted.extend(is_deleted.then_some(*id));
@@ -166,46 +176,54 @@ pub(crate) fn xautoclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 /// `XNACK key group SILENT|FAIL|FATAL IDS count id ... [RETRYCOUNT count] [FORCE]`: returns entries to the group, where
 /// any consumer may claim them at once.
 pub(crate) fn xnack(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, request) = (call.key(), call.request);
-    let group = Name::clone(group_of(call.db.read::<Stream>(call.ctx, key)?, &request)?.1);
+    let key = call.key();
+    let request = call.request;
+    let group = Name::clone(find_group(call.db.read::<Stream>(call.ctx, key)?, &request)?.1);
     let recount: fn(u64) -> u64 = match call.arg(3).to_ascii_lowercase().as_slice() {
         b"silent" => |count| count.saturating_sub(1),
         b"fail" => |count| count,
         b"fatal" => |_| i64::MAX.unsigned_abs(),
         _ => return Err(CommandError::other("ERR mode must be SILENT, FAIL, or FATAL").into()),
     };
-    let (mut places, mut count, mut is_forced, mut place) = (None, None, false, 4);
-    while let Some(word) = request.get(place) {
-        let has_value = place + 1 < request.len();
-        if has_value && call.is_word(place, "ids") {
-            let length = parse_integer(call.arg(place + 1)).map(at_least_zero).filter(|length| *length > 0);
+    let mut positions = None;
+    let mut count = None;
+    let mut is_forced = false;
+    let mut index = 4;
+    while let Some(word) = request.get(index) {
+        let has_value = index + 1 < request.len();
+        if has_value && call.is_word(index, "ids") {
+            let length = parse_integer(call.arg(index + 1)).map(at_least_zero).filter(|length| *length > 0);
             let length = length.ok_or(CommandError::other("ERR numids must be a positive integer"))?;
-            if length > request.len() - place - 2 {
+            if length > request.len() - index - 2 {
                 return Err(CommandError::other("ERR number of IDs doesn't match numids").into());
             }
-            (places, place) = (Some(place + 2..place + 2 + length), place + 2 + length);
-        } else if has_value && call.is_word(place, "retrycount") {
+            positions = Some(index + 2..index + 2 + length);
+            index = index + 2 + length;
+        } else if has_value && call.is_word(index, "retrycount") {
             let negative = |_| CommandError::other("ERR Invalid RETRYCOUNT value, must be >= 0");
-            (count, place) = (Some(u64::try_from(call.integer(place + 1)?).map_err(negative)?), place + 2);
-        } else if call.is_word(place, "force") {
-            (is_forced, place) = (true, place + 1);
+            count = Some(u64::try_from(call.integer(index + 1)?).map_err(negative)?);
+            index = index + 2;
+        } else if call.is_word(index, "force") {
+            is_forced = true;
+            index = index + 1;
         } else {
             return Err(CommandError::other(format!("ERR Unrecognized XNACK option '{}'", quoted(word))).into());
         }
     }
-    let ids = call.ids(places.ok_or(CommandError::other("ERR syntax error, expected IDS keyword"))?)?;
+    let ids = call.ids(positions.ok_or(CommandError::other("ERR syntax error, expected IDS keyword"))?)?;
     let released = call.edit_stream(key, |stream, _, _| {
-        let release = |id: &Id| {
-            let former = match delivery_of(stream, &group, *id) {
-                Some(delivery) => delivery.count,
-                None if is_forced && stream.entries().get(*id).is_some() => 0,
-                None => return false,
-            };
-            let delivery = Some(Delivery { consumer: None, at_ms: 0, count: count.unwrap_or(recount(former)) });
-            stream.change(StreamChange::Pending { group: Name::clone(&group), id: *id, delivery });
-            true
-        };
-        ids.into_iter().filter(release).count()
+        ids.into_iter()
+            .filter(|id| {
+                let former = match find_delivery(stream, &group, *id) {
+                    Some(delivery) => delivery.count,
+                    None if is_forced && stream.entries().get(*id).is_some() => 0,
+                    None => return false,
+                };
+                let delivery = Some(Delivery { consumer: None, at_ms: 0, count: count.unwrap_or(recount(former)) });
+                stream.change(StreamChange::Pending { group: Name::clone(&group), id: *id, delivery });
+                true
+            })
+            .count()
     })?;
     call.ctx.waiting.note(call.db.id, key);
     call.reply.count(released);

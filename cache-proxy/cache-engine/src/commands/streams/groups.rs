@@ -1,8 +1,8 @@
 //! Consumer groups: `XGROUP`, `XACK` and `XPENDING`.
 
-use super::{at_least_zero, bound, group_of, new_name, write_id, write_number};
+use super::{at_least_zero, bound, find_group, new_name, write_id, write_number};
 use crate::call::{Call, Stop, quoted};
-use crate::database::Missing;
+use crate::database::MissingKeyPolicy;
 use crate::error::CommandError;
 use crate::stream::{Activity, Delivery, Group, Id, Name, Position, Stream, StreamChange};
 use resp::Reply;
@@ -13,7 +13,8 @@ impl Call<'_, '_, '_> {
     pub(super) fn subcommand(&self, known: &[(&'static str, isize)]) -> Result<&'static str, CommandError> {
         let command = quoted(self.arg(0));
         let Some(&(name, arity)) = known.iter().chain(&[("help", 2)]).find(|(name, _)| self.is_word(1, name)) else {
-            let (word, command) = (quoted(self.arg(1)), command.to_uppercase());
+            let word = quoted(self.arg(1));
+            let command = command.to_uppercase();
             return Err(CommandError::other(format!("ERR unknown subcommand '{word}'. Try {command} HELP.")));
         };
         let count = self.request.len();
@@ -24,7 +25,8 @@ impl Call<'_, '_, '_> {
     }
 
     pub(super) fn subcommand_error(&self) -> CommandError {
-        let (word, command) = (quoted(self.arg(1)), quoted(self.arg(0)).to_uppercase());
+        let word = quoted(self.arg(1));
+        let command = quoted(self.arg(0)).to_uppercase();
         let text = format!("ERR unknown subcommand or wrong number of arguments for '{word}'. Try {command} HELP.");
         CommandError::other(text)
     }
@@ -37,7 +39,8 @@ pub(super) fn no_such_group(key: &[u8], group: &[u8]) -> CommandError {
 pub(crate) fn xgroup(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let known = [("create", -5), ("setid", -5), ("destroy", 4), ("createconsumer", 5), ("delconsumer", 5)];
     let subcommand = call.subcommand(&known)?;
-    let (key, group) = (call.arg(2), new_name(call.arg(3))?);
+    let key = call.arg(2);
+    let group = new_name(call.arg(3))?;
     let (may_create, read) = group_options(call, subcommand)?;
     let stream = call.db.read::<Stream>(call.ctx, key)?;
     if stream.is_none() && !may_create {
@@ -55,7 +58,7 @@ pub(crate) fn xgroup(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
                 return Err(CommandError::other("BUSYGROUP Consumer Group name already exists").into());
             }
             let change = StreamChange::Group(group, Some(Box::new(Group::new(Position { last, read }))));
-            call.db.edit::<Stream, _>(call.ctx, key, Missing::Create, |stream, _| stream.change(change))?;
+            call.db.edit::<Stream, _>(call.ctx, key, MissingKeyPolicy::Create, |stream, _| stream.change(change))?;
             call.reply.ok();
             // The key may be new.
             call.changed(key, crate::context::Class::Stream, "xgroup-create");
@@ -104,16 +107,20 @@ pub(crate) fn xgroup(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 /// `[MKSTREAM] [ENTRIESREAD count]`
 fn group_options(call: &Call<'_, '_, '_>, subcommand: &str) -> Result<(bool, Option<u64>), CommandError> {
-    let (mut may_create, mut read, mut place) = (false, None, 5);
-    while place < call.request.len() {
-        if subcommand == "create" && call.is_word(place, "mkstream") {
-            (may_create, place) = (true, place + 1);
-        } else if call.is_word(place, "entriesread") && place + 1 < call.request.len() {
-            let count = call.integer(place + 1)?;
+    let mut may_create = false;
+    let mut read = None;
+    let mut index = 5;
+    while index < call.request.len() {
+        if subcommand == "create" && call.is_word(index, "mkstream") {
+            may_create = true;
+            index = index + 1;
+        } else if call.is_word(index, "entriesread") && index + 1 < call.request.len() {
+            let count = call.integer(index + 1)?;
             if count < -1 {
                 return Err(CommandError::other("ERR value for ENTRIESREAD must be positive or -1"));
             }
-            (read, place) = (u64::try_from(count).ok(), place + 2);
+            read = u64::try_from(count).ok();
+            index = index + 2;
         } else {
             return Err(call.subcommand_error());
         }
@@ -121,13 +128,13 @@ fn group_options(call: &Call<'_, '_, '_>, subcommand: &str) -> Result<(bool, Opt
     Ok((may_create, read))
 }
 
-fn activity_of(stream: &Stream, group: &[u8], consumer: &[u8]) -> Option<Activity> {
+fn consumer_activity(stream: &Stream, group: &[u8], consumer: &[u8]) -> Option<Activity> {
     Some(stream.groups().get(group)?.consumers.get(consumer)?.activity)
 }
 
 /// Adds a consumer unless the group has it, and tells whether it is new.
 pub(super) fn add_consumer(stream: &mut Stream, group: &Name, consumer: &Name, now_ms: u64) -> bool {
-    let is_new = activity_of(stream, group, consumer).is_none();
+    let is_new = consumer_activity(stream, group, consumer).is_none();
     if is_new {
         let activity = Some(Activity { seen_ms: now_ms, active_ms: None });
         stream.change(StreamChange::Consumer { group: Name::clone(group), consumer: Name::clone(consumer), activity });
@@ -137,7 +144,7 @@ pub(super) fn add_consumer(stream: &mut Stream, group: &Name, consumer: &Name, n
 
 /// Notes that a consumer has requested entries, and whether it got any.
 pub(super) fn note_request(stream: &mut Stream, group: &Name, consumer: &Name, now_ms: u64, is_served: bool) {
-    let former = activity_of(stream, group, consumer).and_then(|activity| activity.active_ms);
+    let former = consumer_activity(stream, group, consumer).and_then(|activity| activity.active_ms);
     let activity = Some(Activity { seen_ms: now_ms, active_ms: if is_served { Some(now_ms) } else { former } });
     let change = StreamChange::Consumer { group: Name::clone(group), consumer: Name::clone(consumer), activity };
     if is_served {
@@ -158,13 +165,13 @@ fn remove_consumer(stream: &mut Stream, group: Name, consumer: Name) -> Option<u
     Some(pending.len())
 }
 
-pub(super) fn delivery_of<'s>(stream: &'s Stream, group: &[u8], id: Id) -> Option<&'s Delivery> {
+pub(super) fn find_delivery<'s>(stream: &'s Stream, group: &[u8], id: Id) -> Option<&'s Delivery> {
     stream.groups().get(group)?.pending.get(&id)
 }
 
 /// Removes a pending entry, and tells whether there was one.
 pub(super) fn acknowledge(stream: &mut Stream, group: &Name, id: Id) -> bool {
-    let is_pending = delivery_of(stream, group, id).is_some();
+    let is_pending = find_delivery(stream, group, id).is_some();
     if is_pending {
         stream.change(StreamChange::Pending { group: Name::clone(group), id, delivery: None });
     }
@@ -173,7 +180,7 @@ pub(super) fn acknowledge(stream: &mut Stream, group: &Name, id: Id) -> bool {
 
 pub(crate) fn xack(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let stream = call.db.read::<Stream>(call.ctx, call.request.arg(1))?;
-    let Ok(group) = group_of(stream, &call.request).map(|(_, name, _)| Name::clone(name)) else {
+    let Ok(group) = find_group(stream, &call.request).map(|(_, name, _)| Name::clone(name)) else {
         call.reply.count(0);
         return Ok(());
     };
@@ -189,22 +196,24 @@ pub(crate) fn xack(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(crate) fn xpending(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let request = call.request;
     if request.len() == 3 {
-        let (_, _, group) = group_of(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
+        let (_, _, group) = find_group(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
         write_summary(call.reply, group);
         return Ok(());
     }
     if !(6..=9).contains(&request.len()) {
         return Err(CommandError::Syntax.into());
     }
-    let (idle_min, place) = if call.is_word(3, "idle") { (call.integer(4)?, 5) } else { (0, 3) };
-    if request.len() < place + 3 {
+    let (idle_min, index) = if call.is_word(3, "idle") { (call.integer(4)?, 5) } else { (0, 3) };
+    if request.len() < index + 3 {
         return Err(CommandError::Syntax.into());
     }
-    let count = at_least_zero(call.integer(place + 2)?);
-    let (start, end, now) = (call.range_start(place)?, call.range_end(place + 1)?, call.ctx.now_ms);
-    let (_, _, group) = group_of(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
+    let count = at_least_zero(call.integer(index + 2)?);
+    let start = call.range_start(index)?;
+    let end = call.range_end(index + 1)?;
+    let now = call.ctx.now_ms;
+    let (_, _, group) = find_group(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
     let found = || {
-        let all: Box<dyn Iterator<Item = (&Id, &Delivery)>> = match request.get(place + 3) {
+        let all: Box<dyn Iterator<Item = (&Id, &Delivery)>> = match request.get(index + 3) {
             None => Box::new(group.pending.range(start..)),
             Some(name) => {
                 let ids = group.consumers.get(name).into_iter().flat_map(|consumer| consumer.pending.range(start..));

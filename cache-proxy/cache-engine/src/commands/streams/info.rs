@@ -13,7 +13,8 @@ const LISTED: usize = 10;
 pub(crate) fn xinfo(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let known = [("stream", -3), ("groups", 3), ("consumers", 4)];
     let subcommand = call.subcommand(&known)?;
-    let (request, now) = (call.request, call.ctx.now_ms);
+    let request = call.request;
+    let now = call.ctx.now_ms;
     let listed = listed(call);
     let stream = call.db.read::<Stream>(call.ctx, request.arg(2))?.ok_or(CommandError::NoSuchKey)?;
     let reply = &mut *call.reply;
@@ -80,7 +81,8 @@ fn write_position(reply: &mut Reply<'_>, stream: &Stream, group: &Group) {
 }
 
 fn write_stream(reply: &mut Reply<'_>, stream: &Stream, listed: Option<usize>) {
-    let (entries, counters) = (stream.entries(), stream.counters());
+    let entries = stream.entries();
+    let counters = stream.counters();
     reply.map(if listed.is_some() { 9 } else { 10 });
     field(reply, "length").count(stream.len());
     // There is no tree, but clients expect both fields.

@@ -3,7 +3,7 @@
 //! A blocked read is run again whenever one of its streams changes, so `$` is replaced by an ID when it blocks
 //! ([`resolved`]).
 
-use super::groups::{add_consumer, delivery_of, note_request};
+use super::groups::{add_consumer, find_delivery, note_request};
 use super::{INVALID_ID, at_least_zero, new_name, write_entries, write_entry, write_fields, write_id, write_number};
 use crate::call::{Call, Stop, quoted};
 use crate::context::EngineContext;
@@ -55,19 +55,23 @@ impl Cost {
 impl<'r> Read<'r> {
     pub(crate) fn parse(command: Command, request: &Request<'r>) -> Result<Read<'r>, CommandError> {
         let is_grouped = command == Command::Xreadgroup;
-        let (mut count, mut wait, mut names, mut needs_ack, mut claims_after_ms) = (usize::MAX, None, None, true, None);
-        let mut place = 1;
+        let mut count = usize::MAX;
+        let mut wait = None;
+        let mut names = None;
+        let mut needs_ack = true;
+        let mut claims_after_ms = None;
+        let mut index = 1;
         loop {
-            let word = request.get(place).ok_or(CommandError::Syntax)?;
-            let following = request.len() - place - 1;
+            let word = request.get(index).ok_or(CommandError::Syntax)?;
+            let following = request.len() - index - 1;
             let is = |name: &str, values: usize| following >= values && word.eq_ignore_ascii_case(name.as_bytes());
-            let number = |refusal: CommandError| parse_integer(request.arg(place + 1)).ok_or(refusal);
+            let number = |refusal: CommandError| parse_integer(request.arg(index + 1)).ok_or(refusal);
             let for_groups = |name: &str| {
                 let text =
                     || format!("ERR The {name} option is only supported by XREADGROUP. You called XREAD instead.");
                 if is_grouped { Ok(()) } else { Err(CommandError::other(text())) }
             };
-            place += if is("streams", 1) {
+            index += if is("streams", 1) {
                 break;
             } else if is("count", 1) {
                 count = Some(at_least_zero(number(CommandError::NotInteger)?))
@@ -81,7 +85,7 @@ impl<'r> Read<'r> {
                 2
             } else if is("group", 2) {
                 for_groups("GROUP")?;
-                names = Some((request.arg(place + 1), request.arg(place + 2)));
+                names = Some((request.arg(index + 1), request.arg(index + 2)));
                 3
             } else if is("noack", 0) {
                 for_groups("NOACK")?;
@@ -97,9 +101,10 @@ impl<'r> Read<'r> {
                 return Err(CommandError::Syntax);
             };
         }
-        let first_key = place + 1;
+        let first_key = index + 1;
         if !(request.len() - first_key).is_multiple_of(2) {
-            let (name, ids) = (command.name(), if is_grouped { "ID or '>'" } else { "ID, '+', or '$'" });
+            let name = command.name();
+            let ids = if is_grouped { "ID or '>'" } else { "ID, '+', or '$'" };
             let text =
                 format!("ERR Unbalanced '{name}' list of streams: for each stream key an {ids} must be specified.");
             return Err(CommandError::other(text));
@@ -107,7 +112,8 @@ impl<'r> Read<'r> {
         if is_grouped && names.is_none() {
             return Err(CommandError::other("ERR Missing GROUP option for XREADGROUP"));
         }
-        let ((group, consumer), key_count) = (names.unwrap_or_default(), (request.len() - first_key) / 2);
+        let (group, consumer) = names.unwrap_or_default();
+        let key_count = (request.len() - first_key) / 2;
         Ok(Read {
             request: *request,
             is_grouped,
@@ -134,12 +140,12 @@ impl<'r> Read<'r> {
         let mut delivered: BTreeMap<&[u8], Cost> = BTreeMap::new();
         for (key, id) in self.streams() {
             let Some(stream) = stream_at(database, key) else { continue };
-            let own = self.cost_of_one(stream, id, now_ms, most - cost.elements);
-            cost.add(own);
+            let entry_cost = self.cost_of_one(stream, id, now_ms, most - cost.elements);
+            cost.add(entry_cost);
             if id != b">" {
                 cost.add(Cost { growth_bytes: 0, ..delivered.get(key).copied().unwrap_or_default() });
             } else if self.key_count > 1 {
-                delivered.entry(key).or_default().add(own);
+                delivered.entry(key).or_default().add(entry_cost);
             }
             if cost.elements > most {
                 break;
@@ -150,11 +156,13 @@ impl<'r> Read<'r> {
 
     fn cost_of_one(&self, stream: &Stream, id: &[u8], now_ms: u64, most: usize) -> Cost {
         let group = stream.groups().get(self.group).filter(|_| self.is_grouped);
-        let (entries, mut cost, mut left) = (stream.entries(), Cost::default(), self.count);
+        let entries = stream.entries();
+        let mut cost = Cost::default();
+        let mut left = self.count;
         let (pending, after): (&mut dyn Iterator<Item = Id>, Id) = match (group, Id::parse(id, 0)) {
             (Some(group), Some(after)) => (&mut self.history(group, after), Id::MAX),
             (Some(group), None) => (&mut self.idle(group, now_ms), group.position.last),
-            (None, _) => (&mut std::iter::empty(), start_of(Some(stream), id).unwrap_or(Id::MAX)),
+            (None, _) => (&mut std::iter::empty(), resolve_start(Some(stream), id).unwrap_or(Id::MAX)),
         };
         // The entry of a pending ID may be deleted. It is examined all the same.
         for id in pending.take(most + 1) {
@@ -212,11 +220,11 @@ impl<'r> Read<'r> {
 }
 
 fn stream_at<'d>(database: &'d Database, key: &[u8]) -> Option<&'d Stream> {
-    Stream::of(&database.keys().get(key)?.value)
+    Stream::from_value(&database.keys().get(key)?.value)
 }
 
 /// The ID above which `XREAD` reads.
-fn start_of(stream: Option<&Stream>, id: &[u8]) -> Result<Id, CommandError> {
+fn resolve_start(stream: Option<&Stream>, id: &[u8]) -> Result<Id, CommandError> {
     match id {
         b"$" => Ok(stream.map_or(Id::MIN, |stream| stream.counters().last)),
         b"+" => Ok(stream.and_then(|stream| stream.entries().last()?.id.previous()).unwrap_or(Id::MIN)),
@@ -230,9 +238,9 @@ fn start_of(stream: Option<&Stream>, id: &[u8]) -> Result<Id, CommandError> {
 /// The request that a blocked `XREAD` repeats: each `$` is the last ID that its stream has now.
 pub(crate) fn resolved(database: &Database, request: &Request<'_>) -> OwnedRequest {
     let Ok(read) = Read::parse(Command::Xread, request) else { return request.to_owned() };
-    let mut resolved = OwnedRequest::of(request.from(0).take(read.first_key + read.key_count));
+    let mut resolved = OwnedRequest::from_arguments(request.from(0).take(read.first_key + read.key_count));
     for (key, id) in read.streams() {
-        match start_of(stream_at(database, key), id) {
+        match resolve_start(stream_at(database, key), id) {
             Ok(last) if id == b"$" => resolved.push(last.to_string().as_bytes()),
             _ => resolved.push(id),
         }
@@ -258,7 +266,7 @@ pub(crate) fn xread(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut served = Vec::new();
     for (key, id) in read.streams() {
         let stream = call.db.read::<Stream>(call.ctx, key)?;
-        let after = start_of(stream, id)?;
+        let after = resolve_start(stream, id)?;
         if stream.is_some_and(|stream| stream.entries().after(after).next().is_some()) {
             served.push((key, after));
         }
@@ -280,7 +288,8 @@ pub(crate) fn xreadgroup(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let read = Read::parse(Command::Xreadgroup, &call.request)?;
     for (key, id) in read.streams() {
         if !call.db.read::<Stream>(call.ctx, key)?.is_some_and(|stream| stream.groups().contains_key(read.group)) {
-            let (key, group) = (quoted(key), quoted(read.group));
+            let key = quoted(key);
+            let group = quoted(read.group);
             let text =
                 format!("NOGROUP No such key '{key}' or consumer group '{group}' in XREADGROUP with GROUP option");
             return Err(CommandError::other(text).into());
@@ -359,7 +368,7 @@ impl GroupRead<'_> {
                 continue;
             };
             write_entry(reply, entry);
-            self.note_delivery(stream, id, delivery_of(stream, &self.group, id).map_or(0, |delivery| delivery.count));
+            self.note_delivery(stream, id, find_delivery(stream, &self.group, id).map_or(0, |delivery| delivery.count));
         }
         true
     }
@@ -367,7 +376,8 @@ impl GroupRead<'_> {
     /// Delivers claimed entries and new ones, and tells whether there were any.
     fn deliver(&self, stream: &mut Stream, key: &[u8], reply: &mut Reply<'_>) -> bool {
         let Some(group) = stream.groups().get(&self.group) else { return false };
-        let (claimed, mut position) = (self.read.claimable(stream, group, self.now_ms), group.position);
+        let claimed = self.read.claimable(stream, group, self.now_ms);
+        let mut position = group.position;
         let new = stream.entries().after(position.last).take(self.read.count - claimed.len());
         let count = claimed.len() + new.clone().count();
         if count == 0 {
@@ -377,7 +387,7 @@ impl GroupRead<'_> {
         reply.array(count);
         let mut delivered = Vec::with_capacity(count);
         for (index, entry) in claimed.iter().filter_map(|id| stream.entries().get(*id)).chain(new).enumerate() {
-            let earlier = group.pending.get(&entry.id).filter(|_| index < claimed.len());
+            let earlier = if index < claimed.len() { group.pending.get(&entry.id) } else { None };
             if self.read.claims_after_ms.is_some() {
                 reply.array(4);
                 write_id(reply, entry.id);
@@ -394,7 +404,9 @@ impl GroupRead<'_> {
                 delivered.push((entry.id, earlier.map_or(0, |earlier| earlier.count)));
             }
         }
-        delivered.into_iter().for_each(|(id, earlier)| self.note_delivery(stream, id, earlier));
+        for (id, earlier) in delivered {
+            self.note_delivery(stream, id, earlier);
+        }
         stream.change(StreamChange::Position(Name::clone(&self.group), position));
         true
     }

@@ -20,9 +20,9 @@ enum References {
 }
 
 impl References {
-    fn at(request: &Request<'_>, place: usize) -> Option<References> {
+    fn at(request: &Request<'_>, index: usize) -> Option<References> {
         let words = [("keepref", References::Keep), ("delref", References::Delete), ("acked", References::Respect)];
-        words.into_iter().find(|(word, _)| is_word(request, place, word)).map(|(_, references)| references)
+        words.into_iter().find(|(word, _)| is_word(request, index, word)).map(|(_, references)| references)
     }
 }
 
@@ -43,12 +43,13 @@ pub(crate) struct Trim {
 
 impl Trim {
     /// The trimming that `XADD` or `XTRIM` requests, if its options are valid.
-    pub(crate) fn of(request: &Request<'_>) -> Option<Trim> {
-        let (mut trim, mut place) = (Trim::default(), 2);
-        while place < request.len() {
-            match trim.take_option(request, place).ok()? {
-                Some(next) => place = next,
-                None if is_word(request, place, "nomkstream") => place += 1,
+    pub(crate) fn from_request(request: &Request<'_>) -> Option<Trim> {
+        let mut trim = Trim::default();
+        let mut index = 2;
+        while index < request.len() {
+            match trim.take_option(request, index).ok()? {
+                Some(next) => index = next,
+                None if is_word(request, index, "nomkstream") => index += 1,
                 None => break,
             }
         }
@@ -83,36 +84,36 @@ impl Trim {
     }
 
     /// Reads the option at an index and returns the index behind it; `None` if there is no such option.
-    pub(super) fn take_option(&mut self, request: &Request<'_>, place: usize) -> Result<Option<usize>, CommandError> {
-        if let (None, Some(references)) = (self.references, References::at(request, place)) {
+    pub(super) fn take_option(&mut self, request: &Request<'_>, index: usize) -> Result<Option<usize>, CommandError> {
+        if let (None, Some(references)) = (self.references, References::at(request, index)) {
             self.references = Some(references);
-            return Ok(Some(place + 1));
+            return Ok(Some(index + 1));
         }
-        let count = |place: usize, refusal: &'static str| {
-            usize::try_from(parse_integer(request.arg(place)).ok_or(CommandError::NotInteger)?)
+        let count = |index: usize, refusal: &'static str| {
+            usize::try_from(parse_integer(request.arg(index)).ok_or(CommandError::NotInteger)?)
                 .map_err(|_| CommandError::other(refusal))
         };
-        let following = request.len() - place - 1;
-        if following > 0 && is_word(request, place, "limit") {
-            self.limit = Some(count(place + 1, "ERR The LIMIT argument must be >= 0.")?);
-            return Ok(Some(place + 2));
+        let following = request.len() - index - 1;
+        if following > 0 && is_word(request, index, "limit") {
+            self.limit = Some(count(index + 1, "ERR The LIMIT argument must be >= 0.")?);
+            return Ok(Some(index + 2));
         }
-        let is_length = is_word(request, place, "maxlen");
-        if following == 0 || !(is_length || is_word(request, place, "minid")) {
+        let is_length = is_word(request, index, "maxlen");
+        if following == 0 || !(is_length || is_word(request, index, "minid")) {
             return Ok(None);
         }
         if self.threshold.is_some() {
             let text = "ERR syntax error, MAXLEN and MINID options at the same time are not compatible";
             return Err(CommandError::other(text));
         }
-        let has_sign = following > 1 && matches!(request.arg(place + 1), b"~" | b"=");
-        self.is_approximate = has_sign && request.arg(place + 1) == b"~";
-        let place = place + 1 + usize::from(has_sign);
+        let has_sign = following > 1 && matches!(request.arg(index + 1), b"~" | b"=");
+        self.is_approximate = has_sign && request.arg(index + 1) == b"~";
+        let index = index + 1 + usize::from(has_sign);
         self.threshold = Some(match is_length {
-            true => Threshold::Length(count(place, "ERR The MAXLEN argument must be >= 0.")?),
-            false => Threshold::Id(Id::parse(request.arg(place), 0).ok_or(INVALID_ID)?),
+            true => Threshold::Length(count(index, "ERR The MAXLEN argument must be >= 0.")?),
+            false => Threshold::Id(Id::parse(request.arg(index), 0).ok_or(INVALID_ID)?),
         });
-        Ok(Some(place + 1))
+        Ok(Some(index + 1))
     }
 
     pub(super) fn check(&self) -> Result<(), CommandError> {
@@ -139,13 +140,15 @@ impl Trim {
             remove_acknowledged(stream, most, limit, &is_old);
             return before - stream.len();
         }
-        let (mut count, mut last) = (0, None);
+        let mut count = 0;
+        let mut last = None;
         for block in stream.entries().blocks() {
             if count == most || count + block.len > limit {
                 break;
             }
             if count + block.len <= most && is_old(block.last) {
-                (count, last) = (count + block.len, Some(block.last));
+                count = count + block.len;
+                last = Some(block.last);
                 continue;
             }
             if !self.is_approximate || references == References::Delete {
@@ -169,14 +172,15 @@ impl Trim {
     }
 }
 
-fn is_word(request: &Request<'_>, place: usize, word: &str) -> bool {
-    request.arg(place).eq_ignore_ascii_case(word.as_bytes())
+fn is_word(request: &Request<'_>, index: usize, word: &str) -> bool {
+    request.arg(index).eq_ignore_ascii_case(word.as_bytes())
 }
 
 /// Removes up to `most` old entries that every group has read and acknowledged.
 fn remove_acknowledged(stream: &mut Stream, most: usize, limit: usize, is_old: &dyn Fn(Id) -> bool) {
     let read = stream.groups().values().map(|group| group.position.last).min().unwrap_or(Id::MAX);
-    let (before, mut from) = (stream.len(), Id::MIN);
+    let before = stream.len();
+    let mut from = Id::MIN;
     // Block by block, so that no list of all IDs is needed.
     while let Some(block) = stream.entries().block_from(from) {
         let count = before - stream.len();
@@ -186,7 +190,9 @@ fn remove_acknowledged(stream: &mut Stream, most: usize, limit: usize, is_old: &
         let ids = block.iter().map(|entry| entry.id).take_while(|id| is_old(*id) && *id <= read);
         let ids: Vec<Id> = ids.filter(|id| !is_pending(stream, *id)).take(most - count).collect();
         let next = block.last.next().filter(|next| is_old(*next) && *next <= read);
-        ids.into_iter().for_each(|id| stream.change(StreamChange::Remove(id)));
+        for id in ids {
+            stream.change(StreamChange::Remove(id));
+        }
         let Some(next) = next else { return };
         from = next;
     }
@@ -197,9 +203,11 @@ fn is_pending(stream: &Stream, id: Id) -> bool {
 }
 
 pub(crate) fn xtrim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (key, mut trim, mut place) = (call.key(), Trim::default(), 2);
-    while place < call.request.len() {
-        place = trim.take_option(&call.request, place)?.ok_or(CommandError::Syntax)?;
+    let key = call.key();
+    let mut trim = Trim::default();
+    let mut index = 2;
+    while index < call.request.len() {
+        index = trim.take_option(&call.request, index)?.ok_or(CommandError::Syntax)?;
     }
     if trim.threshold.is_none() && trim.limit.is_none_or(|limit| limit == 0) {
         return Err(CommandError::other("ERR syntax error, XTRIM must be called with a trimming strategy").into());
@@ -244,8 +252,8 @@ fn delete(stream: &mut Stream, id: Id, references: References) -> i64 {
 
 impl Call<'_, '_, '_> {
     /// The IDs at these indexes.
-    pub(super) fn ids(&self, places: std::ops::Range<usize>) -> Result<Vec<Id>, CommandError> {
-        places.map(|place| self.id(place)).collect()
+    pub(super) fn ids(&self, positions: std::ops::Range<usize>) -> Result<Vec<Id>, CommandError> {
+        positions.map(|index| self.id(index)).collect()
     }
 
     /// Runs deletions on the stream of the key, and reports them.
@@ -276,18 +284,21 @@ pub(crate) fn xdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 /// `[KEEPREF|DELREF|ACKED] IDS count id ...` from an index on: the choice, and the indexes of the IDs.
-fn deletion(call: &Call<'_, '_, '_>, mut place: usize) -> Result<(References, std::ops::Range<usize>), CommandError> {
-    let (mut references, mut ids) = (None, None);
-    while place < call.request.len() {
-        if let (None, Some(found)) = (references, References::at(&call.request, place)) {
-            (references, place) = (Some(found), place + 1);
-        } else if call.is_word(place, "ids") && place + 1 < call.request.len() {
-            let count = parse_integer(call.arg(place + 1)).map(at_least_zero).filter(|count| *count > 0);
+fn deletion(call: &Call<'_, '_, '_>, mut index: usize) -> Result<(References, std::ops::Range<usize>), CommandError> {
+    let mut references = None;
+    let mut ids = None;
+    while index < call.request.len() {
+        if let (None, Some(found)) = (references, References::at(&call.request, index)) {
+            references = Some(found);
+            index = index + 1;
+        } else if call.is_word(index, "ids") && index + 1 < call.request.len() {
+            let count = parse_integer(call.arg(index + 1)).map(at_least_zero).filter(|count| *count > 0);
             let count = count.ok_or(CommandError::other("ERR Number of IDs must be a positive integer"))?;
-            if count > call.request.len() - place - 2 {
+            if count > call.request.len() - index - 2 {
                 return Err(CommandError::other("ERR The `numids` parameter must match the number of arguments"));
             }
-            (ids, place) = (Some(place + 2..place + 2 + count), place + 2 + count);
+            ids = Some(index + 2..index + 2 + count);
+            index = index + 2 + count;
         } else {
             return Err(CommandError::Syntax);
         }
@@ -297,28 +308,34 @@ fn deletion(call: &Call<'_, '_, '_>, mut place: usize) -> Result<(References, st
 
 fn write_all_missing(call: &mut Call<'_, '_, '_>, count: usize) -> Result<(), Stop> {
     call.reply.array(count);
-    (0..count).for_each(|_| call.reply.integer(MISSING));
+    for _ in 0..count {
+        call.reply.integer(MISSING);
+    }
     Ok(())
 }
 
 pub(crate) fn xdelex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let is_there = call.db.read::<Stream>(call.ctx, call.request.arg(1))?.is_some();
-    let (references, places) = deletion(call, 2)?;
+    let (references, positions) = deletion(call, 2)?;
     if !is_there {
-        return write_all_missing(call, places.len());
+        return write_all_missing(call, positions.len());
     }
-    let ids = call.ids(places)?;
+    let ids = call.ids(positions)?;
     call.reply.array(ids.len());
-    call.delete_entries(|stream, reply| ids.into_iter().for_each(|id| reply.integer(delete(stream, id, references))))?;
+    call.delete_entries(|stream, reply| {
+        for id in ids {
+            reply.integer(delete(stream, id, references));
+        }
+    })?;
     Ok(())
 }
 
 pub(crate) fn xackdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let stream = call.db.read::<Stream>(call.ctx, call.request.arg(1))?;
-    let group = super::group_of(stream, &call.request).ok().map(|(_, name, _)| Name::clone(name));
-    let (references, places) = deletion(call, 3)?;
-    let Some(group) = group else { return write_all_missing(call, places.len()) };
-    let ids = call.ids(places)?;
+    let group = super::find_group(stream, &call.request).ok().map(|(_, name, _)| Name::clone(name));
+    let (references, positions) = deletion(call, 3)?;
+    let Some(group) = group else { return write_all_missing(call, positions.len()) };
+    let ids = call.ids(positions)?;
     call.reply.array(ids.len());
     call.delete_entries(|stream, reply| {
         for id in ids {

@@ -27,13 +27,15 @@ impl Engine {
         let key = request.arg(if matches!(command, Command::Xgroup | Command::Xinfo) { 2 } else { 1 });
         let readers = if command.flags().writes() { self.ctx.waiting.count(database.id, key) } else { 0 };
         let woken = readers.saturating_mul(READER_STEPS + request.payload_bytes() / BYTES_PER_STEP);
-        let Some(stream) = database.keys().get(key).and_then(|entry| Stream::of(&entry.value)) else { return woken };
+        let Some(stream) = database.keys().get(key).and_then(|entry| Stream::from_value(&entry.value)) else {
+            return woken;
+        };
         let each = entry_steps(stream);
         let counted = |first: usize| {
             let mut pairs = request.from(first).zip(request.from(first + 1));
             pairs.rfind(|(word, _)| word.eq_ignore_ascii_case(b"count")).and_then(|(_, n)| parse_integer(n))
         };
-        let own = match command {
+        let command_effort = match command {
             Command::Xlen | Command::Xsetid => 0,
             Command::Xack => request.len() * LOOKUP_STEPS,
             Command::Xadd | Command::Xtrim => self.trimmed(stream, command, request),
@@ -54,14 +56,15 @@ impl Engine {
             _ if readers == 0 => 0,
             // A group may be set back to the first entry.
             Command::Xgroup => readers.saturating_mul(stream.len() * each),
-            _ => self.claim_effort(self.ctx.waiting.of_key(database.id, key)),
+            _ => self.claim_effort(self.ctx.waiting.for_key(database.id, key)),
         };
-        own.saturating_add(woken).saturating_add(served)
+        command_effort.saturating_add(woken).saturating_add(served)
     }
 
     /// The steps of the blocked readers that get a whole stream, when a command brings it to their key or database.
     pub(super) fn weigh_arrival(&self, database: &Database, command: Command, request: &Request<'_>) -> usize {
-        let (waiting, from) = (&self.ctx.waiting, request.arg(1));
+        let waiting = &self.ctx.waiting;
+        let from = request.arg(1);
         let readers = match command {
             Command::Rename | Command::Renamenx => waiting.count(database.id, request.arg(2)),
             Command::Move => parse_integer(request.arg(2)).map_or(0, |to| waiting.count(DatabaseId(count(to)), from)),
@@ -69,7 +72,7 @@ impl Engine {
             Command::Swapdb => return waiting.len().saturating_mul(self.ctx.heaviest),
             _ => return 0,
         };
-        let stream = database.keys().get(from).and_then(|entry| Stream::of(&entry.value));
+        let stream = database.keys().get(from).and_then(|entry| Stream::from_value(&entry.value));
         stream
             .map_or(0, |stream| readers.saturating_mul((stream.len() + stream.group_elements()) * entry_steps(stream)))
     }
@@ -100,7 +103,7 @@ impl Engine {
 
     /// The steps of `MAXLEN` or `MINID`. Whole blocks are dropped at once, unless groups or undo need their entries.
     fn trimmed(&self, stream: &Stream, command: Command, request: &Request<'_>) -> usize {
-        let Some(trim) = Trim::of(request) else { return 0 };
+        let Some(trim) = Trim::from_request(request) else { return 0 };
         let entries = trim.removed(stream, usize::from(command == Command::Xadd));
         let each_block = stream.len().div_ceil(stream.entries().blocks().len().max(1)).max(1);
         if entries == 0 {
@@ -130,6 +133,7 @@ fn ranged(stream: &Stream, request: &Request<'_>) -> usize {
         let before = |id: Id| stream.entries().blocks().partition_point(|block| block.last < id);
         [before(Id { ms, sequence: 0 }), before(Id { ms, sequence: u64::MAX })]
     };
-    let ([first, second], [third, fourth]) = (block(request.arg(2)), block(request.arg(3)));
+    let [first, second] = block(request.arg(2));
+    let [third, fourth] = block(request.arg(3));
     stream.len().min((second.max(fourth) - first.min(third) + 1) * STREAM_BLOCK_ENTRIES)
 }

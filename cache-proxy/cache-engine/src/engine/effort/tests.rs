@@ -7,7 +7,7 @@ use resp::{OwnedRequest, Protocol, Reply};
 const CALLER: Caller = Caller { client: 1, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: false };
 
 fn with(engine: &mut Engine, line: &str) -> (Command, OwnedRequest) {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let command = Command::find(request.borrow().arg(0)).unwrap();
     engine.run(&CALLER, command, &request.borrow(), &mut Reply::new(&mut Vec::new(), Protocol::Two));
     (command, request)
@@ -32,7 +32,7 @@ fn filled() -> Engine {
 fn what_goes_through_much_data_is_long_and_the_rest_is_not() {
     let engine = filled();
     let is_long = |line: &str| {
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         let command = Command::find(request.borrow().arg(0)).unwrap();
         engine.effort(&CALLER, command, &request.borrow()) > LONG_EFFORT
     };
@@ -56,10 +56,12 @@ fn what_goes_through_much_data_is_long_and_the_rest_is_not() {
 fn while_all_values_are_small_only_what_may_see_many_of_them_is_weighed() {
     let memory = SharedMemory::new(MemoryBudget::new(1 << 40), 1 << 30, true);
     let mut engine = Engine::new(&EngineSettings { memory, namespaces: Vec::new(), seed: 7 });
-    (0..LONG_EFFORT).for_each(|number| drop(with(&mut engine, &format!("set {number} 1"))));
+    for number in 0..LONG_EFFORT {
+        drop(with(&mut engine, &format!("set {number} 1")));
+    }
     assert!(!engine.may_be_long(&CALLER, Command::Get, 2) && !engine.may_be_long(&CALLER, Command::Sadd, 3));
     for line in ["keys *", "flushall", "scan 0 count 20000"] {
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         let command = Command::find(request.borrow().arg(0)).unwrap();
         assert!(engine.effort(&CALLER, command, &request.borrow()) >= LONG_EFFORT, "{line}");
     }

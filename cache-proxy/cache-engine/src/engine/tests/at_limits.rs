@@ -33,19 +33,22 @@ fn a_few_large_texts_are_evicted_before_many_small_jobs() {
         table.say(1, &format!("rpush inbox:{number} x"));
         table.say(1, &format!("hset job:{number} data x"));
     }
-    (0..50).for_each(|number| assert_eq!(table.say(1, &format!("set page{number} {}", "x".repeat(500_000))), "+OK"));
+    for number in 0..50 {
+        assert_eq!(table.say(1, &format!("set page{number} {}", "x".repeat(500_000))), "+OK");
+    }
     assert!(table.say(1, "keys *:*").starts_with("*2000 "));
 }
 
 #[test]
 fn nothing_is_evicted_for_a_message_or_for_a_value_that_cannot_fit() {
     let memory = SharedMemory::new(MemoryBudget::new(1 << 30), 4 << 20, true);
-    let (mut own, mut other) = (Table::sharing(memory.clone()), Table::sharing(memory));
+    let mut table = Table::sharing(memory.clone());
+    let mut other = Table::sharing(memory);
     other.say(1, "setrange a 2000000 x");
-    own.say(1, "rpush list a");
-    assert!(own.say(1, "setrange a 3000000 x").starts_with("-OOM"));
-    assert_eq!(own.say(1, &format!("publish news {}", "x".repeat(2_000_000))), ":0");
-    assert_eq!(own.say(1, "llen list"), ":1");
+    table.say(1, "rpush list a");
+    assert!(table.say(1, "setrange a 3000000 x").starts_with("-OOM"));
+    assert_eq!(table.say(1, &format!("publish news {}", "x".repeat(2_000_000))), ":0");
+    assert_eq!(table.say(1, "llen list"), ":1");
 }
 
 #[test]
@@ -62,7 +65,9 @@ fn a_job_stays_in_its_list_when_there_is_no_memory_to_send_it() {
 #[test]
 fn copies_of_a_message_for_many_patterns_stay_within_the_budget() {
     let mut table = small();
-    (1..200).for_each(|stars| drop(table.say(2, &format!("psubscribe {}", "*".repeat(stars)))));
+    for stars in 1..200 {
+        drop(table.say(2, &format!("psubscribe {}", "*".repeat(stars))));
+    }
     table.say(1, &format!("publish news {}", "x".repeat(100_000)));
     let messages = table.engine.take_messages();
     assert!(messages.iter().map(|message| message.bytes.len()).sum::<usize>() < 2 << 20);
@@ -75,9 +80,13 @@ fn names_of_awaited_and_of_renamed_keys_are_charged() {
     let name = "x".repeat(20_000);
     let mut table = small();
     let waiting = until_refused(&mut table, |number| format!("blpop {number}{name} 0"));
-    (0..waiting).for_each(|number| table.engine.forget(100 + number));
+    for number in 0..waiting {
+        table.engine.forget(100 + number);
+    }
     assert_eq!(table.engine.ctx.noted_bytes(), 0);
-    (0..1_000).for_each(|number| drop(table.say(1, &format!("set kept:{number} 1"))));
+    for number in 0..1_000 {
+        drop(table.say(1, &format!("set kept:{number} 1")));
+    }
     until_refused(&mut table, |number| format!("rename kept:{number} kept:{number}{name}"));
 }
 
@@ -87,7 +96,7 @@ fn tracked_keys_take_a_small_part_of_the_cache() {
     let reader = Caller { is_tracking: true, ..CALLER };
     table.engine.begin_tracking(&reader, TrackingSettings::default());
     for number in 0..1_000 {
-        let request = OwnedRequest::of([b"get".as_slice(), format!("{number:10000}").as_bytes()]);
+        let request = OwnedRequest::from_arguments([b"get".as_slice(), format!("{number:10000}").as_bytes()]);
         table.engine.run(&reader, Command::Get, &request.borrow(), &mut Reply::new(&mut Vec::new(), Protocol::Two));
     }
     assert!(table.engine.ctx.noted_bytes() <= 512 << 10);
@@ -95,7 +104,8 @@ fn tracked_keys_take_a_small_part_of_the_cache() {
 
 #[test]
 fn a_short_request_that_causes_much_work_is_known_to_be_long() {
-    let (long, pattern) = ("a".repeat(100_000), format!("*[{}]", "b".repeat(1_000)));
+    let long = "a".repeat(100_000);
+    let pattern = format!("*[{}]", "b".repeat(1_000));
     let names: String = (0..12_000).map(|number| format!(" {number}")).collect();
     let cases = [
         (format!("set {long} 1"), format!("keys {pattern}")),
@@ -113,7 +123,7 @@ fn a_short_request_that_causes_much_work_is_known_to_be_long() {
         let mut table = Table::new(1 << 30);
         table.engine.set_notices("KA");
         table.say(1, &before);
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         let command = Command::find(request.borrow().arg(0)).unwrap();
         assert!(table.engine.effort(&CALLER, command, &request.borrow()) > LONG_EFFORT, "{line:.40}");
     }
@@ -135,7 +145,8 @@ fn no_command_removes_what_it_has_no_memory_to_send() {
 
 #[test]
 fn lists_that_were_popped_long_ago_are_evicted_again() {
-    let (mut table, name) = (small(), "x".repeat(1_000));
+    let mut table = small();
+    let name = "x".repeat(1_000);
     // The names alone exceed the 4 MiB of the table.
     for user in 0..4_500 {
         assert_eq!(table.say(1, &format!("rpush {name}{user} a b")), ":2");

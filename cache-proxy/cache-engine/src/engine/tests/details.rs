@@ -4,8 +4,12 @@ use super::*;
 
 /// The messages so far, each on a line.
 fn messages(table: &mut Table) -> Vec<String> {
-    let text = |message: PushMessage| String::from_utf8_lossy(&message.bytes).trim_end().replace("\r\n", " ");
-    table.engine.take_messages().into_iter().map(text).collect()
+    table
+        .engine
+        .take_messages()
+        .into_iter()
+        .map(|message| String::from_utf8_lossy(&message.bytes).trim_end().replace("\r\n", " "))
+        .collect()
 }
 
 fn track(table: &mut Table, settings: TrackingSettings) {
@@ -72,7 +76,7 @@ fn moving_a_member_into_a_set_that_has_it_does_not_change_that_set() {
     table.say(2, "sadd from a b");
     table.say(2, "sadd to a");
     for (member, is_changed) in [("a", false), ("b", true)] {
-        table.engine.watch(&CALLER, &OwnedRequest::of([b"watch".as_slice(), b"to"]).borrow()).unwrap();
+        table.engine.watch(&CALLER, &OwnedRequest::from_arguments([b"watch".as_slice(), b"to"]).borrow()).unwrap();
         assert_eq!(table.say(2, &format!("smove from to {member}")), ":1");
         assert_eq!(table.engine.unwatch(1), is_changed);
     }

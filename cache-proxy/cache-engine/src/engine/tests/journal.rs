@@ -25,15 +25,18 @@ fn seed_count() -> u64 {
 
 fn table() -> Table {
     let mut table = Table::new(1 << 30);
-    (2..DATABASES_USED).for_each(|database| table.engine.make_durable(database));
+    for database in 2..DATABASES_USED {
+        table.engine.make_durable(database);
+    }
     table
 }
 
 fn say_in(table: &mut Table, database: usize, line: &str) -> String {
-    let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
     let command = Command::find(request.borrow().arg(0)).unwrap();
     assert!(command.takes(request.borrow().len()), "{line}");
-    let (caller, mut out) = (Caller { database, ..CALLER }, Vec::new());
+    let caller = Caller { database, ..CALLER };
+    let mut out = Vec::new();
     table.engine.run(&caller, command, &request.borrow(), &mut Reply::new(&mut out, Protocol::Two));
     String::from_utf8_lossy(&out).trim_end().replace("\r\n", " ")
 }
@@ -41,18 +44,21 @@ fn say_in(table: &mut Table, database: usize, line: &str) -> String {
 fn run_any(table: &mut Table, rng: &mut Rng) {
     let all: Vec<&str> = COMMANDS.split(',').collect();
     let command = if rng.usize(..400) == 0 { "flushdb" } else { all[rng.usize(..all.len())] };
-    let word = |word: &str| match word {
-        "L" | "H" | "S" | "Z" | "T" | "X" if rng.usize(..10) > 0 => format!("kept:{}", word.to_lowercase()),
-        "L" | "H" | "S" | "Z" | "T" | "X" | "K" => KEYS[rng.usize(..KEYS.len())].to_owned(),
-        "E" => char::from(b"abcdefghijklmnop"[rng.usize(..16)]).to_string(),
-        "N" => (i64::try_from(rng.usize(..9)).unwrap() - 4).to_string(),
-        "C" => (1 + rng.usize(..4)).to_string(),
-        "C0" => (10 * (1 + rng.usize(..9))).to_string(),
-        "D" => rng.usize(..DATABASES_USED).to_string(),
-        "I" => format!("{}-{}", table.now_ms - i64::try_from(rng.usize(..8)).unwrap(), rng.usize(..2)),
-        word => word.to_owned(),
-    };
-    let line = command.split(' ').map(word).collect::<Vec<_>>().join(" ");
+    let line = command
+        .split(' ')
+        .map(|word| match word {
+            "L" | "H" | "S" | "Z" | "T" | "X" if rng.usize(..10) > 0 => format!("kept:{}", word.to_lowercase()),
+            "L" | "H" | "S" | "Z" | "T" | "X" | "K" => KEYS[rng.usize(..KEYS.len())].to_owned(),
+            "E" => char::from(b"abcdefghijklmnop"[rng.usize(..16)]).to_string(),
+            "N" => (i64::try_from(rng.usize(..9)).unwrap() - 4).to_string(),
+            "C" => (1 + rng.usize(..4)).to_string(),
+            "C0" => (10 * (1 + rng.usize(..9))).to_string(),
+            "D" => rng.usize(..DATABASES_USED).to_string(),
+            "I" => format!("{}-{}", table.now_ms - i64::try_from(rng.usize(..8)).unwrap(), rng.usize(..2)),
+            word => word.to_owned(),
+        })
+        .collect::<Vec<_>>()
+        .join(" ");
     say_in(table, [0, 0, 0, 0, 0, 1, 2, 2][rng.usize(..8)], &line);
 }
 
@@ -92,8 +98,9 @@ fn take_records(table: &mut Table) -> Vec<u8> {
 }
 
 /// Restarts from a log in which `None` stands for a damaged entry.
-fn restart<'l>(log: impl IntoIterator<Item = Option<&'l Vec<u8>>>, now_ms: i64) -> (Table, Restored) {
-    let (mut table, mut replay) = (Table { now_ms, ..table() }, Replay::default());
+fn restart<'l>(log: impl IntoIterator<Item = Option<&'l Vec<u8>>>, now_ms: i64) -> (Table, RestoreReport) {
+    let mut table = Table { now_ms, ..table() };
+    let mut replay = Replay::default();
     table.pass(0);
     for entry in log {
         match entry {
@@ -108,18 +115,23 @@ fn restart<'l>(log: impl IntoIterator<Item = Option<&'l Vec<u8>>>, now_ms: i64) 
 #[test]
 fn a_roll_back_restores_keys_and_log_and_tells_no_client() {
     for seed in 0..seed_count() {
-        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
+        let mut table = table();
+        let mut rng = Rng::with_seed(seed);
         assert!(table.engine.set_notices("KEA"));
         table.say(2, "psubscribe *");
         for _ in 0..6 {
-            (0..40).for_each(|_| run_any(&mut table, &mut rng));
+            for _ in 0..40 {
+                run_any(&mut table, &mut rng);
+            }
             table.pass(3);
             let before = (describe(&mut table, false), table.engine.records().to_vec(), table.engine.key_counts());
             table.engine.take_messages();
-            let watched = OwnedRequest::of(["watch"].iter().chain(&KEYS).map(|word| word.as_bytes()));
+            let watched = OwnedRequest::from_arguments(["watch"].iter().chain(&KEYS).map(|word| word.as_bytes()));
             table.engine.watch(&Caller { client: 3, ..CALLER }, &watched.borrow()).unwrap();
             table.engine.begin();
-            (0..rng.usize(..60)).for_each(|_| run_any(&mut table, &mut rng));
+            for _ in 0..rng.usize(..60) {
+                run_any(&mut table, &mut rng);
+            }
             table.engine.roll_back();
             assert_eq!((table.engine.take_messages(), table.engine.unwatch(3)), (Vec::new(), false), "seed {seed}");
             let after = (describe(&mut table, false), table.engine.records().to_vec(), table.engine.key_counts());
@@ -135,7 +147,7 @@ fn a_commit_tells_watchers_subscribers_and_blocked_clients() {
     let mut table = table();
     table.say(2, "subscribe news");
     assert_eq!(table.say(3, "blpop jobs 0"), "waits");
-    let watched = OwnedRequest::of([b"watch".as_slice(), b"jobs"]);
+    let watched = OwnedRequest::from_arguments([b"watch".as_slice(), b"jobs"]);
     table.engine.watch(&Caller { client: 4, ..CALLER }, &watched.borrow()).unwrap();
     for is_kept in [false, true] {
         table.engine.begin();
@@ -157,14 +169,18 @@ fn a_commit_tells_watchers_subscribers_and_blocked_clients() {
 fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
     let mut trims = 0;
     for seed in 0..seed_count() {
-        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
-        let (mut log, mut rewritten_from) = (Vec::new(), None);
+        let mut table = table();
+        let mut rng = Rng::with_seed(seed);
+        let mut log = Vec::new();
+        let mut rewritten_from = None;
         for _ in 0..500 {
             match (rng.usize(..20), rewritten_from) {
                 (0, _) => table.pass(4),
                 (1, _) => {
                     table.engine.begin();
-                    (0..rng.usize(..8)).for_each(|_| run_any(&mut table, &mut rng));
+                    for _ in 0..rng.usize(..8) {
+                        run_any(&mut table, &mut rng);
+                    }
                     if rng.usize(..2) == 0 { table.engine.commit() } else { table.engine.roll_back() }
                 }
                 (2, None) => {
@@ -177,16 +193,18 @@ fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
                 }
                 (3..12, Some(begin)) if table.engine.rewrite(1 + rng.usize(..100)) => {
                     log.drain(..begin);
-                    (rewritten_from, trims) = (None, trims + 1);
+                    rewritten_from = None;
+                    trims = trims + 1;
                 }
                 _ => run_any(&mut table, &mut rng),
             }
             log.push(take_records(&mut table));
             if rng.usize(..25) == 0 {
                 let (mut restarted, restored) = restart(log.iter().map(Some), table.now_ms);
-                assert_eq!(restored, Restored::default(), "seed {seed}");
+                assert_eq!(restored, RestoreReport::default(), "seed {seed}");
                 if rng.usize(..4) == 0 {
-                    (table, rewritten_from) = (restarted, None);
+                    table = restarted;
+                    rewritten_from = None;
                 } else {
                     assert_eq!(describe(&mut restarted, false), describe(&mut table, true), "seed {seed}");
                 }
@@ -202,7 +220,9 @@ fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
         let mut table = table();
         for line in ["rpush kept:l", "sadd kept:s", "hset kept:h", "zadd kept:z", "append kept:t", "xadd kept:x * f"] {
             let twice = |number: usize| if line.starts_with(['h', 'z']) { format!("{number} ") } else { String::new() };
-            (0..elements).for_each(|number| drop(table.say(1, &format!("{line} {}{number}", twice(number)))));
+            for number in 0..elements {
+                drop(table.say(1, &format!("{line} {}{number}", twice(number))));
+            }
         }
         table.pass(1);
         table.engine.clear_records();
@@ -210,7 +230,7 @@ fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
         let changes = "lpush kept:l a,rpoplpush kept:l kept:l,lrem kept:l 1 a,ltrim kept:l 2 -1,zadd kept:z 1 a,zrem kept:z 1,\
             hset kept:h a b,sadd kept:s a,append kept:t a,xadd kept:x * a b,expire kept:l 9,rename kept:l kept:m,move kept:m 1";
         for line in changes.split(',') {
-            let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+            let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
             let effort =
                 table.engine.effort(&CALLER, Command::find(request.borrow().arg(0)).unwrap(), &request.borrow());
             assert!(effort < LONG_EFFORT, "{line}: {effort}");
@@ -218,14 +238,17 @@ fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
         }
         table.engine.undo_bytes()
     };
-    let (small, large) = (cost(10), cost(20_000));
+    let small = cost(10);
+    let large = cost(20_000);
     assert!(large < small + 64, "{small} and {large} bytes");
 }
 
 /// A log with a list of 40,000 jobs that was copied in pieces.
 fn copied_queue() -> Vec<Vec<u8>> {
     let mut table = table();
-    (0..40_000).for_each(|number| drop(table.say(1, &format!("lpush kept:l job-{number}"))));
+    for number in 0..40_000 {
+        drop(table.say(1, &format!("lpush kept:l job-{number}")));
+    }
     table.engine.clear_records();
     table.engine.begin_rewrite();
     let mut log = Vec::new();
@@ -243,7 +266,7 @@ fn a_long_list_is_rewritten_in_short_steps_and_a_lost_one_costs_only_its_jobs() 
     let log = copied_queue();
     assert!(log.len() > 10 && log.iter().all(|step| step.len() < 50_100));
     assert_eq!(restart(log.iter().map(Some), 0).0.say(1, "llen kept:l"), ":40000");
-    let (mut table, restored) = restart(log.iter().enumerate().map(|(place, step)| (place != 3).then_some(step)), 0);
+    let (mut table, restored) = restart(log.iter().enumerate().map(|(index, step)| (index != 3).then_some(step)), 0);
     assert_eq!(restored.damaged, [(0, Box::from(*b"kept:l"))]);
     let jobs = table.say(1, "lrange kept:l 0 -1");
     let count = jobs.matches("job-").count();
@@ -268,14 +291,16 @@ fn a_job_that_is_taken_and_put_back_during_a_rewrite_is_copied() {
 fn after_a_lost_change_its_key_is_named_and_no_other_job_is_lost() {
     let lines = "lpush kept:l a,lpush kept:l b,lpush kept:l c,lpush kept:l d,rpop kept:l,rpop kept:l,lpush kept:l e,set kept:t 1";
     let mut table = table();
-    let logged = |line| {
-        table.say(1, line);
-        take_records(&mut table)
-    };
-    let log: Vec<Vec<u8>> = lines.split(',').map(logged).collect();
+    let log: Vec<Vec<u8>> = lines
+        .split(',')
+        .map(|line| {
+            table.say(1, line);
+            take_records(&mut table)
+        })
+        .collect();
     for (lost, jobs) in [(1, "*3 $1 e $1 d $1 c"), (2, "*2 $1 e $1 d"), (4, "*4 $1 e $1 d $1 c $1 a"), (0, "*0")] {
         let (mut table, restored) =
-            restart(log.iter().enumerate().map(|(place, step)| (place != lost).then_some(step)), 0);
+            restart(log.iter().enumerate().map(|(index, step)| (index != lost).then_some(step)), 0);
         assert_eq!(table.say(1, "lrange kept:l 0 -1"), jobs, "without entry {lost}");
         assert_eq!(
             (restored.damaged, table.say(1, "get kept:t")),
@@ -290,7 +315,8 @@ fn a_key_that_was_moved_out_of_a_database_that_is_no_longer_durable_is_restored(
     for line in ["rpush jobs a", "rpush jobs b", "rename jobs kept:jobs", "set other 1"] {
         say_in(&mut before, 2, line);
     }
-    let (mut after, mut replay) = (Table::new(1 << 30), Replay::default());
+    let mut after = Table::new(1 << 30);
+    let mut replay = Replay::default();
     assert!(after.engine.replay(before.engine.records(), &mut replay));
     assert_eq!(after.engine.end_replay(replay).left_out, 1);
     assert_eq!(say_in(&mut after, 2, "lrange kept:jobs 0 -1"), "*2 $1 a $1 b");
@@ -313,7 +339,7 @@ fn the_sample_of_the_format_is_read() {
     let seeds = testkit::fuzz_corpus::seeds("cache_records");
     let (mut table, restored) =
         restart(seeds.iter().filter(|seed| seed.name == "every_kind").map(|seed| Some(&seed.bytes)), 0);
-    assert_eq!((restored, table.engine.key_count()), (Restored::default(), 5));
+    assert_eq!((restored, table.engine.key_count()), (RestoreReport::default(), 5));
     let told = ["get kept:t", "pttl kept:t", "lrange kept:l 0 -1", "hgetall kept:h", "zrange kept:z 0 -1"]
         .map(|line| table.say(1, line));
     assert_eq!(told, ["$3 abc", ":5000", "*3 $1 a $1 b $1 c", "*2 $1 b $1 2", "*2 $1 n $1 m"]);
@@ -324,14 +350,17 @@ fn the_sample_of_the_format_is_read() {
 fn damaged_records_cause_no_panic() {
     testkit::fuzz_corpus::replay("cache_records", testkit::fuzz_corpus::Effort::default(), crate::fuzz_records);
     for seed in 0..seed_count() / 3 {
-        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
-        (0..80).for_each(|_| run_any(&mut table, &mut rng));
+        let mut table = table();
+        let mut rng = Rng::with_seed(seed);
+        for _ in 0..80 {
+            run_any(&mut table, &mut rng);
+        }
         table.engine.begin_rewrite();
         while !table.engine.rewrite(20) {}
         for _ in 0..20 {
             let mut records = table.engine.records().to_vec();
-            let place = rng.usize(..records.len());
-            records[place] ^= 1 << rng.usize(..8);
+            let index = rng.usize(..records.len());
+            records[index] ^= 1 << rng.usize(..8);
             crate::fuzz_records(&records);
         }
     }
@@ -339,7 +368,9 @@ fn damaged_records_cause_no_panic() {
 
 /// Writes strings until thousands have been evicted.
 fn flood(table: &mut Table) {
-    (0..10_000).for_each(|number| assert_eq!(table.say(1, &format!("set page:{number} {}", "x".repeat(200))), "+OK"));
+    for number in 0..10_000 {
+        assert_eq!(table.say(1, &format!("set page:{number} {}", "x".repeat(200))), "+OK");
+    }
 }
 
 #[test]
@@ -371,7 +402,9 @@ fn the_window_of_a_rate_limiter_does_not_turn_cached_hashes_into_jobs() {
         table.say(1, first);
         for lines in [&["lpush window 1", "expire window 60"][..], &["lpush window 2"]] {
             table.engine.begin();
-            lines.iter().for_each(|line| drop(table.say(1, line)));
+            for line in lines.iter() {
+                drop(table.say(1, line));
+            }
             table.engine.commit();
         }
         let mut replies = (0..9_000).map(|number| table.say(1, &format!("hset page:{number} a {}", "x".repeat(200))));
@@ -382,7 +415,9 @@ fn the_window_of_a_rate_limiter_does_not_turn_cached_hashes_into_jobs() {
 #[test]
 fn an_evicted_key_that_may_have_been_work_is_reported() {
     let mut table = Table::new(1 << 20);
-    (0..5_000).for_each(|number| drop(table.say(1, &format!("rpush inbox:{number} {}", "x".repeat(200)))));
+    for number in 0..5_000 {
+        drop(table.say(1, &format!("rpush inbox:{number} {}", "x".repeat(200))));
+    }
     let evicted = table.engine.take_evicted_work().unwrap();
     assert!(evicted.last_key.starts_with(b"inbox:") && evicted.count == table.engine.counts().evicted);
 }
@@ -394,7 +429,9 @@ fn undo_is_charged_to_the_memory_of_keys_and_evicts_no_more_than_it_needs() {
     flood(&mut table);
     let keys = table.engine.key_count();
     table.engine.begin();
-    (0..20).for_each(|_| assert_eq!(table.say(1, &format!("set kept:t {}", "x".repeat(1_000))), "+OK"));
+    for _ in 0..20 {
+        assert_eq!(table.say(1, &format!("set kept:t {}", "x".repeat(1_000))), "+OK");
+    }
     assert!(table.engine.key_count() > keys * 9 / 10);
     assert!((0..100_000).any(|number| table.say(1, &format!("pexpire kept:t 9{number}")).starts_with("-OOM")));
     table.engine.roll_back();

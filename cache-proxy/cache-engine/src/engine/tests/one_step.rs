@@ -26,11 +26,13 @@ fn an_expired_field_is_in_no_reply_and_the_last_one_takes_its_key_along() {
 #[test]
 fn expired_fields_are_swept_in_short_steps_and_their_memory_is_freed() {
     let mut table = Table::new(1 << 30);
-    (0..5_000).for_each(|field| drop(table.say(1, &format!("hsetex h px 10 fields 1 {field} value"))));
+    for field in 0..5_000 {
+        drop(table.say(1, &format!("hsetex h px 10 fields 1 {field} value")));
+    }
     table.say(1, "rename h renamed");
-    assert!(table.effort_of("hlen renamed") < LONG_EFFORT);
+    assert!(table.effort("hlen renamed") < LONG_EFFORT);
     table.pass(10);
-    assert!(table.effort_of("hlen renamed") > LONG_EFFORT);
+    assert!(table.effort("hlen renamed") > LONG_EFFORT);
     assert_eq!(std::iter::repeat_with(|| table.engine.sweep()).take_while(|is_more| *is_more).count(), 5);
     assert_eq!((table.engine.key_count(), table.engine.counts().bytes), (0, 0));
 }

@@ -10,8 +10,8 @@ impl Table {
         self.engine.take_messages().into_iter().map(|message| text(message).replace("\r\n", " ")).collect()
     }
 
-    pub(super) fn effort_of(&self, line: &str) -> usize {
-        let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
+    pub(super) fn effort(&self, line: &str) -> usize {
+        let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
         self.engine.effort(&CALLER, Command::find(request.borrow().arg(0)).unwrap(), &request.borrow())
     }
 }
@@ -73,7 +73,8 @@ fn a_consumer_is_told_when_its_group_is_gone_and_a_plain_reader_keeps_waiting() 
         table.say(1, cause);
         table.pass(1);
         table.engine.sweep();
-        let (woken, want) = (table.woken(), if cause == "set s text" { "3 -WRONGTYPE" } else { "3 -NOGROUP" });
+        let woken = table.woken();
+        let want = if cause == "set s text" { "3 -WRONGTYPE" } else { "3 -NOGROUP" };
         assert!(woken.len() == 1 && woken[0].starts_with(want), "{cause}: {woken:?}");
     }
 }
@@ -120,7 +121,9 @@ fn a_full_cache_refuses_entries_and_deliveries_in_bulk_and_workers_can_drain_it(
 #[test]
 fn copies_of_an_entry_for_many_readers_stay_within_the_memory() {
     let mut table = Table::sharing(SharedMemory::new(MemoryBudget::new(24 << 20), 8 << 20, true));
-    (2..42).for_each(|client| assert_eq!(table.say(client, "xread block 0 streams s $"), "waits"));
+    for client in 2..42 {
+        assert_eq!(table.say(client, "xread block 0 streams s $"), "waits");
+    }
     table.say(1, &format!("xadd s 1 a {}", "x".repeat(1 << 20)));
     let woken = table.woken();
     let refused = woken.iter().filter(|reply| reply.contains("-OOM")).count();
@@ -130,20 +133,28 @@ fn copies_of_an_entry_for_many_readers_stay_within_the_memory() {
 #[test]
 fn only_commands_that_go_through_a_long_stream_count_as_long() {
     let mut table = Table::new(1 << 30);
-    (1..=50_000).for_each(|id| drop(table.say(1, &format!("xadd s {id} a b"))));
+    for id in 1..=50_000 {
+        drop(table.say(1, &format!("xadd s {id} a b")));
+    }
     table.say(1, "xgroup create s g 0");
     let short = "xadd s maxlen ~ 100 * a b,xrange s - + count 10,xrange s 7 9,xrevrange s + 49990,xread streams s 49990,\
         xreadgroup group g a count 9 streams s >,xlen s,xinfo stream s,xdel s 7";
     let long = "xrange s - +,xread streams s 0,xreadgroup group g a streams s >,xtrim s maxlen 0 acked,dump s,copy s t,\
         xinfo stream s full count 0";
-    short.split(',').for_each(|line| assert!(table.effort_of(line) < LONG_EFFORT, "{line}"));
-    long.split(',').for_each(|line| assert!(table.effort_of(line) > LONG_EFFORT, "{line}"));
+    for line in short.split(',') {
+        assert!(table.effort(line) < LONG_EFFORT, "{line}");
+    }
+    for line in long.split(',') {
+        assert!(table.effort(line) > LONG_EFFORT, "{line}");
+    }
 }
 
 /// A stream `s` with 20,000 entries, all of them pending in the group `g`.
 fn with_many_pending() -> Table {
     let mut table = Table::new(1 << 30);
-    (1..=20_000).for_each(|id| drop(table.say(1, &format!("xadd s {id} a b"))));
+    for id in 1..=20_000 {
+        drop(table.say(1, &format!("xadd s {id} a b")));
+    }
     table.say(1, "xgroup create s g 0");
     table.say(1, "xreadgroup group g ann streams s >");
     table
@@ -154,10 +165,10 @@ fn trimming_past_pending_entries_counts_as_long_however_it_is_written() {
     let table = with_many_pending();
     let padded = format!("xadd s {}maxlen 0 acked * a b", "nomkstream ".repeat(12));
     for line in ["xadd s maxlen 20000 acked * a b", "xadd s minid 30000 delref * maxlen 99999", &padded] {
-        assert!(table.effort_of(line) > LONG_EFFORT, "{line}");
+        assert!(table.effort(line) > LONG_EFFORT, "{line}");
     }
     for line in ["xadd s maxlen 30000 acked * a b", "xadd s * maxlen 0 acked 1"] {
-        assert!(table.effort_of(line) < LONG_EFFORT, "{line}");
+        assert!(table.effort(line) < LONG_EFFORT, "{line}");
     }
 }
 
@@ -168,7 +179,7 @@ fn a_claim_that_passes_many_deleted_entries_counts_as_long_also_while_it_blocks(
     let read = "xreadgroup group g bob count 1 block 0 claim 500 streams s >";
     assert_eq!(table.say(2, read), "waits");
     for is_long in [false, true] {
-        let [reads, adds] = [read, "xadd s * a b"].map(|line| table.effort_of(line) > LONG_EFFORT);
+        let [reads, adds] = [read, "xadd s * a b"].map(|line| table.effort(line) > LONG_EFFORT);
         assert_eq!([reads, adds, table.engine.has_much_to_claim()], [is_long; 3]);
         table.pass(500);
     }
@@ -177,27 +188,33 @@ fn a_claim_that_passes_many_deleted_entries_counts_as_long_also_while_it_blocks(
 #[test]
 fn a_command_that_hands_a_long_stream_to_a_blocked_reader_counts_as_long() {
     let mut table = Table::new(1 << 30);
-    (1..=20_000).for_each(|id| drop(table.say(1, &format!("xadd s {id} a b"))));
+    for id in 1..=20_000 {
+        drop(table.say(1, &format!("xadd s {id} a b")));
+    }
     table.say(1, "xgroup create s g $");
     let lines = ["xgroup setid s g 0", "rename s t"];
-    assert_eq!(lines.map(|line| table.effort_of(line) > LONG_EFFORT), [false; 2]);
+    assert_eq!(lines.map(|line| table.effort(line) > LONG_EFFORT), [false; 2]);
     table.say(2, "xreadgroup group g ann block 0 streams s >");
     table.say(3, "xread block 0 streams t 0");
-    assert_eq!(lines.map(|line| table.effort_of(line) > LONG_EFFORT), [true; 2]);
+    assert_eq!(lines.map(|line| table.effort(line) > LONG_EFFORT), [true; 2]);
 }
 
 #[test]
 fn one_large_entry_among_small_ones_counts_as_large() {
     let mut table = Table::new(1 << 30);
     table.say(1, &format!("xadd s 1 a {}", "x".repeat(1 << 20)));
-    (2..=5_000).for_each(|id| drop(table.say(1, &format!("xadd s {id} a b"))));
+    for id in 2..=5_000 {
+        drop(table.say(1, &format!("xadd s {id} a b")));
+    }
     table.say(1, "xgroup create s g 0");
-    assert!(table.effort_of(&format!("xclaim s g ann 0 {}force", "1 ".repeat(100))) > LONG_EFFORT);
+    assert!(table.effort(&format!("xclaim s g ann 0 {}force", "1 ".repeat(100))) > LONG_EFFORT);
     // A script keeps a copy of what it trims.
-    (1..=10).for_each(|id| drop(table.say(1, &format!("xadd t {id} a {}", "x".repeat(1 << 20)))));
+    for id in 1..=10 {
+        drop(table.say(1, &format!("xadd t {id} a {}", "x".repeat(1 << 20))));
+    }
     table.engine.begin();
     let lines = ["xtrim s maxlen 4900", "xtrim t maxlen 0"];
-    assert_eq!(lines.map(|line| table.effort_of(line) > LONG_EFFORT), [false, true]);
+    assert_eq!(lines.map(|line| table.effort(line) > LONG_EFFORT), [false, true]);
 }
 
 #[test]
@@ -206,14 +223,15 @@ fn a_read_that_repeats_what_it_has_just_delivered_stays_within_the_memory() {
     table.say(1, &format!("xadd s 1 a {}", "x".repeat(1 << 20)));
     table.say(1, "xgroup create s g 0");
     let read = format!("xreadgroup group g ann streams s {}>{}", "s ".repeat(50), " 0".repeat(50));
-    assert!(table.effort_of(&read) > LONG_EFFORT);
+    assert!(table.effort(&read) > LONG_EFFORT);
     assert!(table.say(1, &read).starts_with("-OOM"));
     assert_eq!(table.say(1, "xpending s g - + 1"), "*0");
 }
 
 #[test]
 fn long_names_of_groups_and_consumers_are_refused() {
-    let (mut table, name) = (Table::new(1 << 30), "n".repeat(crate::limits::STREAM_NAME_BYTES_MAX + 1));
+    let mut table = Table::new(1 << 30);
+    let name = "n".repeat(crate::limits::STREAM_NAME_BYTES_MAX + 1);
     table.say(1, "xgroup create s g 0 mkstream");
     let lines = "xgroup create s ? 0,xgroup createconsumer s g ?,xreadgroup group g ? streams s >,xclaim s g ? 0 1,\
         xautoclaim s g ? 0 0";

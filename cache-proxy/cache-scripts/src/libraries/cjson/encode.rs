@@ -1,7 +1,7 @@
 //! `cjson.encode`. A table is an array if all its keys are positive integers, and an object otherwise or if it is empty.
 
 use super::{OFF, ON, Settings};
-use crate::arguments::{Arguments, number_of, type_name};
+use crate::arguments::{Arguments, to_number, type_name};
 use crate::limits::DATA_DEPTH_MAX;
 use crate::meter::Meter;
 use crate::number::{format_general, truncate};
@@ -16,12 +16,12 @@ pub(crate) struct Shape {
 
 impl Shape {
     #[inline(never)]
-    pub(crate) fn of(table: &Table, meter: &Meter) -> Result<Shape> {
+    pub(crate) fn new(table: &Table, meter: &Meter) -> Result<Shape> {
         let mut shape = Shape { count: 0, last_index: Some(0) };
         // An emptied table keeps its slots, and visiting them takes time that no count of entries shows.
         meter.check()?;
         table.for_each(|key: Value, _: bool| {
-            let index = number_of(&key).filter(|number| *number >= 1.0 && number.fract() == 0.0);
+            let index = to_number(&key).filter(|number| *number >= 1.0 && number.fract() == 0.0);
             let index = index.and_then(|index| usize::try_from(truncate(index)).ok());
             shape.last_index = shape.last_index.zip(index).map(|(last, index)| last.max(index));
             shape.count += 1;
@@ -73,7 +73,7 @@ impl Encoder<'_> {
         if depth > encode_depth_max.min(DATA_DEPTH_MAX) {
             return Err(Error::runtime(format!("Cannot serialise, excessive nesting ({depth})")));
         }
-        let shape = Shape::of(table, self.arguments.meter)?;
+        let shape = Shape::new(table, self.arguments.meter)?;
         let length = shape.last_index.unwrap_or(0);
         let is_sparse = sparse_ratio > 0 && length > shape.count.saturating_mul(sparse_ratio) && length > sparse_safe;
         match (is_sparse, converts_sparse) {
@@ -85,7 +85,7 @@ impl Encoder<'_> {
 
     #[inline(never)]
     fn key(&mut self, key: &Value) -> Result<()> {
-        match (key, number_of(key)) {
+        match (key, to_number(key)) {
             (Value::String(text), _) => self.text(&text.as_bytes())?,
             (_, Some(number)) => self.text(self.number(number)?.as_bytes())?,
             _ => return Err(refusal(key, "table key must be a number or string")),
@@ -96,7 +96,7 @@ impl Encoder<'_> {
     #[inline(never)]
     fn scalar(&mut self, value: &Value) -> Result<()> {
         self.arguments.meter.spend_value(0)?;
-        match (value, number_of(value)) {
+        match (value, to_number(value)) {
             (Value::String(text), _) => self.text(&text.as_bytes()),
             (Value::Boolean(is_true), _) => self.put(if *is_true { b"true" } else { b"false" }),
             (_, Some(number)) => self.put(self.number(number)?.as_bytes()),
@@ -118,9 +118,9 @@ impl Encoder<'_> {
     /// Writes a string. Bytes beyond ASCII pass unchanged, whether or not they are UTF-8.
     fn text(&mut self, mut text: &[u8]) -> Result<()> {
         self.out.push(b'"');
-        while let Some(place) = text.iter().position(|byte| byte.is_ascii_control() || b"\"\\/".contains(byte)) {
-            self.put(&text[..place])?;
-            match text[place] {
+        while let Some(index) = text.iter().position(|byte| byte.is_ascii_control() || b"\"\\/".contains(byte)) {
+            self.put(&text[..index])?;
+            match text[index] {
                 0x08 => self.put(b"\\b"),
                 0x0c => self.put(b"\\f"),
                 b'\n' => self.put(b"\\n"),
@@ -129,7 +129,7 @@ impl Encoder<'_> {
                 byte if byte.is_ascii_control() => self.put(format!("\\u{byte:04x}").as_bytes()),
                 byte => self.put(&[b'\\', byte]),
             }?;
-            text = &text[place + 1..];
+            text = &text[index + 1..];
         }
         self.put(text)?;
         self.put(b"\"")

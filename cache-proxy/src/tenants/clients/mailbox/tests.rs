@@ -8,8 +8,12 @@ fn message(bytes: usize) -> PushMessage {
 fn unread_messages_stay_within_the_memory_budget() {
     let budget = MemoryBudget::new(10_000_000);
     let [first, second] = [Mailbox::default(), Mailbox::default()];
-    (0..6).for_each(|_| first.put(&message(1_000_000), &budget));
-    (0..6).for_each(|_| second.put(&message(1_000_000), &budget));
+    for _ in 0..6 {
+        first.put(&message(1_000_000), &budget);
+    }
+    for _ in 0..6 {
+        second.put(&message(1_000_000), &budget);
+    }
     let mut out = Vec::new();
     let mail = first.empty_into(&mut out);
     assert_eq!((mail.is_closed, out.len()), (false, 6_000_000));
@@ -17,6 +21,8 @@ fn unread_messages_stay_within_the_memory_budget() {
     drop(mail);
     assert!(second.empty_into(&mut Vec::new()).is_closed);
     assert_eq!(budget.used_bytes(), 0);
-    (0..100).for_each(|_| first.put(&message(100), &budget));
+    for _ in 0..100 {
+        first.put(&message(100), &budget);
+    }
     assert_eq!(budget.used_bytes(), 0, "a few need no look at the budget");
 }

@@ -3,7 +3,7 @@
 use super::route::Route;
 use rules::{Alert, AlertState};
 use serde_json::{Value, json};
-use service::json::{Labels, Time, labels_of};
+use service::json::{Labels, Time, labels_from_pairs};
 use std::time::Duration;
 
 /// Builds the body for version 2 of Alertmanager's API.
@@ -15,8 +15,8 @@ pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url
             AlertState::Pending | AlertState::Firing => alert.sent_ms().saturating_add(timeout_ms),
         };
         let mut posted = json!({
-            "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),
-            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::of_unix_ms(last_ms),
+            "labels": labels_from_pairs(alert.labels.iter()), "annotations": labels_from_pairs(alert.annotations.iter()),
+            "startsAt": Time::from_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::from_unix_ms(last_ms),
         });
         // Alertmanager refuses an alert whose address is not a URL.
         let url = alert.url(external_url);
@@ -30,20 +30,20 @@ pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url
 
 /// Builds the body that Alertmanager itself sends to a webhook, version 4, for the alerts of one group.
 pub(super) fn for_webhook(alerts: &[Alert], route: &Route, external_url: &str) -> Value {
-    let one = |alert: &Alert| {
+    let render = |alert: &Alert| {
         let (status, end) = match alert.state {
-            AlertState::Resolved { at_ms } => ("resolved", json!(Time::of_unix_ms(at_ms))),
+            AlertState::Resolved { at_ms } => ("resolved", json!(Time::from_unix_ms(at_ms))),
             AlertState::Pending | AlertState::Firing => ("firing", json!("0001-01-01T00:00:00Z")),
         };
         json!({
-            "status": status, "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),
-            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end,
+            "status": status, "labels": labels_from_pairs(alert.labels.iter()), "annotations": labels_from_pairs(alert.annotations.iter()),
+            "startsAt": Time::from_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end,
             "generatorURL": alert.url(external_url), "fingerprint": format!("{:016x}", alert.fingerprint()),
         })
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
-    let group = alerts.first().map(|alert| route.group_of(&alert.labels)).unwrap_or_default();
-    let group = labels_of(group.iter());
+    let group = alerts.first().map(|alert| route.group(&alert.labels)).unwrap_or_default();
+    let group = labels_from_pairs(group.iter());
     let key: Vec<String> = group.iter().map(|(label, value)| format!("{label}={value:?}")).collect();
     let common = |pairs_of: fn(&Alert) -> Labels<'_>| {
         let shared = alerts.iter().map(pairs_of).reduce(|mut shared, pairs| {
@@ -55,8 +55,8 @@ pub(super) fn for_webhook(alerts: &[Alert], route: &Route, external_url: &str) -
     json!({
         "version": "4", "groupKey": format!("{{}}:{{{}}}", key.join(", ")), "truncatedAlerts": 0, "status": if is_firing { "firing" } else { "resolved" },
         "receiver": "outrigger", "groupLabels": group, "externalURL": external_url,
-        "commonLabels": common(|alert| labels_of(alert.labels.iter())),
-        "commonAnnotations": common(|alert| labels_of(alert.annotations.iter())),
-        "alerts": alerts.iter().map(one).collect::<Vec<_>>(),
+        "commonLabels": common(|alert| labels_from_pairs(alert.labels.iter())),
+        "commonAnnotations": common(|alert| labels_from_pairs(alert.annotations.iter())),
+        "alerts": alerts.iter().map(render).collect::<Vec<_>>(),
     })
 }

@@ -62,7 +62,7 @@ impl ChatBody {
     ///
     /// # Errors
     /// A template that fails, or whose result is not the JSON that it should be.
-    pub(super) fn of(&self, alerts: &[Alert], external_url: &str) -> Result<String, String> {
+    pub(super) fn render(&self, alerts: &[Alert], external_url: &str) -> Result<String, String> {
         let mut alerts = alerts.to_vec();
         alerts.sort_by_key(|alert| {
             std::cmp::Reverse(if let AlertState::Resolved { at_ms } = alert.state {

@@ -35,7 +35,7 @@ impl AlertReceivers {
         self.0
             .iter()
             .map(|receiver| &**receiver)
-            .filter(|one| one.unsent().router.as_ref().is_none_or(|router| router.route.takes(labels)))
+            .filter(|receiver| receiver.unsent().router.as_ref().is_none_or(|router| router.route.takes(labels)))
     }
 
     /// Names the receivers that take alerts with these labels.
@@ -47,10 +47,13 @@ impl AlertReceivers {
     pub fn deliveries(&self, labels: &LabelSet, has_reasons: bool) -> Vec<Delivery> {
         let of = |receiver: &Receiver| {
             let unsent = receiver.unsent();
-            let (sent, is_waiting) = (unsent.delivered.get(labels), unsent.alerts.contains_key(labels));
-            let (state, reason) = match unsent.refused.reason_of(labels) {
+            let sent = unsent.delivered.get(labels);
+            let is_waiting = unsent.alerts.contains_key(labels);
+            let (state, reason) = match unsent.refused.reason(labels) {
                 Some(reason) => ("refused", Some(reason)),
-                None if is_waiting && unsent.is_away => ("failing", unsent.last_failure.as_ref().map(|last| &*last.1)),
+                None if is_waiting && unsent.is_unreachable => {
+                    ("failing", unsent.last_failure.as_ref().map(|last| &*last.1))
+                }
                 None if sent.is_some() => ("sent", None),
                 None if is_waiting => ("waiting", None),
                 None => ("unsent", None),
@@ -69,9 +72,10 @@ impl AlertReceivers {
     pub fn health(&self, has_reasons: bool) -> Vec<ReceiverHealth> {
         let of = |receiver: &Receiver| {
             let unsent = receiver.unsent();
-            let failure = unsent.last_failure.as_ref().filter(|_| unsent.is_away).map(|(_, reason)| reason);
+            let failure = unsent.last_failure.as_ref().filter(|_| unsent.is_unreachable).map(|(_, reason)| reason);
             let reason = failure.or(unsent.silence_problem.as_ref());
-            let (name, failing) = (receiver.name.clone(), reason.is_some());
+            let name = receiver.name.clone();
+            let failing = reason.is_some();
             ReceiverHealth { name, failing, reason: reason.filter(|_| has_reasons).cloned() }
         };
         self.0.iter().map(|receiver| of(receiver)).collect()

@@ -75,7 +75,7 @@ impl ChatFormat {
             ChatFormat::NaverWorks => json!({ "body": { "text": text(&lines) } }),
             ChatFormat::Jandi => json!({ "body": text(&lines) }),
             ChatFormat::Dooray => json!({ "botName": "Outrigger", "text": text(&lines) }),
-            ChatFormat::Teams => card_of(&lines),
+            ChatFormat::Teams => build_card(&lines),
         }
     }
 
@@ -106,15 +106,15 @@ impl ChatFormat {
         let counts: Vec<String> = counts.map(|(count, state)| format!("{count} {state}")).collect();
         let name = self.quoted(alerts.first().map_or("", |alert| alert.labels.get("alertname")), NAME_BYTES_MAX);
         let mut lines = vec![Line { text: format!("{name}: {}", counts.join(", ")), url: String::new() }];
-        let mut room = self.bytes_max() - lines[0].text.len() - REST_BYTES;
+        let mut available = self.bytes_max() - lines[0].text.len() - REST_BYTES;
         for alert in alerts.iter().take(LISTED_MAX) {
-            let mut line = Line { text: self.text_of(alert), url: alert.url(external_url) };
+            let mut line = Line { text: self.text_for(alert), url: alert.url(external_url) };
             // The first alert is always listed, if need be without its link.
-            if lines.len() == 1 && self.linked(&line).len() >= room {
+            if lines.len() == 1 && self.linked(&line).len() >= available {
                 line.url.clear();
             }
-            let Some(left) = room.checked_sub(1 + self.linked(&line).len()) else { break };
-            room = left;
+            let Some(left) = available.checked_sub(1 + self.linked(&line).len()) else { break };
+            available = left;
             lines.push(line);
         }
         let rest = alerts.len() + 1 - lines.len();
@@ -122,9 +122,10 @@ impl ChatFormat {
         lines
     }
 
-    fn text_of(self, alert: &Alert) -> String {
-        let annotation = |key: &str| alert.annotations.iter().find(|(name, text)| name == key && !text.is_empty());
-        let summary = ["summary", "description", "message"].into_iter().find_map(annotation);
+    fn text_for(self, alert: &Alert) -> String {
+        let summary = ["summary", "description", "message"]
+            .into_iter()
+            .find_map(|key| alert.annotations.iter().find(|(name, text)| name == key && !text.is_empty()));
         let summary = summary.map_or_else(|| format!("value {}", rounded(alert.value)), |(_, text)| text.clone());
         let labels = alert.labels.iter().filter(|(name, _)| &**name != "alertname");
         let labels = labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ");
@@ -189,7 +190,7 @@ impl ChatFormat {
 }
 
 /// An Adaptive Card. A `TextRun` has no markup, unlike a `TextBlock`.
-fn card_of(lines: &[Line]) -> Value {
+fn build_card(lines: &[Line]) -> Value {
     let block = |Line { text, url }: &Line| {
         let action = json!({ "type": "Action.OpenUrl", "url": url });
         let link = json!({ "type": "TextRun", "text": " open", "color": "Accent", "selectAction": action });

@@ -45,7 +45,9 @@ impl NotificationLog {
     /// A failure is logged once.
     pub(super) fn write(&mut self, notices: &Notices) {
         let written = self.file.write(&encode(notices));
-        if let (Err(error), false) = (&written, self.is_failing) {
+        if let Err(error) = &written
+            && !self.is_failing
+        {
             tracing::warn!(error = error_chain(error), "cannot save the notification log; a restart may repeat alerts");
         }
         self.is_failing = written.is_err();
@@ -65,9 +67,12 @@ pub(super) fn encode(notices: &Notices) -> Vec<u8> {
 }
 
 pub(super) fn decode(bytes: &[u8]) -> Option<Notices> {
-    let (mut input, mut notices) = (ByteReader(bytes), Notices::new());
+    let mut input = ByteReader(bytes);
+    let mut notices = Notices::new();
     while !input.0.is_empty() {
-        let (receiver, key, sent_ms) = (input.u64()?, (input.u64()?, input.i64()?), input.i64()?);
+        let receiver = input.u64()?;
+        let key = (input.u64()?, input.i64()?);
+        let sent_ms = input.i64()?;
         notices.entry(receiver).or_default().push((key, Notice { is_resolved: input.take(1)? != [0], sent_ms }));
     }
     Some(notices)

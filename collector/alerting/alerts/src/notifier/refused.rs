@@ -22,16 +22,16 @@ const SHOWN_MAX: usize = 100;
 
 /// What one receiver refused, the oldest first.
 #[derive(Default)]
-pub(super) struct Refused(VecDeque<Kept>);
+pub(super) struct RefusalLog(VecDeque<RefusalEntry>);
 
-struct Kept {
+struct RefusalEntry {
     alert: Alert,
     reason: String,
     since: Instant,
     bytes: usize,
 }
 
-impl Refused {
+impl RefusalLog {
     pub(super) fn count(&self) -> usize {
         self.0.len()
     }
@@ -41,10 +41,10 @@ impl Refused {
         let labels = alert.labels.iter().map(|(name, value)| name.len() + value.len());
         let annotations = alert.annotations.iter().map(|(name, text)| name.len() + text.len());
         let bytes = ALERT_BYTES + reason.len() + labels.chain(annotations).sum::<usize>();
-        self.0.push_back(Kept { alert: alert.clone(), reason, since: Instant::now(), bytes });
+        self.0.push_back(RefusalEntry { alert: alert.clone(), reason, since: Instant::now(), bytes });
     }
 
-    pub(super) fn reason_of(&self, labels: &model::LabelSet) -> Option<&str> {
+    pub(super) fn reason(&self, labels: &model::LabelSet) -> Option<&str> {
         self.0.iter().find(|kept| kept.alert.labels == *labels).map(|kept| &*kept.reason)
     }
 
@@ -54,7 +54,8 @@ impl Refused {
 
     /// Removes the oldest beyond the limits; returns how many.
     pub(super) fn expire(&mut self, now: Instant) -> u64 {
-        let (mut bytes, mut expired) = (self.0.iter().map(|kept| kept.bytes).sum::<usize>(), 0);
+        let mut bytes = self.0.iter().map(|kept| kept.bytes).sum::<usize>();
+        let mut expired = 0;
         while let Some(oldest) =
             self.0.pop_front_if(|kept| bytes > KEPT_BYTES_MAX || now.duration_since(kept.since) > KEPT_FOR)
         {
@@ -77,7 +78,7 @@ impl AlertReceivers {
         for receiver in &self.0 {
             let unsent = &mut *receiver.unsent();
             unsent.expire();
-            for Kept { alert, .. } in &unsent.refused.0 {
+            for RefusalEntry { alert, .. } in &unsent.refused.0 {
                 unsent.alerts.entry(alert.labels.clone()).or_insert_with(|| alert.clone());
                 count += 1;
             }
@@ -130,18 +131,25 @@ pub struct RefusedAlert {
 }
 
 fn shown(receiver: &Receiver) -> AlertReceiver {
-    let one = |Kept { alert, reason, .. }: &Kept| RefusedAlert {
-        labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
-        annotations: alert.annotations.iter().cloned().collect(),
-        state: alert.state.name().to_owned(),
-        time: Time::of_unix_ms(alert.sent_ms()),
-        reason: reason.clone(),
-    };
     let mut unsent = receiver.unsent();
     let AlertCounts { sent, refused, dropped, expired, waiting, kept } = unsent.counts();
-    let kept_alerts = unsent.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
+    let kept_alerts = unsent
+        .refused
+        .0
+        .iter()
+        .rev()
+        .take(SHOWN_MAX)
+        .map(|RefusalEntry { alert, reason, .. }| RefusedAlert {
+            labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+            annotations: alert.annotations.iter().cloned().collect(),
+            state: alert.state.name().to_owned(),
+            time: Time::from_unix_ms(alert.sent_ms()),
+            reason: reason.clone(),
+        })
+        .collect();
     let last_failure = unsent.last_failure.clone();
     let last_failure = last_failure.map(|(at, reason)| ReceiverFailure { seconds_ago: at.elapsed().as_secs(), reason });
-    let (receiver, failing) = (receiver.name.clone(), unsent.is_away);
+    let receiver = receiver.name.clone();
+    let failing = unsent.is_unreachable;
     AlertReceiver { receiver, failing, last_failure, waiting, sent, refused, dropped, expired, kept, kept_alerts }
 }

@@ -61,7 +61,7 @@ impl Route {
     }
 
     /// The labels of an alert's group.
-    pub(super) fn group_of(&self, labels: &LabelSet) -> LabelSet {
+    pub(super) fn group(&self, labels: &LabelSet) -> LabelSet {
         let is_kept =
             |name: &str| name == TENANT_LABEL || self.group_by.iter().any(|by| by == name || by == ALL_LABELS);
         LabelSet::new(labels.iter().filter(|(name, _)| is_kept(name)).cloned().collect())
@@ -83,7 +83,7 @@ pub(super) struct Notice {
 #[derive(Default)]
 pub(super) struct Router {
     pub(super) route: Route,
-    alerts: BTreeMap<AlertKey, Known>,
+    alerts: BTreeMap<AlertKey, NoticeState>,
     /// The groups that have firing or waiting alerts.
     groups: BTreeMap<LabelSet, Group>,
     /// No group has an earlier reminder. It spares a scan of all groups before each message.
@@ -91,7 +91,7 @@ pub(super) struct Router {
 }
 
 #[derive(Default)]
-struct Known {
+struct NoticeState {
     queued: Option<Notice>,
     delivered: Option<Notice>,
     /// Unless the rules resend it before. `None` until the first news after a restart.
@@ -124,7 +124,7 @@ impl Reminder {
 
 /// What some news mean for the queue of a receiver.
 #[derive(Default)]
-pub(super) struct Selected {
+pub(super) struct QueueChanges {
     pub(super) to_send: Vec<Alert>,
     /// They ended within `group_wait`.
     pub(super) withdrawn: Vec<LabelSet>,
@@ -133,23 +133,25 @@ pub(super) struct Selected {
 impl Router {
     /// `delivered` is what the receiver was told before a restart.
     pub(super) fn new(route: Route, delivered: Vec<(AlertKey, Notice)>) -> Router {
-        let known = |notice| Known { queued: Some(notice), delivered: Some(notice), forget_ms: None };
+        let known = |notice| NoticeState { queued: Some(notice), delivered: Some(notice), forget_ms: None };
         let alerts = delivered.into_iter().map(|(key, notice)| (key, known(notice))).collect();
         Router { route, alerts, groups: BTreeMap::new(), next_reminder: None }
     }
 
     /// The alerts that are news to the receiver, and the firing ones of their groups.
-    pub(super) fn select(&mut self, news: &AlertBatch, now: Instant) -> Selected {
-        let Some(now_ms) = news.alerts.iter().map(Alert::sent_ms).max() else { return Selected::default() };
+    pub(super) fn select(&mut self, batch: &AlertBatch, now: Instant) -> QueueChanges {
+        let Some(now_ms) = batch.alerts.iter().map(Alert::sent_ms).max() else { return QueueChanges::default() };
         self.expire(now_ms, now);
-        let (mut selected, mut changed) = (Selected::default(), BTreeSet::new());
-        for alert in &news.alerts {
+        let mut selected = QueueChanges::default();
+        let mut changed = BTreeSet::new();
+        for alert in &batch.alerts {
             if !self.route.takes(&alert.labels) {
                 continue;
             }
-            self.prolong(alert, news);
-            let (key, labels) = (key_of(alert), self.route.group_of(&alert.labels));
-            let Known { queued, delivered, .. } = *self.alerts.get(&key).unwrap_or(&Known::default());
+            self.prolong(alert, batch);
+            let key = alert_key(alert);
+            let labels = self.route.group(&alert.labels);
+            let NoticeState { queued, delivered, .. } = *self.alerts.get(&key).unwrap_or(&NoticeState::default());
             let is_resolved = alert.state != AlertState::Firing;
             if is_resolved && queued.is_some_and(|queued| queued.is_resolved) {
                 continue;
@@ -163,7 +165,7 @@ impl Router {
             });
             group.is_new &= delivered.is_none();
             if !is_resolved {
-                group.firing.insert(key, (alert.clone(), now_ms.saturating_add(millis(news.validity))));
+                group.firing.insert(key, (alert.clone(), now_ms.saturating_add(millis(batch.validity))));
                 let left_ms = queued.map_or(0, |queued| millis(self.route.repeat_interval) - (now_ms - queued.sent_ms));
                 if left_ms <= 0 {
                     changed.insert(labels);
@@ -179,7 +181,7 @@ impl Router {
             }
             if was_waiting || !self.route.send_resolved {
                 // The end counts as told.
-                self.note_queued(alert, news);
+                self.note_queued(alert, batch);
                 self.alerts.entry(key).and_modify(|known| known.delivered = known.queued);
             } else {
                 selected.to_send.push(alert.clone());
@@ -211,7 +213,7 @@ impl Router {
             }
         }
         for alert in &reminded {
-            self.alerts.entry(key_of(alert)).and_modify(|known| known.queued = Some(notice_of(alert)));
+            self.alerts.entry(alert_key(alert)).and_modify(|known| known.queued = Some(alert_notice(alert)));
         }
         self.find_next_reminder();
         reminded
@@ -235,38 +237,40 @@ impl Router {
     }
 
     /// Keeps remembering an alert that the rules have resent.
-    fn prolong(&mut self, alert: &Alert, news: &AlertBatch) {
-        self.alerts.entry(key_of(alert)).and_modify(|known| known.forget_ms = Some(forget_ms(alert, news)));
+    fn prolong(&mut self, alert: &Alert, batch: &AlertBatch) {
+        self.alerts.entry(alert_key(alert)).and_modify(|known| known.forget_ms = Some(forget_ms(alert, batch)));
     }
 
     /// Notes that an alert is silenced, and so is in no message of its group.
-    pub(super) fn note_silenced(&mut self, alert: &Alert, news: &AlertBatch) {
-        self.prolong(alert, news);
-        if let Some(group) = self.groups.get_mut(&self.route.group_of(&alert.labels)) {
-            group.firing.remove(&key_of(alert));
+    pub(super) fn note_silenced(&mut self, alert: &Alert, batch: &AlertBatch) {
+        self.prolong(alert, batch);
+        if let Some(group) = self.groups.get_mut(&self.route.group(&alert.labels)) {
+            group.firing.remove(&alert_key(alert));
         }
     }
 
-    pub(super) fn note_queued(&mut self, alert: &Alert, news: &AlertBatch) {
-        if self.alerts.len() < ALERTS_MAX || self.alerts.contains_key(&key_of(alert)) {
-            let known = self.alerts.entry(key_of(alert)).or_default();
-            (known.queued, known.forget_ms) = (Some(notice_of(alert)), Some(forget_ms(alert, news)));
+    pub(super) fn note_queued(&mut self, alert: &Alert, batch: &AlertBatch) {
+        if self.alerts.len() < ALERTS_MAX || self.alerts.contains_key(&alert_key(alert)) {
+            let known = self.alerts.entry(alert_key(alert)).or_default();
+            known.queued = Some(alert_notice(alert));
+            known.forget_ms = Some(forget_ms(alert, batch));
         }
     }
 
     /// Notes that an alert was taken from the queue without being sent.
     pub(super) fn note_unsent(&mut self, alert: &Alert) {
-        self.alerts.entry(key_of(alert)).and_modify(|known| known.queued = known.delivered);
+        self.alerts.entry(alert_key(alert)).and_modify(|known| known.queued = known.delivered);
     }
 
     pub(super) fn note_delivered(&mut self, alert: &Alert) {
-        self.alerts.entry(key_of(alert)).and_modify(|known| known.delivered = Some(notice_of(alert)));
+        self.alerts.entry(alert_key(alert)).and_modify(|known| known.delivered = Some(alert_notice(alert)));
     }
 
     /// Starts a group's `group_interval`.
     pub(super) fn note_flushed(&mut self, group: &LabelSet, now: Instant) {
         if let Some(group) = self.groups.get_mut(group) {
-            (group.due, group.is_new) = (now + self.route.group_interval, false);
+            group.due = now + self.route.group_interval;
+            group.is_new = false;
         }
     }
 
@@ -277,7 +281,7 @@ impl Router {
 
     /// Whether the receiver knows that this alert fires.
     pub(super) fn has_told(&self, alert: &Alert) -> bool {
-        let delivered = self.alerts.get(&key_of(alert)).and_then(|known| known.delivered);
+        let delivered = self.alerts.get(&alert_key(alert)).and_then(|known| known.delivered);
         alert.state == AlertState::Firing && delivered.is_some()
     }
 
@@ -287,17 +291,17 @@ impl Router {
     }
 }
 
-fn key_of(alert: &Alert) -> AlertKey {
+fn alert_key(alert: &Alert) -> AlertKey {
     (alert.fingerprint(), alert.fired_ms.unwrap_or(alert.active_ms))
 }
 
-fn notice_of(alert: &Alert) -> Notice {
+fn alert_notice(alert: &Alert) -> Notice {
     Notice { is_resolved: alert.state != AlertState::Firing, sent_ms: alert.sent_ms() }
 }
 
 /// Rules resend an alert several times within its validity period.
-fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
-    alert.sent_ms().saturating_add(millis(news.validity)).saturating_add(FORGET_AFTER_MS)
+fn forget_ms(alert: &Alert, batch: &AlertBatch) -> i64 {
+    alert.sent_ms().saturating_add(millis(batch.validity)).saturating_add(FORGET_AFTER_MS)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@
 
 use super::{AlertReceivers, DEADLINE, REASON_BYTES_MAX, Receiver, ReceiverKind};
 use crate::limits::{FOREIGN_SILENCES_BYTES_MAX, FOREIGN_SILENCES_MAX, SILENCE_KEPT};
-use crate::silences::{InEffect, Matcher, Matchers, Silence, Silences};
+use crate::silences::{Matcher, Matchers, Silence, SilenceSnapshot, Silences};
 use basics::{TenantName, Timestamp, error_chain, millis};
 use bytes::Bytes;
 use http::{Method, Request};
@@ -34,7 +34,7 @@ const MARK: (&str, &str) = ("\n\nOutrigger silence ", "; end it there.");
 /// A silence as an Alertmanager lists it.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Listed {
+struct ListedSilence {
     id: String,
     status: ListedStatus,
     matchers: Vec<Matcher>,
@@ -61,33 +61,35 @@ struct Plan {
     foreign: Vec<Silence>,
 }
 
-fn plan(mut listed: Vec<Listed>, ours: &InEffect) -> Plan {
-    let own = ours.own.iter().flat_map(|(tenant, all)| all.iter().map(move |one| (&*one.id, (tenant, one))));
-    let (own, mut plan): (BTreeMap<_, _>, _) = (own.collect(), Plan::default());
+fn plan(mut listed: Vec<ListedSilence>, ours: &SilenceSnapshot) -> Plan {
+    let local =
+        ours.own.iter().flat_map(|(tenant, all)| all.iter().map(move |silence| (&*silence.id, (tenant, silence))));
+    let local: BTreeMap<_, _> = local.collect();
+    let mut plan = Plan::default();
     // Of doubled copies, every member of a cluster keeps the same one.
-    listed.sort_by(|one, other| one.id.cmp(&other.id));
+    listed.sort_by(|left, right| left.id.cmp(&right.id));
     let mut foreign = Vec::new();
-    for one in listed {
-        let marked = one.comment.strip_suffix(MARK.1).and_then(|text| text.rsplit_once(MARK.0));
-        match marked.and_then(|(_, id)| own.get(id)) {
-            None => foreign.push(one),
-            Some(_) if one.status.state == "expired" => {}
+    for single_silence in listed {
+        let marked = single_silence.comment.strip_suffix(MARK.1).and_then(|text| text.rsplit_once(MARK.0));
+        match marked.and_then(|(_, id)| local.get(id)) {
+            None => foreign.push(single_silence),
+            Some(_) if single_silence.status.state == "expired" => {}
             Some((tenant, silence))
                 if silence.ends_ms > ours.now_ms
-                    && one.is_copy_of(tenant, silence)
+                    && single_silence.is_copy_of(tenant, silence)
                     && plan.copied.insert(silence.id.clone()) => {}
-            Some(_) => plan.expire.push(one.id),
+            Some(_) => plan.expire.push(single_silence.id),
         }
     }
     // Only those that are kept are compiled.
-    foreign.retain(|one| one.ends_ms() > Some(ours.now_ms - millis(SILENCE_KEPT)));
-    foreign.sort_by_cached_key(|one| std::cmp::Reverse(one.ends_ms()));
-    plan.foreign = foreign.into_iter().take(FOREIGN_SILENCES_MAX).filter_map(Listed::into_silence).collect();
-    for (tenant, silence) in own.into_values() {
+    foreign.retain(|silence| silence.ends_ms() > Some(ours.now_ms - millis(SILENCE_KEPT)));
+    foreign.sort_by_cached_key(|silence| std::cmp::Reverse(silence.ends_ms()));
+    plan.foreign = foreign.into_iter().take(FOREIGN_SILENCES_MAX).filter_map(ListedSilence::into_silence).collect();
+    for (tenant, silence) in local.into_values() {
         if silence.ends_ms > ours.now_ms && !plan.copied.contains(&silence.id) {
             let body = json!({
                 "matchers": matchers_of_copy(tenant, silence),
-                "startsAt": Time::of_unix_ms(silence.starts_ms), "endsAt": Time::of_unix_ms(silence.ends_ms),
+                "startsAt": Time::from_unix_ms(silence.starts_ms), "endsAt": Time::from_unix_ms(silence.ends_ms),
                 "createdBy": silence.by, "comment": format!("{}{}{}{}", silence.reason, MARK.0, silence.id, MARK.1),
             });
             plan.create.push((silence.id.clone(), body));
@@ -97,14 +99,14 @@ fn plan(mut listed: Vec<Listed>, ours: &InEffect) -> Plan {
 }
 
 fn matchers_of_copy(tenant: &TenantName, silence: &Silence) -> Vec<Matcher> {
-    [silence.matchers.written(), vec![Matcher::of_tenant(tenant)]].concat()
+    [silence.matchers.written(), vec![Matcher::for_tenant(tenant)]].concat()
 }
 
 fn unix_ms(text: &str) -> Option<i64> {
     Timestamp::parse_rfc3339(text).map(|time| time.as_millis())
 }
 
-impl Listed {
+impl ListedSilence {
     fn ends_ms(&self) -> Option<i64> {
         // People silence "for ever" with a year that nanoseconds cannot hold.
         if self.ends_at.as_str() > "2262" { Some(i64::MAX) } else { unix_ms(&self.ends_at) }
@@ -113,7 +115,7 @@ impl Listed {
     /// A copy that is edited in the Alertmanager keeps its comment, but may silence other alerts or end at another time.
     fn is_copy_of(&self, tenant: &TenantName, silence: &Silence) -> bool {
         let wanted = matchers_of_copy(tenant, silence);
-        let includes = |all: &[Matcher], some: &[Matcher]| some.iter().all(|one| all.contains(one));
+        let includes = |all: &[Matcher], some: &[Matcher]| some.iter().all(|matcher| all.contains(matcher));
         self.ends_ms() == Some(silence.ends_ms)
             && includes(&wanted, &self.matchers)
             && includes(&self.matchers, &wanted)
@@ -136,20 +138,26 @@ impl AlertReceivers {
     /// The Alertmanagers that are not known to have a copy of this silence.
     pub fn lacking(&self, id: &str) -> Vec<String> {
         let managers = self.0.iter().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
-        managers.filter(|one| !one.unsent().copied_silences.contains(id)).map(|one| one.name.clone()).collect()
+        managers
+            .filter(|manager| !manager.unsent().copied_silences.contains(id))
+            .map(|manager| manager.name.clone())
+            .collect()
     }
 }
 
 impl Receiver {
     /// Never ends. `place` is the Alertmanager's place in the configuration.
-    pub(super) async fn copy_silences(self: Arc<Self>, silences: Arc<Silences>, place: u32) {
-        let (mut changes, mut was_failing) = (silences.changes(), false);
+    pub(super) async fn copy_silences(self: Arc<Self>, silences: Arc<Silences>, index: u32) {
+        let mut changes = silences.changes();
+        let mut was_failing = false;
         loop {
-            let outcome = self.copy_once(&silences, GOSSIP_WAIT * place).await;
+            let outcome = self.copy_once(&silences, GOSSIP_WAIT * index).await;
             // All tenants see this, so it leaves out the refusal of one tenant's silence.
             self.unsent().silence_problem = outcome.clone().err();
             let problem = outcome.flatten().err();
-            if let (false, Some(problem)) = (std::mem::replace(&mut was_failing, problem.is_some()), problem) {
+            if !std::mem::replace(&mut was_failing, problem.is_some())
+                && let Some(problem) = problem
+            {
                 let receiver = self.name.as_str();
                 tracing::warn!(receiver, problem, "cannot sync silences with an Alertmanager; retrying");
             }
@@ -185,9 +193,12 @@ impl Receiver {
 
     /// Lists the Alertmanager's silences, and notes those that it has.
     async fn compare(&self, silences: &Arc<Silences>) -> Result<Plan, String> {
-        let (body, ours) = (self.call(Method::GET, "silences", String::new()).await??, silences.in_effect());
-        let work = move || serde_json::from_slice(&body).map(|listed| plan(listed, &ours));
-        let planned = tokio::task::spawn_blocking(work).await.map_err(|error| error_chain(&error))?;
+        let body = self.call(Method::GET, "silences", String::new()).await??;
+        let ours = silences.in_effect();
+        let planned =
+            tokio::task::spawn_blocking(move || serde_json::from_slice(&body).map(|listed| plan(listed, &ours)))
+                .await
+                .map_err(|error| error_chain(&error))?;
         let mut plan = planned.map_err(|error| format!("the response is not a list of silences: {error}"))?;
         silences.set_foreign(&self.name, std::mem::take(&mut plan.foreign));
         self.unsent().copied_silences = std::mem::take(&mut plan.copied);
@@ -209,7 +220,8 @@ impl Receiver {
             let excerpt = String::from_utf8_lossy(&body[..body.len().min(REASON_BYTES_MAX)]);
             Ok(Err(super::without_secrets(format!("{} {}", head.status, excerpt.trim()), &self.url)))
         };
-        let late = |_| Err(format!("no response within {} s", DEADLINE.as_secs()));
-        tokio::time::timeout(DEADLINE, exchange).await.unwrap_or_else(late)
+        tokio::time::timeout(DEADLINE, exchange)
+            .await
+            .unwrap_or_else(|_| Err(format!("no response within {} s", DEADLINE.as_secs())))
     }
 }

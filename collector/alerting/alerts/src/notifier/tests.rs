@@ -31,7 +31,7 @@ impl Querier for Down {
     }
 }
 
-pub(super) fn news(jobs: &'static [&'static str]) -> AlertBatch {
+pub(super) fn batch(jobs: &'static [&'static str]) -> AlertBatch {
     evaluated(&mut group(), 1, jobs)
 }
 
@@ -110,9 +110,9 @@ impl Webhook {
     }
 }
 
-fn notifier(webhooks: Vec<String>, news: mpsc::Receiver<AlertBatch>, silences: Arc<Silences>) -> Notifier {
+fn notifier(webhooks: Vec<String>, batch: mpsc::Receiver<AlertBatch>, silences: Arc<Silences>) -> Notifier {
     let log = NotificationLog::new(Arc::new(testkit::faulty_disk::FaultyDisk::new(0)), std::path::Path::new("/"));
-    Notifier::new(&ReceiverSettings { webhooks, ..ReceiverSettings::default() }, log, news, silences)
+    Notifier::new(&ReceiverSettings { webhooks, ..ReceiverSettings::default() }, log, batch, silences)
 }
 
 /// The queue of a receiver with this route.
@@ -129,11 +129,11 @@ fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> 
     std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
-            let (news, receiver) = mpsc::channel(all.len());
-            for one in all {
-                news.send(one).await.unwrap();
+            let (batch, receiver) = mpsc::channel(all.len());
+            for silence in all {
+                batch.send(silence).await.unwrap();
             }
-            drop(news);
+            drop(batch);
             let silences = Arc::new(crate::silences::tests::empty());
             notifier(urls, receiver, silences).run(Shutdown::new()).await;
         });
@@ -142,10 +142,10 @@ fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> 
 
 #[test]
 fn a_message_to_a_webhook_holds_one_group_and_says_what_its_alerts_share() {
-    let mut news = news(&["cart", "stock", "other"]);
-    news.alerts[1].labels = LabelSet::new(vec![("alertname".into(), "Slow".into())]);
+    let mut batch = batch(&["cart", "stock", "other"]);
+    batch.alerts[1].labels = LabelSet::new(vec![("alertname".into(), "Slow".into())]);
     let mut unsent = routed(Route::default());
-    unsent.add(&news, Instant::now());
+    unsent.add(&batch, Instant::now());
     let message = next_body(&mut unsent);
     assert_eq!(message["groupKey"], "{}:{alertname=\"Down\"}");
     assert_eq!([&message["groupLabels"], &message["commonLabels"]], [&json!({ "alertname": "Down" }); 2]);
@@ -163,7 +163,7 @@ fn a_silent_receiver_holds_up_no_other() {
     let silent_count = usize::try_from(2 * testkit::DEADLINE.as_secs() / DEADLINE.as_secs()).unwrap();
     let mut urls = vec![format!("http://{}", silent.local_addr().unwrap()); silent_count];
     urls.push(well.url.clone());
-    tell(urls, vec![news(&["cart"])]);
+    tell(urls, vec![batch(&["cart"])]);
     assert_eq!(well.next(), ["cart"]);
 }
 
@@ -171,7 +171,7 @@ fn a_silent_receiver_holds_up_no_other() {
 fn an_alert_that_is_refused_for_good_costs_no_other() {
     service::tls::install_crypto_provider();
     let hook = webhook();
-    let telling = tell(vec![hook.url.clone()], vec![news(&["cart", "crash", "poison", "stock"])]);
+    let telling = tell(vec![hook.url.clone()], vec![batch(&["cart", "crash", "poison", "stock"])]);
     assert_eq!([hook.next(), hook.next()].concat(), ["cart", "stock"]);
     telling.join().unwrap();
     assert!(hook.taken.try_recv().is_err(), "each is told once");
@@ -182,7 +182,7 @@ fn a_receiver_that_was_away_hears_what_it_has_missed() {
     service::tls::install_crypto_provider();
     let hook = webhook();
     hook.is_well.store(false, Ordering::Release);
-    let telling = tell(vec![hook.url.clone()], vec![news(&["cart"]), news(&["cart", "stock"])]);
+    let telling = tell(vec![hook.url.clone()], vec![batch(&["cart"]), batch(&["cart", "stock"])]);
     eventually("a message has failed", || hook.response_count.load(Ordering::Acquire) > 0);
     hook.is_well.store(true, Ordering::Release);
     assert_eq!(hook.next(), ["cart", "stock"]);
@@ -191,8 +191,8 @@ fn a_receiver_that_was_away_hears_what_it_has_missed() {
 
 #[test]
 fn refused_alerts_expire_by_bytes_and_by_age() {
-    let mut refused = Refused::default();
-    for alert in news(&["a", "b", "c"]).alerts.iter().cycle().take(6) {
+    let mut refused = RefusalLog::default();
+    for alert in batch(&["a", "b", "c"]).alerts.iter().cycle().take(6) {
         refused.keep(alert, "x".repeat(refused::KEPT_BYTES_MAX / 3));
     }
     assert_eq!((refused.expire(Instant::now()), refused.count()), (1, 2));
@@ -203,7 +203,7 @@ fn refused_alerts_expire_by_bytes_and_by_age() {
 fn an_alert_that_failed_just_before_the_end_of_an_outage_is_not_taken_for_refused() {
     service::tls::install_crypto_provider();
     let hook = webhook();
-    tell(vec![hook.url.clone()], vec![news(&["early", "late"])]).join().unwrap();
+    tell(vec![hook.url.clone()], vec![batch(&["early", "late"])]).join().unwrap();
     assert_eq!([hook.next(), hook.next()], [["late"], ["early"]]);
 }
 
@@ -212,7 +212,7 @@ fn a_receiver_is_left_alone_for_as_long_as_it_asks() {
     service::tls::install_crypto_provider();
     let hook = webhook();
     let begun = Instant::now();
-    tell(vec![hook.url.clone()], vec![news(&["eager"])]).join().unwrap();
+    tell(vec![hook.url.clone()], vec![batch(&["eager"])]).join().unwrap();
     assert_eq!(hook.next(), ["eager"]);
     assert!(begun.elapsed() >= Duration::from_secs(2), "the pause without Retry-After is one second");
 }
@@ -220,16 +220,19 @@ fn a_receiver_is_left_alone_for_as_long_as_it_asks() {
 #[test]
 fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
     service::tls::install_crypto_provider();
-    let (hook, silences) = (webhook(), Arc::new(crate::silences::tests::empty()));
+    let hook = webhook();
+    let silences = Arc::new(crate::silences::tests::empty());
     hook.is_well.store(false, Ordering::Release);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let (sent, receiver) = mpsc::channel(1);
         let sender = notifier(vec![hook.url.clone()], receiver, silences.clone());
         let receivers = sender.receivers();
         let silence = async {
-            sent.send(news(&["cart", "stock"])).await.unwrap();
-            eventually_async("the receiver is away", async || receivers.is_any_away()).await;
-            silences.add(&basics::TenantName::default_tenant(), crate::silences::tests::of_job("cart")).unwrap();
+            sent.send(batch(&["cart", "stock"])).await.unwrap();
+            eventually_async("the receiver is away", async || receivers.is_any_unreachable()).await;
+            silences
+                .add(&basics::TenantName::default_tenant(), crate::silences::tests::silence_for_job("cart"))
+                .unwrap();
             hook.is_well.store(true, Ordering::Release);
             drop(sent);
         };
@@ -240,10 +243,10 @@ fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
 
 #[test]
 fn a_message_to_a_webhook_has_the_alerts_of_one_tenant() {
-    let mut news = news(&["cart", "stock"]);
-    news.alerts[1].labels = crate::silences::tests::labels("alertname=Down outrigger_tenant=bank");
+    let mut batch = batch(&["cart", "stock"]);
+    batch.alerts[1].labels = crate::silences::tests::labels("alertname=Down outrigger_tenant=bank");
     let mut unsent = routed(Route::default());
-    unsent.add(&news, Instant::now());
+    unsent.add(&batch, Instant::now());
     let keys = [(); 2].map(|()| next_body(&mut unsent)["groupKey"].take());
     assert_eq!(keys, ["{}:{alertname=\"Down\", outrigger_tenant=\"bank\"}", "{}:{alertname=\"Down\"}"]);
 }

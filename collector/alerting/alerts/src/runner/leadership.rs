@@ -19,7 +19,7 @@ const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The default has no lease.
 #[derive(Default)]
-pub struct Leadership(Option<Leased>);
+pub struct Leadership(Option<LeasedRunner>);
 
 /// What the two duties of a process share.
 pub struct LeadershipResources {
@@ -33,7 +33,7 @@ pub struct LeadershipResources {
     pub rank: u8,
 }
 
-struct Leased {
+struct LeasedRunner {
     lease: Lease,
     source: RuleSource,
     resources: Arc<LeadershipResources>,
@@ -59,7 +59,7 @@ impl Leadership {
     pub fn leased(lease: Lease, source: RuleSource, resources: Arc<LeadershipResources>) -> Leadership {
         resources.book.set_evaluated_by(source, EvaluatedBy::Other(None));
         let catch_up_until = resources.clock.monotonic() + CATCH_UP_MAX;
-        Leadership(Some(Leased {
+        Leadership(Some(LeasedRunner {
             lease,
             source,
             resources,
@@ -119,16 +119,17 @@ impl Leadership {
     }
 
     /// Like [`Leadership::touch`], just before the group at `place` is evaluated. Also tells it which collectors are missing.
-    pub(super) fn prepare(&mut self, rules: &mut RuleSet, place: usize) {
+    pub(super) fn prepare(&mut self, rules: &mut RuleSet, index: usize) {
         self.touch(rules);
         let Some(leased) = &mut self.0 else { return };
         leased.note_missing();
-        leased.missing.prepare(&mut rules.groups()[place], leased.now_ms());
+        leased.missing.prepare(&mut rules.groups()[index], leased.now_ms());
     }
 
     /// Whether a changed state should be published.
     pub(super) fn is_publishing_due(&self) -> bool {
-        let is_due = |leased: &Leased| leased.is_unpublished && leased.resources.clock.monotonic() >= leased.publish_at;
+        let is_due =
+            |leased: &LeasedRunner| leased.is_unpublished && leased.resources.clock.monotonic() >= leased.publish_at;
         self.is_evaluating() && self.0.as_ref().is_some_and(is_due)
     }
 
@@ -139,7 +140,8 @@ impl Leadership {
     pub(super) fn publish(&mut self, state: Bytes) {
         let Some(leased) = &mut self.0 else { return };
         leased.lease.publish(state);
-        (leased.is_unpublished, leased.publish_at) = (false, leased.resources.clock.monotonic() + PUBLISH_INTERVAL);
+        leased.is_unpublished = false;
+        leased.publish_at = leased.resources.clock.monotonic() + PUBLISH_INTERVAL;
     }
 
     /// Waits until ClickHouse has the published state. False when another collector has taken over.
@@ -148,13 +150,14 @@ impl Leadership {
     }
 }
 
-impl Leased {
+impl LeasedRunner {
     fn now_ms(&self) -> i64 {
         self.resources.clock.now().as_millis()
     }
 
     fn note_missing(&mut self) {
-        let (all, now_ms) = (self.resources.missing.within(TimeRange::ALL), self.now_ms());
+        let all = self.resources.missing.within(TimeRange::ALL);
+        let now_ms = self.now_ms();
         let named = all.iter().map(|missing| {
             let whose = format!("collector {}", missing.collector);
             (whose, missing.since.map(|since| since.as_millis()))
@@ -188,14 +191,16 @@ impl Leased {
 
 impl HandOver {
     /// The ends of the alerts that only this process raised while it was cut off. The other collector would never send them.
-    pub(super) fn ends(&self, own: &RuleSet, other: &RuleSet, now_ms: i64) -> Vec<Alert> {
+    pub(super) fn ends(&self, current: &RuleSet, other: &RuleSet, now_ms: i64) -> Vec<Alert> {
         let Some(cut_off_ms) = self.cut_off_ms else { return Vec::new() };
         let alerts =
             |rules: &RuleSet| rules.views().into_iter().flat_map(|group| group.rules).flat_map(|rule| rule.alerts);
         let known: std::collections::BTreeSet<_> = alerts(other).map(|alert| alert.labels).collect();
-        let lone = alerts(own).filter(|alert| alert.fired_ms >= Some(cut_off_ms) && !known.contains(&alert.labels));
+        let lone = alerts(current).filter(|alert| alert.fired_ms >= Some(cut_off_ms) && !known.contains(&alert.labels));
         let mut ends: Vec<Alert> = lone.collect();
-        ends.iter_mut().for_each(|alert| alert.state = AlertState::Resolved { at_ms: now_ms });
+        for alert in ends.iter_mut() {
+            alert.state = AlertState::Resolved { at_ms: now_ms };
+        }
         ends
     }
 }

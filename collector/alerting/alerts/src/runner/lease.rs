@@ -127,7 +127,8 @@ struct Record {
 impl Lease {
     /// A lease that is kept in `document`. Must be called inside a runtime.
     pub fn new<D>(document: D, collector: CollectorId, clock: Arc<dyn Clock>) -> (Lease, LeaseRenewer<D>) {
-        let ((wish, wishes), (statuses, status)) = (watch::channel(Wish::default()), watch::channel(Status::default()));
+        let (wish, wishes) = watch::channel(Wish::default());
+        let (statuses, status) = watch::channel(Status::default());
         let lease = Lease { runtime: Handle::current(), wish, status, followed: None };
         let renewer = LeaseRenewer {
             document,
@@ -166,7 +167,8 @@ impl Lease {
     /// Publishes the state with the next renewal.
     pub fn publish(&self, state: Bytes) {
         self.wish.send_if_modified(|wish| {
-            (wish.state, wish.edition) = (state, wish.edition + 1);
+            wish.state = state;
+            wish.edition = wish.edition + 1;
             false
         });
     }
@@ -205,7 +207,8 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
     }
 
     async fn step(&mut self) {
-        let (wish, begun) = (self.wish.borrow_and_update().clone(), self.clock.monotonic());
+        let wish = self.wish.borrow_and_update().clone();
+        let begun = self.clock.monotonic();
         let Err(error) = self.exchange(&wish).await else { return self.failing_since = None };
         let now = self.clock.monotonic();
         if self.failing_since.is_none() {
@@ -245,7 +248,8 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
 
     /// Notes a new version, and returns for how long the newest one has been seen.
     fn observe(&mut self, record: Option<&Record>) -> Duration {
-        let (number, now) = (self.document.newest().0, self.clock.monotonic());
+        let number = self.document.newest().0;
+        let now = self.clock.monotonic();
         if let Some((_, since)) = self.seen.filter(|(seen, _)| *seen == number) {
             return now.saturating_sub(since);
         }
@@ -259,7 +263,10 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
             self.state = state.clone();
             if !self.is_inherited {
                 let of_another = Some(Arc::new(state.clone()));
-                self.status.send_modify(|status| (status.role, status.of_another) = (Role::Follower, of_another));
+                self.status.send_modify(|status| {
+                    status.role = Role::Follower;
+                    status.of_another = of_another;
+                });
             }
         }
         Duration::ZERO
@@ -296,7 +303,9 @@ impl Record {
 
     fn decode(content: &Bytes) -> Option<Record> {
         let mut input = ByteReader(content);
-        let (run, collector, [is_held, rank]) = (input.u64()?, CollectorId(input.u32()?), input.array()?);
+        let run = input.u64()?;
+        let collector = CollectorId(input.u32()?);
+        let [is_held, rank] = input.array()?;
         Some(Record { run, collector, rank: (is_held != 0).then_some(rank), state: content.slice_ref(input.rest()) })
     }
 }

@@ -12,7 +12,7 @@ pub(super) type FileText = (String, Result<String, String>);
 
 /// A decoded state.
 #[derive(Default)]
-pub(super) struct Published {
+pub(super) struct PublishedState {
     /// Of groups that set none.
     pub(super) interval: Duration,
     /// Empty for saved rules, which every collector knows.
@@ -53,16 +53,18 @@ pub(super) fn encode(interval: Duration, files: &[FileText], tenants: &[(&Tenant
             out.extend(group.evaluated_ms.to_le_bytes());
             put_duration(&mut out, group.took);
             put_count(&mut out, group.rules.len());
-            group.rules.iter().for_each(|rule| put_bytes(&mut out, rule.error.as_deref().unwrap_or("").as_bytes()));
+            for rule in group.rules.iter() {
+                put_bytes(&mut out, rule.error.as_deref().unwrap_or("").as_bytes());
+            }
         }
     }
     out.into()
 }
 
-impl Published {
+impl PublishedState {
     /// No bytes are a state without rules. `None` for bytes that [`encode`] does not make, which is logged.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Published> {
-        let decoded = if bytes.is_empty() { Some(Published::default()) } else { read(&mut ByteReader(bytes)) };
+    pub(super) fn decode(bytes: &[u8]) -> Option<PublishedState> {
+        let decoded = if bytes.is_empty() { Some(PublishedState::default()) } else { read(&mut ByteReader(bytes)) };
         if decoded.is_none() {
             tracing::error!(
                 "cannot read the alert state in the bucket; check that all collectors run the same version"
@@ -74,10 +76,11 @@ impl Published {
 
 impl Health {
     /// The views of rules that another collector has evaluated.
-    pub(super) fn views_of(&self, rules: &RuleSet) -> Vec<GroupView> {
+    pub(super) fn views(&self, rules: &RuleSet) -> Vec<GroupView> {
         let mut views = rules.views();
         for (view, health) in views.iter_mut().zip(&self.0).filter(|(view, health)| view.name == health.name) {
-            (view.evaluated_ms, view.took) = (health.evaluated_ms, health.took);
+            view.evaluated_ms = health.evaluated_ms;
+            view.took = health.took;
             for (rule, error) in view.rules.iter_mut().zip(&health.errors) {
                 rule.error = (!error.is_empty()).then(|| error.clone());
             }
@@ -86,21 +89,26 @@ impl Health {
     }
 }
 
-fn read(input: &mut ByteReader<'_>) -> Option<Published> {
+fn read(input: &mut ByteReader<'_>) -> Option<PublishedState> {
     let interval = read_duration(input).filter(|interval| !interval.is_zero())?;
     let files = read_list(input, |input| {
-        let (name, is_readable, text) = (read_text(input)?, input.u8()? != 0, read_text(input)?);
+        let name = read_text(input)?;
+        let is_readable = input.u8()? != 0;
+        let text = read_text(input)?;
         Some((name, if is_readable { Ok(text) } else { Err(text) }))
     })?;
     let tenants = read_list(input, |input| {
-        let (name, rules) = (tenant_named(&read_text(input)?)?, RuleSet::decode(read_bytes(input)?)?);
+        let name = tenant_named(&read_text(input)?)?;
+        let rules = RuleSet::decode(read_bytes(input)?)?;
         let groups = read_list(input, |input| {
-            let (name, evaluated_ms, took) = (read_text(input)?, input.i64()?, read_duration(input)?);
+            let name = read_text(input)?;
+            let evaluated_ms = input.i64()?;
+            let took = read_duration(input)?;
             Some(GroupHealth { name, evaluated_ms, took, errors: read_list(input, read_text)? })
         })?;
         Some((name, rules, Health(groups)))
     })?;
-    input.0.is_empty().then_some(Published { interval, files, tenants })
+    input.0.is_empty().then_some(PublishedState { interval, files, tenants })
 }
 
 fn read_list<T>(input: &mut ByteReader<'_>, read: impl Fn(&mut ByteReader<'_>) -> Option<T>) -> Option<Vec<T>> {

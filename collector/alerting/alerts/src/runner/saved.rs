@@ -6,7 +6,7 @@
 //! - a change in the state of alerts is synced before its notification leaves, as for the rule files.
 
 use super::leadership::HandOver;
-use super::published::{self, Health, Published};
+use super::published::{self, Health, PublishedState};
 use super::{AlertFile, Evaluator, Leadership, POLL_INTERVAL};
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRule};
 use basics::{ByteReader, StateFormat, TenantName};
@@ -71,7 +71,8 @@ impl Rests {
     ) -> Duration {
         let mut wake_at = now() + POLL_INTERVAL;
         for name in names {
-            let (rests_until, begun) = (self.0.entry(name.clone()).or_default(), now());
+            let rests_until = self.0.entry(name.clone()).or_default();
+            let begun = now();
             let mut due = Some(begun);
             if *rests_until <= begun {
                 due = turn(&name);
@@ -86,14 +87,17 @@ impl Rests {
 
 impl SavedRulesRunner {
     pub(super) fn new(evaluator: Evaluator, file: AlertFile, interval: Duration) -> SavedRulesRunner {
-        let (tenants, leadership) = (BTreeMap::new(), Leadership::default());
+        let tenants = BTreeMap::new();
+        let leadership = Leadership::default();
         SavedRulesRunner { evaluator, file, interval, tenants, save_at: Duration::ZERO, leadership }
     }
 
     /// Evaluates the saved rules on the calling thread, until `stop` is set.
     pub fn run(mut self, stop: &StopFlag) {
         self.tenants = self.file.restore(decode).unwrap_or_default();
-        let (mut rests, mut pause, clock) = (Rests::default(), POLL_INTERVAL, self.evaluator.clock.clone());
+        let mut rests = Rests::default();
+        let mut pause = POLL_INTERVAL;
+        let clock = self.evaluator.clock.clone();
         while !stop.wait(pause) {
             // While the file of saved rules is damaged, nothing is evaluated and their saved alerts stay as they are.
             let Some(all) = self.evaluator.book.saved.all() else { continue };
@@ -124,21 +128,24 @@ impl SavedRulesRunner {
 
     /// Shows and saves the state of the collector that evaluates.
     fn follow(&mut self, hand_over: &HandOver) {
-        let Some(published) = Published::decode(&hand_over.bytes) else { return };
+        let Some(published) = PublishedState::decode(&hand_over.bytes) else { return };
         let mut states: BTreeMap<_, _> =
             published.tenants.into_iter().map(|(name, rules, health)| (name, (rules, health))).collect();
-        states.keys().for_each(|name| _ = self.tenants.entry(name.clone()).or_default());
+        for name in states.keys() {
+            self.tenants.entry(name.clone()).or_default();
+        }
         let Evaluator { book, external, clock, .. } = &self.evaluator;
         for (name, tenant) in &mut self.tenants {
             let (mut rules, health) = states.remove(name).unwrap_or_default();
             if let Some(file) = &tenant.parsed {
                 rules.replace(vec![file.clone()], external);
                 tenant.due = vec![clock.monotonic(); rules.groups().len()];
-                book.set_saved(name, health.views_of(&rules));
+                book.set_saved(name, health.views(&rules));
             }
             self.evaluator.send_ends(name, hand_over, &tenant.rules, &rules);
             self.file.is_unsaved |= rules.encode() != tenant.rules.encode();
-            (tenant.rules, tenant.health) = (rules, health);
+            tenant.rules = rules;
+            tenant.health = health;
         }
     }
 
@@ -155,43 +162,46 @@ impl SavedRulesRunner {
         if is_same.is_some_and(|is_same| is_same || tenant.rules.alert_count() > ALERTS_MAX) {
             return;
         }
-        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(&source), self.interval);
+        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file(&source), self.interval);
         self.file.is_unsaved |= tenant.rules.has_state();
         tenant.parsed = self.leadership.is_shared().then(|| file.clone());
         tenant.rules.replace(vec![file], external);
         self.leadership.touch(&mut tenant.rules);
-        (tenant.source, tenant.due) = (Some(source), vec![clock.monotonic(); tenant.rules.groups().len()]);
-        book.set_saved(name, std::mem::take(&mut tenant.health).views_of(&tenant.rules));
+        tenant.source = Some(source);
+        tenant.due = vec![clock.monotonic(); tenant.rules.groups().len()];
+        book.set_saved(name, std::mem::take(&mut tenant.health).views(&tenant.rules));
     }
 
     /// Evaluates a tenant's most overdue rule, if one is due. Returns when its next one is due.
     fn evaluate(&mut self, name: &TenantName, stop: &StopFlag) -> Option<Duration> {
-        let (evaluator, now) = (&self.evaluator, self.evaluator.clock.monotonic());
+        let evaluator = &self.evaluator;
+        let now = self.evaluator.clock.monotonic();
         if !evaluator.is_ready() || stop.is_set() || !self.leadership.is_evaluating() {
             return None;
         }
         // A tenant that has never sent anything has no matches.
-        let (tenant, id) = (self.tenants.get_mut(name)?, evaluator.tenants.find(name)?);
-        let (due, place) = tenant.due.iter().copied().zip(0..).min()?;
+        let tenant = self.tenants.get_mut(name)?;
+        let id = evaluator.tenants.find(name)?;
+        let (due, index) = tenant.due.iter().copied().zip(0..).min()?;
         if due > now {
             return Some(due);
         }
-        tenant.due[place] = now + tenant.rules.groups()[place].interval;
-        self.leadership.prepare(&mut tenant.rules, place);
-        let (news, is_changed) = evaluator.evaluate(&mut tenant.rules, place, (name, id), stop)?;
+        tenant.due[index] = now + tenant.rules.groups()[index].interval;
+        self.leadership.prepare(&mut tenant.rules, index);
+        let (batch, is_changed) = evaluator.evaluate(&mut tenant.rules, index, (name, id), stop)?;
         evaluator.book.set_saved(name, tenant.rules.views());
         let next = tenant.due.iter().copied().min();
         self.file.is_unsaved |= is_changed;
-        if self.file.is_unsaved && !news.alerts.is_empty() {
+        if self.file.is_unsaved && !batch.alerts.is_empty() {
             self.save();
         }
-        if !news.alerts.is_empty() && self.leadership.is_shared() {
+        if !batch.alerts.is_empty() && self.leadership.is_shared() {
             self.publish();
             if !self.leadership.confirm() {
                 return next;
             }
         }
-        self.evaluator.send(news);
+        self.evaluator.send(batch);
         next
     }
 
@@ -209,9 +219,11 @@ impl SavedRulesRunner {
 }
 
 fn decode(bytes: &[u8]) -> Option<BTreeMap<TenantName, TenantRules>> {
-    let (mut input, mut tenants) = (ByteReader(bytes), BTreeMap::new());
+    let mut input = ByteReader(bytes);
+    let mut tenants = BTreeMap::new();
     while !input.0.is_empty() {
-        let (name, length) = (tenant_named(input.text()?)?, usize::try_from(input.u64()?).ok()?);
+        let name = tenant_named(input.text()?)?;
+        let length = usize::try_from(input.u64()?).ok()?;
         tenants.insert(name, TenantRules { rules: RuleSet::decode(input.take(length)?)?, ..TenantRules::default() });
     }
     Some(tenants)

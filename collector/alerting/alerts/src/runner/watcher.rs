@@ -7,7 +7,7 @@
 
 use super::lease::{Lease, Need, Role};
 use super::{Evaluator, TIMEOUT_MIN};
-use crate::incidents::{StoredIncident, alert_of, labels_of};
+use crate::incidents::{StoredIncident, build_alert, incident_labels};
 use crate::notifier::AlertBatch;
 use basics::{TenantId, TenantName, Timestamp, error_chain};
 use executor::QueryGuard;
@@ -22,16 +22,16 @@ use std::time::Duration;
 /// How often to check whether a look or a notification is due.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest time between two looks at a tenant.
-const LOOK_INTERVAL: Duration = Duration::from_secs(15);
+const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// A tenant rests this many times the CPU time of its look, and less before the look that may open an incident.
 const REST_FACTOR: u32 = 100;
 const PENDING_REST_FACTOR: u32 = 10;
 /// A look that takes less does not count among those that share the time.
-const CHEAP_LOOK: Duration = Duration::from_millis(5);
+const CHEAP_CHECK: Duration = Duration::from_millis(5);
 /// The range of a look, its time limit and its number of findings.
-const LOOK_RANGE: Duration = Duration::from_secs(15 * 60);
-const LOOK_TIMEOUT: Duration = Duration::from_secs(60);
-const LOOK_FINDINGS: usize = 300;
+const CHECK_RANGE: Duration = Duration::from_secs(15 * 60);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+const CHECK_FINDINGS: usize = 300;
 /// Data is live once it has been at most this old for this long.
 const FRESH: Duration = Duration::from_secs(60);
 /// The figures of an open incident are saved this often.
@@ -47,13 +47,13 @@ pub struct IncidentWatcher {
     evaluator: Evaluator,
     is_notifying: bool,
     lease: Option<Lease>,
-    tenants: BTreeMap<TenantName, Watched>,
+    tenants: BTreeMap<TenantName, WatchedTenant>,
 }
 
 #[derive(Default)]
-struct Watched {
+struct WatchedTenant {
     watcher: Watcher,
-    look_at: Duration,
+    check_at: Duration,
     /// The CPU time of the last look.
     cost: Duration,
     /// Since when its data has been fresh, and whether that has ever lasted.
@@ -79,7 +79,7 @@ impl IncidentWatcher {
 
     /// Watches all tenants on the calling thread, until `stop` is set.
     pub fn run(mut self, stop: &StopFlag) {
-        let look_interval = timers::scaled(LOOK_INTERVAL);
+        let check_interval = timers::scaled(CHECK_INTERVAL);
         while !stop.wait(timers::scaled(POLL_INTERVAL)) {
             if self.lease.as_mut().is_some_and(|lease| lease.poll().0 == Role::Follower) {
                 continue;
@@ -92,13 +92,13 @@ impl IncidentWatcher {
                 let mut watched = self
                     .tenants
                     .remove(&name)
-                    .unwrap_or_else(|| Watched { look_at: now + look_interval, ..Watched::default() });
+                    .unwrap_or_else(|| WatchedTenant { check_at: now + check_interval, ..WatchedTenant::default() });
                 // During the replay, missing data would look like a silence.
-                if now >= watched.look_at && !self.evaluator.ingest.is_replaying() && !stop.is_set() {
+                if now >= watched.check_at && !self.evaluator.ingest.is_replaying() && !stop.is_set() {
                     let cpu_time =
                         || service::telemetry::thread_cpu_time().unwrap_or_else(|| self.evaluator.clock.monotonic());
                     let begun = cpu_time();
-                    if catch_unwind(AssertUnwindSafe(|| self.look((&name, id), &mut watched, stop))).is_err() {
+                    if catch_unwind(AssertUnwindSafe(|| self.check((&name, id), &mut watched, stop))).is_err() {
                         tracing::error!(tenant = %name, "a look for findings has panicked; incidents may be missed");
                     }
                     let waited = self
@@ -106,14 +106,14 @@ impl IncidentWatcher {
                         .as_ref()
                         .map(|_| self.evaluator.clock.monotonic().saturating_sub(now) / WAIT_DIVISOR);
                     watched.cost = cpu_time().saturating_sub(begun).max(waited.unwrap_or_default());
-                    let others = self.tenants.values().filter(|other| other.cost > CHEAP_LOOK).count();
+                    let others = self.tenants.values().filter(|other| other.cost > CHEAP_CHECK).count();
                     let factor = if watched.watcher.is_pending() { PENDING_REST_FACTOR } else { REST_FACTOR };
                     let share = watched.cost.saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
-                    watched.look_at = self
+                    watched.check_at = self
                         .evaluator
                         .clock
                         .monotonic()
-                        .saturating_add(share.saturating_mul(factor).max(look_interval));
+                        .saturating_add(share.saturating_mul(factor).max(check_interval));
                 }
                 if self.is_notifying {
                     self.notify(&name, &mut watched);
@@ -123,27 +123,33 @@ impl IncidentWatcher {
         }
     }
 
-    fn stored(&self, tenant: &TenantName, watched: &Watched) -> Arc<Vec<StoredIncident>> {
-        watched.unsaved.clone().unwrap_or_else(|| self.evaluator.book.incidents.0.of(tenant).unwrap_or_default())
+    fn stored(&self, tenant: &TenantName, watched: &WatchedTenant) -> Arc<Vec<StoredIncident>> {
+        watched
+            .unsaved
+            .clone()
+            .unwrap_or_else(|| self.evaluator.book.incidents.0.for_tenant(tenant).unwrap_or_default())
     }
 
-    fn look(&self, (name, id): (&TenantName, TenantId), watched: &mut Watched, stop: &StopFlag) {
+    fn check(&self, (name, id): (&TenantName, TenantId), watched: &mut WatchedTenant, stop: &StopFlag) {
         let Evaluator { logs, spans, history, clock, memory, book, .. } = &self.evaluator;
-        let (saved, stored, now) =
-            (book.incidents.0.of(name).unwrap_or_default(), self.stored(name, watched), clock.now());
-        let tracked: Vec<TrackedIncident> = stored.iter().map(|one| one.incident.clone()).collect();
-        let (logs, spans, metrics) = (logs.snapshot(id), spans.snapshot(id), history.snapshot(id));
+        let saved = book.incidents.0.for_tenant(name).unwrap_or_default();
+        let stored = self.stored(name, watched);
+        let now = clock.now();
+        let tracked: Vec<TrackedIncident> = stored.iter().map(|entry| entry.incident.clone()).collect();
+        let logs = logs.snapshot(id);
+        let spans = spans.snapshot(id);
+        let metrics = history.snapshot(id);
         let sources =
-            FindingsSources { metrics: Some(&metrics), tracked: &tracked, ..FindingsSources::of(&logs, &spans) };
+            FindingsSources { metrics: Some(&metrics), tracked: &tracked, ..FindingsSources::new(&logs, &spans) };
         watched.fresh_since = (now.since(sources.newest()) <= FRESH).then(|| watched.fresh_since.unwrap_or(now));
         // An import is fresh at one look, and its newest record stays the same.
         watched.is_live |= watched.fresh_since.is_some_and(|since| sources.newest().since(since) >= FRESH);
         let sources = FindingsSources { watch: Some(Watch { is_live: watched.is_live }), ..sources };
         let request = FindingsRequest {
-            range: TimeRange { start: now.saturating_sub(LOOK_RANGE), end: now },
-            limit: LOOK_FINDINGS,
+            range: TimeRange { start: now.saturating_sub(CHECK_RANGE), end: now },
+            limit: CHECK_FINDINGS,
         };
-        let guard = QueryGuard::new(clock.clone(), clock.monotonic() + LOOK_TIMEOUT, stop.flag(), memory.clone());
+        let guard = QueryGuard::new(clock.clone(), clock.monotonic() + CHECK_TIMEOUT, stop.flag(), memory.clone());
         let result = match findings::findings(sources, &request, &guard) {
             Ok(result) => result,
             Err(error) => {
@@ -153,17 +159,20 @@ impl IncidentWatcher {
         if let Some(reason) = result.cut_short {
             tracing::warn!(tenant = %name, reason = reason.name(), "a look for findings was cut short; incidents may be missed");
         }
-        let own = self.evaluator.logs.collector();
-        let with_sender = |incident: TrackedIncident| match stored.iter().find(|old| old.incident.id == incident.id) {
-            Some(old) if old.incident.closed.is_some() && incident.closed.is_some() => {
-                StoredIncident { incident, ..old.clone() }
-            }
-            Some(_) | None => StoredIncident { incident, sender: own, renewed: now },
-        };
-        let next: Vec<StoredIncident> =
-            watched.watcher.advance(&tracked, &result, now).into_iter().map(with_sender).collect();
+        let this_collector = self.evaluator.logs.collector();
+        let next: Vec<StoredIncident> = watched
+            .watcher
+            .advance(&tracked, &result, now)
+            .into_iter()
+            .map(|incident| match stored.iter().find(|old| old.incident.id == incident.id) {
+                Some(old) if old.incident.closed.is_some() && incident.closed.is_some() => {
+                    StoredIncident { incident, ..old.clone() }
+                }
+                Some(_) | None => StoredIncident { incident, sender: this_collector, renewed: now },
+            })
+            .collect();
         let is_stale = |old: &StoredIncident| {
-            old.sender == own && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
+            old.sender == this_collector && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
         };
         if watched.unsaved.is_none()
             && !stored.iter().any(is_stale)
@@ -178,31 +187,38 @@ impl IncidentWatcher {
             }
             Ok(())
         });
-        if let (Err(error), None) = (&changed, &watched.unsaved) {
+        if let Err(error) = &changed
+            && watched.unsaved.is_none()
+        {
             tracing::error!(tenant = %name, ?error, "cannot save incidents; their alerts are still sent");
         }
         watched.unsaved = changed.is_err().then(|| Arc::new(next));
     }
 
-    fn notify(&self, tenant: &TenantName, watched: &mut Watched) {
+    fn notify(&self, tenant: &TenantName, watched: &mut WatchedTenant) {
         let Evaluator { book, clock, external, receivers, logs, .. } = &self.evaluator;
-        let (stored, now) = (self.stored(tenant, watched), clock.now());
-        let is_due = |one: &&StoredIncident| {
-            one.sender == logs.collector()
-                && one.incident.closed.is_none_or(|closed| now.since(closed) < END_RESENT || receivers.is_any_away())
+        let stored = self.stored(tenant, watched);
+        let now = clock.now();
+        let is_due = |incident: &&StoredIncident| {
+            incident.sender == logs.collector()
+                && incident
+                    .incident
+                    .closed
+                    .is_none_or(|closed| now.since(closed) < END_RESENT || receivers.is_any_unreachable())
         };
-        let due: Vec<&TrackedIncident> = stored.iter().filter(is_due).map(|one| &one.incident).collect();
+        let due: Vec<&TrackedIncident> = stored.iter().filter(is_due).map(|entry| &entry.incident).collect();
         let state: Vec<_> =
             due.iter().map(|incident| (incident.id.clone(), incident.severity, incident.closed)).collect();
         if state == watched.sent && clock.monotonic() < watched.resend_at {
             return;
         }
-        (watched.sent, watched.resend_at) = (state, clock.monotonic() + timers::scaled(RESEND_INTERVAL));
+        watched.sent = state;
+        watched.resend_at = clock.monotonic() + timers::scaled(RESEND_INTERVAL);
         let base_url =
             Some(&external.url).filter(|url| !url.is_empty()).or(book.own_url.get()).map_or("", String::as_str);
         let alerts = due
             .iter()
-            .map(|incident| alert_of(incident, book.sent_labels(tenant, &labels_of(incident)), base_url, now));
+            .map(|incident| build_alert(incident, book.sent_labels(tenant, &incident_labels(incident)), base_url, now));
         self.evaluator.send(AlertBatch {
             alerts: alerts.collect(),
             validity: TIMEOUT_MIN,
@@ -214,6 +230,6 @@ impl IncidentWatcher {
 /// What must be saved at once when it changes: all but the figures.
 fn outline(stored: &StoredIncident) -> impl PartialEq {
     let StoredIncident { incident, sender, .. } = stored;
-    let findings: Vec<_> = incident.findings.iter().map(|one| (one.id(), one.until().is_some())).collect();
+    let findings: Vec<_> = incident.findings.iter().map(|finding| (finding.id(), finding.until().is_some())).collect();
     (&incident.id, incident.severity, incident.closed, *sender, findings)
 }

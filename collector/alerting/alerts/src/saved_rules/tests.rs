@@ -31,7 +31,7 @@ fn a_caller_adds_no_pipe_template_or_long_window() {
 #[test]
 fn a_search_in_one_environment_labels_its_alert() {
     let is_labelled =
-        |q: &str| SavedRule::file_of(&[with("q", json!(q)).unwrap()]).contains(r#"labels: { environment: "qa" }"#);
+        |q: &str| SavedRule::file(&[with("q", json!(q)).unwrap()]).contains(r#"labels: { environment: "qa" }"#);
     assert!(is_labelled("level:error (deployment.environment.name=qa OR deployment.environment=qa)"));
     assert!(
         !is_labelled("deployment.environment.name=qa OR level:error") && !is_labelled("NOT deployment.environment=qa")
@@ -42,7 +42,7 @@ fn a_search_in_one_environment_labels_its_alert() {
 fn the_exported_file_has_the_rules_as_they_were_typed() {
     let name = "결제 \"x\": {{ y }} # \\ '";
     let rules = [with("name", json!(name)).unwrap(), with("q", json!("a OR \"{{ b }}: #\"")).unwrap()];
-    let file = RuleFile::parse("f", &SavedRule::file_of(&rules), Duration::from_secs(60));
+    let file = RuleFile::parse("f", &SavedRule::file(&rules), Duration::from_secs(60));
     assert_eq!(file.problems, []);
     let mut set = RuleSet::default();
     set.replace(vec![file], &External::default());
@@ -56,15 +56,19 @@ fn the_exported_file_has_the_rules_as_they_were_typed() {
 
 #[test]
 fn rules_are_kept_for_each_tenant_up_to_its_limit() {
-    let (disk, [shop, bank]) = (disk(), ["shop", "bank"].map(|name| name.parse::<TenantName>().unwrap()));
+    let disk = disk();
+    let [shop, bank] = ["shop", "bank"].map(|name| name.parse::<TenantName>().unwrap());
     let open = || SavedRules::open(Arc::new(disk.clone()), Path::new(DIR));
-    let (saved, numbered) = (open(), |number: usize| with("name", json!(number.to_string())).unwrap());
-    (0..SAVED_RULES_PER_TENANT_MAX).for_each(|number| saved.add(&shop, numbered(number)).unwrap());
+    let saved = open();
+    let numbered = |number: usize| with("name", json!(number.to_string())).unwrap();
+    for number in 0..SAVED_RULES_PER_TENANT_MAX {
+        saved.add(&shop, numbered(number)).unwrap();
+    }
     assert_eq!(saved.add(&shop, numbered(999)).unwrap_err().class(), ErrorClass::TooLarge);
     saved.add(&bank, numbered(0)).unwrap();
     assert_eq!(saved.add(&bank, numbered(0)).unwrap_err().class(), ErrorClass::Invalid);
     assert_eq!(saved.remove(&bank, "1").unwrap_err().class(), ErrorClass::NotFound);
     saved.remove(&shop, "0").unwrap();
-    assert_eq!(*open().of(&bank).unwrap(), [numbered(0)]);
-    assert_eq!(open().of(&shop).unwrap()[0], numbered(1));
+    assert_eq!(*open().for_tenant(&bank).unwrap(), [numbered(0)]);
+    assert_eq!(open().for_tenant(&shop).unwrap()[0], numbered(1));
 }

@@ -52,7 +52,8 @@ impl NewRule {
             let message = format!("the window of a saved rule must be 1 to {SAVED_RULE_WINDOW_MINUTES_MAX} minutes");
             return Err(ApiError::parameter("window_minutes", message));
         }
-        let (q, present) = (if q.trim().is_empty() { "*" } else { q.trim() }, Present { signal, ..Present::from(now) });
+        let q = if q.trim().is_empty() { "*" } else { q.trim() };
+        let present = Present { signal, ..Present::from(now) };
         if q.len() > SAVED_RULE_QUERY_BYTES_MAX || search_lang::regex_bytes(q, present) > SAVED_RULE_REGEX_BYTES_MAX {
             return Err(ApiError::parameter(
                 "q",
@@ -67,7 +68,7 @@ impl NewRule {
         if !search_lang::parse_pipeline(&rule.search(), present).is_ok_and(|(_, pipes)| pipes.len() == 2) {
             return Err(ApiError::parameter("q", "a saved rule cannot contain pipes"));
         }
-        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(std::slice::from_ref(&rule)), Duration::ZERO);
+        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file(std::slice::from_ref(&rule)), Duration::ZERO);
         let file = StoredRecords::with_empty(|none| file.with_searches_checked(none));
         match file.problems.into_iter().next() {
             Some(problem) => Err(ApiError::parameter("q", problem.message)),

@@ -3,7 +3,7 @@ use basics::Timestamp;
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 pub(crate) const DIR: &str = "/data";
 const HOUR_MS: i64 = 3_600_000;
@@ -55,7 +55,7 @@ fn checked(body: Value) -> Result<Silence, String> {
 }
 
 /// For the first hour of the clock.
-pub(crate) fn of_job(job: &str) -> Silence {
+pub(crate) fn silence_for_job(job: &str) -> Silence {
     checked(json!({ "matchers": [{ "name": "job", "value": job }], "for": "1h", "reason": "이전 중", "by": "mina" }))
         .unwrap()
 }
@@ -111,7 +111,8 @@ fn a_silence_needs_an_end_a_reason_an_author_and_a_matcher_that_selects() {
 
 #[test]
 fn a_tenant_silences_and_ends_only_what_is_its_own() {
-    let (silences, silence) = (empty(), of_job("cart"));
+    let silences = empty();
+    let silence = silence_for_job("cart");
     silences.add(&tenant("shop"), silence.clone()).unwrap();
     assert_eq!(silences.end(&tenant("bank"), &silence.id).unwrap_err().class(), ErrorClass::NotFound);
     let alerts = ["job=cart outrigger_tenant=shop", "job=cart outrigger_tenant=bank", "job=cart"];
@@ -122,7 +123,7 @@ fn a_tenant_silences_and_ends_only_what_is_its_own() {
 fn after_a_silence_a_firing_alert_is_announced_and_an_end_within_it_is_not() {
     let clock = clock();
     let silences = open(&disk(), clock.clone());
-    silences.add(&tenant("default"), of_job("cart")).unwrap();
+    silences.add(&tenant("default"), silence_for_job("cart")).unwrap();
     clock.0.store(HOUR_MS, Ordering::Relaxed);
     let states =
         [AlertState::Firing, AlertState::Resolved { at_ms: HOUR_MS - 1 }, AlertState::Resolved { at_ms: HOUR_MS }];
@@ -131,21 +132,25 @@ fn after_a_silence_a_firing_alert_is_announced_and_an_end_within_it_is_not() {
 
 #[test]
 fn a_full_tenant_must_end_a_silence_and_holds_up_no_other() {
-    let (silences, first) = (empty(), of_job("first"));
+    let silences = empty();
+    let first = silence_for_job("first");
     silences.add(&tenant("shop"), first.clone()).unwrap();
-    (1..SILENCES_ACTIVE_MAX).for_each(|_| silences.add(&tenant("shop"), of_job("cart")).unwrap());
-    assert_eq!(silences.add(&tenant("shop"), of_job("cart")).unwrap_err().class(), ErrorClass::TooLarge);
-    silences.add(&tenant("bank"), of_job("cart")).unwrap();
+    for _ in 1..SILENCES_ACTIVE_MAX {
+        silences.add(&tenant("shop"), silence_for_job("cart")).unwrap();
+    }
+    assert_eq!(silences.add(&tenant("shop"), silence_for_job("cart")).unwrap_err().class(), ErrorClass::TooLarge);
+    silences.add(&tenant("bank"), silence_for_job("cart")).unwrap();
     silences.end(&tenant("shop"), &first.id).unwrap();
-    silences.add(&tenant("shop"), of_job("cart")).unwrap();
+    silences.add(&tenant("shop"), silence_for_job("cart")).unwrap();
 }
 
 #[test]
 fn large_silences_that_have_ended_count_for_two_days() {
     let clock = clock();
-    let (silences, job) = (open(&disk(), clock.clone()), "x".repeat(16_000));
+    let silences = open(&disk(), clock.clone());
+    let job = "x".repeat(16_000);
     let add_and_end = || {
-        let silence = of_job(&job);
+        let silence = silence_for_job(&job);
         silences.add(&tenant("shop"), silence.clone()).and_then(|()| silences.end(&tenant("shop"), &silence.id))
     };
     assert!((0..100).any(|_| add_and_end().is_err()));
@@ -160,12 +165,12 @@ fn an_acknowledged_silence_survives_a_power_cut_at_any_call() {
         for call in 0..30 {
             let disk = disk();
             let silences = open(&disk, clock());
-            silences.add(&tenant("default"), of_job("old")).unwrap();
+            silences.add(&tenant("default"), silence_for_job("old")).unwrap();
             disk.fail_at(disk.call_count() + call, fault);
-            let is_saved = silences.add(&tenant("default"), of_job("new")).is_ok();
+            let is_saved = silences.add(&tenant("default"), silence_for_job("new")).is_ok();
             assert_eq!(is_muted(&silences, "job=new", AlertState::Firing), is_saved);
             disk.fail_no_more();
-            disk.cut_power(Unsynced::Lost);
+            disk.cut_power(UnsyncedFate::Lost);
             let found = ["job=old", "job=new"].map(|text| is_muted(&open(&disk, clock()), text, AlertState::Firing));
             assert!(found[0] && (found[1] || !is_saved), "{fault:?} at call {call}: {found:?}");
             acknowledged += usize::from(is_saved);
@@ -176,22 +181,25 @@ fn an_acknowledged_silence_survives_a_power_cut_at_any_call() {
 
 #[test]
 fn a_damaged_file_silences_nothing_and_is_left_as_it_is() {
-    let (disk, path) = (disk(), Path::new("/data/silences"));
-    open(&disk, clock()).add(&tenant("default"), of_job("cart")).unwrap();
+    let disk = disk();
+    let path = Path::new("/data/silences");
+    open(&disk, clock()).add(&tenant("default"), silence_for_job("cart")).unwrap();
     let [(file, entries), ..] = crate::registry::RuleRegistry::check(&disk, Path::new(DIR));
     assert_eq!((file, entries.map_err(|error| error.to_string())), ("silences", Ok(1)));
     disk.flip(path, 40, 1);
-    let (damaged, silences) = (disk.bytes_of(path), open(&disk, clock()));
+    let damaged = disk.bytes(path);
+    let silences = open(&disk, clock());
     assert!(!is_muted(&silences, "job=cart", AlertState::Firing));
-    assert_eq!(silences.add(&tenant("default"), of_job("cart")).unwrap_err().class(), ErrorClass::Corrupt);
+    assert_eq!(silences.add(&tenant("default"), silence_for_job("cart")).unwrap_err().class(), ErrorClass::Corrupt);
     assert!(crate::registry::RuleRegistry::check(&disk, Path::new(DIR))[0].1.is_err());
-    assert_eq!(disk.bytes_of(path), damaged);
+    assert_eq!(disk.bytes(path), damaged);
 }
 
 #[test]
 fn a_silence_that_is_ended_in_a_cluster_ends_although_a_member_is_down() {
-    let (silences, silence) = (empty(), of_job("cart"));
-    silences.set_foreign("down", vec![silence.clone(), of_job("stock")]);
+    let silences = empty();
+    let silence = silence_for_job("cart");
+    silences.set_foreign("down", vec![silence.clone(), silence_for_job("stock")]);
     assert!(is_muted(&silences, "job=cart", AlertState::Firing));
     silences.set_foreign("up", vec![Silence { ends_ms: 0, ..silence }]);
     assert_eq!(["job=cart", "job=stock"].map(|text| is_muted(&silences, text, AlertState::Firing)), [false, true]);

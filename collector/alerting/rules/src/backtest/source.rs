@@ -4,7 +4,7 @@
 //! is not used: it may be missing, or come from an earlier version of the rule. Only a rule that reads its own metric
 //! sees that history.
 
-use super::{Archive, rules_of, times_of};
+use super::{Archive, parse_rules, step_times};
 use crate::error::RuleError;
 use crate::file::RuleFile;
 use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
@@ -63,8 +63,9 @@ impl<'a> BacktestSource<'a> {
             RuleQuery::Logs(metric) => {
                 let series =
                     self.archive.records().map_or(Ok(Vec::new()), |records| records.log_metric(metric, steps))?;
-                let bytes =
-                    |one: &Series| one.labels.iter().count() * LABEL_BYTES + one.samples.times_ms.len() * SAMPLE_BYTES;
+                let bytes = |series: &Series| {
+                    series.labels.iter().count() * LABEL_BYTES + series.samples.times_ms.len() * SAMPLE_BYTES
+                };
                 return self.hold(series.iter().map(bytes).sum()).map(|()| series);
             }
             RuleQuery::Metrics(query) => query,
@@ -87,15 +88,18 @@ impl<'a> BacktestSource<'a> {
         let Some(records) = self.archive.records() else { return Ok(Vec::new()) };
         let mut series = BTreeMap::<LabelSet, Samples>::new();
         let mut add = |table: &Table, time_ms: i64| {
-            let (points, mut bytes) = (search.points(table, time_ms)?, 0);
+            let points = search.points(table, time_ms)?;
+            let mut bytes = 0;
             for point in points.iter().filter(|point| !series.contains_key(&point.labels)) {
                 bytes += point.labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>();
             }
             self.hold(bytes + points.len() * SAMPLE_BYTES)?;
-            points.into_iter().for_each(|point| series.entry(point.labels).or_default().push(time_ms, point.value));
+            for point in points {
+                series.entry(point.labels).or_default().push(time_ms, point.value);
+            }
             Ok::<(), RuleError>(())
         };
-        let mut times = times_of(steps);
+        let mut times = step_times(steps);
         if let Some(first) = search.sliding_request(steps.first_ms) {
             let count = u32::try_from((steps.last_ms - steps.first_ms) / steps.step_ms + 1).unwrap_or(u32::MAX);
             let mut added = Ok(());
@@ -106,9 +110,9 @@ impl<'a> BacktestSource<'a> {
             added?;
         } else {
             let mut groups = KnownGroups::default();
-            times.try_for_each(|time_ms| {
-                add(&groups.search(search.request(time_ms)?, None, std::iter::empty(), records)?, time_ms)
-            })?;
+            for time_ms in times {
+                add(&groups.search(search.request(time_ms)?, None, std::iter::empty(), records)?, time_ms)?;
+            }
         }
         Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
     }
@@ -123,7 +127,7 @@ impl<'a> BacktestSource<'a> {
     fn recorded_name(&self, selection: &SeriesSelection) -> Option<&'a str> {
         let matcher = selection.matchers.iter().find(|matcher| &*matcher.name == NAME_LABEL)?;
         let LabelTest::Equal(wanted) = &matcher.test else { return None };
-        let recording = rules_of(self.files).filter(|(_, rule, _)| matches!(rule.kind, RuleKind::Record(_)));
+        let recording = parse_rules(self.files).filter(|(_, rule, _)| matches!(rule.kind, RuleKind::Record(_)));
         recording.map(|(_, rule, _)| rule.name()).find(|name| *name == &**wanted && !self.within.contains(name))
     }
 
@@ -141,7 +145,7 @@ impl<'a> BacktestSource<'a> {
             ..BacktestSource::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored })
         };
         let mut pieces = BTreeMap::<LabelSet, Vec<(Samples, i64)>>::new();
-        for (group, rule, query) in rules_of(self.files) {
+        for (group, rule, query) in parse_rules(self.files) {
             let step_ms = millis(group.interval);
             let first_ms = selection.first_ms.div_euclid(step_ms) * step_ms;
             if !matches!(&rule.kind, RuleKind::Record(own) if own == name) || selection.last_ms < first_ms {
@@ -173,10 +177,10 @@ fn joined(pieces: &[(Samples, i64)]) -> Samples {
     all.sort_by_key(|(sample, _)| sample.time_ms);
     all.dedup_by_key(|(sample, _)| sample.time_ms);
     let mut samples = Samples::default();
-    for (place, (sample, step_ms)) in all.iter().enumerate() {
+    for (index, (sample, step_ms)) in all.iter().enumerate() {
         samples.push_sample(*sample);
         let next_ms = sample.time_ms.saturating_add(*step_ms);
-        if all.get(place + 1).is_none_or(|(next, _)| next.time_ms > next_ms) {
+        if all.get(index + 1).is_none_or(|(next, _)| next.time_ms > next_ms) {
             samples.push(next_ms, STALE);
         }
     }
@@ -184,8 +188,9 @@ fn joined(pieces: &[(Samples, i64)]) -> Samples {
 }
 
 /// A selector for people. Its regular expressions are left out, because only their compiled form is known.
-fn text_of(selection: &SeriesSelection) -> String {
-    let (mut metric, mut tests) = ("", Vec::new());
+fn selection_text(selection: &SeriesSelection) -> String {
+    let mut metric = "";
+    let mut tests = Vec::new();
     for LabelMatcher { name, test, is_negated } in &selection.matchers {
         match test {
             LabelTest::Equal(value) if &**name == NAME_LABEL && !is_negated => metric = value,
@@ -205,7 +210,7 @@ impl BacktestSource<'_> {
         let mut computed = self.computed();
         let found = series.into_iter().map(|(labels, samples)| {
             computed.push(Arc::new(samples));
-            FoundSeries { labels, place: computed.len() as u64 - 1 }
+            FoundSeries { labels, position: computed.len() as u64 - 1 }
         });
         Ok(found.collect())
     }
@@ -215,7 +220,7 @@ impl SeriesSource for BacktestSource<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let found = self.find_any(selection, watch)?;
         let mut selectors = self.selectors.lock();
-        *selectors.entry(text_of(selection)).or_default() |= !found.is_empty();
+        *selectors.entry(selection_text(selection)).or_default() |= !found.is_empty();
         Ok(found)
     }
 
@@ -230,11 +235,14 @@ impl SeriesSource for BacktestSource<'_> {
             return self.stored.source.read(selection, series, watch, each);
         }
         for (index, found) in series.iter().enumerate() {
-            let all = usize::try_from(found.place).ok().and_then(|place| self.computed().get(place).cloned());
-            let (all, mut samples) = (all.unwrap_or_default(), Samples::default());
+            let all = usize::try_from(found.position).ok().and_then(|index| self.computed().get(index).cloned());
+            let all = all.unwrap_or_default();
+            let mut samples = Samples::default();
             let first = all.times_ms.partition_point(|time_ms| *time_ms < selection.first_ms);
             let end = all.times_ms.partition_point(|time_ms| *time_ms <= selection.last_ms);
-            (first..end).for_each(|place| samples.push_sample(all.get(place)));
+            for index in first..end {
+                samples.push_sample(all.get(index));
+            }
             watch.worked(samples.times_ms.len())?;
             each(index, &samples)?;
         }

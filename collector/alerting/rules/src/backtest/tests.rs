@@ -2,7 +2,7 @@ use super::*;
 use crate::limits::BACKTEST_DEPTH_MAX;
 use crate::search::tests::table;
 use crate::search::{SearchRequest, Table};
-use crate::unit_test::store::{TestStore, Unwatched};
+use crate::unit_test::store::{NoWatch, TestStore};
 use promql::notation::Item;
 use promql::{Alone, PromqlError, Query, QueryOutput, Settings};
 use std::sync::Mutex;
@@ -10,25 +10,25 @@ use std::sync::Mutex;
 const MINUTE: i64 = 60_000;
 
 /// Series of `load`, and records that all searches count.
-struct Stored {
+struct StoredData {
     series: Mutex<TestStore>,
     records_ms: Vec<i64>,
 }
 
-impl Stored {
+impl StoredData {
     /// The values of each job are a minute apart.
-    fn of(jobs: &[(&str, Vec<f64>)]) -> Stored {
+    fn from_jobs(jobs: &[(&str, Vec<f64>)]) -> StoredData {
         let series = TestStore::new(MINUTE);
         for (job, values) in jobs {
             let labels = LabelSet::new(vec![("__name__".into(), "load".into()), ("job".into(), (*job).into())]);
             let items: Vec<Item> = values.iter().copied().map(Item::Value).collect();
             series.load(&labels, (0..).map(|minute| minute * MINUTE).zip(&items));
         }
-        Stored { series: Mutex::new(series), records_ms: Vec::new() }
+        StoredData { series: Mutex::new(series), records_ms: Vec::new() }
     }
 }
 
-impl Querier for Stored {
+impl Querier for StoredData {
     fn records(&self) -> Option<&dyn crate::Records> {
         Some(self)
     }
@@ -42,14 +42,14 @@ impl Querier for Stored {
     }
 }
 
-impl Archive for Stored {
+impl Archive for StoredData {
     fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), RuleError>) -> Result<(), RuleError> {
         let source = self.series.lock().unwrap().copy_of_series();
-        work(Engine { source: &source, watch: &Unwatched, workers: &Alone, settings: &Settings::default() })
+        work(Engine { source: &source, watch: &NoWatch, workers: &Alone, settings: &Settings::default() })
     }
 }
 
-impl crate::Records for Stored {
+impl crate::Records for StoredData {
     fn newest_sequences(&self, _: model::Signal) -> Option<crate::Sequences> {
         None
     }
@@ -84,7 +84,7 @@ fn files(group: &str) -> [RuleFile; 1] {
     [file]
 }
 
-fn run(group: &str, stored: &Stored, minutes: i64) -> RuleOutcome {
+fn run(group: &str, stored: &StoredData, minutes: i64) -> RuleOutcome {
     let backtest = Backtest { files: &files(group), start_ms: 0, end_ms: minutes * MINUTE, step_min: Duration::ZERO };
     backtest.run(0, stored).next().unwrap()
 }
@@ -92,9 +92,11 @@ fn run(group: &str, stored: &Stored, minutes: i64) -> RuleOutcome {
 type Life = (LabelSet, i64, Option<i64>, Option<i64>);
 
 /// The alerts of live evaluations, which also write the recorded series.
-fn live(group: &str, stored: &Stored, minutes: i64) -> Vec<Life> {
-    let ([mut file], store) = (files(group), stored.series.lock().unwrap());
-    let (group, mut lives) = (&mut file.groups[0], Vec::<Life>::new());
+fn live(group: &str, stored: &StoredData, minutes: i64) -> Vec<Life> {
+    let [mut file] = files(group);
+    let store = stored.series.lock().unwrap();
+    let group = &mut file.groups[0];
+    let mut lives = Vec::<Life>::new();
     for now_ms in (MINUTE..=minutes * MINUTE).step_by(60_000) {
         group.evaluate(now_ms, &*store, &mut |work| store.write(work));
         let active: Vec<_> = group.alerts().filter(|alert| alert.is_active()).collect();
@@ -124,10 +126,13 @@ fn the_alerts_are_those_of_live_evaluations() {
         "rules: [{ record: high, expr: load > 1, labels: { by: rule } }, { record: twice, expr: 2 * high }, \
          { alert: A, expr: 'twice{job!=\"short\", by=\"rule\"} > 9', for: 2m }]",
     ] {
-        let stored = Stored::of(&[("long", wave(700, 500)), ("short", wave(97, 3)), ("often", wave(31, 9))]);
+        let stored = StoredData::from_jobs(&[("long", wave(700, 500)), ("short", wave(97, 3)), ("often", wave(31, 9))]);
         let outcome = run(group, &stored, minutes);
-        let life = |past: PastAlert| (past.labels, past.pending_ms, past.fired_ms, past.ended_ms);
-        let mut found: Vec<Life> = outcome.alerts.into_iter().map(life).collect();
+        let mut found: Vec<Life> = outcome
+            .alerts
+            .into_iter()
+            .map(|past| (past.labels, past.pending_ms, past.fired_ms, past.ended_ms))
+            .collect();
         found.sort();
         assert!(outcome.error.is_none() && found.len() > 30, "{group}: {:?} {}", outcome.error, found.len());
         assert_eq!(found, live(group, &stored, minutes), "{group}");
@@ -136,7 +141,7 @@ fn the_alerts_are_those_of_live_evaluations() {
 
 #[test]
 fn a_search_is_pending_fires_and_ends_and_may_be_recorded() {
-    let stored = Stored { records_ms: vec![10 * MINUTE, 11 * MINUTE], ..Stored::of(&[]) };
+    let stored = StoredData { records_ms: vec![10 * MINUTE, 11 * MINUTE], ..StoredData::from_jobs(&[]) };
     let rest = "for: 2m, annotations: { summary: '{{ $value }} errors' }";
     for rules in [
         format!("{{ alert: A, search: error, {rest} }}"),
@@ -163,13 +168,13 @@ fn the_step_is_raised_only_beyond_the_limits() {
         ("rules: [{ alert: A, search: '| fields route | top 3 route' }]", 29 * 60),
         ("rules: [{ alert: A, search: 'time>=-1h' }]", 29 * 60),
     ] {
-        assert_eq!(run(group, &Stored::of(&[]), 30 * 1_440).step.as_secs(), step_seconds, "{group}");
+        assert_eq!(run(group, &StoredData::from_jobs(&[]), 30 * 1_440).step.as_secs(), step_seconds, "{group}");
     }
 }
 
 #[test]
 fn a_rule_that_reads_its_own_metric_ends_and_a_failed_evaluation_is_reported() {
-    let stored = Stored::of(&[("cart", vec![1.0; 10]), ("stock", vec![1.0; 10])]);
+    let stored = StoredData::from_jobs(&[("cart", vec![1.0; 10]), ("stock", vec![1.0; 10])]);
     let rules = "rules: [{ record: load, expr: load + 1 }, { alert: A, expr: load == 2 }]";
     assert_eq!(run(rules, &stored, 5).fired, 2);
     assert_eq!(run(&format!("limit: 1, {rules}"), &stored, 5).error.unwrap(), "2 series exceed the group's limit of 1");
@@ -177,7 +182,7 @@ fn a_rule_that_reads_its_own_metric_ends_and_a_failed_evaluation_is_reported() {
 
 #[test]
 fn recording_rules_together_are_no_deeper_than_one_query() {
-    let stored = Stored::of(&[("cart", vec![1.0; 10])]);
+    let stored = StoredData::from_jobs(&[("cart", vec![1.0; 10])]);
     let chain = |depth: usize, operators: usize| {
         let more = " or load".repeat(operators);
         let rules: String = (0..depth).map(|at| format!("{{ record: r{}, expr: r{at}{more} }}, ", at + 1)).collect();
@@ -189,7 +194,7 @@ fn recording_rules_together_are_no_deeper_than_one_query() {
 
 #[test]
 fn selectors_that_match_nothing_in_the_whole_range_are_named() {
-    let stored = Stored::of(&[("early", vec![1.0; 3])]);
+    let stored = StoredData::from_jobs(&[("early", vec![1.0; 3])]);
     let group = r#"rules: [{ alert: A, expr: 'load > 1 or laod or load{job="erly", pod!~"a.*"}' }]"#;
     let outcome = run(group, &stored, BACKTEST_CHUNK_STEPS + 100);
     assert_eq!(outcome.unmatched, ["laod", r#"load{job="erly", pod!~…}"#]);

@@ -29,7 +29,9 @@ fn has_selector(outline: &str) -> bool {
 
 /// The text without white space, and with one `"` for each quoted string.
 fn outline(text: &str) -> String {
-    let (mut out, mut quote, mut letters) = (String::new(), None, text.chars());
+    let mut out = String::new();
+    let mut quote = None;
+    let mut letters = text.chars();
     while let Some(letter) = letters.next() {
         match (quote, letter) {
             (Some('"' | '\''), '\\') => drop(letters.next()),

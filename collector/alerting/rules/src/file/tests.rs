@@ -81,7 +81,8 @@ groups:
         "r.yml:13:5: group \"a\": another group",
         "r.yml:14:15: group \"a\": interval: ",
     ];
-    let (file, found) = (parsed(text), problems(text));
+    let file = parsed(text);
+    let found = problems(text);
     assert!(
         found.len() == 8 && found.iter().zip(expected).all(|(found, start)| found.starts_with(start)),
         "{found:#?}"
@@ -131,7 +132,8 @@ fn groups_beside_a_kind_are_not_skipped() {
 
 #[test]
 fn what_a_group_repeats_in_each_rule_counts_towards_the_size_of_the_file() {
-    let (long, rules) = ("x".repeat(100_000), "{ alert: A, expr: up },".repeat(200));
+    let long = "x".repeat(100_000);
+    let rules = "{ alert: A, expr: up },".repeat(200);
     for settings in [format!("name: {long}"), format!("name: g, labels: {{ a: {long} }}")] {
         let file = parsed(&format!("groups: [{{ {settings}, rules: [{rules}] }}]"));
         assert!(file.is_unreadable && file.problems[0].message.contains("exceeds"));
@@ -155,7 +157,8 @@ impl QueryWatch for Budget {
 
 #[test]
 fn the_problems_of_a_file_stay_within_the_memory_that_was_granted() {
-    let (long, ones) = ("n".repeat(20_000), "1,".repeat(1_000));
+    let long = "n".repeat(20_000);
+    let ones = "1,".repeat(1_000);
     let labels: String = (0..1_000).map(|number| format!("l{number}: *v, ")).collect();
     for (name, text) in [
         (&*long, format!("groups: [{{ name: g, rules: [{ones}] }}]")),

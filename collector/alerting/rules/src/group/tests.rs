@@ -39,9 +39,9 @@ impl Querier for FakeSource {
 }
 
 #[derive(Default)]
-struct Written(Vec<(LabelSet, i64, f64)>, Vec<LabelSet>, Vec<Arc<NativeHistogram>>);
+struct WrittenSamples(Vec<(LabelSet, i64, f64)>, Vec<LabelSet>, Vec<Arc<NativeHistogram>>);
 
-impl SeriesSink for Written {
+impl SeriesSink for WrittenSamples {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
         self.1.push(labels.clone());
         Some(SeriesNumber(self.1.len() as u64 - 1))
@@ -78,7 +78,7 @@ fn evaluate(
     group: &mut Group,
     minute: i64,
     results: &FakeSource,
-    written: &mut Written,
+    written: &mut WrittenSamples,
 ) -> Vec<(String, &'static str)> {
     let due = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).to_send;
     due.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
@@ -86,7 +86,8 @@ fn evaluate(
 
 #[test]
 fn an_alert_waits_fires_is_reported_again_and_its_end_is_reported() {
-    let (results, mut written) = (FakeSource::default(), Written::default());
+    let results = FakeSource::default();
+    let mut written = WrittenSamples::default();
     let mut group = down(Duration::from_secs(120), Duration::ZERO);
     results.points.replace(vec![("cart", 0.0)]);
     assert_eq!(evaluate(&mut group, 1, &results, &mut written), []);
@@ -111,7 +112,8 @@ fn an_alert_waits_fires_is_reported_again_and_its_end_is_reported() {
 
 #[test]
 fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
-    let (results, mut written) = (FakeSource::default(), Written::default());
+    let results = FakeSource::default();
+    let mut written = WrittenSamples::default();
     let mut group = down(Duration::ZERO, Duration::from_secs(180));
     results.points.replace(vec![("cart", 0.0)]);
     assert_eq!(evaluate(&mut group, 1, &results, &mut written).len(), 1);
@@ -125,10 +127,12 @@ fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
 
 #[test]
 fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away() {
-    let (results, mut written) = (FakeSource::default(), Written::default());
-    let (mut group, mut missing) = (down(Duration::ZERO, Duration::ZERO), crate::MissingCollectors::default());
-    let mut at = |minute: i64, away: &[(&str, Option<i64>)], points: &[(&'static str, f64)]| {
-        missing.update(away.iter().map(|(whose, since_ms)| ((*whose).to_owned(), *since_ms)), minute * MINUTE);
+    let results = FakeSource::default();
+    let mut written = WrittenSamples::default();
+    let mut group = down(Duration::ZERO, Duration::ZERO);
+    let mut missing = crate::MissingCollectors::default();
+    let mut at = |minute: i64, unreachable: &[(&str, Option<i64>)], points: &[(&'static str, f64)]| {
+        missing.update(unreachable.iter().map(|(whose, since_ms)| ((*whose).to_owned(), *since_ms)), minute * MINUTE);
         missing.prepare(&mut group, minute * MINUTE);
         results.points.replace(points.to_vec());
         evaluate(&mut group, minute, &results, &mut written);
@@ -136,9 +140,10 @@ fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away
         (rule.alerts.len(), rule.error)
     };
     let error = |effect| Some(format!("the rule was evaluated, but data from collector b may be missing: {effect}"));
-    let (held, given_up) =
-        (error("alerts will not resolve for up to 15 minutes"), error("see the ingestion page of the web UI"));
-    let (b, cart) = ([("collector b", None)], [("cart", 0.0)]);
+    let held = error("alerts will not resolve for up to 15 minutes");
+    let given_up = error("see the ingestion page of the web UI");
+    let b = [("collector b", None)];
+    let cart = [("cart", 0.0)];
     assert_eq!(at(1, &[], &cart), (1, None));
     assert_eq!(at(2, &b, &[("shop", 0.0)]), (2, held.clone()));
     assert_eq!(at(3, &[], &cart), (1, None));
@@ -152,7 +157,8 @@ fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away
 
 #[test]
 fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
-    let (results, mut written) = (FakeSource::default(), Written::default());
+    let results = FakeSource::default();
+    let mut written = WrittenSamples::default();
     let mut group = down(Duration::ZERO, Duration::ZERO);
     let RuleKind::Alert(rule) = &mut group.rules[0].rule.kind else { panic!() };
     rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
@@ -165,7 +171,8 @@ fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
 
 #[test]
 fn a_group_has_no_more_series_than_it_may() {
-    let (results, mut written) = (FakeSource::default(), Written::default());
+    let results = FakeSource::default();
+    let mut written = WrittenSamples::default();
     let mut group = down(Duration::ZERO, Duration::ZERO);
     group.limit = 1;
     results.points.replace(vec![("cart", 0.0), ("stock", 0.0)]);
@@ -192,7 +199,8 @@ fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
     let query = Ok(RuleQuery::Metrics(Query::parse("sum by (job) (latency)").unwrap()));
     let rule = Rule { query, labels: Vec::new(), kind: RuleKind::Record("job:latency:sum".to_owned()) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
-    let (results, mut written) = (wide_delta(), Written::default());
+    let results = wide_delta();
+    let mut written = WrittenSamples::default();
     evaluate(&mut group, 1, &results, &mut written);
     let [histogram] = &written.2[..] else { panic!("{:?}", written.2) };
     assert_eq!((histogram.reset_hint, histogram.count, histogram.bucket_count()), (ResetHint::Gauge, 6_000.0, 3_000));
@@ -204,6 +212,6 @@ fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
 
 #[test]
 fn the_value_of_an_alert_on_a_histogram_is_its_count() {
-    let due = evaluate(&mut down(Duration::ZERO, Duration::ZERO), 1, &wide_delta(), &mut Written::default());
+    let due = evaluate(&mut down(Duration::ZERO, Duration::ZERO), 1, &wide_delta(), &mut WrittenSamples::default());
     assert_eq!(due, [("cart has 6000".to_owned(), "firing")]);
 }

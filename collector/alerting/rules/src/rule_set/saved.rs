@@ -50,7 +50,9 @@ impl RuleSet {
                     }
                 }
                 put_count(&mut out, state.history.alerts.len());
-                state.history.alerts.values().for_each(|alert| put_alert(&mut out, alert));
+                for alert in state.history.alerts.values() {
+                    put_alert(&mut out, alert);
+                }
             }
         }
         out
@@ -58,7 +60,8 @@ impl RuleSet {
 
     /// Reads what [`RuleSet::encode`] wrote; `None` for other bytes. Call [`RuleSet::replace`] next.
     pub fn decode(bytes: &[u8]) -> Option<RuleSet> {
-        let (mut reader, mut groups) = (ByteReader(bytes), Vec::<Group>::new());
+        let mut reader = ByteReader(bytes);
+        let mut groups = Vec::<Group>::new();
         while !reader.0.is_empty() {
             let group = group(&mut reader)?;
             match groups.last_mut().filter(|last| (&last.file, &last.name) == (&group.file, &group.name)) {
@@ -81,7 +84,9 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 
 fn put_pairs<'a>(out: &mut Vec<u8>, pairs: impl ExactSizeIterator<Item = (&'a str, &'a str)>) {
     put_count(out, pairs.len());
-    pairs.flat_map(<[&str; 2]>::from).for_each(|text| put_text(out, text));
+    for text in pairs.flat_map(<[&str; 2]>::from) {
+        put_text(out, text);
+    }
 }
 
 fn put_alert(out: &mut Vec<u8>, alert: &Alert) {
@@ -109,10 +114,14 @@ fn sequences(reader: &mut ByteReader<'_>) -> Option<Sequences> {
 
 /// One saved rule, in a group of its own.
 fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
-    let (file, group, name, query) = (text(reader)?, text(reader)?, text(reader)?, text(reader)?);
+    let file = text(reader)?;
+    let group = text(reader)?;
+    let name = text(reader)?;
+    let query = text(reader)?;
     let kind = match reader.take(1)? {
         [0] => {
-            let (hold, keep_firing) = (Duration::ZERO, Duration::ZERO);
+            let hold = Duration::ZERO;
+            let keep_firing = Duration::ZERO;
             RuleKind::Alert(AlertRule { name, hold, keep_firing, annotations: vec![] })
         }
         [1] => RuleKind::Record(name),
@@ -137,10 +146,13 @@ fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
 
 fn alert(reader: &mut ByteReader<'_>) -> Option<Alert> {
     let labels = LabelSet::new(pairs(reader)?.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
-    let (annotations, value, active_ms) = (pairs(reader)?, f64::from_bits(reader.u64()?), reader.i64()?);
+    let annotations = pairs(reader)?;
+    let value = f64::from_bits(reader.u64()?);
+    let active_ms = reader.i64()?;
     let earliest_ms = reader.i64()?;
     let mut time = || reader.i64().map(|time| (time != NEVER).then_some(time));
-    let (fired_ms, missing_ms) = (time()?, time()?);
+    let fired_ms = time()?;
+    let missing_ms = time()?;
     let state = match (fired_ms, time()?) {
         (_, Some(at_ms)) => AlertState::Resolved { at_ms },
         (Some(_), None) => AlertState::Firing,

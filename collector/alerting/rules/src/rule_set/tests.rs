@@ -20,7 +20,9 @@ impl Collector {
         let mut collector = Collector::default();
         collector.load(&file("g", DOWN));
         collector.source.points.replace(vec![("cart", 0.0)]);
-        (1..=minute).for_each(|minute| drop(collector.told(minute)));
+        for minute in 1..=minute {
+            drop(collector.told(minute));
+        }
         collector
     }
 
@@ -36,8 +38,8 @@ impl Collector {
     /// The states of the alerts that are sent, and the minutes at which they fired.
     fn told(&mut self, minute: i64) -> Vec<(&'static str, i64)> {
         let mut told = Vec::new();
-        for place in 0..self.rules.groups().len() {
-            let evaluated = self.rules.evaluate(place, minute * 60_000, &self.source, &mut |_| ());
+        for index in 0..self.rules.groups().len() {
+            let evaluated = self.rules.evaluate(index, minute * 60_000, &self.source, &mut |_| ());
             if evaluated.is_changed {
                 self.saved = self.rules.encode();
             }

@@ -38,26 +38,30 @@ impl Search {
         let step_ms = round.unwrap_or((least_ms + 59_999) / 60_000 * 60_000);
         let last_ms = (range.end + step_ms - 1) / step_ms * step_ms;
         let times_ms: Vec<i64> = (0..=span_ms / step_ms).rev().map(|back| last_ms - back * step_ms).collect();
-        let (mut lines, mut place) = (BTreeMap::new(), 0);
+        let mut lines = BTreeMap::new();
+        let mut index = 0;
         let mut add = |table: &Table| {
             for point in self.points(table, 0)?.into_iter().filter(|point| is_wanted(&point.labels)) {
                 if lines.len() < lines_max || lines.contains_key(&point.labels) {
                     let empty = || vec![self.is_count().then_some(0.0); times_ms.len()];
-                    lines.entry(point.labels).or_insert_with(empty)[place] = Some(point.value);
+                    lines.entry(point.labels).or_insert_with(empty)[index] = Some(point.value);
                 }
             }
-            place += 1;
+            index += 1;
             Ok::<(), RuleError>(())
         };
         if let Some(first) = times_ms.first().and_then(|first_ms| self.sliding_request(*first_ms)) {
-            let (count, mut added) = (u32::try_from(times_ms.len()).unwrap_or(u32::MAX), Ok(()));
+            let count = u32::try_from(times_ms.len()).unwrap_or(u32::MAX);
+            let mut added = Ok(());
             records.slide(&first, Duration::from_millis(step_ms.unsigned_abs()), count, &mut |table| {
                 added = add(table);
                 added.is_ok()
             })?;
             added?;
         } else {
-            times_ms.iter().try_for_each(|time_ms| add(&records.search(&self.request(*time_ms)?)?))?;
+            for time_ms in times_ms.iter() {
+                add(&records.search(&self.request(*time_ms)?)?)?;
+            }
         }
         Ok(Curves { times_ms, lines })
     }

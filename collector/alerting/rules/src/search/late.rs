@@ -77,7 +77,9 @@ impl LateAlerts {
     pub(crate) fn add_to(&mut self, points: &mut Vec<Point>, time_ms: i64) {
         self.past.retain(|_, late| time_ms < late.until_ms);
         let mut missing = self.past.clone();
-        points.iter().for_each(|point| _ = missing.remove(&point.labels));
+        for point in points.iter() {
+            missing.remove(&point.labels);
+        }
         let point = |(labels, late): (_, LateAlert)| Point { labels, time_ms, value: late.value, histogram: None };
         points.extend(missing.into_iter().map(point));
     }
@@ -99,9 +101,11 @@ impl LateAlerts {
         let tolerated = schedule.interval + search.window / LATE_SHARE_OF_WINDOW;
         let before = current.range.start.max(current.range.end.saturating_sub(tolerated));
         let is_over = || querier.monotonic().saturating_sub(begun) > LATE_TIME_MAX;
-        let (mut outcome, can_slide) = (Ok(()), current.can_slide());
+        let mut outcome = Ok(());
+        let can_slide = current.can_slide();
         self.ongoing.clear();
-        let (window_ms, interval_ms) = (millis(search.window), millis(schedule.interval));
+        let window_ms = millis(search.window);
+        let interval_ms = millis(schedule.interval);
         let step_ms = interval_ms * (window_ms / BACKTEST_WINDOW_STEPS_MAX / interval_ms).max(1);
         // A quarter of an interval allows for uneven evaluations.
         let until_ms = now_ms + window_ms - interval_ms / 4;
@@ -138,11 +142,13 @@ impl LateAlerts {
                 continue;
             }
             let mut without_late = firing(Arrivals::Punctual { after: after.clone(), before })?;
-            without_late.values_mut().for_each(|streaks| streaks.retain(lasts));
+            for streaks in without_late.values_mut() {
+                streaks.retain(lasts);
+            }
             for (labels, streaks) in with_late {
                 let known = without_late.get(&labels).map_or(&[][..], Vec::as_slice);
                 let is_firing = self.past.contains_key(&labels);
-                for streak in streaks.iter().filter(|streak| streak.is_news(known, is_firing)) {
+                for streak in streaks.iter().filter(|streak| streak.is_new(known, is_firing)) {
                     let new = LateAlert { value: streak.value, earliest_ms: streak.first_ms - window_ms, until_ms };
                     if self.past.len() < SEARCH_ROWS_MAX || self.past.contains_key(&labels) {
                         let late = self.past.entry(labels.clone()).or_insert(new);
@@ -158,7 +164,7 @@ impl LateAlerts {
 impl Streak {
     /// Whether the late records made it, given the streaks without them. One that they only prolong has fired before. It
     /// keeps an alert firing, but does not raise it again.
-    fn is_news(&self, known: &[Streak], is_firing: bool) -> bool {
+    fn is_new(&self, known: &[Streak], is_firing: bool) -> bool {
         let mut overlapping =
             known.iter().filter(|other| other.first_ms <= self.last_ms && self.first_ms <= other.last_ms);
         overlapping.all(|other| is_firing && other.last_ms < self.last_ms)
@@ -179,7 +185,8 @@ fn periods(
     let table = records.search(&SearchRequest { pipes, ..late })?;
     let mut periods: Vec<Range<i64>> = Vec::new();
     for start in table.rows.iter().filter_map(|row| Timestamp::parse_rfc3339(&row.first()?.text)) {
-        let (start_ms, is_full) = (start.as_millis(), periods.len() == LATE_PERIODS_MAX);
+        let start_ms = start.as_millis();
+        let is_full = periods.len() == LATE_PERIODS_MAX;
         match periods.last_mut().filter(|newer| is_full || newer.start - (start_ms + width_ms) <= 2 * window_ms) {
             Some(newer) => newer.start = start_ms,
             None => periods.push(start_ms..start_ms + width_ms),
@@ -199,7 +206,9 @@ fn streaks(
         let end = Timestamp::from_millis(end_ms);
         SearchRequest { range: TimeRange { start: end.saturating_sub(search.window), end }, ..request.clone() }
     };
-    let (mut all, mut streak_count, mut end_ms) = (BTreeMap::<LabelSet, Vec<Streak>>::new(), 0, first_ms);
+    let mut all = BTreeMap::<LabelSet, Vec<Streak>>::new();
+    let mut streak_count = 0;
+    let mut end_ms = first_ms;
     let mut add = |table: &Table| {
         if is_over() {
             return Err(RuleError::Limit("they took too long".to_owned()));
@@ -210,7 +219,8 @@ fn streaks(
             }
             let streaks = all.entry(labels).or_default();
             if let Some(streak) = streaks.last_mut().filter(|streak| streak.last_ms == end_ms - step_ms) {
-                (streak.last_ms, streak.value) = (end_ms, streak.value.max(value));
+                streak.last_ms = end_ms;
+                streak.value = streak.value.max(value);
             } else {
                 streaks.push(Streak { first_ms: end_ms, last_ms: end_ms, value });
                 streak_count += 1;
@@ -231,7 +241,9 @@ fn streaks(
         })?;
         added?;
     } else {
-        (0..i64::from(count)).try_for_each(|place| add(&records.search(&ending(first_ms + place * step_ms))?))?;
+        for index in 0..i64::from(count) {
+            add(&records.search(&ending(first_ms + index * step_ms))?)?;
+        }
     }
     Ok(all)
 }

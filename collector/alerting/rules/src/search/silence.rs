@@ -5,7 +5,8 @@
 //! the first evaluation rebuilds it from the stored records.
 
 use super::{
-    Arrivals, GroupTexts, Records, Role, Search, SearchRequest, Sequences, Table, columns_of, is_aggregate, label_name,
+    Arrivals, GroupTexts, Records, Role, Search, SearchRequest, Sequences, Table, is_aggregate, label_name,
+    output_columns,
 };
 use crate::error::RuleError;
 use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
@@ -18,7 +19,7 @@ const SHORT_LOOK_BACK: u32 = 24;
 
 /// What the `where` pipes after the last aggregate make of a row without records.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct AtZero {
+pub(super) struct ZeroVerdict {
     /// They do not rule it out.
     may_pass: bool,
     /// One of them tests a count.
@@ -27,14 +28,14 @@ pub(super) struct AtZero {
     has_groups: bool,
 }
 
-impl AtZero {
-    pub(super) fn of(pipes: &[Pipe]) -> AtZero {
+impl ZeroVerdict {
+    pub(super) fn from_pipes(pipes: &[Pipe]) -> ZeroVerdict {
         let aggregates: Vec<&Pipe> = pipes.iter().filter(|pipe| is_aggregate(pipe)).collect();
         let has_groups = matches!(aggregates[..], [Pipe::Stats { groups, .. }] if !groups.is_empty());
-        let mut at_zero = AtZero { may_pass: true, tests_count: false, has_groups };
-        for (place, pipe) in pipes.iter().enumerate().skip(pipes.iter().rposition(is_aggregate).unwrap_or(0)) {
+        let mut at_zero = ZeroVerdict { may_pass: true, tests_count: false, has_groups };
+        for (index, pipe) in pipes.iter().enumerate().skip(pipes.iter().rposition(is_aggregate).unwrap_or(0)) {
             if let Pipe::Where(filter) = pipe {
-                let verdict = verdict(filter, &columns_of(&pipes[..place]), &mut at_zero.tests_count);
+                let verdict = verdict(filter, &output_columns(&pipes[..index]), &mut at_zero.tests_count);
                 at_zero.may_pass &= verdict != Some(false);
             }
         }
@@ -78,30 +79,33 @@ fn verdict(filter: &Filter, columns: &[(String, Role)], tests_count: &mut bool) 
             Some(holds)
         }
         // It is missing.
-        Role::Figure => Some(false),
+        Role::Statistic => Some(false),
         Role::Label(_) | Role::TimeBucket | Role::Example => None,
     }
 }
 
 impl Search {
     /// Whether a `where` asks for a count that may be 0.
-    pub(crate) fn looks_for_silence(&self) -> bool {
+    pub(crate) fn detects_silence(&self) -> bool {
         self.at_zero.may_pass && self.at_zero.tests_count
     }
 
     /// The group of an alert; `None` if a later pipe has renamed or removed a field of the groups.
-    pub(crate) fn group_of(&self, request: &SearchRequest, labels: &LabelSet) -> Option<GroupTexts> {
-        let columns = columns_of(&request.pipes[..=request.pipes.iter().position(is_aggregate)?]);
-        let text = |column: &(String, Role)| {
-            let value = labels.value(&label_name(&column.0)).map_or("", |value| &**value);
-            self.columns.contains(column).then(|| value.into())
-        };
-        columns.iter().filter(|(_, role)| matches!(role, Role::Label(_))).map(text).collect()
+    pub(crate) fn group(&self, request: &SearchRequest, labels: &LabelSet) -> Option<GroupTexts> {
+        let columns = output_columns(&request.pipes[..=request.pipes.iter().position(is_aggregate)?]);
+        columns
+            .iter()
+            .filter(|(_, role)| matches!(role, Role::Label(_)))
+            .map(|column| {
+                let value = labels.value(&label_name(&column.0)).map_or("", |value| &**value);
+                self.columns.contains(column).then(|| value.into())
+            })
+            .collect()
     }
 
     /// Whether rows for silent groups would change the result of an alerting rule.
     pub(crate) fn alerts_on_silent_groups(&self) -> bool {
-        self.at_zero.has_groups && self.looks_for_silence()
+        self.at_zero.has_groups && self.detects_silence()
     }
 
     /// Whether rows for silent groups would change the result of a recording rule.
@@ -128,7 +132,8 @@ impl KnownGroups {
         alerted: impl Iterator<Item = GroupTexts>,
         records: &dyn Records,
     ) -> Result<Table, RuleError> {
-        let (retention, now_ms) = (request.group_retention, request.range.end.as_millis());
+        let retention = request.group_retention;
+        let now_ms = request.range.end.as_millis();
         if retention.is_zero() {
             return records.search(&request);
         }

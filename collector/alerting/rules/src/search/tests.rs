@@ -56,9 +56,13 @@ impl Records for Store {
             let rows: String = minutes.iter().rev().map(|ms| format!("\n{}", Timestamp::from_millis(*ms))).collect();
             return Ok(table(&format!("time{rows}")));
         }
-        let (count, least) = (counted.count(), self.least.get());
-        let counted = || Ok(if count < least { Table::default() } else { table(&format!("count\n{count}")) });
-        self.result.borrow().clone().unwrap_or_else(counted).map_err(RuleError::Store)
+        let count = counted.count();
+        let least = self.least.get();
+        self.result
+            .borrow()
+            .clone()
+            .unwrap_or_else(|| Ok(if count < least { Table::default() } else { table(&format!("count\n{count}")) }))
+            .map_err(RuleError::Store)
     }
 
     fn slide(
@@ -135,11 +139,12 @@ impl Collector {
 
     /// The value of the active alert at each of these minutes; 0 for none.
     fn values(&mut self, minutes: std::ops::RangeInclusive<i64>) -> Vec<f64> {
-        let value = |minute| {
-            self.told(minute);
-            self.rules.views()[0].rules[0].alerts.first().map_or(0.0, |alert| alert.value)
-        };
-        minutes.map(value).collect()
+        minutes
+            .map(|minute| {
+                self.told(minute);
+                self.rules.views()[0].rules[0].alerts.first().map_or(0.0, |alert| alert.value)
+            })
+            .collect()
     }
 
     fn arrives(&self, time_ms: i64) {
@@ -236,9 +241,13 @@ fn over_ten(more: &str) -> Collector {
 #[test]
 fn a_backlog_counts_in_the_windows_of_its_own_time() {
     let mut collector = over_ten("");
-    (30..90).for_each(|minute| collector.arrives(minute * MINUTE));
+    for minute in 30..90 {
+        collector.arrives(minute * MINUTE);
+    }
     assert_eq!(collector.values(101..=102), [0.0; 2]);
-    (0..15).for_each(|second| collector.arrives(40 * MINUTE + second * 1_000));
+    for second in 0..15 {
+        collector.arrives(40 * MINUTE + second * 1_000);
+    }
     assert_eq!(collector.values(103..=104), [16.0, 0.0]);
     // That minute has fired.
     collector.arrives(40 * MINUTE);
@@ -248,9 +257,13 @@ fn a_backlog_counts_in_the_windows_of_its_own_time() {
 #[test]
 fn late_records_complete_a_window_that_was_evaluated_without_them() {
     let mut collector = over_ten("");
-    (0..6).for_each(|second| collector.arrives(100 * MINUTE + second * 1_000));
+    for second in 0..6 {
+        collector.arrives(100 * MINUTE + second * 1_000);
+    }
     assert_eq!(collector.values(101..=101), [0.0]);
-    (54..60).for_each(|second| collector.arrives(100 * MINUTE + second * 1_000));
+    for second in 54..60 {
+        collector.arrives(100 * MINUTE + second * 1_000);
+    }
     assert_eq!(collector.values(102..=103), [12.0, 0.0]);
 }
 
@@ -258,7 +271,9 @@ fn late_records_complete_a_window_that_was_evaluated_without_them() {
 fn for_is_measured_in_the_time_of_late_records() {
     for (minutes, states) in [(3, vec![]), (4, vec!["firing"])] {
         let mut collector = over_ten("for: 3m");
-        (0..minutes * 12).for_each(|number| collector.arrives(40 * MINUTE + number * 5_000));
+        for number in 0..minutes * 12 {
+            collector.arrives(40 * MINUTE + number * 5_000);
+        }
         assert_eq!(collector.told(101).iter().map(|alert| alert.state.name()).collect::<Vec<_>>(), states);
     }
 }
@@ -275,7 +290,9 @@ fn for_counts_from_the_time_of_late_records_that_are_still_in_the_window() {
 #[test]
 fn late_records_are_tried_again_after_a_failure() {
     let mut collector = over_ten("");
-    (0..15).for_each(|second| collector.arrives(40 * MINUTE + second * 1_000));
+    for second in 0..15 {
+        collector.arrives(40 * MINUTE + second * 1_000);
+    }
     collector.store.fails_to_slide.set(true);
     assert_eq!(collector.values(101..=101), [0.0]);
     collector.store.fails_to_slide.set(false);
@@ -286,7 +303,9 @@ fn late_records_are_tried_again_after_a_failure() {
 fn the_alert_of_a_sender_that_stays_behind_lasts_as_long_as_its_errors() {
     let mut collector = over_ten("for: 1m");
     let values = (101..=106).flat_map(|minute| {
-        (0..12).filter(|_| minute < 106).for_each(|number| collector.arrives((minute - 20) * MINUTE + number * 5_000));
+        for number in (0..12).filter(|_| minute < 106) {
+            collector.arrives((minute - 20) * MINUTE + number * 5_000);
+        }
         collector.values(minute..=minute)
     });
     assert_eq!(values.collect::<Vec<_>>(), [0.0, 12.0, 12.0, 12.0, 12.0, 0.0]);
@@ -296,12 +315,12 @@ fn the_alert_of_a_sender_that_stays_behind_lasts_as_long_as_its_errors() {
 fn a_group_is_expected_until_its_retention_is_over() {
     let search = "search: '| stats count() as n by service | where n < 5'";
     let mut collector = Collector::with(&format!("{search}, window: 1m, group_retention: 3m"));
-    let answer = |groups: &[&str]| {
+    let response = |groups: &[&str]| {
         Some(Ok(Table { groups: groups.iter().map(|name| vec![(*name).into()]).collect(), ..Table::default() }))
     };
-    collector.store.result.replace(answer(&["cart"]));
+    collector.store.result.replace(response(&["cart"]));
     collector.told(100);
-    collector.store.result.replace(answer(&[]));
+    collector.store.result.replace(response(&[]));
     collector.values(101..=104);
     let requests = collector.store.requests.borrow();
     // The first request looks back for the groups of earlier runs.

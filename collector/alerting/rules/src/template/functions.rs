@@ -3,7 +3,7 @@
 use super::{Expander, humanize, labels_value, notification};
 use crate::error::RuleError;
 use crate::limits::{EXPANSION_QUERIES_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
-use crate::querier::{number_of, points_of};
+use crate::querier::{point_number, points_of};
 use crate::url::url_query;
 use core::net::IpAddr;
 use go_template::limits::DEPTH_MAX;
@@ -40,8 +40,9 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
                 .ok_or_else(|| RunError::Invalid("first() called on vector with no elements".to_owned()));
         }
         ("sortByLabel", [label, list]) => {
-            let (label, mut sorted) = (label.as_text()?, samples(list)?.to_vec());
-            sorted.sort_by_cached_key(|one| sample_label(one, label).ok());
+            let label = label.as_text()?;
+            let mut sorted = samples(list)?.to_vec();
+            sorted.sort_by_cached_key(|sample| sample_label(sample, label).ok());
             return Ok(Value::List(sorted.into()));
         }
         ("value", [of]) => return sample_field(of, "Value"),
@@ -68,8 +69,8 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         }
         ("join", [separator, list]) => {
             let mut out = TextBuffer::new(TEXT_BYTES_MAX);
-            for (place, item) in samples(list)?.iter().enumerate() {
-                out.append(if place > 0 { separator.as_text()? } else { "" })?;
+            for (index, item) in samples(list)?.iter().enumerate() {
+                out.append(if index > 0 { separator.as_text()? } else { "" })?;
                 out.append(item.as_text()?)?;
             }
             out.text
@@ -96,7 +97,7 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         ("humanize", [value]) => humanize::decimal(number(value)?),
         ("humanize1024", [value]) => humanize::binary(number(value)?),
         ("humanizeDuration", [value]) => humanize::duration(number(value)?),
-        ("humanizePercentage", [value]) => format!("{}%", humanize::figures(number(value)? * 100.0)),
+        ("humanizePercentage", [value]) => format!("{}%", humanize::stats(number(value)? * 100.0)),
         ("humanizeTimestamp", [value]) => humanize::timestamp(number(value)?)?,
         _ => return Err(wrong_count(name, arguments)),
     };
@@ -142,7 +143,7 @@ fn query(text: &str, expander: &mut Expander<'_>) -> Result<Value, RunError> {
     let result = Query::parse(text).and_then(|query| expander.querier.ask(&query, expander.time_ms));
     let points = result.map_err(RuleError::from).and_then(points_of);
     let points = points.map_err(|error| RunError::Runtime(error.to_string()))?;
-    Ok(Value::List(points.iter().map(|point| sample(&point.labels, number_of(point))).collect()))
+    Ok(Value::List(points.iter().map(|point| sample(&point.labels, point_number(point))).collect()))
 }
 
 fn args(values: &[Value]) -> Result<Value, RunError> {
@@ -150,8 +151,8 @@ fn args(values: &[Value]) -> Result<Value, RunError> {
         return Err(RunError::Limit(format!("args are nested more than {DEPTH_MAX} deep")));
     }
     let mut entries: Vec<(Arc<str>, Value)> =
-        values.iter().enumerate().map(|(place, value)| (format!("arg{place}").into(), value.clone())).collect();
-    entries.sort_by(|one, other| one.0.cmp(&other.0));
+        values.iter().enumerate().map(|(index, value)| (format!("arg{index}").into(), value.clone())).collect();
+    entries.sort_by(|left, right| left.0.cmp(&right.0));
     Ok(Value::Map(entries.into()))
 }
 
@@ -160,8 +161,9 @@ fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Res
     let pattern = pattern.as_text()?;
     if !expander.regexes.contains_key(pattern) {
         expander.check_deadline()?;
-        let compile = || RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok();
-        let compiled = (model::regex_cost(pattern) <= REGEX_COST_MAX).then(compile).flatten();
+        let compiled = (model::regex_cost(pattern) <= REGEX_COST_MAX)
+            .then(|| RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok())
+            .flatten();
         let compiled = compiled.ok_or_else(|| {
             RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"))
         })?;
@@ -191,7 +193,9 @@ fn replaced(
     replacement: &str,
     expander: &Expander<'_>,
 ) -> Result<String, RunError> {
-    let (mut out, mut behind, references) = (TextBuffer::new(TEXT_BYTES_MAX), 0, replacement.matches('$').count());
+    let mut out = TextBuffer::new(TEXT_BYTES_MAX);
+    let mut behind = 0;
+    let references = replacement.matches('$').count();
     for (count, found) in (1usize..).zip(regex.plain().captures_iter(text)) {
         // The search for each match may read all of the remaining text.
         if count.is_multiple_of(MATCHES_PER_CHECK) || regex.steps_with_groups(text) > CHEAP_SEARCH_STEPS {

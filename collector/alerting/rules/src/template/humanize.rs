@@ -4,7 +4,7 @@ use crate::limits::TEXT_BYTES_MAX;
 use go_template::{RunError, Value};
 
 /// Four significant digits.
-pub(super) fn figures(number: f64) -> String {
+pub(super) fn stats(number: f64) -> String {
     go_template::general(number, Some(4))
 }
 
@@ -12,13 +12,15 @@ pub(super) fn decimal(number: f64) -> String {
     if number == 0.0 || number.abs() >= 1.0 || number.is_nan() {
         return scaled_down(number, 1_000.0, ["k", "M", "G", "T", "P", "E", "Z", "Y"]);
     }
-    let (mut scaled, mut prefix) = (number, "");
+    let mut scaled = number;
+    let mut prefix = "";
     for next in ["m", "u", "n", "p", "f", "a", "z", "y"] {
         if scaled.abs() < 1.0 {
-            (scaled, prefix) = (scaled * 1_000.0, next);
+            scaled = scaled * 1_000.0;
+            prefix = next;
         }
     }
-    figures(scaled) + prefix
+    stats(scaled) + prefix
 }
 
 pub(super) fn binary(number: f64) -> String {
@@ -26,24 +28,27 @@ pub(super) fn binary(number: f64) -> String {
 }
 
 fn scaled_down(number: f64, step: f64, prefixes: [&str; 8]) -> String {
-    let (mut scaled, mut prefix) = (number, "");
+    let mut scaled = number;
+    let mut prefix = "";
     for next in prefixes {
         if scaled.is_finite() && scaled.abs() >= step {
-            (scaled, prefix) = (scaled / step, next);
+            scaled = scaled / step;
+            prefix = next;
         }
     }
-    figures(scaled) + prefix
+    stats(scaled) + prefix
 }
 
 pub(super) fn duration(seconds: f64) -> String {
     let size = seconds.abs();
     if !seconds.is_finite() {
-        return figures(seconds);
+        return stats(seconds);
     }
     if size < 60.0 {
         return decimal(seconds) + "s";
     }
-    let (days, hours) = ((size / 86_400.0).floor(), (size / 3_600.0).floor() % 24.0);
+    let days = (size / 86_400.0).floor();
+    let hours = (size / 3_600.0).floor() % 24.0;
     let parts = [(days, "d"), (hours, "h"), ((size / 60.0).floor() % 60.0, "m"), (size.floor() % 60.0, "s")];
     let parts = parts.iter().skip_while(|(count, _)| *count == 0.0).map(|(count, unit)| format!("{count:.0}{unit}"));
     format!("{}{}", if seconds < 0.0 { "-" } else { "" }, parts.collect::<Vec<_>>().join(" "))
@@ -53,7 +58,7 @@ pub(super) fn timestamp(seconds: f64) -> Result<String, RunError> {
     if seconds.is_finite() {
         go_template::print(&[time_of_seconds(seconds)?], TEXT_BYTES_MAX)
     } else {
-        Ok(figures(seconds))
+        Ok(stats(seconds))
     }
 }
 

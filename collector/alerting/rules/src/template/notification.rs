@@ -63,7 +63,7 @@ impl Notification<'_> {
             LabelSet::new(alert.annotations.iter().map(|(name, text)| ((**name).into(), (**text).into())).collect())
         };
         let time = |time_ms| Value::Time(Timestamp::from_millis(time_ms).0);
-        let one = |alert: &Alert| {
+        let render = |alert: &Alert| {
             let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
             map([
                 ("Annotations", labels_value(&annotations(alert))),
@@ -77,15 +77,15 @@ impl Notification<'_> {
             ])
         };
         let common = |pairs_of: &dyn Fn(&Alert) -> LabelSet| {
-            let shared = self.alerts.iter().map(pairs_of).reduce(|shared, own| {
-                LabelSet::new(shared.iter().filter(|(name, value)| own.value(name) == Some(value)).cloned().collect())
+            let shared = self.alerts.iter().map(pairs_of).reduce(|shared, pairs| {
+                LabelSet::new(shared.iter().filter(|(name, value)| pairs.value(name) == Some(value)).cloned().collect())
             });
             labels_value(&shared.unwrap_or_default())
         };
         let name = self.alerts.first().map_or("", |alert| alert.labels.get("alertname"));
         let left_out = self.alerts.len().saturating_sub(self.shown);
         map([
-            ("Alerts", Value::List(self.alerts.iter().take(self.shown).map(one).collect())),
+            ("Alerts", Value::List(self.alerts.iter().take(self.shown).map(render).collect())),
             ("CommonAnnotations", common(&annotations)),
             ("CommonLabels", common(&|alert| alert.labels.clone())),
             ("ExternalURL", Value::text(self.external_url)),

@@ -115,9 +115,9 @@ fn a_runaway_template_ends_at_a_limit() {
 #[test]
 fn no_damaged_template_panics() {
     for [text, _] in cases().into_iter().filter(|[text, _]| !text.contains("query") && !text.contains("reReplace")) {
-        for (place, letter) in text.char_indices() {
+        for (index, letter) in text.char_indices() {
             for inserted in ["", "é", "9"] {
-                let damaged = format!("{}{inserted}{}", &text[..place], &text[place + letter.len_utf8()..]);
+                let damaged = format!("{}{inserted}{}", &text[..index], &text[index + letter.len_utf8()..]);
                 if Template::parse(&damaged).is_ok() {
                     expanded(&damaged);
                 }
@@ -149,7 +149,8 @@ fn every_kind_of_long_work_ends_at_the_timeout_of_the_caller() {
     ] {
         let text = "{{ match `a{900}` `` }}{{ $x := query `1` }}".to_owned() + work;
         let after = |seconds| {
-            let (query_time, timeout) = (Duration::from_secs(seconds), Some(Duration::from_secs(3)));
+            let query_time = Duration::from_secs(seconds);
+            let timeout = Some(Duration::from_secs(3));
             expanded_by(&NoSeries { query_time, timeout, ..NoSeries::default() }, &text)
         };
         assert!(after(2).starts_with("false") && after(4).contains("timed out"), "{work}");

@@ -16,13 +16,13 @@ pub(crate) struct TestStore {
 
 #[derive(Default, Clone)]
 struct TestSeries {
-    places: BTreeMap<LabelSet, u64>,
+    positions: BTreeMap<LabelSet, u64>,
     /// By place, then by time. A rule may write into a series of the input, before its last sample.
     samples: BTreeMap<(u64, i64), Item>,
 }
 
 /// A test runs in the command's own process, so only [`Settings::samples_max`] limits its queries.
-pub(crate) struct Unwatched;
+pub(crate) struct NoWatch;
 
 impl TestStore {
     pub(crate) fn new(subquery_step_ms: i64) -> TestStore {
@@ -31,9 +31,9 @@ impl TestStore {
 
     pub(crate) fn load<'a>(&self, labels: &LabelSet, items: impl Iterator<Item = (i64, &'a Item)>) {
         let series = &mut *self.series.borrow_mut();
-        let place = series.place_of(labels);
+        let index = series.position(labels);
         let items = items.filter(|(_, item)| **item != Item::Gap);
-        series.samples.extend(items.map(|(time_ms, item)| ((place, time_ms), item.clone())));
+        series.samples.extend(items.map(|(time_ms, item)| ((index, time_ms), item.clone())));
     }
 
     #[cfg(test)]
@@ -47,16 +47,16 @@ impl TestStore {
 }
 
 impl TestSeries {
-    fn place_of(&mut self, labels: &LabelSet) -> u64 {
-        let next = self.places.len() as u64;
-        *self.places.entry(labels.clone()).or_insert(next)
+    fn position(&mut self, labels: &LabelSet) -> u64 {
+        let next = self.positions.len() as u64;
+        *self.positions.entry(labels.clone()).or_insert(next)
     }
 }
 
 impl Querier for TestStore {
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         let source = &*self.series.borrow();
-        Engine { source, watch: &Unwatched, workers: &Alone, settings: &self.settings }.instant(query, time_ms)
+        Engine { source, watch: &NoWatch, workers: &Alone, settings: &self.settings }.instant(query, time_ms)
     }
 
     fn monotonic(&self) -> Duration {
@@ -64,7 +64,7 @@ impl Querier for TestStore {
     }
 }
 
-impl QueryWatch for Unwatched {
+impl QueryWatch for NoWatch {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -76,7 +76,7 @@ impl QueryWatch for Unwatched {
 
 impl SeriesSink for TestSeries {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
-        Some(SeriesNumber(self.place_of(labels)))
+        Some(SeriesNumber(self.position(labels)))
     }
 
     fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
@@ -97,8 +97,8 @@ impl SeriesSource for TestSeries {
     fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let fits =
             |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
-        let found = self.places.iter().filter(|(labels, _)| fits(labels));
-        Ok(found.map(|(labels, place)| FoundSeries { labels: labels.clone(), place: *place }).collect())
+        let found = self.positions.iter().filter(|(labels, _)| fits(labels));
+        Ok(found.map(|(labels, index)| FoundSeries { labels: labels.clone(), position: *index }).collect())
     }
 
     fn read(
@@ -110,8 +110,9 @@ impl SeriesSource for TestSeries {
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {
             let mut samples = Samples::default();
-            let from_first = self.samples.range((found.place, selection.first_ms)..);
-            for (&(_, time_ms), item) in from_first.take_while(|(key, _)| **key <= (found.place, selection.last_ms)) {
+            let from_first = self.samples.range((found.position, selection.first_ms)..);
+            for (&(_, time_ms), item) in from_first.take_while(|(key, _)| **key <= (found.position, selection.last_ms))
+            {
                 let value = match item {
                     Item::Gap => continue,
                     Item::Value(value) => SampleValue::Float(*value),

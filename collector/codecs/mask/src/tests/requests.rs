@@ -160,14 +160,17 @@ fn points(card: &str, kinds: usize) -> Vec<u8> {
         }),
         Data::Summary(metrics::Summary { data_points: vec![summary] }),
     ];
-    let metric = |data| metrics::Metric {
-        name: "m".into(),
-        description: card.into(),
-        unit: "s".into(),
-        metadata: attributes(card),
-        data: Some(data),
-    };
-    let metrics = all.into_iter().take(kinds).map(metric).collect();
+    let metrics = all
+        .into_iter()
+        .take(kinds)
+        .map(|data| metrics::Metric {
+            name: "m".into(),
+            description: card.into(),
+            unit: "s".into(),
+            metadata: attributes(card),
+            data: Some(data),
+        })
+        .collect();
     let scope_metrics = vec![metrics::ScopeMetrics { scope: scope(card), metrics, ..Default::default() }];
     let resource_metrics =
         vec![metrics::ResourceMetrics { resource: resource(card), scope_metrics, ..Default::default() }];
@@ -187,7 +190,9 @@ fn series(all: &[(&str, &[u32])]) -> Vec<u8> {
             out.end_short(label);
         }
         // The time is field 2 of a sample and field 15 of a histogram.
-        fields.iter().for_each(|field| out.bytes(*field, &[if *field == 4 { 120 } else { 16 }, 1]));
+        for field in fields.iter() {
+            out.bytes(*field, &[if *field == 4 { 120 } else { 16 }, 1]);
+        }
         out.end_short(series);
     }
     body
@@ -243,13 +248,12 @@ fn unknown_and_broken_fields_are_not_copied() {
 fn tags_keep_series_apart_and_can_be_skipped() {
     let rules = [&presets()];
     let tagged = |seed: u64| {
-        let tagger = |secret: &[u8]| (u64::from(secret[0]) + seed) << 16;
         let job = MaskJob {
             form: RequestForm::RemoteWrite,
             rules: &rules,
             left_out: &[],
             bytes_max: 1 << 16,
-            tagger: Some(&tagger),
+            tagger: Some(&|secret: &[u8]| (u64::from(secret[0]) + seed) << 16),
         };
         mask_request(&series(&[("a", &[2]), ("b", &[2])]), &job).unwrap().message
     };
@@ -288,7 +292,8 @@ mod suite_properties {
 #[test]
 fn a_metric_may_name_a_kubernetes_secret() {
     let is_kept = |name: &str, value: &str| {
-        let (mut labels, mut request) = (Vec::new(), Vec::new());
+        let mut labels = Vec::new();
+        let mut request = Vec::new();
         codecs::remote_write::write::push_labels([(name, value)], &mut labels);
         codecs::remote_write::write::push_sample(&labels, (1, 1.0), None, &mut request);
         masked(RequestForm::RemoteWrite, &request, &[]).counts == [0]

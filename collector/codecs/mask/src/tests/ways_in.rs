@@ -64,18 +64,18 @@ fn document(leaves: &[Leaf], depth: usize, separator: &str) -> Value {
     document
 }
 
-fn any_value_of(value: &Value) -> AnyValue {
+fn to_any_value(value: &Value) -> AnyValue {
     let value = match value.as_str() {
         Some(text) => any_value::Value::StringValue(text.to_owned()),
-        None => any_value::Value::KvlistValue(KeyValueList { values: attributes_of(value) }),
+        None => any_value::Value::KvlistValue(KeyValueList { values: object_attributes(value) }),
     };
     AnyValue { value: Some(value) }
 }
 
-fn attributes_of(object: &Value) -> Vec<KeyValue> {
+fn object_attributes(object: &Value) -> Vec<KeyValue> {
     let members = object.as_object().unwrap().iter();
     members
-        .map(|(key, value)| KeyValue { key: key.clone(), value: Some(any_value_of(value)), ..KeyValue::default() })
+        .map(|(key, value)| KeyValue { key: key.clone(), value: Some(to_any_value(value)), ..KeyValue::default() })
         .collect()
 }
 
@@ -86,7 +86,7 @@ fn otlp(record: LogRecord) -> Vec<u8> {
 }
 
 fn otlp_body(body: &Value) -> Vec<u8> {
-    otlp(LogRecord { body: Some(any_value_of(body)), ..LogRecord::default() })
+    otlp(LogRecord { body: Some(to_any_value(body)), ..LogRecord::default() })
 }
 
 fn translated(translate: impl FnOnce(&mut RequestBuilder)) -> Vec<u8> {
@@ -145,7 +145,7 @@ fn requests(leaves: &[Leaf], depth: usize) -> Vec<(&'static str, RequestForm, Ve
         annotations = vec![json!({ "timestamp": 1, "value": json!({ "paid": mixed }).to_string() })];
     }
     vec![
-        ("attributes", LOGS, otlp(LogRecord { attributes: attributes_of(&mixed), ..LogRecord::default() })),
+        ("attributes", LOGS, otlp(LogRecord { attributes: object_attributes(&mixed), ..LogRecord::default() })),
         ("map as body", LOGS, otlp_body(&mixed)),
         ("JSON body", LOGS, otlp_body(&json!(mixed.to_string()))),
         ("JSON after a prefix", LOGS, otlp_body(&json!(format!("INFO paid {}", document(leaves, 0, "."))))),

@@ -3,7 +3,7 @@
 use super::decode::column_end;
 use super::keys::KeyTable;
 use crate::otlp::value::{KeyValue, Scalar, find_scalar, read_key_value};
-use crate::protobuf::Malformed;
+use crate::protobuf::Malformation;
 use crate::protobuf::text::UncheckedTexts;
 use model::{AttributeRows, Value, ValueKind};
 
@@ -24,7 +24,7 @@ impl AttributeReader {
 
     /// Appends a KeyValue to the current record.
     #[inline]
-    pub(super) fn read(&mut self, message: &[u8]) -> Result<(), Malformed> {
+    pub(super) fn read(&mut self, message: &[u8]) -> Result<(), Malformation> {
         let found = KeyValue::find(message)?;
         let scalar = if found.is_split { None } else { find_scalar(found.value.unwrap_or_default())? };
         let (kind, bits, text): (_, _, &[u8]) = match scalar {
@@ -60,7 +60,7 @@ impl AttributeReader {
     #[inline(always)]
     fn push(&mut self, key: &[u8], kind: ValueKind, bits: u64, text: &[u8]) {
         let rows = &mut self.rows;
-        rows.key.push(self.keys.number_of(key, &mut rows.keys));
+        rows.key.push(self.keys.number(key, &mut rows.keys));
         rows.kind.push(kind);
         rows.bits.push(bits);
         self.texts.push(text);

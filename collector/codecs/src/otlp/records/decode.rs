@@ -28,7 +28,7 @@ pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRe
         event_names: UncheckedTexts::with_capacity(if signal == Signal::Logs { records } else { 0 }),
         ordinals: Ordinals::new(rejected),
     };
-    each_record(body, |record, place| decoder.take(record, place))?;
+    each_record(body, |record, index| decoder.take(record, index))?;
     let mut batch = DecodedRecords {
         attributes: decoder.attributes.finish(),
         severity_text: decoder.severity_texts.finish(),
@@ -127,11 +127,11 @@ fn empty_records(records: usize) -> DecodedRecords {
 }
 
 impl<'a> Decoder<'a> {
-    fn take(&mut self, record: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
+    fn take(&mut self, record: &'a [u8], index: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
         if self.ordinals.is_next_rejected() {
             return Ok(());
         }
-        let stream = place.stream(&mut self.batch.streams)?;
+        let stream = index.stream(&mut self.batch.streams)?;
         self.record(record, stream)
     }
 

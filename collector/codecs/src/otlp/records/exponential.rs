@@ -3,12 +3,16 @@
 use super::RejectReason;
 use crate::histogram::{HistogramBuilder, Sign, as_count};
 use crate::otlp::schema::{exponential_buckets, exponential_point};
-use crate::protobuf::{Field, Fields, Malformed};
+use crate::protobuf::{Field, Fields, Malformation};
 use model::{BucketLayout, HISTOGRAM_SCALES, NativeHistogram};
 
 /// Reads all but the times, attributes, flags and exemplars of a point. The outer error is for bytes that are not protobuf.
-pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, RejectReason>, Malformed> {
-    let (mut count, mut sum, mut scale, mut zero_count, mut zero_threshold) = (0, None, 0, 0, 0.0);
+pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, RejectReason>, Malformation> {
+    let mut count = 0;
+    let mut sum = None;
+    let mut scale = 0;
+    let mut zero_count = 0;
+    let mut zero_threshold = 0.0;
     let mut fields = Fields::new(point);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -43,7 +47,8 @@ pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, R
     }
     Ok(builder.finish().map(|mut histogram| {
         // As with explicit bounds, the buckets win over a lower count.
-        (histogram.count, histogram.zero_count) = (as_count(count.max(total)), as_count(zero_count));
+        histogram.count = as_count(count.max(total));
+        histogram.zero_count = as_count(zero_count);
         // Java's SDK leaves out a sum of 0. As NaN, one such delta would void the sum of every range that holds it.
         let sum = sum.unwrap_or(if count.max(total) == zero_count { 0.0 } else { f64::NAN });
         histogram.sum = if sum.is_nan() { f64::NAN } else { sum };
@@ -59,8 +64,8 @@ pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, R
 fn each_within(
     message: &[u8],
     [outer, inner]: [u32; 2],
-    mut each: impl FnMut(Field<'_>) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
+    mut each: impl FnMut(Field<'_>) -> Result<(), Malformation>,
+) -> Result<(), Malformation> {
     let mut fields = Fields::new(message);
     while let Some(nested) = fields.next_numbered(outer)? {
         let mut nested = Fields::new(nested.bytes()?);

@@ -14,10 +14,10 @@ pub(super) struct KeyTable {
     numbers: BTreeMap<Box<str>, u32>,
     /// The key that followed each key last time, by number of that key plus one; at 0 the first of a record.
     followers: Vec<u32>,
-    /// The numbers of recent keys, by [`key_place`]. Allocated when a key is first found in the index.
+    /// The numbers of recent keys, by [`key_location`]. Allocated when a key is first found in the index.
     recent: Vec<u32>,
     /// The index in `followers` of the previous key.
-    last_place: usize,
+    last_position: usize,
 }
 
 /// No key has this number.
@@ -27,36 +27,39 @@ impl KeyTable {
     /// The next key is the first one of a record.
     #[inline]
     pub(super) fn start_record(&mut self) {
-        self.last_place = 0;
+        self.last_position = 0;
     }
 
     /// The number of `key` in `keys`. A new key is appended.
     #[inline]
-    pub(super) fn number_of(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
-        let guess = self.followers.get(self.last_place).copied().unwrap_or(UNKNOWN);
-        let place = guess as usize;
-        if keys.get(place).is_some_and(|known| is_same_key(known.as_bytes(), key)) {
-            self.last_place = place + 1;
+    pub(super) fn number(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
+        let guess = self.followers.get(self.last_position).copied().unwrap_or(UNKNOWN);
+        let index = guess as usize;
+        if keys.get(index).is_some_and(|known| is_same_key(known.as_bytes(), key)) {
+            self.last_position = index + 1;
             return guess;
         }
         self.look_up(key, keys)
     }
 
     fn look_up(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
-        let place = key_place(key);
-        let is_key = |number: &u32| keys.get(*number as usize).is_some_and(|known| is_same_key(known.as_bytes(), key));
-        let recent = self.recent.get(place).copied().filter(is_key);
+        let index = key_location(key);
+        let recent = self
+            .recent
+            .get(index)
+            .copied()
+            .filter(|number| keys.get(*number as usize).is_some_and(|known| is_same_key(known.as_bytes(), key)));
         let number = recent.unwrap_or_else(|| self.search(key, keys));
-        if let Some(recent) = self.recent.get_mut(place) {
+        if let Some(recent) = self.recent.get_mut(index) {
             *recent = number;
         }
         if self.followers.len() <= keys.len() {
             self.followers.resize(keys.len() + 1, UNKNOWN);
         }
-        if let Some(follower) = self.followers.get_mut(self.last_place) {
+        if let Some(follower) = self.followers.get_mut(self.last_position) {
             *follower = number;
         }
-        self.last_place = number as usize + 1;
+        self.last_position = number as usize + 1;
         number
     }
 
@@ -76,7 +79,7 @@ impl KeyTable {
 
 /// The cache slot of a key. Mixes its length, its first and its last eight bytes, which tells real keys apart.
 #[inline]
-pub(super) fn key_place(key: &[u8]) -> usize {
+pub(super) fn key_location(key: &[u8]) -> usize {
     let word = |bytes: Option<&[u8; 8]>| bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes));
     let (first, last) = if key.len() >= 8 {
         (word(key.first_chunk()), word(key.last_chunk()))
@@ -90,16 +93,16 @@ pub(super) fn key_place(key: &[u8]) -> usize {
 
 /// Compares two keys. Those of usual lengths are compared inline, by two pieces that may overlap.
 #[inline(always)]
-pub(super) fn is_same_key(one: &[u8], other: &[u8]) -> bool {
+pub(super) fn is_same_key(left: &[u8], right: &[u8]) -> bool {
     #[inline(always)]
-    fn has_same_ends<const BYTES: usize>(one: &[u8], other: &[u8]) -> bool {
-        one.first_chunk::<BYTES>() == other.first_chunk() && one.last_chunk::<BYTES>() == other.last_chunk()
+    fn has_same_ends<const BYTES: usize>(left: &[u8], right: &[u8]) -> bool {
+        left.first_chunk::<BYTES>() == right.first_chunk() && left.last_chunk::<BYTES>() == right.last_chunk()
     }
-    one.len() == other.len()
-        && match one.len() {
-            4..8 => has_same_ends::<4>(one, other),
-            8..16 => has_same_ends::<8>(one, other),
-            16..=32 => has_same_ends::<16>(one, other),
-            _ => one == other,
+    left.len() == right.len()
+        && match left.len() {
+            4..8 => has_same_ends::<4>(left, right),
+            8..16 => has_same_ends::<8>(left, right),
+            16..=32 => has_same_ends::<16>(left, right),
+            _ => left == right,
         }
 }

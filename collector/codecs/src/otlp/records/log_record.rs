@@ -7,7 +7,7 @@ use crate::limits::{EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_S
 use crate::otlp::schema::log_record;
 use crate::otlp::severity;
 use crate::otlp::value::{Scalar, find_scalar, merge_value};
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use log_parser::crash;
 use log_parser::limits::{EXCEPTION_KEYS_CHARGE_BYTES, LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES};
 use memchr::memmem::Finder;
@@ -32,7 +32,7 @@ impl LineCharges {
 
     /// The charge for an accepted record.
     #[inline]
-    pub(super) fn of(&mut self, findings: &RecordFindings) -> u64 {
+    pub(super) fn charge(&mut self, findings: &RecordFindings) -> u64 {
         let mut bytes = if findings.lacks_severity { SEVERITY_TEXT_CHARGE_BYTES } else { 0 };
         if findings.may_be_line || findings.may_have_kubernetes {
             bytes += if self.may_add_streams() { LINE_STREAM_CHARGE_BYTES } else { 0 };
@@ -56,8 +56,10 @@ impl<'a> Validator<'a> {
         &mut self,
         message: &'a [u8],
         findings: &mut RecordFindings,
-    ) -> Result<(), Malformed> {
-        let (mut severity, mut is_structured, mut text) = (0, false, &[][..]);
+    ) -> Result<(), Malformation> {
+        let mut severity = 0;
+        let mut is_structured = false;
+        let mut text = &[][..];
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             match field.number {
@@ -69,7 +71,7 @@ impl<'a> Validator<'a> {
                     findings.weight.add_value(field.bytes()?, 1, self.limits.depth_max)?;
                     match find_scalar(field.bytes()?) {
                         Ok(Some(Scalar::Str(line))) => {
-                            is_structured |= LineSyntax::of(line) != LineSyntax::Plain;
+                            is_structured |= LineSyntax::new(line) != LineSyntax::Plain;
                             text = line;
                         }
                         Ok(Some(Scalar::Empty | Scalar::Bool(_) | Scalar::Int(_) | Scalar::Double(_))) | Err(_) => {}
@@ -121,7 +123,7 @@ struct LogRecordFields<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    pub(super) fn log_record(&mut self, message: &'a [u8]) -> Result<(), Malformed> {
+    pub(super) fn log_record(&mut self, message: &'a [u8]) -> Result<(), Malformation> {
         let record = self.log_record_fields(message)?;
         let batch = &mut self.batch;
         batch.time_unix_nano.push(record.time_unix_nano);
@@ -141,7 +143,7 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    fn log_record_fields(&mut self, message: &'a [u8]) -> Result<LogRecordFields<'a>, Malformed> {
+    fn log_record_fields(&mut self, message: &'a [u8]) -> Result<LogRecordFields<'a>, Malformation> {
         let mut record = LogRecordFields::default();
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -165,7 +167,7 @@ impl<'a> Decoder<'a> {
 }
 
 impl<'a> LogRecordFields<'a> {
-    fn add_body(&mut self, message: &'a [u8]) -> Result<(), Malformed> {
+    fn add_body(&mut self, message: &'a [u8]) -> Result<(), Malformation> {
         let Some(first) = self.body else {
             self.body = Some(message);
             return Ok(());
@@ -182,7 +184,7 @@ impl<'a> LogRecordFields<'a> {
     }
 }
 
-fn push_body_message(batch: &mut DecodedRecords, message: &[u8]) -> Result<(), Malformed> {
+fn push_body_message(batch: &mut DecodedRecords, message: &[u8]) -> Result<(), Malformation> {
     if let Some(Scalar::Str(text)) = find_scalar(message)? {
         batch.body.push(&text::lossy(text));
         batch.body_kind.push(ValueKind::Str);

@@ -11,7 +11,7 @@ use super::validate::{RecordFindings, RecordForm, Validator};
 use super::{RejectReason, decode::column_end};
 use crate::CodecError;
 use crate::otlp::schema::{metric, metric_data};
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use model::{DecodedMetrics, MetricHead, MetricKind, Temporality};
 
 /// A metric without its points, borrowed from its request.
@@ -24,7 +24,7 @@ struct Metric<'a> {
 }
 
 impl<'a> Metric<'a> {
-    fn read(message: &'a [u8]) -> Result<Metric<'a>, Malformed> {
+    fn read(message: &'a [u8]) -> Result<Metric<'a>, Malformation> {
         let mut found = Metric { name: &[], unit: &[], description: &[], data: None };
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -38,7 +38,7 @@ impl<'a> Metric<'a> {
                 | metric::EXPONENTIAL_HISTOGRAM
                 | metric::SUMMARY) => {
                     let data = field.bytes()?;
-                    let (points, kind) = kind_of(number, data)?;
+                    let (points, kind) = point_kind(number, data)?;
                     found.data = Some((data, points, kind));
                 }
                 _ => {}
@@ -49,13 +49,14 @@ impl<'a> Metric<'a> {
 }
 
 /// The message that holds the points of a metric, if it has any.
-pub fn points_of(metric: &[u8]) -> Result<Option<&[u8]>, Malformed> {
+pub fn metric_points(metric: &[u8]) -> Result<Option<&[u8]>, Malformation> {
     Ok(Metric::read(metric)?.data.map(|(points, ..)| points))
 }
 
 /// The kind of the points in `data`, which is field `number` of a metric.
-fn kind_of(number: u32, data: &[u8]) -> Result<(PointKind, MetricKind), Malformed> {
-    let (mut temporality, mut is_monotonic) = (Temporality::Cumulative, false);
+fn point_kind(number: u32, data: &[u8]) -> Result<(PointKind, MetricKind), Malformation> {
+    let mut temporality = Temporality::Cumulative;
+    let mut is_monotonic = false;
     let mut fields = Fields::new(data);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -84,7 +85,7 @@ impl<'a> Validator<'a> {
         let metric = match Metric::read(message) {
             Ok(metric) => metric,
             Err(malformed) => {
-                return self.judge(message.len() as u64, Err(malformed), &RecordFindings::default());
+                return self.evaluate(message.len() as u64, Err(malformed), &RecordFindings::default());
             }
         };
         let Some((data, kind, _)) = metric.data else { return Ok(false) };
@@ -98,9 +99,11 @@ impl<'a> Validator<'a> {
             let point = field.bytes()?;
             is_any_accepted |= match own_fault {
                 None => self.record(point, RecordForm::Point(kind))?,
-                Some(_) => {
-                    self.judge(point.len() as u64, Ok(()), &RecordFindings { own_fault, ..RecordFindings::default() })?
-                }
+                Some(_) => self.evaluate(
+                    point.len() as u64,
+                    Ok(()),
+                    &RecordFindings { own_fault, ..RecordFindings::default() },
+                )?,
             };
         }
         if is_any_accepted {
@@ -121,7 +124,7 @@ pub fn decode_metrics(body: &[u8], rejected: &[u32]) -> Result<DecodedMetrics, C
         attributes: AttributeReader::default(),
         ordinals: Ordinals::new(rejected),
     };
-    each_record(body, |message, place| decoder.metric(message, place))?;
+    each_record(body, |message, index| decoder.metric(message, index))?;
     Ok(DecodedMetrics { attributes: decoder.attributes.finish(), ..decoder.batch })
 }
 
@@ -132,7 +135,7 @@ struct Decoder<'a> {
 }
 
 impl Decoder<'_> {
-    fn metric<'a>(&mut self, message: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
+    fn metric<'a>(&mut self, message: &'a [u8], index: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
         let metric = match Metric::read(message) {
             Ok(metric) => metric,
             // Counted by validation as one point, which it has rejected.
@@ -153,7 +156,7 @@ impl Decoder<'_> {
             let number = match number {
                 Some(number) => number,
                 None => {
-                    let stream = place.stream(&mut self.batch.streams)?;
+                    let stream = index.stream(&mut self.batch.streams)?;
                     *number.insert(self.begin_metric(stream, &metric, kind))
                 }
             };
@@ -171,14 +174,14 @@ impl Decoder<'_> {
 
     fn point(&mut self, message: &[u8], kind: PointKind, metric: u32) -> Result<(), CodecError> {
         let batch = &mut self.batch;
-        let place = column_end(batch.metric.len());
+        let index = column_end(batch.metric.len());
         let point = read_value(message, kind, &mut self.attributes)?;
         batch.metric.push(metric);
         batch.start_unix_nano.push(point.start_unix_nano);
         batch.time_unix_nano.push(point.time_unix_nano);
         batch.value.push(point.value);
         self.attributes.end_record();
-        batch.exemplars.extend(point.exemplars.into_iter().map(|exemplar| (place, exemplar)));
+        batch.exemplars.extend(point.exemplars.into_iter().map(|exemplar| (index, exemplar)));
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ use crate::limits::BUCKETS_MAX;
 use crate::otlp::schema::{
     exemplar, exponential_point, histogram_point, number_point, point, quantile_value, summary_point,
 };
-use crate::protobuf::{Field, Fields, Malformed};
+use crate::protobuf::{Field, Fields, Malformation};
 use model::{HistogramPoint, PointExemplar, PointValue, SummaryPoint};
 
 /// How the bytes of a point are laid out.
@@ -53,9 +53,10 @@ impl<'a> Validator<'a> {
         message: &'a [u8],
         kind: PointKind,
         findings: &mut RecordFindings,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), Malformation> {
         let shared = kind.shared_fields();
-        let (mut items, mut flags) = (Items::default(), 0);
+        let mut items = Items::default();
+        let mut flags = 0;
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             match field.number {
@@ -99,7 +100,7 @@ struct Items {
 }
 
 impl Items {
-    fn add(&mut self, field: &Field<'_>, kind: PointKind) -> Result<(), Malformed> {
+    fn add(&mut self, field: &Field<'_>, kind: PointKind) -> Result<(), Malformation> {
         match kind {
             PointKind::Number => add_number(&mut PointValue::Missing, field),
             PointKind::Histogram => match field.number {
@@ -155,7 +156,7 @@ pub(super) fn read_value(
     message: &[u8],
     kind: PointKind,
     attributes: &mut AttributeReader,
-) -> Result<Point, Malformed> {
+) -> Result<Point, Malformation> {
     let shared = kind.shared_fields();
     let value = match kind {
         PointKind::Number | PointKind::Exponential => PointValue::Missing,
@@ -193,7 +194,7 @@ pub(super) fn read_value(
     Ok(found)
 }
 
-fn add_number(value: &mut PointValue, field: &Field<'_>) -> Result<(), Malformed> {
+fn add_number(value: &mut PointValue, field: &Field<'_>) -> Result<(), Malformation> {
     match field.number {
         number_point::AS_DOUBLE => *value = PointValue::Double(f64::from_bits(field.fixed64()?)),
         number_point::AS_INT => *value = PointValue::Int(field.fixed64()?.cast_signed()),
@@ -202,7 +203,7 @@ fn add_number(value: &mut PointValue, field: &Field<'_>) -> Result<(), Malformed
     Ok(())
 }
 
-fn add_to_histogram(histogram: &mut HistogramPoint, field: &Field<'_>) -> Result<(), Malformed> {
+fn add_to_histogram(histogram: &mut HistogramPoint, field: &Field<'_>) -> Result<(), Malformation> {
     match field.number {
         histogram_point::COUNT => histogram.count = field.fixed64()?,
         histogram_point::SUM => histogram.sum = Some(f64::from_bits(field.fixed64()?)),
@@ -218,7 +219,7 @@ fn add_to_histogram(histogram: &mut HistogramPoint, field: &Field<'_>) -> Result
     Ok(())
 }
 
-fn add_to_summary(summary: &mut SummaryPoint, field: &Field<'_>) -> Result<(), Malformed> {
+fn add_to_summary(summary: &mut SummaryPoint, field: &Field<'_>) -> Result<(), Malformation> {
     match field.number {
         summary_point::COUNT => summary.count = field.fixed64()?,
         summary_point::SUM => summary.sum = f64::from_bits(field.fixed64()?),
@@ -228,8 +229,9 @@ fn add_to_summary(summary: &mut SummaryPoint, field: &Field<'_>) -> Result<(), M
     Ok(())
 }
 
-fn read_quantile(message: &[u8]) -> Result<(f64, f64), Malformed> {
-    let (mut quantile, mut value) = (0.0, 0.0);
+fn read_quantile(message: &[u8]) -> Result<(f64, f64), Malformation> {
+    let mut quantile = 0.0;
+    let mut value = 0.0;
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -242,7 +244,7 @@ fn read_quantile(message: &[u8]) -> Result<(f64, f64), Malformed> {
 }
 
 /// Reads an exemplar; an id of another length is dropped.
-fn read_exemplar(message: &[u8]) -> Result<PointExemplar, Malformed> {
+fn read_exemplar(message: &[u8]) -> Result<PointExemplar, Malformation> {
     let mut found = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {

@@ -7,7 +7,7 @@ use super::decode::Decoder;
 use super::validate::{RecordFindings, Validator};
 use crate::otlp::schema::{span, span_event, span_link, span_status};
 use crate::otlp::value::{Weight, read_key_value};
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use basics::Timestamp;
 use model::{AddedAttribute, AddedAttributes, SpanId, TraceId, Value};
 
@@ -17,7 +17,7 @@ const NESTED_DEPTH: u32 = 4;
 const NESTED_FRAME_BYTES: u64 = 224;
 
 impl<'a> Validator<'a> {
-    pub(super) fn read_span(&mut self, message: &'a [u8], findings: &mut RecordFindings) -> Result<(), Malformed> {
+    pub(super) fn read_span(&mut self, message: &'a [u8], findings: &mut RecordFindings) -> Result<(), Malformation> {
         let mut added = AddedAttributes::default();
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -74,7 +74,7 @@ impl<'a> Validator<'a> {
 }
 
 /// Weighs the text form of an event.
-fn weigh_event(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<(), Malformed> {
+fn weigh_event(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<(), Malformation> {
     weight.text_bytes = weight.text_bytes.saturating_add(NESTED_FRAME_BYTES);
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -94,7 +94,7 @@ fn weigh_event(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<()
 }
 
 /// Weighs the text form of a link.
-fn weigh_link(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<(), Malformed> {
+fn weigh_link(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<(), Malformation> {
     weight.text_bytes = weight.text_bytes.saturating_add(NESTED_FRAME_BYTES);
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -137,10 +137,11 @@ struct SpanFields<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    pub(super) fn span(&mut self, message: &'a [u8]) -> Result<(), Malformed> {
+    pub(super) fn span(&mut self, message: &'a [u8]) -> Result<(), Malformation> {
         let mut span = self.span_fields(message)?;
         let added = self.add_attributes(&mut span);
-        let (start, end) = (span.start_time_unix_nano, span.end_time_unix_nano);
+        let start = span.start_time_unix_nano;
+        let end = span.end_time_unix_nano;
         let batch = &mut self.batch;
         batch.time_unix_nano.push(if start == 0 { end } else { start });
         batch.body.push(&text::lossy(span.name));
@@ -163,7 +164,7 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    fn span_fields(&mut self, message: &'a [u8]) -> Result<SpanFields<'a>, Malformed> {
+    fn span_fields(&mut self, message: &'a [u8]) -> Result<SpanFields<'a>, Malformation> {
         let mut found = SpanFields::default();
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -232,7 +233,7 @@ struct Status<'a> {
 }
 
 impl<'a> Status<'a> {
-    fn read(message: &'a [u8]) -> Result<Status<'a>, Malformed> {
+    fn read(message: &'a [u8]) -> Result<Status<'a>, Malformation> {
         let mut status = Status::default();
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -256,8 +257,11 @@ impl<'a> Status<'a> {
 }
 
 /// An event as a value.
-fn event(message: &[u8]) -> Result<Value, Malformed> {
-    let (mut time, mut name, mut dropped, mut attributes): (u64, &[u8], u32, Vec<_>) = (0, &[], 0, Vec::new());
+fn event(message: &[u8]) -> Result<Value, Malformation> {
+    let mut time: u64 = 0;
+    let mut name: &[u8] = &[];
+    let mut dropped: u32 = 0;
+    let mut attributes: Vec<_> = Vec::new();
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -283,9 +287,13 @@ fn event(message: &[u8]) -> Result<Value, Malformed> {
 }
 
 /// A link as a value.
-fn link(message: &[u8]) -> Result<Value, Malformed> {
-    let (mut trace_id, mut span_id, mut trace_state): (&[u8], &[u8], &[u8]) = (&[], &[], &[]);
-    let (mut attributes, mut dropped, mut flags) = (Vec::new(), 0, 0);
+fn link(message: &[u8]) -> Result<Value, Malformation> {
+    let mut trace_id: &[u8] = &[];
+    let mut span_id: &[u8] = &[];
+    let mut trace_state: &[u8] = &[];
+    let mut attributes = Vec::new();
+    let mut dropped = 0;
+    let mut flags = 0;
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {

@@ -8,7 +8,7 @@
 use crate::CodecError;
 use crate::otlp::schema::{entity_ref, export_request, resource, resource_records, scope, scope_records};
 use crate::otlp::value::read_key_value;
-use crate::protobuf::{Fields, Malformed, text};
+use crate::protobuf::{Fields, Malformation, text};
 use model::{EntityRef, Stream};
 use std::collections::BTreeMap;
 
@@ -70,11 +70,11 @@ fn each_of_resource<'a>(
         }
         let message = field.bytes()?;
         let scope = Some(Description::new(message, scope_records::SCOPE, scope_records::SCHEMA_URL)?);
-        let mut place = RecordOrigin { table: &mut *table, resource: &mut resource, scope, number: 0 };
+        let mut index = RecordOrigin { table: &mut *table, resource: &mut resource, scope, number: 0 };
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             if field.number == scope_records::RECORDS {
-                take(field.bytes()?, &mut place)?;
+                take(field.bytes()?, &mut index)?;
             }
         }
     }
@@ -101,7 +101,7 @@ enum Pieces<'a> {
 
 impl<'a> Description<'a> {
     /// Finds the fields with these numbers in a ResourceLogs or a ScopeLogs.
-    fn new(outer: &'a [u8], number: u32, schema_url_number: u32) -> Result<Description<'a>, Malformed> {
+    fn new(outer: &'a [u8], number: u32, schema_url_number: u32) -> Result<Description<'a>, Malformation> {
         let mut description = Description { pieces: Pieces::None, schema_url: &[] };
         let mut fields = Fields::new(outer);
         while let Some(field) = fields.next()? {
@@ -117,7 +117,7 @@ impl<'a> Description<'a> {
         Ok(description)
     }
 
-    fn merge_into(&self, stream: &mut Stream, merge: Merge) -> Result<(), Malformed> {
+    fn merge_into(&self, stream: &mut Stream, merge: Merge) -> Result<(), Malformation> {
         match self.pieces {
             Pieces::None => Ok(()),
             Pieces::One(piece) => merge(stream, piece),
@@ -132,7 +132,7 @@ impl<'a> Description<'a> {
     }
 }
 
-type Merge = fn(&mut Stream, &[u8]) -> Result<(), Malformed>;
+type Merge = fn(&mut Stream, &[u8]) -> Result<(), Malformation>;
 
 /// Numbers streams in order of appearance.
 #[derive(Default)]
@@ -167,7 +167,7 @@ impl<'a> StreamTable<'a> {
     }
 
     /// The number of a resource, and a stream of it without a scope.
-    fn read_resource(&mut self, description: Description<'a>) -> Result<(u32, Stream), Malformed> {
+    fn read_resource(&mut self, description: Description<'a>) -> Result<(u32, Stream), Malformation> {
         let mut stream = Stream { resource_schema_url: text::owned(description.schema_url), ..Stream::default() };
         description.merge_into(&mut stream, merge_resource)?;
         let next = u32::try_from(self.resources.len()).expect("envelopes are limited");
@@ -175,7 +175,7 @@ impl<'a> StreamTable<'a> {
     }
 }
 
-fn merge_resource(stream: &mut Stream, message: &[u8]) -> Result<(), Malformed> {
+fn merge_resource(stream: &mut Stream, message: &[u8]) -> Result<(), Malformation> {
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -188,7 +188,7 @@ fn merge_resource(stream: &mut Stream, message: &[u8]) -> Result<(), Malformed> 
     Ok(())
 }
 
-fn merge_scope(stream: &mut Stream, message: &[u8]) -> Result<(), Malformed> {
+fn merge_scope(stream: &mut Stream, message: &[u8]) -> Result<(), Malformation> {
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         match field.number {
@@ -202,7 +202,7 @@ fn merge_scope(stream: &mut Stream, message: &[u8]) -> Result<(), Malformed> {
     Ok(())
 }
 
-fn read_entity_ref(message: &[u8]) -> Result<EntityRef, Malformed> {
+fn read_entity_ref(message: &[u8]) -> Result<EntityRef, Malformation> {
     let mut entity = EntityRef::default();
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {

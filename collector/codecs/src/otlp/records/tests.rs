@@ -18,7 +18,7 @@ fn keys_keep_their_number_whatever_the_order_of_records() {
     for record in [&["a", "b", "c"][..], &["a", "c", "b"], &["b"], &[], &["c", "c", "a", "a"], &["", "b", ""]] {
         table.start_record();
         for key in record {
-            let number = table.number_of(key.as_bytes(), &mut keys) as usize;
+            let number = table.number(key.as_bytes(), &mut keys) as usize;
             assert_eq!(&*keys[number], *key);
         }
     }
@@ -32,7 +32,7 @@ fn keys_that_are_not_utf_8_are_replaced_and_found_again() {
     let mut keys = Vec::new();
     for _ in 0..3 {
         table.start_record();
-        assert_eq!(table.number_of(b"k\xff", &mut keys), 0);
+        assert_eq!(table.number(b"k\xff", &mut keys), 0);
     }
     assert_eq!(&*keys[0], "k\u{fffd}");
 }
@@ -42,9 +42,9 @@ fn keys_of_any_length_differ_by_any_byte() {
     for length in 0..40 {
         let key = vec![b'k'; length];
         assert!(super::keys::is_same_key(&key, &key.clone()));
-        for place in 0..length {
-            let other: Vec<u8> = (0..length).map(|at| if at == place { b'x' } else { b'k' }).collect();
-            assert!(!super::keys::is_same_key(&key, &other), "byte {place} of {length}");
+        for index in 0..length {
+            let other: Vec<u8> = (0..length).map(|at| if at == index { b'x' } else { b'k' }).collect();
+            assert!(!super::keys::is_same_key(&key, &other), "byte {index} of {length}");
         }
     }
 }

@@ -4,7 +4,7 @@
 //! here, so one pass is enough. A record whose own bytes are broken is rejected alone, since its length is known;
 //! broken bytes around the records refuse the request.
 
-use super::keys::{is_same_key, key_place};
+use super::keys::{is_same_key, key_location};
 use super::log_record::LineCharges;
 use super::point::PointKind;
 use super::{RecordLimits, RejectReason, Rejection, Validation};
@@ -12,7 +12,7 @@ use crate::CodecError;
 use crate::limits::{ENVELOPES_MAX, HEAD_BYTES_MAX, KEYS_REMEMBERED, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::schema::{entity_ref, export_request, resource, resource_records, scope, scope_records};
 use crate::otlp::value::Weight;
-use crate::protobuf::{Fields, Malformed};
+use crate::protobuf::{Fields, Malformation};
 use crate::proxies;
 use basics::Timestamp;
 use model::Telemetry;
@@ -62,7 +62,7 @@ pub(super) struct Validator<'a> {
     envelopes: u32,
     pub(super) lines: LineCharges,
     /// How many records are broken, and what is wrong with the first.
-    unreadable: Option<(u32, Malformed)>,
+    unreadable: Option<(u32, Malformation)>,
     /// Recently seen keys, each in the slot that its bytes hash to.
     known_keys: [&'a [u8]; KEYS_REMEMBERED],
     /// The streams so far, and what they were charged.
@@ -183,14 +183,14 @@ impl<'a> Validator<'a> {
     pub(super) fn record(&mut self, message: &'a [u8], form: RecordForm) -> Result<bool, CodecError> {
         let mut findings = RecordFindings::default();
         let read = self.read_record(message, form, &mut findings);
-        self.judge(message.len() as u64, read, &findings)
+        self.evaluate(message.len() as u64, read, &findings)
     }
 
     /// Counts a record and says whether it is accepted. `read` tells whether its bytes could be read.
-    pub(super) fn judge(
+    pub(super) fn evaluate(
         &mut self,
         record_bytes: u64,
-        read: Result<(), Malformed>,
+        read: Result<(), Malformation>,
         findings: &RecordFindings,
     ) -> Result<bool, CodecError> {
         let limit = self.limits.records_max.min(RECORDS_MAX);
@@ -227,7 +227,7 @@ impl<'a> Validator<'a> {
             .validation
             .head_bytes
             .saturating_add(RECORD_CHARGE_BYTES)
-            .saturating_add(self.lines.of(findings))
+            .saturating_add(self.lines.charge(findings))
             .saturating_add(u64::from(findings.attributes + findings.added_attributes) * ATTRIBUTE_CHARGE_BYTES)
             .saturating_add(findings.weight.text_bytes);
         Ok(true)
@@ -238,7 +238,7 @@ impl<'a> Validator<'a> {
         message: &'a [u8],
         form: RecordForm,
         findings: &mut RecordFindings,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), Malformation> {
         match form {
             RecordForm::LogRecord => self.read_log_record(message, findings),
             RecordForm::Span => self.read_span(message, findings),
@@ -248,7 +248,11 @@ impl<'a> Validator<'a> {
 
     /// Weighs an attribute of a record.
     #[inline(always)]
-    pub(super) fn read_attribute(&mut self, message: &'a [u8], findings: &mut RecordFindings) -> Result<(), Malformed> {
+    pub(super) fn read_attribute(
+        &mut self,
+        message: &'a [u8],
+        findings: &mut RecordFindings,
+    ) -> Result<(), Malformation> {
         findings.attributes = findings.attributes.saturating_add(1);
         let weight = &mut findings.weight;
         let key = weight.add_key_value(message, 1, self.limits.depth_max)?;
@@ -281,8 +285,8 @@ impl<'a> Validator<'a> {
         }
         let times = Timestamp::from_unsigned_nanos(findings.time_unix_nano)
             .zip(Timestamp::from_unsigned_nanos(findings.other_time_unix_nano));
-        let Some((own, other)) = times else { return Some(RejectReason::TimeUnreadable) };
-        let time = [own, other].into_iter().find(|time| time.0 != 0).unwrap_or(self.received);
+        let Some((primary, other)) = times else { return Some(RejectReason::TimeUnreadable) };
+        let time = [primary, other].into_iter().find(|time| time.0 != 0).unwrap_or(self.received);
         if time < self.limits.oldest {
             return Some(RejectReason::TooOld);
         }
@@ -378,7 +382,7 @@ impl<'a> Validator<'a> {
     }
 }
 
-fn validate_entity_ref(message: &[u8], weight: &mut Weight) -> Result<(), Malformed> {
+fn validate_entity_ref(message: &[u8], weight: &mut Weight) -> Result<(), Malformation> {
     weight.nodes += 1;
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -398,8 +402,8 @@ fn validate_entity_ref(message: &[u8], weight: &mut Weight) -> Result<(), Malfor
 /// A key that was evicted in between is charged again, so the estimate errs upwards only.
 #[inline(always)]
 fn remember_key<'a>(known_keys: &mut [&'a [u8]; KEYS_REMEMBERED], key: &'a [u8], weight: &mut Weight) -> u64 {
-    let place = key_place(key);
-    let Some(known) = known_keys.get_mut(place) else { return KEY_CHARGE_BYTES };
+    let index = key_location(key);
+    let Some(known) = known_keys.get_mut(index) else { return KEY_CHARGE_BYTES };
     if is_same_key(known, key) {
         return 0;
     }

@@ -10,7 +10,7 @@ impl Transcoder<'_, '_> {
             b"timeUnixNano" => this.time(log_record::TIME_UNIX_NANO),
             b"observedTimeUnixNano" => this.time(log_record::OBSERVED_TIME_UNIX_NANO),
             b"severityNumber" => {
-                this.enum_number(log_record::SEVERITY_NUMBER, severity_of, "expected a severity number")
+                this.enum_number(log_record::SEVERITY_NUMBER, severity_from_name, "expected a severity number")
             }
             b"severityText" => this.text(log_record::SEVERITY_TEXT),
             b"body" => this.value(log_record::BODY, 1),
@@ -25,6 +25,6 @@ impl Transcoder<'_, '_> {
     }
 }
 
-fn severity_of(name: &[u8]) -> Option<i32> {
-    name.strip_prefix(b"SEVERITY_NUMBER_").and_then(severity::of_text).map(i32::from)
+fn severity_from_name(name: &[u8]) -> Option<i32> {
+    name.strip_prefix(b"SEVERITY_NUMBER_").and_then(severity::from_text).map(i32::from)
 }

@@ -29,7 +29,7 @@ impl Transcoder<'_, '_> {
             b"dataPoints" => this.list(metric_data::DATA_POINTS, &mut point),
             b"aggregationTemporality" => this.enum_number(
                 metric_data::AGGREGATION_TEMPORALITY,
-                temporality_of,
+                temporality_from_name,
                 "expected a numeric aggregation temporality",
             ),
             b"isMonotonic" => {
@@ -62,14 +62,18 @@ impl Transcoder<'_, '_> {
             b"bucketCounts" => this.message(histogram_point::BUCKET_COUNTS, |this| {
                 this.array(|this| {
                     let count = this.read(JsonReader::u64)?;
-                    count.into_iter().for_each(|count| this.out.packed_fixed64(count));
+                    for count in count {
+                        this.out.packed_fixed64(count);
+                    }
                     Ok(())
                 })
             }),
             b"explicitBounds" => this.message(histogram_point::EXPLICIT_BOUNDS, |this| {
                 this.array(|this| {
                     let bound = this.read(JsonReader::double)?;
-                    bound.into_iter().for_each(|bound| this.out.packed_fixed64(bound.to_bits()));
+                    for bound in bound {
+                        this.out.packed_fixed64(bound.to_bits());
+                    }
                     Ok(())
                 })
             }),
@@ -104,7 +108,9 @@ impl Transcoder<'_, '_> {
             b"bucketCounts" => this.message(exponential_buckets::BUCKET_COUNTS, |this| {
                 this.array(|this| {
                     let count = this.read(JsonReader::u64)?;
-                    count.into_iter().for_each(|count| this.out.packed_varint(count));
+                    for count in count {
+                        this.out.packed_varint(count);
+                    }
                     Ok(())
                 })
             }),
@@ -184,7 +190,7 @@ impl Transcoder<'_, '_> {
     }
 }
 
-fn temporality_of(name: &[u8]) -> Option<i32> {
+fn temporality_from_name(name: &[u8]) -> Option<i32> {
     match name.strip_prefix(b"AGGREGATION_TEMPORALITY_")? {
         b"DELTA" => Some(1),
         b"CUMULATIVE" => Some(2),

@@ -15,7 +15,7 @@ impl Transcoder<'_, '_> {
             b"traceState" => this.text(span::TRACE_STATE),
             b"parentSpanId" => this.span_id(span::PARENT_SPAN_ID),
             b"name" => this.text(span::NAME),
-            b"kind" => this.enum_number(span::KIND, kind_of, "expected a numeric span kind"),
+            b"kind" => this.enum_number(span::KIND, kind_from_name, "expected a numeric span kind"),
             b"startTimeUnixNano" => this.time(span::START_TIME_UNIX_NANO),
             b"endTimeUnixNano" => this.time(span::END_TIME_UNIX_NANO),
             b"attributes" => this.list(span::ATTRIBUTES, |this| this.key_value(1)),
@@ -55,19 +55,19 @@ impl Transcoder<'_, '_> {
     fn span_status(&mut self) -> Outcome {
         self.object(|this, key| match key {
             b"message" => this.text(span_status::MESSAGE),
-            b"code" => this.enum_number(span_status::CODE, status_of, "expected a numeric span status code"),
+            b"code" => this.enum_number(span_status::CODE, status_from_name, "expected a numeric span status code"),
             _ => this.pass_over(key),
         })
     }
 }
 
-fn kind_of(name: &[u8]) -> Option<i32> {
+fn kind_from_name(name: &[u8]) -> Option<i32> {
     let name = name.strip_prefix(b"SPAN_KIND_")?;
     let kind = SpanKind::ALL.into_iter().find(|kind| kind.name().as_bytes().eq_ignore_ascii_case(name));
     kind.map(|kind| i32::from(kind.number()))
 }
 
-fn status_of(name: &[u8]) -> Option<i32> {
+fn status_from_name(name: &[u8]) -> Option<i32> {
     let name = name.strip_prefix(b"STATUS_CODE_")?;
     let status = SpanStatus::ALL.into_iter().find(|status| status.name().as_bytes().eq_ignore_ascii_case(name));
     status.map(|status| i32::from(status.number()))

@@ -40,10 +40,10 @@ fn a_position_behind_the_end_of_the_log_sends_again_rather_than_skips() {
 fn a_damaged_position_sends_again_rather_than_skips() {
     let whole = std::fs::read(&Case::at_90().path).unwrap();
     let cut = |bytes: usize| whole.get(..bytes).unwrap().to_vec();
-    let flipped = |place: usize| {
+    let flipped = |index: usize| {
         let mut bytes = whole.clone();
         // Both slots.
-        for at in [place, whole.len() / 2 + place] {
+        for at in [index, whole.len() / 2 + index] {
             *bytes.get_mut(at).unwrap() ^= 1;
         }
         bytes

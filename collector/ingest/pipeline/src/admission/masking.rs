@@ -9,7 +9,7 @@
 //! Start at [`TenantRules::apply`].
 
 use crate::admission::Ingest;
-use crate::entry::LeftOut;
+use crate::entry::OmittedRecords;
 use crate::error::IngestError;
 use crate::ledger::{AccountView, Protocol, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
@@ -53,16 +53,16 @@ pub(crate) struct ValidatedRequest {
 }
 
 /// What the rules did to a request.
-pub(crate) struct Applied {
-    pub(crate) left_out: LeftOut,
+pub(crate) struct MaskOutcome {
+    pub(crate) left_out: OmittedRecords,
     pub(crate) counts: RuleCounts,
 }
 
 impl Ingest {
     /// The rules that apply to a tenant's requests, if any do.
-    pub(crate) fn rules_of(&self, tenant: TenantId) -> Option<TenantRules<'_>> {
+    pub(crate) fn rules(&self, tenant: TenantId) -> Option<TenantRules<'_>> {
         let MaskSettings { masks, drops, tag_key } = self.settings.mask.as_deref()?;
-        let name = self.tenants().name_of(tenant);
+        let name = self.tenants().name_for(tenant);
         let is_meant =
             |tenants: &[TenantName]| tenants.is_empty() || name.as_ref().is_some_and(|name| tenants.contains(name));
         let masks: Vec<_> = masks.iter().filter(|mask| is_meant(&mask.tenants)).collect();
@@ -74,7 +74,7 @@ impl Ingest {
 
     /// Adds a count of 0 for each rule that applies to a tenant and has matched nothing yet.
     pub fn list_idle_rules(&self, tenant: TenantId, account: &mut AccountView) {
-        let Some(rules) = self.rules_of(tenant) else { return };
+        let Some(rules) = self.rules(tenant) else { return };
         for mask in rules.masks {
             account.by_rule.masked.entry(mask.name.clone()).or_default();
         }
@@ -85,8 +85,7 @@ impl Ingest {
 
     /// True when rules make the admission of this request too slow for the event loop. Drop rules are compiled for each request.
     pub fn has_slow_rules(&self, tenant: TenantId, bytes: u64) -> bool {
-        self.rules_of(tenant)
-            .is_some_and(|rules| !rules.drops.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
+        self.rules(tenant).is_some_and(|rules| !rules.drops.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
     }
 
     /// Records a refused request of this signal.
@@ -121,7 +120,7 @@ impl TenantRules<'_> {
         protocol: Protocol,
         received_at: Timestamp,
         reservation: &mut Reservation,
-    ) -> Result<(ValidatedRequest, Applied), IngestError> {
+    ) -> Result<(ValidatedRequest, MaskOutcome), IngestError> {
         let ValidatedRequest { format, coding, raw, message, validation } = request;
         let mut ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let dropped = self.find_dropped(&message, &validation, received_at, &mut ordinals, reservation)?;
@@ -156,14 +155,16 @@ impl TenantRules<'_> {
         self.ingest.grow(reservation, held + masked_validation.decoding_bytes)?;
 
         let mut rejected = BTreeMap::new();
-        validation.rejected.iter().for_each(|rejection| *rejected.entry(rejection.reason).or_default() += 1);
-        let left_out = LeftOut { rejected, dropped: dropped.iter().sum() };
+        for rejection in validation.rejected.iter() {
+            *rejected.entry(rejection.reason).or_default() += 1;
+        }
+        let left_out = OmittedRecords { rejected, dropped: dropped.iter().sum() };
         let dropped = dropped.into_iter().map(u64::from);
         let counts = RuleCounts { masked: by_name(&self.masks, counts), dropped: by_name(&self.drops, dropped) };
         let raw = vec![packed.unwrap_or_else(|| message.clone())];
         Ok((
             ValidatedRequest { format, coding, raw, message, validation: masked_validation },
-            Applied { left_out, counts },
+            MaskOutcome { left_out, counts },
         ))
     }
 
@@ -177,23 +178,28 @@ impl TenantRules<'_> {
         reservation: &mut Reservation,
     ) -> Result<Vec<u32>, IngestError> {
         let Some(first) = self.drops.first() else { return Ok(Vec::new()) };
-        let (signal, budget, held) = (first.rule.signal, self.ingest.budget(), reservation.bytes());
+        let signal = first.rule.signal;
+        let budget = self.ingest.budget();
+        let held = reservation.bytes();
         // The decoded columns and their batches exist side by side for a moment.
         self.ingest.grow(reservation, held + validation.decoding_bytes + validation.head_bytes)?;
         let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
         self.ingest.complete(&mut decoded, self.tenant, received_at, validation.head_bytes);
         let kept = crate::decoding::kept_ordinals(validation.received - rejected_count(validation), ordinals);
-        let batches = record_store::batches_of(signal, decoded, received_at);
+        let batches = record_store::build_batches(signal, decoded, received_at);
         let guard = QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone());
-        let compile =
-            |drop: &&NamedRule<DropRule>| CompiledFilter::compile(&drop.rule.filter).expect("it was compiled before");
-        let queries: Vec<CompiledFilter> = self.drops.iter().map(compile).collect();
+        let queries: Vec<CompiledFilter> = self
+            .drops
+            .iter()
+            .map(|drop| CompiledFilter::compile(&drop.rule.filter).expect("it was compiled before"))
+            .collect();
         let mut counts = vec![0; queries.len()];
         for batch in &batches {
             for start in (0..batch.len()).step_by(SLICE_RECORDS) {
                 let rows = start..batch.len().min(start + SLICE_RECORDS);
-                let (sequences, mut open) = (&batch.sequences()[rows.clone()], RowBitmap::first(rows.len()));
-                let slice = Slice::new(RecordColumns::of(batch), rows);
+                let sequences = &batch.sequences()[rows.clone()];
+                let mut open = RowBitmap::first(rows.len());
+                let slice = Slice::new(RecordColumns::from_batch(batch), rows);
                 for (compiled, count) in queries.iter().zip(&mut counts) {
                     let found = compiled.matches(slice, open, &guard);
                     let found = found.map_err(|_| IngestError::Memory { limit_bytes: budget.limit_bytes() })?;
@@ -223,7 +229,8 @@ impl TenantRules<'_> {
         let rules: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
         let tagger = |secret: &[u8]| self.tag_key.hash_one((self.tenant.0, secret));
         let tagger = (self.ingest.signal() == Telemetry::Metrics).then_some(&tagger as &dyn Fn(&[u8]) -> u64);
-        let (held, plain_bytes) = (reservation.bytes() + scratch_bytes(message.len()), message.len() as u64);
+        let held = reservation.bytes() + scratch_bytes(message.len());
+        let plain_bytes = message.len() as u64;
         let limit_bytes = REQUEST_BYTES_MAX.min(plain_bytes * MASK_GROWTH_MAX + MASK_SPARE_BYTES);
         let mut bytes = limit_bytes.min(plain_bytes + plain_bytes / 8 + MASK_SPARE_BYTES);
         loop {

@@ -63,7 +63,7 @@ fn rejection_text(signal: Telemetry, validation: &Validation) -> String {
     let mut text = String::new();
     for (index, (first, ordinals, count)) in by_reason.values().enumerate() {
         let separator = if index > 0 { "; " } else { "" };
-        let places: Vec<String> = ordinals.iter().map(u32::to_string).collect();
+        let positions: Vec<String> = ordinals.iter().map(u32::to_string).collect();
         let more = if *count > ordinals.len() as u64 { ", ..." } else { "" };
         let written = write!(
             text,
@@ -71,7 +71,7 @@ fn rejection_text(signal: Telemetry, validation: &Validation) -> String {
             validation.received,
             signal.records(),
             first.reason.message(),
-            places.join(", ")
+            positions.join(", ")
         );
         written.expect("writing to a String does not fail");
     }

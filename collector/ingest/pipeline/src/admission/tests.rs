@@ -189,7 +189,9 @@ fn positions_follow_the_order_of_admission_and_ordinals_count_what_is_rejected()
     ];
     shop.sync();
     shop.feed();
-    replies.iter().for_each(|reply| drop(reply.receipt()));
+    for reply in replies.iter() {
+        drop(reply.receipt());
+    }
     let want = [(1 << 20, "a"), (1 << 20 | 2, "b"), (2 << 20, "c"), (3 << 20 | 1, "d")];
     assert_eq!(shop.stored(), want.map(|(sequence, body)| (sequence, body.to_owned())));
 }
@@ -382,14 +384,15 @@ fn setup_with_quota(bytes_per_second: u64) -> Setup {
 
 #[test]
 fn a_tenant_over_its_quota_is_refused_whole_beside_the_ledger_and_taken_after_the_wait() {
-    let one = || vec![record("one"), bad_record()];
-    let length = encoded(one()).len() as u64;
+    let records = || vec![record("one"), bad_record()];
+    let length = encoded(records()).len() as u64;
     // One request a second.
     let mut shop = Shop::open(setup_with_quota(length));
-    assert_eq!(shop.deliver(one()).received, 2);
+    assert_eq!(shop.deliver(records()).received, 2);
     shop.clock.pass(Duration::from_millis(250));
-    let (used, entries) = (shop.budget.used_bytes(), shop.wal.stats().entries);
-    let reply = shop.send(one());
+    let used = shop.budget.used_bytes();
+    let entries = shop.wal.stats().entries;
+    let reply = shop.send(records());
     let error = reply.error();
     assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::Quota, RefuseReason::Quota));
     let IngestError::Quota(over) = error else { panic!("{error}") };
@@ -403,9 +406,9 @@ fn a_tenant_over_its_quota_is_refused_whole_beside_the_ledger_and_taken_after_th
     assert_eq!(account.rejected, [("too_old", 1)].into(), "no record of a refused request is counted");
 
     shop.clock.pass(over.wait() - Duration::from_nanos(1));
-    assert!(matches!(shop.send(one()).error(), IngestError::Quota(_)));
+    assert!(matches!(shop.send(records()).error(), IngestError::Quota(_)));
     shop.clock.pass(Duration::from_nanos(1));
-    assert_eq!(shop.deliver(one()).received, 2);
+    assert_eq!(shop.deliver(records()).received, 2);
     assert_eq!(shop.bodies(), ["one", "one"]);
 }
 
@@ -439,12 +442,14 @@ fn the_tenants_do_not_pay_for_each_other_and_our_own_telemetry_pays_nothing() {
         |tenant| shop.admit(IngestRequest { tenant, ..shop.request(Format::Protobuf, Coding::Identity, plain()) });
     let loud: Vec<_> = (0..5).map(|_| send(TENANT)).collect();
     let quiet = send(TenantId(17));
-    let own: Vec<_> = (0..5).map(|_| send(TenantId::SELF)).collect();
+    let self_sends: Vec<_> = (0..5).map(|_| send(TenantId::SELF)).collect();
     shop.sync();
     shop.feed();
     assert_eq!(loud.iter().filter(|reply| reply.take().is_ok()).count(), 1);
     quiet.receipt();
-    own.iter().for_each(|reply| drop(reply.receipt()));
+    for reply in self_sends.iter() {
+        drop(reply.receipt());
+    }
     assert_eq!(shop.account().refused["quota"].requests, 4);
     assert!(shop.ingest.ledger().view()[&(TenantId::SELF, Telemetry::Logs)].refused.is_empty());
 }

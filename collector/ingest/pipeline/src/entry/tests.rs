@@ -15,7 +15,7 @@ fn sample() -> IngestEntry {
         ],
         message: "odd".to_owned(),
         has_untimed: false,
-        is_doubtful: true,
+        may_be_duplicate: true,
         written: WrittenCounts::default(),
         left_out: None,
         series: None,
@@ -72,7 +72,7 @@ fn entries_of_metrics_hold_their_budget_or_a_verdict_or_remote_spans() {
 
 #[test]
 fn a_masked_entry_counts_the_records_that_it_does_not_hold() {
-    let left_out = Some(LeftOut { rejected: [(RejectReason::TooOld, 2)].into(), dropped: 7 });
+    let left_out = Some(OmittedRecords { rejected: [(RejectReason::TooOld, 2)].into(), dropped: 7 });
     let entry = IngestEntry { rejections: Vec::new(), left_out, ..sample() };
     let bytes = [&entry.encode_header()[..], b"{}"].concat();
     assert_eq!((bytes[0], &bytes[39..]), (3, &[7, 0, 0, 0, 1, 6, 2, 0, 0, 0, b'{', b'}'][..]));
@@ -84,9 +84,9 @@ fn a_masked_entry_counts_the_records_that_it_does_not_hold() {
 #[test]
 fn every_reject_reason_survives_its_code() {
     for reason in RejectReason::ALL {
-        assert_eq!(reason_of(reason_code(reason)), Some(reason));
+        assert_eq!(reason_from_code(reason_code(reason)), Some(reason));
     }
-    assert_eq!(reason_of(0), None);
+    assert_eq!(reason_from_code(0), None);
 }
 
 #[test]
@@ -110,7 +110,9 @@ proptest! {
     fn any_bytes_are_safe_to_read(mut bytes in proptest::collection::vec(any::<u8>(), 0..120)) {
         fuzz_entry(&bytes);
         for version in [VERSION, MASKED_VERSION] {
-            bytes.iter_mut().take(1).for_each(|first| *first = version);
+            for first in bytes.iter_mut().take(1) {
+*first = version;
+}
             fuzz_entry(&bytes);
         }
     }

@@ -35,7 +35,7 @@ fn a_refused_request_stands_beside_the_equation() {
     let ledger = Ledger::new();
     ledger.refuse(TENANT, Telemetry::Logs, 500, RefuseReason::Memory);
     let account = view(&ledger);
-    assert_eq!(account.refused["memory"], Refused { requests: 1, bytes: 500 });
+    assert_eq!(account.refused["memory"], RefusalCounts { requests: 1, bytes: 500 });
     assert_eq!(account.received, 0);
     assert!(account.is_balanced());
 }
@@ -46,5 +46,5 @@ fn bytes_that_a_stranger_claims_never_break_the_books() {
     for claimed in [18_446_744_073_709_551_613, 18_446_744_073_709_551_613, 1] {
         ledger.refuse(TENANT, Telemetry::Logs, claimed, RefuseReason::TooLarge);
     }
-    assert_eq!(view(&ledger).refused["too_large"], Refused { requests: 3, bytes: u64::MAX });
+    assert_eq!(view(&ledger).refused["too_large"], RefusalCounts { requests: 3, bytes: u64::MAX });
 }

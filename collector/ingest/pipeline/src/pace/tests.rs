@@ -24,10 +24,12 @@ impl Store {
     /// A request of 1 MiB comes. `None` when there is no room for it at all.
     fn wait(&mut self, now: Duration) -> Option<Duration> {
         if self.written_at.is_some_and(|written| written <= now) {
-            (self.written_at, self.sealed) = (None, self.sealed + 1);
+            self.written_at = None;
+            self.sealed = self.sealed + 1;
         }
         if self.head_mib >= HEAD_MIB && self.written_at.is_none() {
-            (self.written_at, self.head_mib) = (Some(now + self.write), 0);
+            self.written_at = Some(now + self.write);
+            self.head_mib = 0;
         }
         let bytes = |mib: u64| f64::from(u32::try_from(mib * MIB).unwrap());
         let state = StoreState {
@@ -48,7 +50,8 @@ impl Store {
 /// `begin` on.
 fn flood(store: &mut Store, senders: usize, begin: Duration) -> (Duration, usize) {
     let mut ready = vec![(begin, begin); senders];
-    let (mut longest, mut taken) = (Duration::ZERO, 0);
+    let mut longest = Duration::ZERO;
+    let mut taken = 0;
     while let Some((now, since)) = ready.iter_mut().min().filter(|(now, _)| *now < begin + at(20_000)) {
         match store.wait(*now) {
             Some(wait) => {
@@ -110,7 +113,8 @@ fn a_sustainable_load_never_waits_for_a_write() {
 #[test]
 fn under_overload_the_next_head_grows_to_a_third_during_a_write() {
     let mut store = Store::new(at(1_000));
-    let (mut now, mut most_mib) = (Duration::ZERO, 0);
+    let mut now = Duration::ZERO;
+    let mut most_mib = 0;
     while store.sealed < 5 {
         now += store.wait(now).unwrap_or_default().max(at(2));
         most_mib = most_mib.max(if store.written_at.is_some() { store.head_mib } else { 0 });

@@ -53,8 +53,8 @@ fn a_quota_for_each_tenant_is_one_for_each_and_not_one_for_all() {
 #[test]
 fn a_tenant_with_a_quota_of_its_own_has_that_in_place_of_the_one_for_each() {
     let each_tenant = Quota { bytes: allowance(100, 100), records: allowance(1, 1) };
-    let own = [("shop".parse().unwrap(), bytes(10, 1_000)), ("bank".parse().unwrap(), Quota::default())];
-    let settings = QuotaSettings { each_tenant, tenants: own.into() };
+    let overrides = [("shop".parse().unwrap(), bytes(10, 1_000)), ("bank".parse().unwrap(), Quota::default())];
+    let settings = QuotaSettings { each_tenant, tenants: overrides.into() };
     let (quotas, [shop, bank, other]) = quotas(settings, ["shop", "bank", "other"]);
     let many_records = Cost { bytes: 1_000, records: 1_000 };
     assert_eq!(wait(&quotas, shop, many_records, Duration::ZERO), Duration::ZERO, "its records are not limited");

@@ -63,7 +63,9 @@ fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
         bytes.extend_from_slice(&u16::try_from(message.len()).expect("messages are limited").to_le_bytes());
         bytes.extend_from_slice(message.as_bytes());
     }
-    repeats.iter().for_each(|position| bytes.extend_from_slice(&position.to_le_bytes()));
+    for position in repeats.iter() {
+        bytes.extend_from_slice(&position.to_le_bytes());
+    }
     bytes
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 const NOW: Timestamp = Timestamp(1_800_000_000_000_000_000);
 
 fn key(number: u64) -> RequestKey {
-    RequestKey::of(TenantId(16), Telemetry::Logs, &number.to_le_bytes())
+    RequestKey::new(TenantId(16), Telemetry::Logs, &number.to_le_bytes())
 }
 
 fn known(position: u64, received_at: Timestamp) -> KnownRequest {
@@ -31,7 +31,7 @@ fn a_request_is_known_for_ten_minutes() {
     assert!(!is_first(&retries, key(1), NOW.saturating_add(RETRY_WINDOW)));
     assert!(is_first(&retries, key(1), NOW.saturating_add(RETRY_WINDOW + Duration::from_nanos(1))));
     assert!(
-        is_first(&retries, RequestKey::of(TenantId(17), Telemetry::Logs, &1u64.to_le_bytes()), NOW),
+        is_first(&retries, RequestKey::new(TenantId(17), Telemetry::Logs, &1u64.to_le_bytes()), NOW),
         "another tenant's"
     );
 }
@@ -59,7 +59,7 @@ fn at_the_limit_the_oldest_are_forgotten() {
 #[test]
 fn no_more_than_some_wait_for_one_response() {
     let retries = Retries::default();
-    assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::First { is_doubtful: false, .. }));
+    assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::First { may_be_duplicate: false, .. }));
     for _ in 0..RETRY_WAITERS_MAX {
         assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::Waits));
     }

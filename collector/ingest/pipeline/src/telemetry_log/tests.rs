@@ -18,7 +18,7 @@ use std::error::Error;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 use wal::{Position, Step, WalSettings, WalWriter};
 
 use Telemetry::{Logs, Metrics, Spans};
@@ -58,8 +58,10 @@ impl Pipeline {
     }
 
     fn open(disk: &FaultyDisk, log_bytes: u64) -> Outcome<Pipeline> {
-        let (disk, data): (Arc<dyn Disk>, _) = (Arc::new(disk.clone()), Path::new("/data"));
-        let (clock, budget) = (Arc::new(HandClock::new()), MemoryBudget::new(64 * MIB));
+        let disk: Arc<dyn Disk> = Arc::new(disk.clone());
+        let data = Path::new("/data");
+        let clock = Arc::new(HandClock::new());
+        let budget = MemoryBudget::new(64 * MIB);
         let settings = WalSettings {
             segment_bytes: SEGMENT_BYTES,
             budget_bytes: log_bytes,
@@ -68,13 +70,15 @@ impl Pipeline {
         };
         let opened = wal::open(disk.clone(), settings, 7)?;
         let log = Arc::new(TelemetryLog::new(opened.wal, clock.clone()).remembering_retries(disk.clone(), data));
-        let (ledger, tenants) = (Arc::new(Ledger::new()), Arc::new(TenantDirectory::open(disk.clone(), data)?));
+        let ledger = Arc::new(Ledger::new());
+        let tenants = Arc::new(TenantDirectory::open(disk.clone(), data)?);
         let first = Ingest::new(Logs, log.clone(), ledger, tenants, budget.clone(), IngestSettings::default());
         let ingests = Telemetry::ALL.map(|signal| Arc::new(first.sibling(signal, first.retention().clone())));
         let open = |signal: Signal| RecordStore::open(signal, disk.clone(), &data.join(signal.name())).map(Arc::new);
         let records = [open(Signal::Logs)?, open(Signal::Spans)?];
         let history = MetricStore::open(disk.clone(), &data.join("metrics"), MetricStoreSettings::default(), &budget)?;
-        let (history, fleet) = (Arc::new(history), Arc::new(LiveSeries::new(LiveSeriesSettings::default(), budget, 7)));
+        let history = Arc::new(history);
+        let fleet = Arc::new(LiveSeries::new(LiveSeriesSettings::default(), budget, 7));
         if let Some(newest) = history.read_newest()? {
             fleet.restore(&newest)?;
         }
@@ -84,7 +88,9 @@ impl Pipeline {
             .with_metrics(ingests[2].clone(), fleet.clone(), history.clone());
         let pipeline =
             Pipeline { log, ingests, records, fleet, history, wal_writer: opened.writer, store_writer, clock };
-        Telemetry::ALL.into_iter().try_for_each(|signal| pipeline.release(signal))?;
+        for signal in Telemetry::ALL {
+            pipeline.release(signal)?;
+        }
         Ok(pipeline)
     }
 
@@ -100,14 +106,16 @@ impl Pipeline {
         ["log_records_total", "traces_spanmetrics_calls_total"].map(|name| {
             let name = LabelMatcher { name: NAME_LABEL.into(), test: LabelTest::Equal(name.into()), is_negated: false };
             let selection = SeriesSelection { matchers: vec![name], first_ms: 0, last_ms: i64::MAX };
-            let (snapshot, mut total) = (self.history.snapshot(TENANT), 0.0);
+            let snapshot = self.history.snapshot(TENANT);
+            let mut total = 0.0;
             let found = snapshot.find(&selection, &Patient).unwrap();
-            let mut add = |_, samples: &Samples| {
-                assert!(samples.values.is_sorted(), "{samples:?}");
-                total += samples.values.last().unwrap();
-                Ok(())
-            };
-            snapshot.read(&selection, &found, &Patient, &mut add).unwrap();
+            snapshot
+                .read(&selection, &found, &Patient, &mut |_, samples: &Samples| {
+                    assert!(samples.values.is_sorted(), "{samples:?}");
+                    total += samples.values.last().unwrap();
+                    Ok(())
+                })
+                .unwrap();
             total
         })
     }
@@ -117,7 +125,8 @@ impl Pipeline {
     }
 
     fn admit(&self, signal: Telemetry, format: Format, body: Vec<u8>) -> PendingReceipt {
-        let (ingest, plain) = (self.ingest(signal), Bytes::from(body));
+        let ingest = self.ingest(signal);
+        let plain = Bytes::from(body);
         let reservation = ingest.budget().try_reserve(plain.len() as u64).unwrap();
         let request = IngestRequest {
             tenant: TENANT,
@@ -366,12 +375,16 @@ fn a_reader_gets_the_requests_of_its_signal_and_counts_exactly_those_that_it_mis
     let mut pipeline = Pipeline::new(MIB);
     let mut reader = LogReader::new(pipeline.log.clone(), Spans, 1);
     let mut read_all = |pipeline: &Pipeline| {
-        let (mut returned, mut skipped) = (0, 0);
+        let mut returned = 0;
+        let mut skipped = 0;
         loop {
             let read = reader.read(3, usize::MAX).unwrap();
             assert!(read.requests.iter().all(|request| request.body.starts_with(b"{\"resourceSpans\"")));
-            read.requests.iter().for_each(|request| reader.advance(request));
-            (returned, skipped) = (returned + read.requests.len() as u64, skipped + read.skipped);
+            for request in read.requests.iter() {
+                reader.advance(request);
+            }
+            returned = returned + read.requests.len() as u64;
+            skipped = skipped + read.skipped;
             if read.requests.is_empty() {
                 assert_eq!((reader.lag(), reader.position()), (0, pipeline.log.kept().end));
                 reader.release().unwrap();
@@ -382,11 +395,13 @@ fn a_reader_gets_the_requests_of_its_signal_and_counts_exactly_those_that_it_mis
     let mut numbers = 0..;
     let mut deliver = |pipeline: &mut Pipeline, rounds: usize| {
         for number in numbers.by_ref().take(rounds) {
-            [Logs, Spans, Logs].into_iter().zip(3 * number..).for_each(|(signal, number)| {
+            for (signal, number) in [Logs, Spans, Logs].into_iter().zip(3 * number..) {
                 pipeline.deliver(signal, number).unwrap();
-            });
+            }
             if number % 10 == 9 {
-                [Logs, Spans].into_iter().for_each(|signal| pipeline.seal(signal).unwrap());
+                for signal in [Logs, Spans] {
+                    pipeline.seal(signal).unwrap();
+                }
             }
         }
     };
@@ -405,10 +420,10 @@ fn send_and_seal(disk: &FaultyDisk, sent: &mut Vec<(Telemetry, u64)>, acknowledg
     let mut pipeline = Pipeline::open(disk, MIB)?.counting();
     // Each signal is sealed once while each of the others has unsealed entries before and behind its own.
     for (round, sealed) in (0..).zip([Spans, Logs, Metrics, Logs, Spans]) {
-        for (place, signal) in Telemetry::ALL.into_iter().enumerate() {
+        for (index, signal) in Telemetry::ALL.into_iter().enumerate() {
             sent.push((signal, round));
             pipeline.deliver(signal, round)?;
-            acknowledged[place] += 1;
+            acknowledged[index] += 1;
         }
         pipeline.seal(sealed)?;
     }
@@ -422,21 +437,24 @@ fn after_a_power_cut_at_any_call_every_acknowledged_request_of_every_signal_is_t
     for call in 0..whole.call_count() {
         let disk = FaultyDisk::new(call as u64);
         disk.fail_at(call, Fault::StopAfter);
-        let (mut sent, mut acknowledged) = (Vec::new(), [0; 3]);
+        let mut sent = Vec::new();
+        let mut acknowledged = [0; 3];
         drop(send_and_seal(&disk, &mut sent, &mut acknowledged));
-        disk.cut_power(if call % 2 == 0 { Unsynced::Lost } else { Unsynced::ByLot });
+        disk.cut_power(if call % 2 == 0 { UnsyncedFate::Lost } else { UnsyncedFate::ByLot });
 
         let mut pipeline = Pipeline::open(&disk, MIB).unwrap().counting();
         assert_eq!(pipeline.store_writer.replay().unwrap().damages, 0, "call {call}");
         let found = pipeline.counts();
         assert!(found.iter().zip(acknowledged).all(|(found, yes)| *found >= yes), "call {call}: {found:?}");
         // Senders repeat what they are unsure of, which adds only what was missing.
-        sent.iter().for_each(|(signal, number)| drop(pipeline.deliver(*signal, *number).unwrap()));
+        for (signal, number) in sent.iter() {
+            pipeline.deliver(*signal, *number).unwrap();
+        }
         let wanted = Telemetry::ALL.map(|signal| sent.iter().filter(|(of, _)| *of == signal).count() as u64);
         assert_eq!(pipeline.counts(), wanted, "call {call}");
         assert_eq!(
             pipeline.counted().map(|total| total.to_string()),
-            [0, 1].map(|place| wanted[place].to_string()),
+            [0, 1].map(|index| wanted[index].to_string()),
             "call {call}"
         );
     }
@@ -479,11 +497,12 @@ impl Pipeline {
         let snapshot = self.history.snapshot(TENANT);
         let found = snapshot.find(&selection, &Patient).unwrap();
         let mut total = 0.0;
-        let mut add = |_, samples: &Samples| {
-            total += samples.values.last().unwrap_or(&0.0);
-            Ok(())
-        };
-        snapshot.read(&selection, &found, &Patient, &mut add).unwrap();
+        snapshot
+            .read(&selection, &found, &Patient, &mut |_, samples: &Samples| {
+                total += samples.values.last().unwrap_or(&0.0);
+                Ok(())
+            })
+            .unwrap();
         total
     }
 }

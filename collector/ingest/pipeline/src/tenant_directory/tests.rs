@@ -26,8 +26,8 @@ fn a_tenant_keeps_its_number_over_restarts() {
     let directory = open(dir.path()).unwrap();
     assert_eq!(directory.ensure(&name("team")).unwrap(), team);
     assert_eq!(directory.find(&name("shop")), Some(shop));
-    assert_eq!(directory.name_of(shop), Some(name("shop")));
-    assert_eq!(directory.name_of(TenantId::SELF), Some(TenantName::self_tenant()));
+    assert_eq!(directory.name_for(shop), Some(name("shop")));
+    assert_eq!(directory.name_for(TenantId::SELF), Some(TenantName::self_tenant()));
 }
 
 /// A disk whose syncs of directories take until the gate is open.
@@ -89,13 +89,13 @@ fn looking_a_tenant_up_does_not_wait_for_a_disk_that_takes_its_time() {
         has_begun.recv().unwrap();
         scope.spawn(|| {
             let default = directory.find(&name("default"));
-            let seen = (default, directory.name_of(TenantId::SELF), directory.find(&name("shop")));
+            let seen = (default, directory.name_for(TenantId::SELF), directory.find(&name("shop")));
             found.send((seen, directory.ensure(&name("default")).unwrap())).unwrap();
         });
         let response = responses.recv_timeout(testkit::DEADLINE);
         open_gate.send(()).unwrap();
-        let ((default, own, shop), again) = response.expect("lookups wait for the write");
-        assert_eq!((default, own), (Some(TenantId::DEFAULT), Some(TenantName::self_tenant())));
+        let ((default, self_id, shop), again) = response.expect("lookups wait for the write");
+        assert_eq!((default, self_id), (Some(TenantId::DEFAULT), Some(TenantName::self_tenant())));
         assert_eq!((shop, again), (None, TenantId::DEFAULT), "not before it is durable");
         let shop = new.join().unwrap();
         assert_eq!(directory.find(&name("shop")), Some(shop));
@@ -115,7 +115,7 @@ fn tenants_that_come_at_once_get_numbers_of_their_own() {
     assert_eq!(distinct.len(), 8, "two askers for each name: {numbers:?}");
     let again = open(dir.path()).unwrap();
     for (number, id) in numbers.iter().enumerate() {
-        assert_eq!(again.name_of(*id), Some(name(&format!("tenant-{}", number / 2))));
+        assert_eq!(again.name_for(*id), Some(name(&format!("tenant-{}", number / 2))));
     }
 }
 

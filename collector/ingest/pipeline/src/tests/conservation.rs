@@ -32,7 +32,7 @@ enum Event {
     Feed,
     /// The disk fails from here on, or works again.
     Break,
-    Mend,
+    Repair,
     /// Half a second goes by.
     Rest,
     /// The process ends and starts again.
@@ -47,7 +47,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         4 => Just(Event::Sync),
         3 => Just(Event::Feed),
         1 => Just(Event::Break),
-        1 => Just(Event::Mend),
+        1 => Just(Event::Repair),
         1 => Just(Event::Rest),
         1 => Just(Event::Crash),
     ];
@@ -71,15 +71,17 @@ proptest! {
         }
         let mut shop = Shop::open(setup);
         let mut replies = Vec::new();
-        let (mut sent, mut acknowledged, mut stored_before) = (0u64, 0u64, 0u64);
+        let mut sent = 0u64;
+let mut acknowledged = 0u64;
+let mut stored_before = 0u64;
         for event in events {
             match event {
                 Event::Request { good, bad, coding } => {
                     let plain = encoded(records(good, bad));
                     sent += 1;
                     // A receiver refuses what it finds no memory for; that stands beside the ledger too.
-                    let room = shop.budget.try_reserve(2 * plain.len() as u64 + 200);
-                    drop(room);
+                    let available = shop.budget.try_reserve(2 * plain.len() as u64 + 200);
+                    drop(available);
                     replies.push((shop.admit(shop.request(Format::Protobuf, coding, plain)), u64::from(good)));
                 }
                 Event::Malformed => {
@@ -89,7 +91,7 @@ proptest! {
                 Event::Sync => shop.sync(),
                 Event::Feed => shop.feed(),
                 Event::Break => shop.setup.disk.fail_from(shop.setup.disk.call_count(), Fault::Eio),
-                Event::Mend => {
+                Event::Repair => {
                     shop.setup.disk.fail_no_more();
                     shop.wal_writer.probe();
                 }
@@ -105,7 +107,8 @@ proptest! {
                     shop.replay();
                     let stored = shop.account().stored;
                     prop_assert!(stored >= acknowledged, "{} acknowledged, {} found", acknowledged, stored);
-                    (acknowledged, stored_before) = (stored, stored);
+                    acknowledged = stored;
+stored_before = stored;
                 }
             }
             shop.account();
@@ -116,7 +119,8 @@ proptest! {
         shop.feed();
         let account = shop.account();
         prop_assert_eq!(account.in_flight, 0);
-        let (mut taken, mut good_records) = (0u64, 0u64);
+        let mut taken = 0u64;
+let mut good_records = 0u64;
         for (reply, good) in replies {
             if let Ok(receipt) = reply.take() {
                 taken += 1;
@@ -135,7 +139,8 @@ fn the_equation_holds_while_everybody_works_at_once() {
     const SENDERS: u64 = 4;
     const REQUESTS: u64 = 150;
     let Shop { ingest, store, log_writer, wal, wal_writer, preparer, budget, .. } = Shop::open(Setup::default());
-    let (is_done, looks) = (AtomicBool::new(false), AtomicU64::new(0));
+    let is_done = AtomicBool::new(false);
+    let checks = AtomicU64::new(0);
     let responses = Arc::new(AtomicU64::new(0));
     std::thread::scope(|scope| {
         scope.spawn(|| wal_writer.run());
@@ -146,13 +151,15 @@ fn the_equation_holds_while_everybody_works_at_once() {
                 for account in ingest.ledger().view().values() {
                     assert!(account.is_balanced(), "{account:?}");
                 }
-                looks.fetch_add(1, Ordering::Relaxed);
+                checks.fetch_add(1, Ordering::Relaxed);
                 std::thread::yield_now();
             }
         });
         let senders: Vec<_> = (0..SENDERS)
             .map(|_| {
-                let (ingest, budget, responses) = (&ingest, &budget, responses.clone());
+                let ingest = &ingest;
+                let budget = &budget;
+                let responses = responses.clone();
                 scope.spawn(move || {
                     for number in 0..REQUESTS {
                         let body = bytes::Bytes::from(encoded(vec![record(&number.to_string()), bad_record()]));
@@ -189,7 +196,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
     let account = ingest.ledger().view().remove(&(TENANT, Telemetry::Logs)).unwrap();
     assert_eq!((account.received, account.stored, account.in_flight), (1_200, 600, 0));
     assert_eq!(account.rejected.values().sum::<u64>(), 600);
-    assert!(looks.into_inner() > 0);
+    assert!(checks.into_inner() > 0);
     // All that is held is what the store holds.
     assert_eq!(budget.used_bytes() + store.stats().uncharged_bytes, store.stats().memory_bytes);
 }

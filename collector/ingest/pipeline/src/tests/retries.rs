@@ -56,7 +56,9 @@ fn a_retry_during_the_sync_waits_for_the_first_response() {
     let replies = [(); 3].map(|()| again(&shop, &body));
     assert!(replies.iter().all(Reply::is_open));
     finish(&mut shop);
-    replies.iter().for_each(|reply| assert_eq!(reply.receipt().received, 1));
+    for reply in replies.iter() {
+        assert_eq!(reply.receipt().received, 1);
+    }
     assert_eq!(shop.bodies(), ["once"]);
     assert_eq!(shop.account().retries, 2);
 
@@ -81,7 +83,9 @@ fn a_record_without_a_time_is_never_taken_for_a_retry() {
     let body = encoded(vec![record("timed"), LogRecord { time_unix_nano: 0, ..record("untimed") }]);
     let replies = [(); 2].map(|()| again(&shop, &body));
     finish(&mut shop);
-    replies.iter().for_each(|reply| drop(reply.receipt()));
+    for reply in replies.iter() {
+        drop(reply.receipt());
+    }
     let hello = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"hello"}}]}]}]}"#;
     for _ in 0..2 {
         let reply = shop.send_json(hello);
@@ -97,7 +101,9 @@ fn a_record_without_a_time_is_never_taken_for_a_retry() {
     let body = encoded(vec![observed]);
     let replies = [(); 2].map(|()| again(&shop, &body));
     finish(&mut shop);
-    replies.iter().for_each(|reply| drop(reply.receipt()));
+    for reply in replies.iter() {
+        drop(reply.receipt());
+    }
     assert_eq!(shop.bodies(), ["seen"]);
 }
 
@@ -106,7 +112,9 @@ fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_
     let mut shop = Shop::open(Setup::default());
     let bodies = ["a", "b"].map(|text| encoded(vec![record(text), bad_record()]));
     // The responses are lost with the process.
-    bodies.iter().for_each(|body| drop(again(&shop, body)));
+    for body in bodies.iter() {
+        drop(again(&shop, body));
+    }
     finish(&mut shop);
 
     let mut shop = shop.crash();
@@ -116,7 +124,7 @@ fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_
     assert_eq!(early.receipt().rejected, 1);
     new.receipt();
     let view = shop.ingest.ledger().view().remove(&(TENANT, crate::Telemetry::Logs)).unwrap();
-    assert_eq!((view.received, view.doubtful), (0, 3), "nobody knows yet");
+    assert_eq!((view.received, view.maybe_duplicate), (0, 3), "nobody knows yet");
     shop.replay();
     shop.feed();
     assert_eq!(again(&shop, &bodies[1]).receipt().rejected, 1);
@@ -125,7 +133,7 @@ fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_
     let stored = shop.stored();
     assert_eq!(shop.bodies(), ["a", "b", "new"]);
     let account = shop.account();
-    assert_eq!((account.received, account.doubtful, account.retries), (5, 0, 3));
+    assert_eq!((account.received, account.maybe_duplicate, account.retries), (5, 0, 3));
 
     // The log holds the first request twice now, and the next start must not store the second one.
     let mut shop = shop.crash();

@@ -1,7 +1,7 @@
 //! Counts spans and log records as series. The counts are sealed with the metrics, so those hold the log for them too.
 
 use super::Origin;
-use crate::store_queue::Pending;
+use crate::store_queue::PendingRequest;
 use basics::TenantId;
 use live_series::{Arrival, LiveSeries};
 use metric_store::MetricStore;
@@ -34,7 +34,7 @@ impl RecordCounter {
         self.history.set_muted(position < stored.position);
     }
 
-    pub(super) fn count(&self, pending: &Pending, origin: Origin, batch: &DecodedRecords) {
+    pub(super) fn count(&self, pending: &PendingRequest, origin: Origin, batch: &DecodedRecords) {
         let tenant = pending.tenant;
         let arrival = Arrival { tenant, received: pending.received_at, is_replayed: origin == Origin::Replay };
         let count = if pending.signal == Telemetry::Spans { LiveSeries::count_spans } else { LiveSeries::count_logs };

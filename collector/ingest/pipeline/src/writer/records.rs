@@ -6,7 +6,7 @@
 //!
 //! Start at [`RecordReader::read`].
 
-use super::unpack::{message_of, pending_of, plain_of};
+use super::unpack::{decompress_request, pending_request, unpack_message};
 use super::{DecodeError, decode_new_records, new_records};
 use crate::admission::Ingest;
 use crate::entry::IngestEntry;
@@ -91,7 +91,8 @@ impl RecordReader {
 
     /// Whether [`RecordReader::release`] may free space in the log.
     pub fn is_release_due(&self) -> bool {
-        let (log, position) = (self.ingest.log(), Position(self.position()));
+        let log = self.ingest.log();
+        let position = Position(self.position());
         !log.is_replaying()
             && self.released.is_none_or(|released| !log.wal.is_same_segment(Position(released), position))
     }
@@ -110,10 +111,11 @@ impl RecordReader {
     /// `None` for a retry of an earlier request, and for an entry that the store writer has reported as unreadable.
     fn decode(&self, position: u64, entry: &Bytes) -> Result<Option<ReadRequest>, IngestError> {
         let Ok((header, request)) = IngestEntry::decode(entry) else { return Ok(None) };
-        if header.is_doubtful && !self.ingest.log().retries.repeats_within(&(position..position + 1)).is_empty() {
+        if header.may_be_duplicate && !self.ingest.log().retries.repeats_within(&(position..position + 1)).is_empty() {
             return Ok(None);
         }
-        let (budget, signal) = (self.ingest.budget(), self.ingest.signal());
+        let budget = self.ingest.budget();
+        let signal = self.ingest.signal();
         let refusal = || IngestError::Memory { limit_bytes: budget.limit_bytes() };
         let mut memory: Reservation = budget.try_reserve(0).ok_or_else(refusal)?;
         // The request has fitted once. It must not wait for ever if the budget is smaller now.
@@ -122,14 +124,14 @@ impl RecordReader {
             memory.try_grow_to(bytes).then_some(()).ok_or_else(refusal)
         };
         grow(header.head_bytes)?;
-        let plain = plain_of(&header, request, &mut grow)?;
+        let plain = decompress_request(&header, request, &mut grow)?;
         let hash = plain
             .as_deref()
             .ok()
             .filter(|_| !header.has_untimed)
-            .map(|plain| RequestKey::of_entry(&header, signal, plain).hash());
+            .map(|plain| RequestKey::from_entry(&header, signal, plain).hash());
         let message: Result<_, DecodeError> = match plain {
-            Ok(plain) => message_of(&header, signal, plain, &mut grow)?,
+            Ok(plain) => unpack_message(&header, signal, plain, &mut grow)?,
             Err(error) => Err(error),
         };
         let message = match message {
@@ -137,7 +139,7 @@ impl RecordReader {
             Ok(Cow::Owned(message)) => message.into(),
             Err(_) => return Ok(None),
         };
-        let mut pending = pending_of(&header, (signal, position), message);
+        let mut pending = pending_request(&header, (signal, position), message);
         pending.reservation = Some(memory);
         let batch = decode_new_records(&self.ingest, self.signal, &mut pending, self.copies.as_ref());
         Ok(batch.ok().map(|batch| ReadRequest { records: new_records(pending, batch), hash }))

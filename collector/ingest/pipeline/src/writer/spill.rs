@@ -36,7 +36,7 @@ impl<'a> Spill<'a> {
     }
 
     /// Brings the stores back within their memory. Call it after each request.
-    pub(super) fn make_room(&mut self, queue: &StoreQueue) {
+    pub(super) fn free_capacity(&mut self, queue: &StoreQueue) {
         self.fleet.shed_if_overfull();
         if self.history.is_overfull() {
             self.spill(queue);

@@ -10,7 +10,7 @@ use codecs::inflate::Coding;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::PathBuf;
 use testkit::eventually;
-use testkit::faulty_disk::{Fault, Unsynced};
+use testkit::faulty_disk::{Fault, UnsyncedFate};
 use wal::NewEntry;
 
 /// Appends an entry as it stands, past admission.
@@ -30,7 +30,7 @@ fn header(records: u32) -> IngestEntry {
         rejections: vec![],
         message: String::new(),
         has_untimed: false,
-        is_doubtful: false,
+        may_be_duplicate: false,
         written: Default::default(),
         left_out: None,
         series: None,
@@ -50,8 +50,11 @@ fn a_restart_finds_the_same_records_with_the_same_sequences() {
     }
     shop.sync();
     shop.feed();
-    replies.iter().for_each(|reply| drop(reply.receipt()));
-    let (stored, account) = (shop.stored(), shop.account());
+    for reply in replies.iter() {
+        drop(reply.receipt());
+    }
+    let stored = shop.stored();
+    let account = shop.account();
     assert_eq!(stored.len(), 7);
 
     let shop = shop.crash();
@@ -72,7 +75,7 @@ fn a_power_cut_takes_nothing_that_was_acknowledged() {
     shop.deliver(vec![record("durable")]);
     let open = shop.send(vec![record("on its way")]);
     assert!(open.is_open());
-    let shop = shop.crash_into(|setup| setup.disk.cut_power(Unsynced::Lost));
+    let shop = shop.crash_into(|setup| setup.disk.cut_power(UnsyncedFate::Lost));
     shop.replay();
     assert_eq!(shop.bodies(), ["durable"]);
 }
@@ -168,10 +171,10 @@ fn damage_in_the_log_is_reported_and_what_lies_around_it_is_served() {
         shop.deliver(vec![record(&format!("record {number}"))]);
     }
     let shop = shop.crash_into(|setup| {
-        let place_in = |path: &PathBuf| setup.disk.bytes_of(path).windows(9).position(|bytes| bytes == b"record 15");
+        let position_in = |path: &PathBuf| setup.disk.bytes(path).windows(9).position(|bytes| bytes == b"record 15");
         let paths = setup.disk.paths();
-        let (path, place) = paths.iter().find_map(|path| place_in(path).map(|place| (path, place))).unwrap();
-        setup.disk.flip(path, place as u64, 3);
+        let (path, index) = paths.iter().find_map(|path| position_in(path).map(|index| (path, index))).unwrap();
+        setup.disk.flip(path, index as u64, 3);
     });
     let report = shop.replay();
     assert!(report.damages >= 1, "{report:?}");
@@ -189,7 +192,8 @@ fn a_replay_outlasts_a_disk_that_fails_for_a_moment() {
     let mut shop = shop.crash();
     let mut faults = 0;
     for number in 0.. {
-        let (disk, begin) = (shop.setup.disk.clone(), shop.setup.disk.call_count());
+        let disk = shop.setup.disk.clone();
+        let begin = shop.setup.disk.call_count();
         disk.fail_at(begin + number, Fault::Eio);
         assert_eq!(shop.replay(), ReplayReport { entries: 1, records: 1, dropped: 0, damages: 0 }, "call {number}");
         let is_beyond = disk.call_count() <= begin + number;
@@ -290,7 +294,8 @@ fn a_replay_pays_for_what_comes_out_of_compressed_entries() {
         setup.settings = settings;
     });
     let held = shop.budget.try_reserve(512 * KIB).unwrap();
-    let (ingest, budget) = (shop.ingest.clone(), shop.budget.clone());
+    let ingest = shop.ingest.clone();
+    let budget = shop.budget.clone();
     std::thread::scope(|scope| {
         let replay = scope.spawn(|| shop.log_writer.replay().unwrap());
         while budget.used_bytes() < MIB {
@@ -329,7 +334,9 @@ fn the_writer_ends_when_everything_taken_is_stored() {
     shop.wal.close();
     shop.ingest.log().close_queue();
     shop.log_writer.run();
-    replies.iter().for_each(|reply| drop(reply.receipt()));
+    for reply in replies.iter() {
+        drop(reply.receipt());
+    }
     assert_eq!(shop.account().stored, 20);
     assert_eq!(shop.send(vec![record("late")]).error().refuse_reason(), RefuseReason::Stopping);
 }

@@ -8,7 +8,7 @@ use crate::decoding::{json_growth_bytes, replay_limits};
 use crate::entry::{IngestEntry, SeriesNote};
 use crate::limits::REQUEST_BYTES_MAX;
 use crate::request::Format;
-use crate::store_queue::Pending;
+use crate::store_queue::PendingRequest;
 use bytes::Bytes;
 use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 use codecs::remote_write::v2;
@@ -20,10 +20,14 @@ const INFLATE_STEP_BYTES: usize = 64 * 1024;
 
 /// Reserves this many further bytes.
 type Reserve<'a, E> = &'a mut dyn FnMut(u64) -> Result<(), E>;
-type Unpacked<'a, E> = Result<Result<Cow<'a, [u8]>, DecodeError>, E>;
+type UnpackResult<'a, E> = Result<Result<Cow<'a, [u8]>, DecodeError>, E>;
 
 /// Decompresses the request of an entry. Memory is reserved as it grows, since an entry may expand a thousandfold.
-pub(super) fn plain_of<'a, E>(header: &IngestEntry, request: &'a [u8], reserve: Reserve<'_, E>) -> Unpacked<'a, E> {
+pub(super) fn decompress_request<'a, E>(
+    header: &IngestEntry,
+    request: &'a [u8],
+    reserve: Reserve<'_, E>,
+) -> UnpackResult<'a, E> {
     if header.coding == Coding::Identity {
         return Ok(Ok(Cow::Borrowed(request)));
     }
@@ -55,12 +59,12 @@ pub(super) fn plain_of<'a, E>(header: &IngestEntry, request: &'a [u8], reserve: 
 }
 
 /// The request as a protobuf message of OTLP or of remote write 1.0.
-pub(super) fn message_of<'a, E>(
+pub(super) fn unpack_message<'a, E>(
     header: &IngestEntry,
     signal: Telemetry,
     plain: Cow<'a, [u8]>,
     reserve: Reserve<'_, E>,
-) -> Unpacked<'a, E> {
+) -> UnpackResult<'a, E> {
     match header.format {
         Format::Protobuf | Format::RemoteWrite => Ok(Ok(plain)),
         Format::RemoteWrite2 => {
@@ -82,8 +86,12 @@ pub(super) fn message_of<'a, E>(
 }
 
 /// The request of an entry with its stored verdict, without memory.
-pub(super) fn pending_of(header: &IngestEntry, (signal, position): (Telemetry, u64), message: Bytes) -> Pending {
-    Pending {
+pub(super) fn pending_request(
+    header: &IngestEntry,
+    (signal, position): (Telemetry, u64),
+    message: Bytes,
+) -> PendingRequest {
+    PendingRequest {
         signal,
         position,
         entry_bytes: 0,
@@ -95,7 +103,7 @@ pub(super) fn pending_of(header: &IngestEntry, (signal, position): (Telemetry, u
         records: header.records(),
         head_bytes: header.head_bytes,
         reservation: None,
-        doubt: None,
+        duplicate_check: None,
         claim: None,
         on_verdict: None,
         remote_sides: match &header.series {

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use std::io::Write;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// A body that comes in these frames.
 struct Frames(VecDeque<Result<Frame<Bytes>, &'static str>>);
@@ -27,9 +27,9 @@ fn frames<T: AsRef<[u8]>>(pieces: impl IntoIterator<Item = T>) -> Frames {
 }
 
 /// A body that must not be read.
-struct Untouched;
+struct UntouchedBody;
 
-impl Body for Untouched {
+impl Body for UntouchedBody {
     type Data = Bytes;
     type Error = &'static str;
 
@@ -106,7 +106,7 @@ fn a_body_in_one_piece_is_not_copied() {
 #[test]
 fn a_claimed_length_beyond_the_limit_is_refused_unread() {
     let limits = limits(MIB, 1_000);
-    let error = refused(run(read(Untouched, Some(1_001), Coding::Identity, &limits)), &limits);
+    let error = refused(run(read(UntouchedBody, Some(1_001), Coding::Identity, &limits)), &limits);
     assert!(matches!(error, BodyError::Collect(CollectError::TooLarge { limit_bytes: 1_000 })));
 }
 
@@ -136,15 +136,15 @@ fn a_claim_costs_its_teller_the_bytes() {
 }
 
 /// A body whose sender goes silent after these pieces.
-struct Stalled(VecDeque<Bytes>);
+struct StalledBody(VecDeque<Bytes>);
 
-impl Stalled {
-    fn after<const COUNT: usize>(pieces: [Vec<u8>; COUNT]) -> Stalled {
-        Stalled(pieces.into_iter().map(Bytes::from).collect())
+impl StalledBody {
+    fn after<const COUNT: usize>(pieces: [Vec<u8>; COUNT]) -> StalledBody {
+        StalledBody(pieces.into_iter().map(Bytes::from).collect())
     }
 }
 
-impl Body for Stalled {
+impl Body for StalledBody {
     type Data = Bytes;
     type Error = &'static str;
 
@@ -164,15 +164,16 @@ fn goes_to_sleep<F: Future>(future: F) -> Pin<Box<F>> {
 #[test]
 fn senders_that_claim_much_and_send_little_take_nothing_from_others() {
     let limits = limits(256 * MIB, 64 * MIB);
-    let claimed: Vec<_> =
-        (0..1_000).map(|_| goes_to_sleep(read(Stalled::after([]), Some(64 * MIB), Coding::Gzip, &limits))).collect();
+    let claimed: Vec<_> = (0..1_000)
+        .map(|_| goes_to_sleep(read(StalledBody::after([]), Some(64 * MIB), Coding::Gzip, &limits)))
+        .collect();
     let declared: Vec<_> = (0..1_000)
-        .map(|_| goes_to_sleep(read_grpc_message(Stalled::after([grpc(0, 64 << 20, b"")]), None, &limits)))
+        .map(|_| goes_to_sleep(read_grpc_message(StalledBody::after([grpc(0, 64 << 20, b"")]), None, &limits)))
         .collect();
     assert_eq!(limits.body.budget.used_bytes(), 0);
     let begun: Vec<_> = (0..1_000)
         .map(|_| {
-            let body = Stalled::after([vec![1; 10], vec![2; 10], vec![3; 10]]);
+            let body = StalledBody::after([vec![1; 10], vec![2; 10], vec![3; 10]]);
             goes_to_sleep(read(body, Some(64 * MIB), Coding::Identity, &limits))
         })
         .collect();
@@ -189,7 +190,7 @@ fn what_a_body_holds_is_never_more_than_twice_what_came_of_it() {
     for (claimed, piece_bytes) in [(None, 1_000), (Some(64 * MIB), 16_384), (Some(100_000), 700), (Some(0), 5_000)] {
         let limits = limits(256 * MIB, 64 * MIB);
         let budget = limits.body.budget.clone();
-        let body = Watched { pieces: 120, piece_bytes, sent: 0, budget };
+        let body = WatchedBody { pieces: 120, piece_bytes, sent: 0, budget };
         let body = run(read(body, claimed, Coding::Identity, &limits)).unwrap();
         assert_eq!(body.plain.len(), 120 * piece_bytes);
         assert_eq!(body.reservation.bytes(), body.plain.len() as u64, "and no more than it, once it is whole");
@@ -197,14 +198,14 @@ fn what_a_body_holds_is_never_more_than_twice_what_came_of_it() {
 }
 
 /// Pieces that look at the budget before each of them comes.
-struct Watched {
+struct WatchedBody {
     pieces: usize,
     piece_bytes: usize,
     sent: u64,
     budget: MemoryBudget,
 }
 
-impl Body for Watched {
+impl Body for WatchedBody {
     type Data = Bytes;
     type Error = &'static str;
 
@@ -346,7 +347,9 @@ fn a_small_body_with_much_in_it_does_not_hold_up_the_event_loop() {
     let mut packed = gzip(&plain);
     assert!(packed.len() < INLINE_BYTES_MAX && plain.len() < SWELLING_MAX * packed.len(), "{}", packed.len());
     // The last bytes are wrong, so that nothing but the decompression is seen.
-    packed.iter_mut().rev().take(8).for_each(|byte| *byte ^= 1);
+    for byte in packed.iter_mut().rev().take(8) {
+        *byte ^= 1;
+    }
     let (started_tx, started_rx) = std::sync::mpsc::sync_channel(2);
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     builder.worker_threads(1).enable_time();

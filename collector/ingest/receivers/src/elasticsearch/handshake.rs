@@ -12,7 +12,7 @@ const VERSION: &str = "8.19.0";
 const SETUP: [&str; 6] = ["_index_template", "_template", "_component_template", "_ilm", "_ingest", "_data_stream"];
 
 /// Answers a request that carries no documents.
-pub(super) fn answer(method: &Method, path: &str) -> Response<ReplyBody> {
+pub(super) fn respond(method: &Method, path: &str) -> Response<ReplyBody> {
     let is_read = matches!(*method, Method::GET | Method::HEAD);
     let licence = json!({ "uid": "outrigger", "type": "basic", "mode": "basic", "status": "active" });
     let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).take(3).collect();

@@ -2,7 +2,8 @@ use super::*;
 
 #[test]
 fn each_credential_gets_so_many_new_tenants_in_an_hour() {
-    let (gateway, other): (Arc<str>, Arc<str>) = ("gateway".into(), "other".into());
+    let gateway: Arc<str> = "gateway".into();
+    let other: Arc<str> = "other".into();
     let mut assigned = AssignedIds::default();
     let start = Instant::now();
     let minutes = |count: u64| start + Duration::from_secs(60 * count);

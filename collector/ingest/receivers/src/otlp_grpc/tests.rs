@@ -27,7 +27,7 @@ fn is_repeated_by_clients(code: Code) -> bool {
 #[test]
 fn a_class_has_a_code_that_clients_repeat_exactly_when_that_helps() {
     for class in CLASSES {
-        let code = code_of(class);
+        let code = code_for_class(class);
         // RESOURCE_EXHAUSTED is repeated only with a hint, which goes with retryable classes alone.
         let is_repeated = is_repeated_by_clients(code) || (code == Code::ResourceExhausted && class.is_retryable());
         assert_eq!(is_repeated, class.is_retryable(), "{class:?}");

@@ -21,7 +21,7 @@ fn headers(name: http::HeaderName, values: &[&str]) -> HeaderMap {
 #[test]
 fn a_class_has_a_status_that_clients_repeat_exactly_when_that_helps() {
     for class in CLASSES {
-        let is_repeated = matches!(status_of(class).as_u16(), 429 | 502 | 503 | 504);
+        let is_repeated = matches!(status_for_class(class).as_u16(), 429 | 502 | 503 | 504);
         assert_eq!(is_repeated, class.is_retryable(), "{class:?}");
     }
 }
@@ -29,10 +29,10 @@ fn a_class_has_a_status_that_clients_repeat_exactly_when_that_helps() {
 #[test]
 fn the_code_in_the_body_is_that_of_the_same_refusal_over_grpc() {
     for (status, code) in [(400, 3), (401, 16), (403, 7), (404, 12), (405, 3), (413, 8), (415, 3), (429, 8), (431, 3)] {
-        assert_eq!(rpc_code_of(StatusCode::from_u16(status).unwrap()), code, "{status}");
+        assert_eq!(rpc_code_for_status(StatusCode::from_u16(status).unwrap()), code, "{status}");
     }
     assert_eq!(
-        (rpc_code_of(StatusCode::SERVICE_UNAVAILABLE), rpc_code_of(StatusCode::INTERNAL_SERVER_ERROR)),
+        (rpc_code_for_status(StatusCode::SERVICE_UNAVAILABLE), rpc_code_for_status(StatusCode::INTERNAL_SERVER_ERROR)),
         (14, 13)
     );
 }
@@ -49,17 +49,17 @@ fn the_content_type_is_read_without_parameters_and_in_any_case() {
         ("text/plain", None),
         ("", None),
     ] {
-        assert_eq!(format_of(&headers(CONTENT_TYPE, &[text])), want, "{text}");
+        assert_eq!(format_from_headers(&headers(CONTENT_TYPE, &[text])), want, "{text}");
     }
-    assert_eq!(format_of(&HeaderMap::new()), None);
+    assert_eq!(format_from_headers(&HeaderMap::new()), None);
 }
 
 #[test]
 fn one_coding_is_taken_and_no_pile_of_them() {
-    assert_eq!(coding_of(&HeaderMap::new()), Some(Coding::Identity));
-    assert_eq!(coding_of(&headers(CONTENT_ENCODING, &["gzip"])), Some(Coding::Gzip));
+    assert_eq!(coding_from_headers(&HeaderMap::new()), Some(Coding::Identity));
+    assert_eq!(coding_from_headers(&headers(CONTENT_ENCODING, &["gzip"])), Some(Coding::Gzip));
     for pile in [&["gzip, gzip"][..], &["gzip", "zstd"], &["br"], &["deflate"]] {
-        assert_eq!(coding_of(&headers(CONTENT_ENCODING, pile)), None, "{pile:?}");
+        assert_eq!(coding_from_headers(&headers(CONTENT_ENCODING, pile)), None, "{pile:?}");
     }
 }
 
@@ -74,11 +74,11 @@ fn paths_are_those_of_the_specification_and_known_aliases() {
         ("/api/v1/otlp/v1/metrics", Telemetry::Metrics),
     ];
     for (path, wanted) in taken {
-        assert!(matches!(target_of(path), Some(Target::Taken(signal)) if signal == wanted), "{path}");
+        assert!(matches!(target_from_path(path), Some(Target::Taken(signal)) if signal == wanted), "{path}");
     }
-    assert!(matches!(target_of("/v1development/profiles"), Some(Target::NotTaken(_))));
+    assert!(matches!(target_from_path("/v1development/profiles"), Some(Target::NotTaken(_))));
     for path in ["/", "/v1/logs/", "/V1/LOGS", "/v1/log", "/v1"] {
-        assert!(target_of(path).is_none(), "{path}");
+        assert!(target_from_path(path).is_none(), "{path}");
     }
 }
 

@@ -21,13 +21,13 @@ fn senders_are_understood_by_their_headers() {
     ];
     for (pairs, expected) in cases {
         let headers = headers(&pairs);
-        assert_eq!(format_of(&headers).and(coding_of(&headers)).ok(), expected, "{pairs:?}");
-        assert_ne!(format_of(&headers), Ok(Format::RemoteWrite2));
+        assert_eq!(format_from_headers(&headers).and(coding_from_headers(&headers)).ok(), expected, "{pairs:?}");
+        assert_ne!(format_from_headers(&headers), Ok(Format::RemoteWrite2));
     }
     for second in [
         "application/x-protobuf;proto=io.prometheus.write.v2.Request",
         "Application/X-Protobuf; charset=utf-8; Proto=\"io.prometheus.write.v2.Request\"",
     ] {
-        assert_eq!(format_of(&headers(&[(CONTENT_TYPE, second)])), Ok(Format::RemoteWrite2));
+        assert_eq!(format_from_headers(&headers(&[(CONTENT_TYPE, second)])), Ok(Format::RemoteWrite2));
     }
 }

@@ -40,7 +40,7 @@ pub(super) async fn serve(mut listener: Listener, server: &Server, context: &Arc
         let context = context.clone();
         open.spawn(async move {
             if let Some((stream, caller)) = identify(stream, peer, tls, &context).await
-                && let Some(tenant) = context.tenant_of(&caller).await
+                && let Some(tenant) = context.tenant(&caller).await
             {
                 slot.note_tenant(&caller.tenant);
                 Connection::new(Batcher { context: &context, caller, tenant, batch: None }).read(stream, &slot).await;
@@ -63,9 +63,9 @@ async fn identify(
         accepted = timeout(HANDSHAKE_TIMEOUT, tls.acceptor().accept(stream)) => accepted.ok()?,
         () = context.shutdown.requested() => return None,
     };
-    let refuse =
-        |error: &std::io::Error| context.note_refused(peer.ip(), "tls", format!("the TLS handshake failed: {error}"));
-    let stream = accepted.inspect_err(refuse).ok()?;
+    let stream = accepted
+        .inspect_err(|error| context.note_refused(peer.ip(), "tls", format!("the TLS handshake failed: {error}")))
+        .ok()?;
     let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).map(|leaf| leaf.to_vec().into());
     let connection = ConnectionInfo { peer, is_tls: true, client_certificate: certificate };
     let mapped = context.auth.authenticate(&http::HeaderMap::new(), &connection).ok();

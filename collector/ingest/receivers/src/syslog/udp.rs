@@ -14,7 +14,7 @@ const TOO_FAST: &str = "they arrive faster than they can be admitted";
 
 pub(super) async fn serve(socket: UdpSocket, context: &Context) {
     let caller = context.caller(socket.local_addr().expect("a bound socket has an address"));
-    let Some(tenant) = context.tenant_of(&caller).await else { return };
+    let Some(tenant) = context.tenant(&caller).await else { return };
     let (tx, mut rx) = mpsc::channel(UDP_BATCHES_MAX);
     let admit = async {
         while let Some(batch) = rx.recv().await {

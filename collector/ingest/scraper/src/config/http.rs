@@ -104,13 +104,13 @@ impl HttpSettings {
 
 fn headers(job: &Node, folder: &Path) -> Result<Vec<(HeaderName, Credential)>, LocatedError> {
     let mut headers = Vec::new();
-    for (name, node) in job.map_of("http_headers")? {
+    for (name, node) in job.map_for("http_headers")? {
         node.allow_keys(&["values", "secrets", "files"])?;
         let name = HeaderName::try_from(name)
             .map_err(|_| node.error(format!("{:?} is not the name of a header", yaml::shown_key(name))))?;
         let given =
-            texts(node.list_of("values")?)?.into_iter().chain(texts(node.list_of("secrets")?)?).map(Credential::Text);
-        let files = texts(node.list_of("files")?)?.into_iter().map(|file| Credential::File(folder.join(file)));
+            texts(node.list_for("values")?)?.into_iter().chain(texts(node.list_for("secrets")?)?).map(Credential::Text);
+        let files = texts(node.list_for("files")?)?.into_iter().map(|file| Credential::File(folder.join(file)));
         headers.extend(given.chain(files).map(|value| (name.clone(), value)));
     }
     Ok(headers)

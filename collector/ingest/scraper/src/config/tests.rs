@@ -1,7 +1,7 @@
 use super::*;
 
 /// The settings of a job that is written as YAML.
-pub(crate) fn settings_of(text: &str) -> Arc<JobSettings> {
+pub(crate) fn parse_settings(text: &str) -> Arc<JobSettings> {
     job(&parse(text).unwrap(), None, Path::new("")).unwrap().settings
 }
 

@@ -1,12 +1,12 @@
 use super::*;
-use crate::config::tests::settings_of;
+use crate::config::tests::parse_settings;
 use codecs::inflate::Coding;
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 use testkit::decoder_memory::{ENLARGED_BYTES, check};
 use testkit::fuzz_corpus::seeds;
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Pages that take many times their size in different ways.
 fn pages(count: usize) -> Vec<(&'static str, Vec<u8>)> {
@@ -50,7 +50,7 @@ fn a_page_never_holds_more_than_is_reserved() {
 fn the_labels_of_the_target_and_of_relabelling_are_charged() {
     let rules = "[{source_labels: [b, b], target_label: c, replacement: '$1$1$1$1'}, \
         {source_labels: [c], target_label: d, action: uppercase}, {regex: '(.+)', replacement: '${1}_$1', action: labelmap}]";
-    let job = settings_of(&format!("{{job_name: a, metric_relabel_configs: {rules}}}"));
+    let job = parse_settings(&format!("{{job_name: a, metric_relabel_configs: {rules}}}"));
     let target: Labels = (0..8).map(|number| (format!("t{number}"), "v".repeat(500))).collect();
     for (name, page) in pages(60) {
         for limit_bytes in [100_000, 64 << 20] {

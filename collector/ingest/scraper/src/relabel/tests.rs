@@ -1,9 +1,9 @@
 use super::*;
-use crate::config::tests::settings_of;
+use crate::config::tests::parse_settings;
 
 #[track_caller]
 fn check(rule: &str, want: &str) {
-    let job = settings_of(&format!("{{job_name: a, relabel_configs: [{{{rule}}}]}}"));
+    let job = parse_settings(&format!("{{job_name: a, relabel_configs: [{{{rule}}}]}}"));
     let labels = [("a", "foo"), ("b", "Bar:80"), ("c", "baz")].map(|(name, value)| (name.to_owned(), value.to_owned()));
     let shown =
         |labels: Labels| labels.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ");

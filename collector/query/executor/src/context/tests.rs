@@ -2,7 +2,9 @@ use super::*;
 use basics::Timestamp;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use query_testkit::{Dataset, dataset, exact, guard_of, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
+use query_testkit::{
+    Dataset, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, record, unlimited_guard,
+};
 
 /// The records around one of the world, by looking at all of them.
 fn naive(dataset: &Dataset, request: &ContextRequest) -> (Vec<Record>, Vec<Record>) {
@@ -10,9 +12,9 @@ fn naive(dataset: &Dataset, request: &ContextRequest) -> (Vec<Record>, Vec<Recor
     all.sort_by_key(|record| record.position);
     let hit = all.iter().find(|record| record.position == request.position).unwrap().clone();
     all.retain(|record| !request.is_of_stream || exact(&record.stream) == exact(&hit.stream));
-    let place = all.iter().position(|record| record.position == request.position).unwrap();
-    let before = all[..place].iter().rev().take(request.before).cloned().collect();
-    let mut after: Vec<Record> = all[place + 1..].iter().take(request.after).cloned().collect();
+    let index = all.iter().position(|record| record.position == request.position).unwrap();
+    let before = all[..index].iter().rev().take(request.before).cloned().collect();
+    let mut after: Vec<Record> = all[index + 1..].iter().take(request.after).cloned().collect();
     after.reverse();
     (before, after)
 }
@@ -51,25 +53,25 @@ fn neighbours_are_found_however_far_away_they_are() {
             record
         })
         .collect();
-    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
-        for place in 0..records.len() {
+    for snapshot in [build_snapshot(&records), build_sealed_snapshot(&records)] {
+        for index in 0..records.len() {
             let position = RecordPosition {
-                time: records[place].position.time,
-                sequence: 1 << 20 | place as u64,
+                time: records[index].position.time,
+                sequence: 1 << 20 | index as u64,
                 collector: model::CollectorId(0),
             };
             let request = ContextRequest { position, before: 2, after: 100, is_of_stream: true };
             let result = context(&snapshot, &request, &unlimited_guard()).unwrap();
-            let near: Vec<Record> = records[place.saturating_sub(2)..place].iter().rev().cloned().collect();
-            let later: Vec<Record> = records[place + 1..].iter().rev().cloned().collect();
-            assert_eq!((bodies(&result.before), bodies(&result.after)), (bodies(&near), bodies(&later)), "{place}");
+            let near: Vec<Record> = records[index.saturating_sub(2)..index].iter().rev().cloned().collect();
+            let later: Vec<Record> = records[index + 1..].iter().rev().cloned().collect();
+            assert_eq!((bodies(&result.before), bodies(&result.after)), (bodies(&near), bodies(&later)), "{index}");
         }
     }
 }
 
 #[test]
 fn a_position_without_a_record_has_no_context() {
-    let snapshot = snapshot_of(&[record("a")]);
+    let snapshot = build_snapshot(&[record("a")]);
     let position = snapshot.batches()[0].position(0);
     for wrong in [
         RecordPosition { sequence: position.sequence + 1, ..position },
@@ -85,10 +87,10 @@ fn a_position_without_a_record_has_no_context() {
 
 #[test]
 fn without_time_the_result_says_so() {
-    let snapshot = snapshot_of(&[record("a"), record("b")]);
+    let snapshot = build_snapshot(&[record("a"), record("b")]);
     let position = snapshot.batches()[0].position(0);
     let request = ContextRequest { position, before: 5, after: 5, is_of_stream: true };
     let cut: Vec<Option<CutShort>> =
-        (0..20).map(|looks| context(&snapshot, &request, &guard_of(looks, 1 << 30)).unwrap().cut_short).collect();
+        (0..20).map(|checks| context(&snapshot, &request, &build_guard(checks, 1 << 30)).unwrap().cut_short).collect();
     assert_eq!((cut[0], cut[19]), (Some(CutShort::Deadline), None));
 }

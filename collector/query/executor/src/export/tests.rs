@@ -1,10 +1,12 @@
 use super::*;
 use crate::pipeline::tests::value;
-use crate::tests::fixture::{expected_records, request_of};
+use crate::tests::fixture::{expected_records, search_request};
 use crate::{QueryGuard, SearchRequest};
 use model::Value;
 use proptest::prelude::*;
-use query_testkit::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
+use query_testkit::{
+    NOW, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, range, record, unlimited_guard,
+};
 use testkit::generate;
 
 fn request(filter: &Filter, range: TimeRange) -> ExportRequest {
@@ -46,11 +48,12 @@ fn exported(snapshot: &Snapshot, mut request: ExportRequest, slice_records: usiz
 }
 
 fn records(rows: Vec<ExportRow>) -> Vec<Record> {
-    let record = |row| match row {
-        ExportRow::Record(record) => record,
-        ExportRow::Cells(_) => panic!("records are expected"),
-    };
-    rows.into_iter().map(record).collect()
+    rows.into_iter()
+        .map(|row| match row {
+            ExportRow::Record(record) => record,
+            ExportRow::Cells(_) => panic!("records are expected"),
+        })
+        .collect()
 }
 
 proptest! {
@@ -60,21 +63,21 @@ proptest! {
     fn all_that_matches_comes_once_and_in_order(
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
-        let want = expected_records(&dataset, &SearchRequest { range, ..request_of(filter.clone()) });
+        let want = expected_records(&dataset, &SearchRequest { range, ..search_request(filter.clone()) });
         let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
     #[test]
     fn exports_that_time_cuts_short_go_on_without_loss(
-        dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 1..8u64,
+        dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, checks in 1..8u64,
     ) {
-        let want = expected_records(&dataset, &request_of(filter.clone()));
+        let want = expected_records(&dataset, &search_request(filter.clone()));
         let mut request = request(&filter, TimeRange::ALL);
         let mut rows = Vec::new();
         // Time may run out at any check, also before the first slice. An export of one record then moves on to the next cut.
         loop {
-            let hurried = guard_of(looks, 1 << 30).in_slices_of(slice_records);
+            let hurried = build_guard(checks, 1 << 30).in_slices_of(slice_records);
             if !export_some(&dataset.snapshot, &mut request, &hurried, usize::MAX, &mut rows) {
                 break;
             }
@@ -88,7 +91,7 @@ proptest! {
 
     #[test]
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
-        let want = expected_records(&dataset, &request_of(Filter::All));
+        let want = expected_records(&dataset, &search_request(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
         let rows = exported(&dataset.snapshot, request, 5, 1_000);
         prop_assert_eq!(rows.len(), want.len());
@@ -115,11 +118,11 @@ fn an_export_with_time_for_one_slice_gets_past_it_also_when_nothing_in_it_matche
     }
     // No index rules out a row group for this filter, so every slice is read.
     let filter = search_lang::parse("NOT other", NOW).unwrap();
-    for snapshot in [snapshot_of(&stored), sealed_snapshot_of(&stored)] {
+    for snapshot in [build_snapshot(&stored), build_sealed_snapshot(&stored)] {
         let mut request = request(&filter, TimeRange::ALL);
         let mut rows = Vec::new();
         for slice in 1..=9 {
-            let guard = guard_of(2, 1 << 30).in_slices_of(3);
+            let guard = build_guard(2, 1 << 30).in_slices_of(3);
             let has_more = export_some(&snapshot, &mut request, &guard, usize::MAX, &mut rows);
             assert_eq!(has_more, slice < 9, "after slice {slice}");
         }
@@ -129,24 +132,24 @@ fn an_export_with_time_for_one_slice_gets_past_it_also_when_nothing_in_it_matche
 
 #[test]
 fn an_export_that_cannot_open_a_row_group_stays_where_it_was() {
-    let snapshot = sealed_snapshot_of(&[record("older"), record("newer")]);
+    let snapshot = build_sealed_snapshot(&[record("older"), record("newer")]);
     let mut request = request(&Filter::All, TimeRange::ALL);
     let mut rows = Vec::new();
     assert!(export_some(&snapshot, &mut request, &unlimited_guard(), 1, &mut rows));
     let before = request.before;
-    assert!(export_some(&snapshot, &mut request, &guard_of(1 << 30, 0), usize::MAX, &mut rows));
+    assert!(export_some(&snapshot, &mut request, &build_guard(1 << 30, 0), usize::MAX, &mut rows));
     assert_eq!(request.before, before);
 }
 
 #[test]
 fn a_row_that_is_refused_comes_again() {
     let records: Vec<Record> = (0..9).map(|number| record(&format!("r{number}"))).collect();
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     let mut request = request(&Filter::All, TimeRange::ALL);
     let mut bodies = Vec::new();
     loop {
         let mut offered = 0;
-        let mut take = |row| {
+        let result = export(&snapshot, &request, &unlimited_guard(), &mut |row| {
             offered += 1;
             if offered > 2 {
                 return ControlFlow::Break(ExportEnd::Refused);
@@ -155,8 +158,8 @@ fn a_row_that_is_refused_comes_again() {
                 bodies.push(record.body.to_string());
             }
             ControlFlow::Continue(())
-        };
-        let result = export(&snapshot, &request, &unlimited_guard(), &mut take).unwrap();
+        })
+        .unwrap();
         assert_eq!(result.records, offered.min(2));
         match result.next {
             Some(next) => request.before = Some(next),
@@ -177,13 +180,12 @@ fn what_waits_is_bounded_by_what_overlaps() {
             record
         })
         .collect();
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     let mut rows = 0;
-    let mut count = |_| {
+    let result = export(&snapshot, &request(&Filter::All, TimeRange::ALL), &build_guard(1 << 30, 60_000), &mut |_| {
         rows += 1;
         ControlFlow::Continue(())
-    };
-    let result =
-        export(&snapshot, &request(&Filter::All, TimeRange::ALL), &guard_of(1 << 30, 60_000), &mut count).unwrap();
+    })
+    .unwrap();
     assert_eq!((result.cut_short, rows), (None, 2_000));
 }

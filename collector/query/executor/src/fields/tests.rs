@@ -1,7 +1,7 @@
 use super::*;
 use crate::pipeline::tests::{matching, value};
 use proptest::prelude::*;
-use query_testkit::{dataset, guard_of, range, record, record_with, snapshot_of, text, unlimited_guard};
+use query_testkit::{build_guard, build_snapshot, dataset, range, record, record_with, text, unlimited_guard};
 use std::collections::BTreeMap;
 use testkit::{generate, naive};
 
@@ -114,7 +114,7 @@ fn structured_bodies_have_their_fields_listed_by_the_names_that_find_them() {
         record_with(&[("k", text("x")), ("k", Value::Int(1))]),
     ];
     let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 100 };
-    let result = fields(&snapshot_of(&records), &request, &unlimited_guard()).unwrap();
+    let result = fields(&build_snapshot(&records), &request, &unlimited_guard()).unwrap();
     assert_eq!(
         shown(&result),
         [
@@ -134,9 +134,9 @@ fn structured_bodies_have_their_fields_listed_by_the_names_that_find_them() {
 fn without_time_or_memory_the_result_says_so() {
     let records: Vec<Record> = (0..3_000).map(|number| record_with(&[(&format!("key{number}"), text("x"))])).collect();
     let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 10_000 };
-    let snapshot = snapshot_of(&records);
-    let result = fields(&snapshot, &request, &guard_of(2, 1 << 30)).unwrap();
+    let snapshot = build_snapshot(&records);
+    let result = fields(&snapshot, &request, &build_guard(2, 1 << 30)).unwrap();
     assert_eq!((result.cut_short, result.is_sample), (Some(CutShort::Deadline), true));
-    let result = fields(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
+    let result = fields(&snapshot, &request, &build_guard(1 << 30, 400_000)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Memory), "{} fields", result.fields.len());
 }

@@ -4,16 +4,16 @@
 //! where the plan has no steps; the columns of shredded lines, where they can run the steps; and otherwise the entry of
 //! each match.
 
-use super::label_columns::{LabelColumns, Selected};
-use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
+use super::label_columns::{LabelColumns, SelectedMatches};
+use super::windows::{Cell, Sample, WindowStats, Windows, compute_statistic, slide, slide_samples};
 use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
-use crate::pipeline::{self, View, load_fields, place_in};
+use crate::pipeline::{self, View, load_fields, position_in};
 use crate::rollups::{self, CountedGroups};
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use basics::{Reservation, TextHash};
-use engine::KeyPlace;
+use engine::KeyLocation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
@@ -70,9 +70,10 @@ pub struct RangeRequest<'a> {
 
 impl<'a> RangeRequest<'a> {
     /// A range aggregation of a metric query, evaluated at the ends of `steps`. Their length is ignored.
-    pub fn of(query: &'a logql::RangeQuery, steps: Windows) -> RangeRequest<'a> {
+    pub fn new(query: &'a logql::RangeQuery, steps: Windows) -> RangeRequest<'a> {
         let first_end = basics::Timestamp(steps.first_end.0.saturating_sub(query.offset_nanos));
-        let (windows, range) = (Windows { first_end, length: query.range, ..steps }, TimeRange::ALL);
+        let windows = Windows { first_end, length: query.range, ..steps };
+        let range = TimeRange::ALL;
         RangeRequest { logs: &query.logs, grouping: &query.grouping, function: query.function, windows, range }
     }
 }
@@ -108,15 +109,19 @@ pub fn count_lines(
     request: &CountRequest<'_>,
     guard: &QueryGuard,
 ) -> Result<CountResult, QueryError> {
-    let mut scan =
-        Scan::new(snapshot, &request.plan.filter, Window::of(request.windows.range().intersect(request.range)), guard)?;
+    let mut scan = Scan::new(
+        snapshot,
+        &request.plan.filter,
+        Window::from_range(request.windows.range().intersect(request.range)),
+        guard,
+    )?;
     let mut total = Counter::new(request)?;
     let counted = total.take_rollups(&mut scan, guard);
     let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request))?;
     scan.sources.close_all();
     let mut result = CountResult { scanned: progress.scanned, ..CountResult::default() };
     let late_guard = guard.later(PIPES_GRACE);
-    let finished = Held::new(&scan.sources, guard).and_then(|mut held| {
+    let finished = HeldMemory::new(&scan.sources, guard).and_then(|mut held| {
         let added = counted.iter().try_for_each(|part| {
             result.scanned += total.add_rollup(part, scan.compiled(), &mut held, &late_guard)?;
             Ok(())
@@ -135,7 +140,7 @@ fn finish(
     tables: impl Iterator<Item = Table>,
     request: &CountRequest<'_>,
     result: &mut CountResult,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>)> = BTreeMap::new();
@@ -155,16 +160,19 @@ fn finish(
     }
     for (labels, (mut cells, mut samples)) in joined {
         let mut values = Vec::new();
-        let mut add = |window, figure: Figure| -> Result<(), Stop> {
+        let mut add = |window, statistic: WindowStats| -> Result<(), Stop> {
             guard.spend(WORK_PER_LINE)?;
             held.take(2 * size_of::<(u32, f64)>() as u64)?;
-            values.push((window, figure.value(request.function, request.windows.length)));
+            values.push((window, statistic.value(request.function, request.windows.length)));
             Ok(())
         };
         if let RangeFunction::OfEach(statistic) = request.function {
             slide_samples(&mut samples, request.windows, |window, samples| {
                 guard.spend(WORK_PER_LINE * samples.len())?;
-                add(window, Figure::of(statistic_of(statistic, samples, request.windows.bounds(window))))
+                add(
+                    window,
+                    WindowStats::from_value(compute_statistic(statistic, samples, request.windows.bounds(window))),
+                )
             })?;
         } else {
             slide(&mut cells, add)?;
@@ -187,9 +195,9 @@ pub(super) struct Table {
 /// What is kept of the lines of a series: samples for a statistic, and otherwise cells.
 #[derive(Default)]
 struct Lines {
-    cells: HashMap<Cell, Figure, TextHash>,
+    cells: HashMap<Cell, WindowStats, TextHash>,
     /// The cell of the last line, and what has not been added to it yet.
-    last: Option<(Cell, Figure)>,
+    last: Option<(Cell, WindowStats)>,
     samples: Vec<Sample>,
 }
 
@@ -198,7 +206,7 @@ impl Table {
     fn series<N: AsRef<str>, V: AsRef<str>>(
         &mut self,
         labels: impl Iterator<Item = (N, V)>,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<usize, Stop> {
         let mut pairs: Vec<(Arc<str>, Arc<str>)> =
@@ -217,21 +225,21 @@ impl Table {
     }
 
     #[inline(always)]
-    fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let lines = &mut self.lines[series];
-        if let Some((_, figure)) = lines.last.as_mut().filter(|(last, _)| *last == cell) {
-            figure.add(value);
+        if let Some((_, statistic)) = lines.last.as_mut().filter(|(last, _)| *last == cell) {
+            statistic.add(value);
             return Ok(());
         }
         if !lines.cells.contains_key(&cell) {
             held.take(2 * ENTRY_BYTES)?;
         }
         lines.flush();
-        lines.last = Some((cell, Figure::of(value)));
+        lines.last = Some((cell, WindowStats::from_value(value)));
         Ok(())
     }
 
-    fn add_sample(&mut self, series: usize, sample: Sample, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add_sample(&mut self, series: usize, sample: Sample, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         // The list grows by doubling, and is copied when the workers' tables are joined.
         held.take(4 * size_of::<Sample>() as u64)?;
         self.lines[series].samples.push(sample);
@@ -242,7 +250,7 @@ impl Table {
 impl Lines {
     fn flush(&mut self) {
         if let Some((cell, more)) = self.last.take() {
-            self.cells.entry(cell).and_modify(|figure| *figure = figure.and(more)).or_insert(more);
+            self.cells.entry(cell).and_modify(|statistic| *statistic = statistic.and(more)).or_insert(more);
         }
     }
 }
@@ -268,8 +276,8 @@ impl<'a> Counter<'a> {
             Grouping::Streams | Grouping::Without(_) => (Vec::new(), vec![Field::ScopeName]),
         };
         for (_, source) in &sources {
-            if let LabelSource::Fields(own) = source {
-                fields.extend(own.iter().cloned());
+            if let LabelSource::Fields(source_fields) = source {
+                fields.extend(source_fields.iter().cloned());
             }
         }
         let needs_lines = matches!(request.function, RangeFunction::Bytes | RangeFunction::BytesRate);
@@ -304,7 +312,7 @@ impl<'a> Counter<'a> {
         &mut self,
         part: &CountedGroups,
         compiled: &CompiledFilter,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<u64, Stop> {
         let rows = part.matching(compiled, guard)?;
@@ -329,7 +337,7 @@ impl<'a> Counter<'a> {
         &mut self,
         columns: RecordColumns<'_>,
         row: usize,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<usize, Stop> {
         let batch = columns.batch();
@@ -360,7 +368,12 @@ impl<'a> Counter<'a> {
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a slice has fewer than 2^52 bytes")]
-    fn add_columns(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add_columns(
+        &mut self,
+        matches: &Matches<'_>,
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let windows = self.request.windows;
         let times = matches.columns().times()?;
         let streams = matches.columns().stream_indexes()?;
@@ -368,22 +381,21 @@ impl<'a> Counter<'a> {
         let columns = load_fields(matches, &self.fields)?;
         let batch = columns.batch();
         let are_of_streams = self.fields.iter().all(|field| match field {
-            Field::Attribute(key) => place_in(batch, key) == KeyPlace::Streams,
+            Field::Attribute(key) => position_in(batch, key) == KeyLocation::Streams,
             _ => *field == Field::ScopeName,
         });
         guard.spend(matches.count() * WORK_PER_LINE)?;
-        let bodies = matches
-            .columns()
-            .read(|columns| (!self.counts_lines()).then(|| columns.bodies_of(matches.slice.rows())))?;
+        let bodies =
+            matches.columns().read(|columns| (!self.counts_lines()).then(|| columns.bodies(matches.slice.rows())))?;
         // Sorted so that rows with the same labels follow each other, and among them the rows of a cell.
         let alike = |row: usize| (streams[row], severities[row], if are_of_streams { 0 } else { row });
         let mut rows: Vec<_> =
             matches.rows().filter_map(|row| Some((alike(row), windows.cell(times[row])?, row))).collect();
         rows.sort_unstable();
-        for of_series in rows.chunk_by(|one, other| one.0 == other.0) {
+        for of_series in rows.chunk_by(|left, right| left.0 == right.0) {
             let series = self.series_of_row(columns, of_series[0].2, held, guard)?;
             columns.check()?;
-            for of_cell in of_series.chunk_by(|one, other| one.1 == other.1) {
+            for of_cell in of_series.chunk_by(|left, right| left.1 == right.1) {
                 let value = match &bodies {
                     None => of_cell.len(),
                     Some(bodies) => of_cell.iter().map(|(.., row)| bodies.texts.value(row - bodies.first).len()).sum(),
@@ -395,10 +407,10 @@ impl<'a> Counter<'a> {
     }
 
     /// Adds the matches of a plan with steps.
-    fn add_steps(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add_steps(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let counts_lines = self.counts_lines();
         let Some(columns) = &mut self.columns else {
-            return self.add_entries(matches, &Selected::all(matches).undecided, held, guard);
+            return self.add_entries(matches, &SelectedMatches::all(matches).undecided, held, guard);
         };
         let selected = columns.select(matches, held, guard)?;
         if columns.steps.grouped.is_none() || selected.passed.is_empty() {
@@ -425,7 +437,7 @@ impl<'a> Counter<'a> {
         &mut self,
         matches: &Matches<'_>,
         rows: &[usize],
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let CountRequest { grouping, function, windows, .. } = self.request;
@@ -461,7 +473,7 @@ impl<'a> Counter<'a> {
 }
 
 impl Accumulator for Counter<'_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.needs_entries() { self.add_steps(matches, held, guard) } else { self.add_columns(matches, held, guard) }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A part lists its keys and its streams, so no record is read. The exception is a part with too many keys to list.
 
-use crate::scan::{Accumulator, Held, Matches, Scan, prefetching};
+use crate::scan::{Accumulator, HeldMemory, Matches, Scan, prefetching};
 use engine::Batch;
 use filter::{QueryGuard, Stop};
 use logql::Keys;
@@ -20,7 +20,7 @@ pub fn label_keys<'n>(
     range: TimeRange,
     guard: &QueryGuard,
 ) -> Result<Keys, Stop> {
-    let mut found = FoundKeys(Keys::of(labels), 0);
+    let mut found = FoundKeys(Keys::from_names(labels), 0);
     if found.0.is_complete() {
         return Ok(found.0);
     }
@@ -62,8 +62,10 @@ impl FoundKeys {
     }
 
     fn note_rows(&mut self, batch: &Batch, rows: impl Iterator<Item = usize>, guard: &QueryGuard) -> Result<(), Stop> {
-        let rest = RecordColumns::of(batch).checked().read(|columns| columns.batch().rest())?;
-        batch.typed_column_keys().for_each(|key| self.0.note(key));
+        let rest = RecordColumns::from_batch(batch).checked().read(|columns| columns.batch().rest())?;
+        for key in batch.typed_column_keys() {
+            self.0.note(key);
+        }
         if rest.is_empty() {
             return guard.spend(WORK_PER_KEY);
         }
@@ -76,7 +78,7 @@ impl FoundKeys {
 }
 
 impl Accumulator for FoundKeys {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let batch = matches.slice.columns().batch();
         // The part could not be fetched when its streams were asked for.
         if self.1 != batch.streams().as_ptr().addr() {

@@ -8,7 +8,7 @@
 use super::TextRow;
 use super::label_sources::{GroupSources, KNOWN_BYTES_MAX, MARKS_BYTES, SKELETONS_MAX, SourceFinder};
 use crate::limits::ENTRY_BYTES;
-use crate::scan::{Held, Matches};
+use crate::scan::{HeldMemory, Matches};
 use arrow_array::Array;
 use arrow_buffer::BooleanBuffer;
 use engine::{AttributeColumn, BodyKind, Mark};
@@ -69,7 +69,7 @@ struct StreamLabels {
 
 /// The matches of a slice that the filters did not reject.
 #[derive(Debug, Default)]
-pub(super) struct Selected<'a> {
+pub(super) struct SelectedMatches<'a> {
     /// Those that passed, ascending.
     pub(super) passed: Vec<usize>,
     /// Those that need an entry.
@@ -100,13 +100,13 @@ impl LabelColumns {
     pub(super) fn select<'a>(
         &mut self,
         matches: &Matches<'a>,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
-    ) -> Result<Selected<'a>, Stop> {
+    ) -> Result<SelectedMatches<'a>, Stop> {
         let columns = matches.slice.columns();
         let batch = columns.batch();
         let Some((lines, number)) = batch.shredded().zip(batch.opened_number()) else {
-            return Ok(Selected::all(matches));
+            return Ok(SelectedMatches::all(matches));
         };
         if self.group.0 != number {
             self.streams = StreamLabels::default();
@@ -114,8 +114,8 @@ impl LabelColumns {
             self.charge(lines.skeletons().texts().len(), held)?;
             self.group = (number, self.finder.find(&self.steps, batch, guard)?);
         }
-        let Some(sources) = &self.group.1 else { return Ok(Selected::all(matches)) };
-        let mut selected = Selected::of(matches, sources, lines.keys().len());
+        let Some(sources) = &self.group.1 else { return Ok(SelectedMatches::all(matches)) };
+        let mut selected = SelectedMatches::new(matches, sources, lines.keys().len());
         let mut is_filled = vec![false; self.texts.len()];
         // A label is read only for the records that passed the filters before its first use.
         for step in 0..=self.filters.len() {
@@ -135,27 +135,31 @@ impl LabelColumns {
 
     /// The unwrapped value of each record that passed.
     #[expect(clippy::cast_precision_loss, reason = "parsing its digits rounds alike")]
-    pub(super) fn samples(&mut self, selected: &Selected<'_>) -> Vec<Option<f64>> {
+    pub(super) fn samples(&mut self, selected: &SelectedMatches<'_>) -> Vec<Option<f64>> {
         let Some(label) = self.steps.unwrapped() else { return vec![None; selected.passed.len()] };
-        let (keys, is_number) = (&self.keys[label], self.steps.unwraps_number());
-        let sample = |&row: &usize| {
-            let key = keys[row - selected.first_row];
-            match key.mark().and_then(|mark| selected.values[mark.column].as_ref()).filter(|_| is_number) {
-                Some(AttributeColumn::Int(_)) => return Some(key.bits.cast_signed() as f64),
-                Some(AttributeColumn::Double(_)) => return Some(f64::from_bits(key.bits)),
-                Some(AttributeColumn::Str(texts)) => return self.steps.sample(texts.value(row)),
-                Some(AttributeColumn::Bool(_)) | None => {}
-            }
-            selected.put_texts(row, &self.keys, &[label], &self.streams, &mut self.texts);
-            self.steps.sample(as_text(&self.texts[label]))
-        };
-        selected.passed.iter().map(sample).collect()
+        let keys = &self.keys[label];
+        let is_number = self.steps.unwraps_number();
+        selected
+            .passed
+            .iter()
+            .map(|&row| {
+                let key = keys[row - selected.first_row];
+                match key.mark().and_then(|mark| selected.values[mark.column].as_ref()).filter(|_| is_number) {
+                    Some(AttributeColumn::Int(_)) => return Some(key.bits.cast_signed() as f64),
+                    Some(AttributeColumn::Double(_)) => return Some(f64::from_bits(key.bits)),
+                    Some(AttributeColumn::Str(texts)) => return self.steps.sample(texts.value(row)),
+                    Some(AttributeColumn::Bool(_)) | None => {}
+                }
+                selected.put_texts(row, &self.keys, &[label], &self.streams, &mut self.texts);
+                self.steps.sample(as_text(&self.texts[label]))
+            })
+            .collect()
     }
 
     /// The series of each record that passed. `number` gets the names and values of the grouped labels.
     pub(super) fn series(
         &mut self,
-        selected: &Selected<'_>,
+        selected: &SelectedMatches<'_>,
         mut number: impl FnMut(&mut dyn Iterator<Item = (&str, &str)>) -> Result<usize, Stop>,
     ) -> Result<Vec<usize>, Stop> {
         let labels = self.steps.grouped.as_deref().unwrap_or_default();
@@ -165,7 +169,12 @@ impl LabelColumns {
         })
     }
 
-    fn apply_filter(&mut self, step: usize, selected: &mut Selected<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn apply_filter(
+        &mut self,
+        step: usize,
+        selected: &mut SelectedMatches<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let Some(((filter, recent), (_, labels))) = self.filters.get_mut(step).zip(self.steps.filters.get(step)) else {
             return Ok(());
         };
@@ -182,11 +191,14 @@ impl LabelColumns {
     }
 
     /// Finds the keys of a label for the records that passed so far. Those without one become undecided.
-    fn fill_keys<'a>(&mut self, label: usize, columns: RecordColumns<'a>, selected: &mut Selected<'a>) {
+    fn fill_keys<'a>(&mut self, label: usize, columns: RecordColumns<'a>, selected: &mut SelectedMatches<'a>) {
         let Some((sources, lines)) = self.group.1.as_ref().zip(columns.batch().shredded()) else { return };
-        let (keys, first, skeletons) = (&mut self.keys[label], selected.first_row, lines.skeletons());
+        let keys = &mut self.keys[label];
+        let first = selected.first_row;
+        let skeletons = lines.skeletons();
         keys.resize(SLICE_RECORDS, EMPTY);
-        let (distinct, mut may_lack) = (&sources.distinct[label], !self.steps.reads_only_fields());
+        let distinct = &sources.distinct[label];
+        let mut may_lack = !self.steps.reads_only_fields();
         for mark in distinct {
             let has_mark = |row: &usize| sources.marks_at(skeletons, *row).is_some_and(|marks| marks[label] == *mark);
             let some: Option<Vec<usize>> =
@@ -200,13 +212,17 @@ impl LabelColumns {
             may_lack |= !column.read(mark, lines.keys()[mark.column].kind, values);
         }
         if !self.finder.are_parsed[label] {
-            let (streams, severities, mut last) = (columns.batch().stream_indexes(), columns.severity(), (None, 0));
+            let streams = columns.batch().stream_indexes();
+            let severities = columns.severity();
+            let mut last = (None, 0);
             for &row in &selected.passed {
-                let own = (streams[row], severities[row]);
-                if last.0 != Some(own) {
-                    let labels =
-                        || self.steps.of_stream(&columns.batch().streams()[own.0 as usize], Severity(own.1).level());
-                    last = (Some(own), self.streams.number(own, labels));
+                let row_key = (streams[row], severities[row]);
+                if last.0 != Some(row_key) {
+                    let labels = || {
+                        self.steps
+                            .for_stream(&columns.batch().streams()[row_key.0 as usize], Severity(row_key.1).level())
+                    };
+                    last = (Some(row_key), self.streams.number(row_key, labels));
                 }
                 if let StreamLabel::Fixed(text) = &self.streams.labels[last.1][label] {
                     keys[row - first] =
@@ -221,7 +237,7 @@ impl LabelColumns {
     }
 
     /// Charges the most memory that it has needed so far.
-    fn charge(&mut self, skeleton_count: usize, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn charge(&mut self, skeleton_count: usize, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let recent_keys =
             self.steps.filters.iter().map(|(_, labels)| labels.len() + 1).sum::<usize>() + self.texts.len() + 4;
         let keys = (RECENT_SLOTS * recent_keys + SLICE_RECORDS * (self.texts.len() + 2)) * size_of::<Key>();
@@ -243,7 +259,9 @@ struct KeyColumn<'k> {
 impl KeyColumn<'_> {
     #[inline]
     fn fill(&mut self, key: impl Fn(usize) -> Key) {
-        self.rows.iter().for_each(|row| self.keys[row - self.first] = key(*row));
+        for row in self.rows.iter() {
+            self.keys[row - self.first] = key(*row);
+        }
     }
 
     /// Takes the keys from a column. False when some may be [`UNKNOWN`].
@@ -290,14 +308,14 @@ impl StreamLabels {
     }
 }
 
-impl<'a> Selected<'a> {
+impl<'a> SelectedMatches<'a> {
     /// Leaves all matches to their entries.
-    pub(super) fn all(matches: &Matches<'_>) -> Selected<'a> {
-        Selected { undecided: matches.rows().collect(), ..Selected::default() }
+    pub(super) fn all(matches: &Matches<'_>) -> SelectedMatches<'a> {
+        SelectedMatches { undecided: matches.rows().collect(), ..SelectedMatches::default() }
     }
 
     /// Starts with the matches that `sources` has not ruled out. Those that need an entry are undecided.
-    fn of(matches: &Matches<'_>, sources: &GroupSources, column_count: usize) -> Selected<'a> {
+    fn new(matches: &Matches<'_>, sources: &GroupSources, column_count: usize) -> SelectedMatches<'a> {
         let all = matches.slice.rows();
         let mask_of =
             |rows: &Option<BooleanBuffer>| rows.as_ref().map(|rows| matches.slice.mask(rows).and(matches.mask));
@@ -307,7 +325,7 @@ impl<'a> Selected<'a> {
         };
         let undecided = mask_of(&sources.undecided).unwrap_or(RowBitmap::EMPTY);
         let passed = list(mask_of(&sources.possible).unwrap_or(matches.mask).and_not(undecided));
-        Selected { passed, undecided: list(undecided), first_row: all.start, values: vec![None; column_count] }
+        SelectedMatches { passed, undecided: list(undecided), first_row: all.start, values: vec![None; column_count] }
     }
 
     /// Sets the texts of some labels to those of a record.
@@ -320,7 +338,8 @@ impl<'a> Selected<'a> {
         texts: &mut [Vec<u8>],
     ) {
         for &label in labels {
-            let (key, text) = (keys[label][row - self.first_row], &mut texts[label]);
+            let key = keys[label][row - self.first_row];
+            let text = &mut texts[label];
             text.clear();
             if let Some((mark, values)) = key.mark().and_then(|mark| Some((mark, self.values[mark.column]?))) {
                 mark.put(&values, row, text);
@@ -348,7 +367,7 @@ impl<T: Copy + Default> Recent<T> {
     fn map(
         &mut self,
         generation: u64,
-        selected: &Selected<'_>,
+        selected: &SelectedMatches<'_>,
         keys: &[Vec<Key>],
         labels: &[usize],
         evaluate: &mut dyn FnMut(usize) -> Result<T, Stop>,
@@ -365,7 +384,7 @@ impl<T: Copy + Default> Recent<T> {
     fn map_columns(
         &mut self,
         generation: u64,
-        selected: &Selected<'_>,
+        selected: &SelectedMatches<'_>,
         columns: &[&[Key]],
         evaluate: &mut dyn FnMut(usize) -> Result<T, Stop>,
     ) -> Result<Vec<T>, Stop> {
@@ -376,12 +395,14 @@ impl<T: Copy + Default> Recent<T> {
         };
         let mut results = vec![T::default(); selected.passed.len()];
         for (result, row) in results.iter_mut().zip(&selected.passed) {
-            let own = || columns.iter().map(|keys| keys[row - selected.first_row]);
-            let slot = usize::try_from(own().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
+            let row_labels = || columns.iter().map(|keys| keys[row - selected.first_row]);
+            let slot = usize::try_from(row_labels().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
             let known = &mut self.keys[slot * columns.len()..][..columns.len()];
-            if self.results[slot].0 != generation || own().zip(&*known).any(|(key, known)| key != *known) {
+            if self.results[slot].0 != generation || row_labels().zip(&*known).any(|(key, known)| key != *known) {
                 self.results[slot] = (generation, evaluate(*row)?);
-                known.iter_mut().zip(own()).for_each(|(known, key)| *known = key);
+                for (known, key) in known.iter_mut().zip(row_labels()) {
+                    *known = key;
+                }
             }
             *result = self.results[slot].1;
         }

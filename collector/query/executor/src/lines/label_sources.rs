@@ -40,7 +40,7 @@ pub(super) struct GroupSources {
 /// Finds the sources of one row group after another.
 #[derive(Debug, Default)]
 pub(super) struct SourceFinder {
-    required: Option<Required>,
+    required: Option<RequiredValue>,
     /// The part that the following fields describe.
     part: usize,
     known: HashMap<Box<str>, Marks, TextHash>,
@@ -51,7 +51,7 @@ pub(super) struct SourceFinder {
 
 /// A value that a label must have.
 #[derive(Debug)]
-struct Required {
+struct RequiredValue {
     label: usize,
     value: Box<str>,
     word_keys: Vec<u64>,
@@ -62,7 +62,7 @@ impl SourceFinder {
         let required = steps.filters.iter().find_map(|(filter, labels)| {
             let (name, value) = required_value(filter)?;
             let label = labels.iter().copied().find(|label| *steps.labels[*label] == *name)?;
-            Some(Required { label, value: value.into(), word_keys: filter::variable_keys(value) })
+            Some(RequiredValue { label, value: value.into(), word_keys: filter::variable_keys(value) })
         });
         SourceFinder { required: required.filter(|_| steps.reads_only_fields()), ..SourceFinder::default() }
     }
@@ -83,21 +83,24 @@ impl SourceFinder {
             for (stream, level) in
                 batch.streams().iter().flat_map(|stream| [(stream, None), (stream, Some(Level::Info))])
             {
-                let labels = self.are_parsed.iter_mut().zip(steps.of_stream(stream, level));
-                labels.for_each(|(is_parsed, label)| *is_parsed &= label == StreamLabel::Parsed);
+                let labels = self.are_parsed.iter_mut().zip(steps.for_stream(stream, level));
+                for (is_parsed, label) in labels {
+                    *is_parsed &= label == StreamLabel::Parsed;
+                }
             }
         }
         let formats = lines.skeletons().texts().iter().map(Option::unwrap_or_default);
         let marks: Vec<Marks> =
             formats.map(|format| self.marks(steps, lines, format, guard)).collect::<Result<_, _>>()?;
-        let (skeletons, plain): (_, Marks) =
-            (lines.skeletons(), steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into()));
+        let skeletons = lines.skeletons();
+        let plain: Marks = steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into());
         let used = || marks.iter().chain(skeletons.nulls().map(|_| &plain));
         let distinct = (0..steps.labels.len()).map(|label| {
             let distinct: BTreeSet<_> = used().flatten().map(|marks| marks[label]).collect();
             distinct.into_iter().collect()
         });
-        let (distinct, lacks_marks) = (distinct.collect(), used().any(Option::is_none));
+        let distinct = distinct.collect();
+        let lacks_marks = used().any(Option::is_none);
         let mut sources =
             GroupSources { marks, plain, distinct, undecided: with_attribute(steps, batch, guard)?, possible: None };
         if lacks_marks {
@@ -119,7 +122,7 @@ impl SourceFinder {
         if let Some(known) = self.known.get(format) {
             return Ok(known.clone());
         }
-        let marks = marks_of(steps, lines, format, guard)?;
+        let marks = compute_marks(steps, lines, format, guard)?;
         self.known_bytes += format.len() + MARKS_BYTES;
         match self.known_bytes <= KNOWN_BYTES_MAX {
             true => drop(self.known.insert(format.into(), marks.clone())),
@@ -129,7 +132,7 @@ impl SourceFinder {
     }
 
     fn possible(&self, sources: &GroupSources, lines: ShreddedLines<'_>, records: usize) -> Option<BooleanBuffer> {
-        let Required { label, value, word_keys } =
+        let RequiredValue { label, value, word_keys } =
             self.required.as_ref().filter(|required| self.are_parsed[required.label])?;
         let mut possible = sources.undecided.clone().unwrap_or_else(|| BooleanBuffer::new_unset(records));
         for &Mark { column, .. } in sources.distinct[*label].iter().flatten() {
@@ -152,7 +155,12 @@ impl GroupSources {
     }
 }
 
-fn marks_of(steps: &LabelSteps, lines: ShreddedLines<'_>, format: &str, guard: &QueryGuard) -> Result<Marks, Stop> {
+fn compute_marks(
+    steps: &LabelSteps,
+    lines: ShreddedLines<'_>,
+    format: &str,
+    guard: &QueryGuard,
+) -> Result<Marks, Stop> {
     let parse = |blank: Option<usize>| {
         guard.spend(format.len())?;
         let line = lines.marked_line(format, blank).filter(|line| !line.is_empty());
@@ -179,7 +187,8 @@ fn with_attribute(steps: &LabelSteps, batch: &Batch, guard: &QueryGuard) -> Resu
         return Ok(None);
     }
     let keys = batch.typed_column_keys().enumerate().filter(|(_, key)| steps.reads_attribute(key));
-    let (typed, rest): (Vec<_>, _) = (keys.map(|(number, _)| batch.typed_column(number)).collect(), batch.rest());
+    let typed: Vec<_> = keys.map(|(number, _)| batch.typed_column(number)).collect();
+    let rest = batch.rest();
     guard.spend(batch.len() + rest.len() * super::keys::WORK_PER_KEY)?;
     Ok(Some(BooleanBuffer::collect_bool(batch.len(), |row| {
         typed.iter().any(|column| column.is_present(row))

@@ -8,8 +8,8 @@ use model::{Severity, Stream};
 use proptest::prelude::*;
 use proptest::sample::select;
 use query_testkit::{
-    NOW, TENANT, dataset, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts, text,
-    unlimited_guard,
+    NOW, TENANT, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, new_logs, record,
+    store_with_parts, text, unlimited_guard,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,13 +23,13 @@ fn logs(query: &str) -> LogQuery {
     logs
 }
 
-fn plan_of(snapshot: &Snapshot, query: &str) -> Plan {
+fn build_plan(snapshot: &Snapshot, query: &str) -> Plan {
     let logs = logs(query);
     logs.plan(&label_keys(snapshot, logs.stored_labels(), TimeRange::ALL, &unlimited_guard()).unwrap())
 }
 
 fn found(snapshot: &Snapshot, query: &str, limit: usize, is_forward: bool) -> Vec<Timestamp> {
-    let request = LinesRequest { plan: &plan_of(snapshot, query), range: TimeRange::ALL, limit, is_forward };
+    let request = LinesRequest { plan: &build_plan(snapshot, query), range: TimeRange::ALL, limit, is_forward };
     let result = lines(snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result.records.iter().map(|record| record.position.time).collect()
@@ -37,7 +37,9 @@ fn found(snapshot: &Snapshot, query: &str, limit: usize, is_forward: bool) -> Ve
 
 /// Each record's time is its index after [`NOW`].
 fn numbered(mut records: Vec<Record>) -> Vec<Record> {
-    (0..).zip(&mut records).for_each(|(index, record)| record.position.time = Timestamp(NOW.0 + index));
+    for (index, record) in (0..).zip(&mut records) {
+        record.position.time = Timestamp(NOW.0 + index);
+    }
     records
 }
 
@@ -69,7 +71,7 @@ fn samples() -> Vec<Record> {
 
 #[test]
 fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
-    let snapshots = [snapshot_of(&samples()), sealed_snapshot_of(&samples())];
+    let snapshots = [build_snapshot(&samples()), build_sealed_snapshot(&samples())];
     let cases: &[(&str, &[i64])] = &[
         ("|= `imeout`", &[0, 1]),
         ("|= `Timeout`", &[0]),
@@ -121,7 +123,7 @@ fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
 #[test]
 fn the_level_after_a_parser_is_the_word_in_the_line() {
     let of = |severity, line| Record { severity: Severity(severity), ..record(line) };
-    let snapshot = snapshot_of(&numbered(vec![of(13, "level=WARNING"), of(9, "level=INFO")]));
+    let snapshot = build_snapshot(&numbered(vec![of(13, "level=WARNING"), of(9, "level=INFO")]));
     for (filter, index) in [("level=`WARNING`", 0), ("detected_level=`warn`", 0), ("level!=`WARNING`", 1)] {
         let query = format!("{{}} | logfmt | {filter}");
         assert_eq!(found(&snapshot, &query, 9, true), [Timestamp(NOW.0 + index)], "{query}");
@@ -135,7 +137,7 @@ fn the_jobs_that_a_dashboard_has_chosen_find_their_services() {
         Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record("") }
     };
     let records = numbered(vec![of("admin"), of("shop")]);
-    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+    for snapshot in [build_snapshot(&records), build_sealed_snapshot(&records)] {
         for query in ["{service_name=~`shop/edge`}", "{service_name=~`shop/edge|mail`}"] {
             assert_eq!(found(&snapshot, query, 9, true), [Timestamp(NOW.0 + 1)], "{query}");
         }
@@ -156,7 +158,7 @@ fn a_statistic_is_of_all_values_of_its_window() {
         let samples =
             samples.map(|((time, _), value)| (model::RecordPosition::first_at(basics::Timestamp(time)), value));
         assert!(
-            (windows::statistic_of(statistic, &samples, model::TimeRange::ALL) - want).abs() < 1e-12,
+            (windows::compute_statistic(statistic, &samples, model::TimeRange::ALL) - want).abs() < 1e-12,
             "{statistic:?}"
         );
     }
@@ -164,14 +166,17 @@ fn a_statistic_is_of_all_values_of_its_window() {
 
 #[test]
 fn a_result_without_time_or_memory_says_so() {
-    let snapshot = sealed_snapshot_of(&samples());
-    let plan = plan_of(&snapshot, "{} | json | user=``");
-    for (guard, reason) in [(guard_of(0, 1 << 30), CutShort::Deadline), (guard_of(1 << 30, 1_000), CutShort::Memory)] {
+    let snapshot = build_sealed_snapshot(&samples());
+    let plan = build_plan(&snapshot, "{} | json | user=``");
+    for (guard, reason) in
+        [(build_guard(0, 1 << 30), CutShort::Deadline), (build_guard(1 << 30, 1_000), CutShort::Memory)]
+    {
         for is_forward in [false, true] {
             let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 9, is_forward };
             assert_eq!(lines(&snapshot, &request, &guard).unwrap().cut_short, Some(reason));
         }
-        let (function, windows) = (RangeFunction::Count, Windows::of(TimeRange::ALL));
+        let function = RangeFunction::Count;
+        let windows = Windows::from_range(TimeRange::ALL);
         let request = CountRequest {
             plan: &plan,
             grouping: &Grouping::Streams,
@@ -191,7 +196,7 @@ fn counted(snapshot: &Snapshot, query: &str, by: &[&str], function: RangeFunctio
     let keys = label_keys(snapshot, by.iter().copied(), TimeRange::ALL, &guard).unwrap();
     let grouping = Grouping::By(by.iter().map(|name| (*name).into()).collect());
     let request = CountRequest {
-        plan: &plan_of(snapshot, query),
+        plan: &build_plan(snapshot, query),
         grouping: &grouping,
         keys: &keys,
         function,
@@ -213,7 +218,7 @@ fn expected(records: &[Record], by: &[&str], windows: Windows, add: impl Fn(f64,
         let end = i128::from(windows.first_end.0) + i128::try_from((windows.step * window).as_nanos()).unwrap();
         let times = end + 1 - i128::try_from(windows.length.as_nanos()).unwrap()..=end;
         for record in records.iter().filter(|record| times.contains(&i128::from(record.position.time.0))) {
-            let entry = Entry::of(record);
+            let entry = Entry::from_record(record);
             let labels = by.iter().map(|name| entry.label(name).to_owned()).collect();
             let value = counts.entry((labels, window)).or_default();
             *value = add(*value, &entry);
@@ -231,9 +236,9 @@ fn rollups_and_columns_count_what_entries_show() {
     };
     let records: Vec<Record> =
         (1..=600).zip(samples().iter().cycle()).map(|(second, record)| at(second, record)).collect();
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     let minute = Duration::from_secs(60);
-    let whole = Windows::of(TimeRange { start: Timestamp(0), end: Timestamp::from_seconds(3_600) });
+    let whole = Windows::from_range(TimeRange { start: Timestamp(0), end: Timestamp::from_seconds(3_600) });
     for windows in [whole, Windows { first_end: Timestamp(0), step: minute, count: 12, length: minute }] {
         for by in
             [&[][..], &["service_name", "detected_level"], &["host_name"], &["a_b_c", "detected_level"], &["took"]]
@@ -242,8 +247,10 @@ fn rollups_and_columns_count_what_entries_show() {
             assert_eq!(counted(&snapshot, "{}", by, RangeFunction::Count, windows), want, "{by:?}");
         }
     }
-    let (plan, keys) = (plan_of(&snapshot, "{}"), Default::default());
-    let (grouping, function) = (&Grouping::Streams, RangeFunction::Count);
+    let plan = build_plan(&snapshot, "{}");
+    let keys = Default::default();
+    let grouping = &Grouping::Streams;
+    let function = RangeFunction::Count;
     let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows: whole, range: TimeRange::ALL };
     let result = count_lines(&snapshot, &request, &unlimited_guard()).unwrap();
     let hosts: Vec<_> = result.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
@@ -259,14 +266,14 @@ proptest! {
         values in proptest::collection::vec((1..60i64, 1..100i64), 0..40),
         first_end in -5..30i64, step in 1..12u64, count in 1..12u32, length in 1..40u64,
     ) {
-        let record_of = |(time, value): &(i64, i64)| {
+        let records: Vec<Record> = values.iter().map(|(time, value)| {
             let mut record = Record { attributes: vec![("v".into(), Value::Int(*value))], ..record("line") };
             record.position.time = Timestamp(*time);
             record
-        };
-        let records: Vec<Record> = values.iter().map(record_of).collect();
-        let snapshot = snapshot_of(&records);
-        let (step, length) = (Duration::from_nanos(step), Duration::from_nanos(length));
+        }).collect();
+        let snapshot = build_snapshot(&records);
+        let step = Duration::from_nanos(step);
+let length = Duration::from_nanos(length);
         let windows = Windows { first_end: Timestamp(first_end), step, count, length };
         let got = |query, function| counted(&snapshot, query, &[], function, windows);
         prop_assert_eq!(got("{}", RangeFunction::Count), expected(&records, &[], windows, |sum, _| sum + 1.0));
@@ -285,10 +292,9 @@ proptest! {
         dataset in dataset(), pick in any::<proptest::sample::Index>(), skip in 0..12usize, length in 1..8usize,
     ) {
         prop_assume!(!dataset.records.is_empty());
-        let piece: String = Entry::of(pick.get(&dataset.records)).line.chars().skip(skip).take(length).collect();
+        let piece: String = Entry::from_record(pick.get(&dataset.records)).line.chars().skip(skip).take(length).collect();
         let escaped: String = piece.bytes().map(|byte| format!("\\x{byte:02x}")).collect();
-        let is_wanted = |record: &&Record| TimeRange::ALL.contains(record.position.time) && Entry::of(record).line.contains(&piece);
-        let mut want: Vec<Timestamp> = dataset.records.iter().filter(is_wanted).map(|record| record.position.time).collect();
+        let mut want: Vec<Timestamp> = dataset.records.iter().filter(|record| TimeRange::ALL.contains(record.position.time) && Entry::from_record(record).line.contains(&piece)).map(|record| record.position.time).collect();
         want.sort();
         prop_assert_eq!(found(&dataset.snapshot, &format!("{{}} |= \"{escaped}\""), 10_000, true), want);
     }
@@ -302,30 +308,30 @@ mod suite_properties {
         let long = "ab".repeat(100_000) + "-c";
         let attributes = vec![("v".into(), text(&long))];
         let records = [Record { attributes, ..record(&long) }];
-        for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+        for snapshot in [build_snapshot(&records), build_sealed_snapshot(&records)] {
             for stage in ["|~ `a[ab]{3000}c`", "| v=~`.*a[ab]{3000}c`", "| regexp `(?P<x>a)[ab]{3000}c` | x=`a`"] {
                 for query in [format!("{{}} {stage}"), format!("{{}} {BARRIER} {stage}")] {
-                    let plan = plan_of(&snapshot, &query);
+                    let plan = build_plan(&snapshot, &query);
                     let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
                     // All else that the query does takes fewer looks at the clock.
-                    let result = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
+                    let result = lines(&snapshot, &request, &build_guard(30, 1 << 30)).unwrap();
                     assert_eq!(result.cut_short, Some(CutShort::Deadline), "{query}");
                 }
             }
             let request = LinesRequest {
-                plan: &plan_of(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
+                plan: &build_plan(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
                 range: TimeRange::ALL,
                 limit: 1,
                 is_forward: false,
             };
-            assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
+            assert_eq!(lines(&snapshot, &request, &build_guard(30, 1 << 30)).unwrap().cut_short, None);
         }
     }
 
     #[test]
     fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
         let with_key = |number| Record { attributes: vec![(format!("id.{number}").into(), text("x"))], ..record("") };
-        let snapshot = sealed_snapshot_of(&numbered((0..5_000).map(with_key).collect()));
+        let snapshot = build_sealed_snapshot(&numbered((0..5_000).map(with_key).collect()));
         assert_eq!(snapshot.parts()[0].part().for_each_key(&mut |_| {}).ok(), Some(false));
         assert_eq!(found(&snapshot, "{id_4321=`x`}", 10, false), [Timestamp(NOW.0 + 4_321)]);
     }
@@ -367,12 +373,13 @@ fn parsing_stages() -> impl Strategy<Value = String> {
 const LABELS: &[&str] = &["a", "b", "a_b", "A", "msg", "level", "code", "code_extracted", "trace_id", "service_name"];
 
 /// The series of a metric query in windows of 8 ns.
-fn series_of(snapshot: &Snapshot, query: &str) -> Vec<String> {
+fn query_series(snapshot: &Snapshot, query: &str) -> Vec<String> {
     let Query::Metric(metric) = logql::parse(query, |text| Ok(text.to_owned())).unwrap().query else {
         panic!("{query}")
     };
     let logql::RangeQuery { logs, function, grouping, .. } = &metric.ranges[0];
-    let (keys, step) = (&logql::Keys::default(), Duration::from_nanos(8));
+    let keys = &logql::Keys::default();
+    let step = Duration::from_nanos(8);
     let windows = Windows { first_end: Timestamp(0), step, count: 40, length: step };
     let request =
         CountRequest { plan: &logs.plan(keys), grouping, keys, function: *function, windows, range: TimeRange::ALL };
@@ -393,15 +400,15 @@ proptest! {
     ) {
         // No steps run on columns after a stage that is no parser.
         let both = |query: String| [query.clone(), query.replace("{} ", "{} | drop none ")];
-        for (stages, one, other, flag) in queries {
+        for (stages, first, other, flag) in queries {
             let [got, want] = both(format!("{{}} {stages}")).map(|query| found(&dataset.snapshot, &query, 5, flag));
             prop_assert_eq!(got, want, "{}", stages);
             let function = if flag { "max" } else { "last" };
             for query in [
-                format!("sum by ({one}, {other}) (count_over_time({{}} {stages} [1s]))"),
-                format!("{function}_over_time({{}} {stages} | unwrap {one} | __error__=`` [1s]) by ({other})"),
+                format!("sum by ({first}, {other}) (count_over_time({{}} {stages} [1s]))"),
+                format!("{function}_over_time({{}} {stages} | unwrap {first} | __error__=`` [1s]) by ({other})"),
             ] {
-                let [got, want] = both(query.clone()).map(|query| series_of(&dataset.snapshot, &query));
+                let [got, want] = both(query.clone()).map(|query| query_series(&dataset.snapshot, &query));
                 prop_assert_eq!(got, want, "{}", query);
             }
         }
@@ -412,9 +419,9 @@ proptest! {
 fn filters_on_parsed_labels_read_no_shredded_lines() {
     for (parser, line) in [("json", r#"{"user":{"id":"uN"},"took":N}"#), ("logfmt", "user.id=uN took=N")] {
         let records = (0..30).map(|number| record(&line.replace('N', &number.to_string())));
-        let snapshot = sealed_snapshot_of(&Vec::from_iter(records));
+        let snapshot = build_sealed_snapshot(&Vec::from_iter(records));
         for (filter, want) in [("user_id=`u7`", 1), ("took>=20", 10)] {
-            let plan = &plan_of(&snapshot, &format!("{{}} | {parser} | {filter}"));
+            let plan = &build_plan(&snapshot, &format!("{{}} | {parser} | {filter}"));
             let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
             let result = lines(&snapshot, &request, &unlimited_guard()).unwrap();
             assert_eq!((result.records.len(), result.work.groups_with_texts), (want, 0), "{parser} {filter}");
@@ -440,7 +447,7 @@ fn a_stream_label_after_a_parser_is_found_in_parts_that_overlap_in_time() {
     }
     let snapshot = store.snapshot(TENANT);
     for (pod, time) in parts[0] {
-        let plan = &plan_of(&snapshot, &format!("{{}} | json | pod=`{pod}`"));
+        let plan = &build_plan(&snapshot, &format!("{{}} | json | pod=`{pod}`"));
         let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
         let result = lines(&snapshot, &request, &unlimited_guard().in_slices_of(2)).unwrap();
         assert_eq!(Vec::from_iter(result.records.iter().map(|record| record.position.time.0)), [*time], "{pod}");
@@ -454,9 +461,9 @@ fn sums_and_averages_do_not_depend_on_the_order_or_the_place_of_their_lines() {
         (0..300).map(|_| format!("took={}.{:03}", chance.index(900), chance.index(1_000))).collect();
     let forward = numbered(lines.iter().map(|line| record(line)).collect());
     let backward = numbered(lines.iter().rev().map(|line| record(line)).collect());
-    let snapshots = [snapshot_of(&forward), sealed_snapshot_of(&forward), snapshot_of(&backward)];
+    let snapshots = [build_snapshot(&forward), build_sealed_snapshot(&forward), build_snapshot(&backward)];
     for function in [RangeFunction::Sum, RangeFunction::Average] {
-        let windows = Windows::of(TimeRange::ALL);
+        let windows = Windows::from_range(TimeRange::ALL);
         let results =
             snapshots.each_ref().map(|snapshot| counted(snapshot, "{} | logfmt | unwrap took", &[], function, windows));
         assert_eq!(results[0].len(), 1);

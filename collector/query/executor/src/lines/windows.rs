@@ -27,7 +27,7 @@ pub(super) type Cell = (u32, u32);
 
 impl Windows {
     /// One window that holds exactly a range.
-    pub fn of(range: TimeRange) -> Windows {
+    pub fn from_range(range: TimeRange) -> Windows {
         let length = range.end.since(range.start);
         Windows { first_end: Timestamp(range.end.0.saturating_sub(1)), step: length, count: 1, length }
     }
@@ -65,7 +65,9 @@ impl Windows {
     /// `None` for a time that is in no window.
     pub(super) fn cell(&self, time: i64) -> Option<Cell> {
         let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
-        let (step, length, distance) = (nanos(self.step).max(1), nanos(self.length), time.abs_diff(self.first_end.0));
+        let step = nanos(self.step).max(1);
+        let length = nanos(self.length);
+        let distance = time.abs_diff(self.first_end.0);
         let (first, reach) = match time > self.first_end.0 {
             true => (distance.div_ceil(step), distance.saturating_add(length)),
             false => (0, length.saturating_sub(distance)),
@@ -77,18 +79,19 @@ impl Windows {
 
 /// What is known of some values.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Figure {
+pub(super) struct WindowStats {
     count: f64,
     sum: CompensatedSum,
     min: f64,
     max: f64,
 }
 
-impl Figure {
-    pub(super) const EMPTY: Figure = Figure { count: 0.0, sum: CompensatedSum::new(0.0), min: f64::NAN, max: f64::NAN };
+impl WindowStats {
+    pub(super) const EMPTY: WindowStats =
+        WindowStats { count: 0.0, sum: CompensatedSum::new(0.0), min: f64::NAN, max: f64::NAN };
 
-    pub(super) fn of(value: f64) -> Figure {
-        Figure { count: 1.0, sum: CompensatedSum::new(value), min: value, max: value }
+    pub(super) fn from_value(value: f64) -> WindowStats {
+        WindowStats { count: 1.0, sum: CompensatedSum::new(value), min: value, max: value }
     }
 
     #[inline]
@@ -96,18 +99,19 @@ impl Figure {
         self.count += 1.0;
         self.sum = self.sum.plus(CompensatedSum::new(value));
         if !(self.min..=self.max).contains(&value) {
-            (self.min, self.max) = (self.min.min(value), self.max.max(value));
+            self.min = self.min.min(value);
+            self.max = self.max.max(value);
         }
     }
 
-    pub(super) fn and(self, other: Figure) -> Figure {
+    pub(super) fn and(self, other: WindowStats) -> WindowStats {
         let count = self.count + other.count;
         let sum = self.sum.plus(other.sum);
-        Figure { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }
+        WindowStats { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }
     }
 
     /// The values are numbers of lines, bytes or unwrapped values, as the function needs them; or the one result of a
-    /// [`Statistic`].
+    /// [`WindowStats`].
     pub(super) fn value(self, function: RangeFunction, length: Duration) -> f64 {
         let sum = self.sum.total();
         match function {
@@ -124,22 +128,28 @@ impl Figure {
 ///
 /// The cells of the current window are a queue of two stacks, so the work is linear however much windows overlap.
 pub(super) fn slide<E>(
-    cells: &mut [(Cell, Figure)],
-    mut each: impl FnMut(u32, Figure) -> Result<(), E>,
+    cells: &mut [(Cell, WindowStats)],
+    mut each: impl FnMut(u32, WindowStats) -> Result<(), E>,
 ) -> Result<(), E> {
     cells.sort_unstable_by_key(|(cell, _)| *cell);
     // Each cell of `front..middle` holds the figure of itself and the rest of that range; `newer` is that of `middle..back`.
-    let (mut front, mut middle, mut back, mut newer, mut window) = (0, 0, 0, Figure::EMPTY, 0);
+    let mut front = 0;
+    let mut middle = 0;
+    let mut back = 0;
+    let mut newer = WindowStats::EMPTY;
+    let mut window = 0;
     while let Some(((first, _), _)) = cells.get(front) {
         window = window.max(*first);
-        while let Some((_, figure)) = cells.get(back).filter(|((first, _), _)| *first <= window) {
-            (newer, back) = (newer.and(*figure), back + 1);
+        while let Some((_, statistic)) = cells.get(back).filter(|((first, _), _)| *first <= window) {
+            newer = newer.and(*statistic);
+            back = back + 1;
         }
         if front >= middle {
             for index in (front + 1..back).rev() {
                 cells[index - 1].1 = cells[index - 1].1.and(cells[index].1);
             }
-            (middle, newer) = (back, Figure::EMPTY);
+            middle = back;
+            newer = WindowStats::EMPTY;
         }
         each(window, cells[front].1.and(newer))?;
         front += cells[front..back].iter().take_while(|((_, last), _)| *last <= window).count();
@@ -159,7 +169,8 @@ pub(super) fn slide_samples<E>(
 ) -> Result<(), E> {
     samples.sort_unstable_by_key(|(order, _)| *order);
     let cell = |(position, _): &Sample| windows.cell(position.time.0).expect("a sample is in some window");
-    let (mut rest, mut window) = (&*samples, 0);
+    let mut rest = &*samples;
+    let mut window = 0;
     while let Some(oldest) = rest.first() {
         window = window.max(cell(oldest).0);
         each(window, &rest[..rest.partition_point(|sample| cell(sample).0 <= window)])?;
@@ -171,8 +182,9 @@ pub(super) fn slide_samples<E>(
 
 /// Computes a statistic of the one or more samples of a window.
 #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
-pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample], window: TimeRange) -> f64 {
-    let (values, count) = (samples.iter().map(|(_, value)| *value), samples.len() as f64);
+pub(super) fn compute_statistic(statistic: Statistic, samples: &[Sample], window: TimeRange) -> f64 {
+    let values = samples.iter().map(|(_, value)| *value);
+    let count = samples.len() as f64;
     match statistic {
         Statistic::First => samples[0].1,
         Statistic::Last => samples[samples.len() - 1].1,
@@ -180,10 +192,11 @@ pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample], window: Tim
             let mean = values.clone().sum::<f64>() / count;
             values.map(|value| (value - mean).powi(2)).sum::<f64>() / count
         }
-        Statistic::Deviation => statistic_of(Statistic::Variance, samples, window).sqrt(),
+        Statistic::Deviation => compute_statistic(Statistic::Variance, samples, window).sqrt(),
         Statistic::CounterRate => counter_rate(samples, window),
         Statistic::Quantile(share) => {
-            let (mut values, rank): (Vec<f64>, _) = (values.collect(), share * (count - 1.0));
+            let mut values: Vec<f64> = values.collect();
+            let rank = share * (count - 1.0);
             let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
             let upper = above.iter().copied().min_by(f64::total_cmp).filter(|_| rank.fract() > 0.0);
             upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
@@ -196,8 +209,11 @@ pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample], window: Tim
 #[expect(clippy::cast_precision_loss, reason = "a count of samples")]
 fn counter_rate(samples: &[Sample], window: TimeRange) -> f64 {
     let [(first, first_value), .., (last, _)] = *samples else { return 0.0 };
-    let step = |pair: &[Sample]| if pair[1].1 < pair[0].1 { pair[1].1 } else { pair[1].1 - pair[0].1 };
-    let (increase, sampled) = (samples.windows(2).map(step).sum::<f64>(), last.time.since(first.time).as_secs_f64());
+    let increase = samples
+        .windows(2)
+        .map(|pair| if pair[1].1 < pair[0].1 { pair[1].1 } else { pair[1].1 - pair[0].1 })
+        .sum::<f64>();
+    let sampled = last.time.since(first.time).as_secs_f64();
     if sampled == 0.0 || increase == 0.0 {
         return increase / window.end.since(window.start).as_secs_f64();
     }

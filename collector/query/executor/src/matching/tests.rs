@@ -1,56 +1,56 @@
 use super::*;
-use crate::tests::fixture::request_of;
+use crate::tests::fixture::search_request;
 use crate::{HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use model::Record;
 use proptest::prelude::*;
-use query_testkit::{NOW, TENANT, guard_of, record, snapshot_of, store_with_parts, unlimited_guard};
+use query_testkit::{NOW, TENANT, build_guard, build_snapshot, record, store_with_parts, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::time::Duration;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::generate;
 
-fn filter_of(query: &str) -> Filter {
+fn parse_filter(query: &str) -> Filter {
     search_lang::parse(query, NOW).unwrap()
 }
 
 fn request(query: &str, records_max: Option<usize>) -> MatchingRequest {
-    MatchingRequest { filter: filter_of(query), range: TimeRange::ALL, records_max }
+    MatchingRequest { filter: parse_filter(query), range: TimeRange::ALL, records_max }
 }
 
 #[test]
 fn it_names_each_record_that_matches_and_no_other() {
     let records: Vec<Record> = (0..50).map(|index| record(if index % 7 == 0 { "disk full" } else { "fine" })).collect();
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     let result = matching(&snapshot, &request("disk", Some(100)), &unlimited_guard()).unwrap();
-    let found = search(&snapshot, &request_of(filter_of("disk")), &unlimited_guard()).unwrap();
+    let found = search(&snapshot, &search_request(parse_filter("disk")), &unlimited_guard()).unwrap();
     let mut want: Vec<u64> = found.records.iter().map(|record| record.position.sequence).collect();
-    let mut named = result.sequences_of(model::CollectorId(0));
+    let mut named = result.sequences(model::CollectorId(0));
     want.sort_unstable();
     named.sort_unstable();
     assert_eq!((named.len(), named), (8, want));
     assert_eq!((result.matched, result.scanned, result.has_more, result.cut_short), (8, 50, false, None));
     assert_eq!(result.times, Some((NOW, NOW)));
     let counted = matching(&snapshot, &request("disk", None), &unlimited_guard()).unwrap();
-    assert_eq!((counted.matched, counted.sequences_of(model::CollectorId(0)).len(), counted.has_more), (8, 0, false));
+    assert_eq!((counted.matched, counted.sequences(model::CollectorId(0)).len(), counted.has_more), (8, 0, false));
 }
 
 #[test]
 fn at_its_limit_it_says_that_there_are_more() {
-    let snapshot = snapshot_of(&(0..20).map(|_| record("x")).collect::<Vec<_>>());
+    let snapshot = build_snapshot(&(0..20).map(|_| record("x")).collect::<Vec<_>>());
     let exactly = matching(&snapshot, &request("x", Some(20)), &unlimited_guard()).unwrap();
-    assert_eq!((exactly.sequences_of(model::CollectorId(0)).len(), exactly.has_more), (20, false));
+    assert_eq!((exactly.sequences(model::CollectorId(0)).len(), exactly.has_more), (20, false));
     let fewer = matching(&snapshot, &request("x", Some(19)), &unlimited_guard()).unwrap();
-    assert_eq!((fewer.sequences_of(model::CollectorId(0)).len(), fewer.has_more), (19, true));
+    assert_eq!((fewer.sequences(model::CollectorId(0)).len(), fewer.has_more), (19, true));
 }
 
 #[test]
 fn without_time_or_memory_it_is_cut_short() {
-    let snapshot = snapshot_of(&(0..3_000).map(|_| record("x")).collect::<Vec<_>>());
-    let late = matching(&snapshot, &request("x", Some(10_000)), &guard_of(2, 1 << 40)).unwrap();
+    let snapshot = build_snapshot(&(0..3_000).map(|_| record("x")).collect::<Vec<_>>());
+    let late = matching(&snapshot, &request("x", Some(10_000)), &build_guard(2, 1 << 40)).unwrap();
     assert_eq!(late.cut_short, Some(CutShort::Deadline));
-    let poor = matching(&snapshot, &request("x", Some(10_000)), &guard_of(1 << 30, 20_000)).unwrap();
+    let poor = matching(&snapshot, &request("x", Some(10_000)), &build_guard(1 << 30, 20_000)).unwrap();
     assert_eq!(poor.cut_short, Some(CutShort::Memory));
-    assert!(poor.sequences_of(model::CollectorId(0)).len() < 3_000);
+    assert!(poor.sequences(model::CollectorId(0)).len() < 3_000);
 }
 
 /// What happens to a store between two looks at it.
@@ -85,7 +85,7 @@ impl Model {
             record.position.sequence = self.next << 20 | ordinal;
             record.observed = record.position.time;
         }
-        let batch = log_batch_of(&records);
+        let batch = to_log_batch(&records);
         let position = self.next;
         store.append(vec![NewRecords {
             tenant: TENANT,
@@ -106,7 +106,7 @@ fn check(store: &RecordStore, model: &Model, filter: &Filter) {
         model.records.iter().filter(|record| testkit::naive::matches(filter, record)).cloned().collect();
     want.sort_by_key(|record| std::cmp::Reverse(record.position));
     let searched =
-        search(&snapshot, &SearchRequest { limit: 7, ..request_of(filter.clone()) }, &unlimited_guard()).unwrap();
+        search(&snapshot, &SearchRequest { limit: 7, ..search_request(filter.clone()) }, &unlimited_guard()).unwrap();
     let shown = |records: &[Record]| -> Vec<u64> { records.iter().map(|record| record.position.sequence).collect() };
     assert_eq!(shown(&searched.records), shown(&want[..want.len().min(7)]));
     let range = TimeRange { start: Timestamp(0), end: Timestamp(1_000) };
@@ -143,7 +143,7 @@ proptest! {
                     prop_assert!(found.cut_short.is_none() && !found.has_more);
                     model.records.retain(|record| !testkit::naive::matches(&request.filter, record));
                     if let Some(times) = found.times {
-                        store.hide(TENANT, found.sequences_of(model::CollectorId(0)), times, NOW).unwrap();
+                        store.hide(TENANT, found.sequences(model::CollectorId(0)), times, NOW).unwrap();
                     }
                 }
             }

@@ -11,12 +11,14 @@ use super::tally::{CountedPattern, NewestRecord, PatternCell, STRUCTURED, Tally}
 use crate::filter_fields::all_fields_of_filter;
 use crate::limits::PIPES_GRACE;
 use crate::rollups::matching_rows;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Sources, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Sources, Window};
 use crate::summaries::{self, SummarizedPiece};
 use arrow_array::Array;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Field, Filter, RecordField, Signal, TimeRange};
-use record_store::{PatternSummary, PatternText, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, message_of};
+use record_store::{
+    PatternSummary, PatternText, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, row_message,
+};
 use std::collections::HashMap;
 use text_index::Splitter;
 
@@ -47,7 +49,7 @@ pub fn count_patterns(
     grouping: PatternGrouping<'_>,
     guard: &QueryGuard,
 ) -> Result<ScanResult<CountedPattern>, QueryError> {
-    let mut scan = Scan::new(snapshot, filter, Window::of(range), guard)?;
+    let mut scan = Scan::new(snapshot, filter, Window::from_range(range), guard)?;
     let (outputs, Progress { scanned, stop, memory, .. }) = count(&mut scan, snapshot.signal(), grouping, guard)?;
     Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
@@ -61,7 +63,7 @@ pub(super) fn count(
 ) -> Result<(Vec<CountedPattern>, Progress), QueryError> {
     // No row group is open while summaries are read or tallies merged, so there is none to close for memory.
     let no_sources = Sources::default();
-    let mut held = match Held::new(&no_sources, guard) {
+    let mut held = match HeldMemory::new(&no_sources, guard) {
         Ok(held) => held,
         Err(stop) => return Ok((Vec::new(), Progress { stop: Some(stop), ..Progress::default() })),
     };
@@ -86,9 +88,11 @@ pub(super) fn count(
         let groups = counts.iter().flat_map(|(counts, _)| counts.groups());
         let counted = &HashMap::from_iter(groups.filter_map(|(_, _, group)| Some((group.newest?, &group.slots[..]))));
         let unread = counts.as_ref().map_or(0, |(counts, _)| counts.records() - counted.len() as u64);
-        (progress.scanned, progress.matched) = (progress.scanned + unread, progress.matched + unread);
-        let make = || Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new(), counted });
-        let (tallies, mut read) = scan.in_any_order(guard, make)?;
+        progress.scanned = progress.scanned + unread;
+        progress.matched = progress.matched + unread;
+        let (tallies, mut read) = scan.in_any_order(guard, || {
+            Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new(), counted })
+        })?;
         scan.sources.close_all();
         let later = guard.later(PIPES_GRACE);
         for (tally, memory) in tallies.into_iter().zip(std::mem::take(&mut read.memory)) {
@@ -118,7 +122,7 @@ fn add_piece(
     tally: &mut Tally<'_>,
     piece: &SummarizedPiece,
     compiled: &CompiledFilter,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<Option<u64>, Stop> {
     let Some(table) = piece.table(PatternSummary::TABLE, guard)? else { return Ok(None) };
@@ -135,7 +139,8 @@ fn add_piece(
     if !learn_shapes(tally, piece, &found, held)? {
         return Ok(None);
     }
-    let (part, rows) = (tally.part(piece.summary.part_key(), held)?, summary.rows());
+    let part = tally.part(piece.summary.part_key(), held)?;
+    let rows = summary.rows();
     let mut listed = vec![None; summary.texts().len()];
     for pattern in &found.patterns {
         let shape = match pattern.text {
@@ -147,11 +152,14 @@ fn add_piece(
         };
         let stream = &rows.streams()[rows.stream_indexes()[pattern.row] as usize];
         let Some(counted) = tally.pattern(shape, stream, held)? else { continue };
-        let ((time, sequence), (group, row)) = (pattern.newest, pattern.newest_at);
-        let (collector, source) = (piece.collector, piece.first_source + group);
+        let (time, sequence) = pattern.newest;
+        let (group, row) = pattern.newest_at;
+        let collector = piece.collector;
+        let source = piece.first_source + group;
         counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
         for slot in &found.slots[pattern.slots.clone()] {
-            let (cell, count) = (cells[slot.slot], slot.count);
+            let cell = cells[slot.slot];
+            let count = slot.count;
             counted.add(PatternCell { cell, count, first: slot.first, last: slot.last }, held)?;
         }
     }
@@ -163,7 +171,7 @@ fn learn_shapes(
     tally: &mut Tally<'_>,
     piece: &SummarizedPiece,
     found: &RowPatterns,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
 ) -> Result<bool, Stop> {
     let part = tally.part(piece.summary.part_key(), held)?;
     let numbers = found.patterns.iter().filter_map(|pattern| match pattern.text {
@@ -200,7 +208,12 @@ impl<'a> ParallelAccumulator for Reader<'a, '_> {
 
 impl Reader<'_, '_> {
     /// Fills `found`. Messages are read only for rows without a known shape.
-    fn find_shapes(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn find_shapes(
+        &mut self,
+        matches: &Matches<'_>,
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let stored = matches.columns().read(|columns| columns.batch().group().zip(columns.batch().shapes()))?;
         let columns = matches.slice.columns();
         let part = stored.map(|(group, _)| self.tally.part(group.part_key(), held)).transpose()?;
@@ -214,7 +227,7 @@ impl Reader<'_, '_> {
                     None => {
                         let list = list.get_or_insert_with(|| group.small_shape_list()).as_ref();
                         let text = list.and_then(|list| list.get(number as usize));
-                        let text = text.unwrap_or_else(|| shape_of(&mut self.splitter, columns.line(row)));
+                        let text = text.unwrap_or_else(|| split_shape(&mut self.splitter, columns.line(row)));
                         columns.check()?;
                         guard.spend(text.len())?;
                         self.tally.learn(part, number, text, held)?
@@ -222,9 +235,9 @@ impl Reader<'_, '_> {
                 };
             }
             if shape == STRUCTURED {
-                let Some(message) = message_of(columns, row) else { continue };
+                let Some(message) = row_message(columns, row) else { continue };
                 guard.spend(columns.message_work(row))?;
-                shape = self.tally.shape(shape_of(&mut self.splitter, &message), held)?;
+                shape = self.tally.shape(split_shape(&mut self.splitter, &message), held)?;
             }
             self.found.push((row, shape));
         }
@@ -233,12 +246,12 @@ impl Reader<'_, '_> {
 }
 
 /// The shape of a message, or the whole message if it has none.
-pub(super) fn shape_of<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str {
+pub(super) fn split_shape<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str {
     splitter.split(text).map_or(text, |split| split.shape)
 }
 
 impl Accumulator for Reader<'_, '_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
         let columns = matches.columns();
         let times = columns.times()?;
@@ -247,8 +260,10 @@ impl Accumulator for Reader<'_, '_> {
         self.found.clear();
         self.find_shapes(matches, held, guard)?;
         for (row, shape) in self.found.iter().copied() {
-            let (time, sequence) = (times[row], sequences[row]);
-            let (cell_of, group) = (self.tally.grouping.cell_of, self.counted.get(&(columns.collector(), sequence)));
+            let time = times[row];
+            let sequence = sequences[row];
+            let cell_of = self.tally.grouping.cell_of;
+            let group = self.counted.get(&(columns.collector(), sequence));
             let cell = cell_of(time);
             if cell.is_none() && group.is_none() {
                 continue;
@@ -256,13 +271,17 @@ impl Accumulator for Reader<'_, '_> {
             let Some(counted) = self.tally.pattern(shape, &columns.streams()[streams[row] as usize], held)? else {
                 continue;
             };
-            let (collector, source) = (columns.collector(), matches.source);
+            let collector = columns.collector();
+            let source = matches.source;
             counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
-            if let (Some(cell), None) = (cell, group) {
+            if let Some(cell) = cell
+                && group.is_none()
+            {
                 counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;
             }
             for slot in group.copied().unwrap_or_default() {
-                let (first, last) = (slot.times.start.0, slot.times.end.0 - 1);
+                let first = slot.times.start.0;
+                let last = slot.times.end.0 - 1;
                 cell_of(first)
                     .map_or(Ok(()), |cell| counted.add(PatternCell { cell, count: slot.records, first, last }, held))?;
             }

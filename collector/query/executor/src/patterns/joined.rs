@@ -22,28 +22,31 @@ pub struct JoinedPattern {
 
 /// Joins the shapes of one service, or of all services if these were not counted apart. A shape may occur more than once.
 pub fn join_patterns(counted: Vec<CountedPattern>, guard: &QueryGuard) -> Vec<JoinedPattern> {
-    let mut places: HashMap<Arc<str>, usize> = HashMap::new();
+    let mut positions: HashMap<Arc<str>, usize> = HashMap::new();
     let mut distinct: Vec<CountedPattern> = Vec::new();
-    for one in counted {
-        match *places.entry(one.shape.clone()).or_insert(distinct.len()) {
-            place if place < distinct.len() => distinct[place].append(one),
-            _ => distinct.push(one),
+    for pattern in counted {
+        match *positions.entry(pattern.shape.clone()).or_insert(distinct.len()) {
+            index if index < distinct.len() => distinct[index].append(pattern),
+            _ => distinct.push(pattern),
         }
     }
-    distinct.sort_by_cached_key(|one| (Reverse(one.count()), one.shape.clone()));
-    let groups = groups_of(&distinct.iter().map(|one| &*one.shape).collect::<Vec<_>>(), guard);
+    distinct.sort_by_cached_key(|pattern| (Reverse(pattern.count()), pattern.shape.clone()));
+    let groups = group_shapes(&distinct.iter().map(|pattern| &*pattern.shape).collect::<Vec<_>>(), guard);
     let mut distinct: Vec<Option<CountedPattern>> = distinct.into_iter().map(Some).collect();
     let joined = groups.into_iter().filter_map(|JoinedShapes { pattern, shapes }| {
         let members: Vec<CountedPattern> = shapes.iter().filter_map(|index| distinct[*index].take()).collect();
-        let shapes = members.iter().map(|one| (one.shape.clone(), one.count())).collect();
+        let shapes = members.iter().map(|member| (member.shape.clone(), member.count())).collect();
         let mut members = members.into_iter();
         let mut all = CountedPattern { shape: pattern.into(), ..members.next()? };
-        members.for_each(|one| all.append(one));
+        for member in members {
+            all.append(member);
+        }
         all.cells.sort_by_key(|cell| cell.cell);
         all.cells.dedup_by(|next, known| {
             let is_same = next.cell == known.cell;
             if is_same {
-                let (first, last) = (known.first.min(next.first), known.last.max(next.last));
+                let first = known.first.min(next.first);
+                let last = known.last.max(next.last);
                 *known = PatternCell { count: known.count + next.count, first, last, ..*known };
             }
             is_same
@@ -54,14 +57,17 @@ pub fn join_patterns(counted: Vec<CountedPattern>, guard: &QueryGuard) -> Vec<Jo
 }
 
 /// Joins shapes, of which the most frequent come first. Where memory is short, fewer are joined.
-pub(crate) fn groups_of(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
+pub(crate) fn group_shapes(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
     let free_bytes = usize::try_from(guard.free_bytes()).unwrap_or(usize::MAX) / JOINING_BYTES_PER_BYTE / 2;
     let mut bytes = 0;
-    let fits = |shape: &&&str| {
-        bytes += shape.len();
-        bytes <= JOINED_BYTES_MAX.min(free_bytes)
-    };
-    let count = shapes.iter().take(JOINED_SHAPES_MAX).take_while(fits).count();
+    let count = shapes
+        .iter()
+        .take(JOINED_SHAPES_MAX)
+        .take_while(|shape| {
+            bytes += shape.len();
+            bytes <= JOINED_BYTES_MAX.min(free_bytes)
+        })
+        .count();
     let memory =
         guard.reserve((shapes[..count].iter().map(|shape| shape.len()).sum::<usize>() * JOINING_BYTES_PER_BYTE) as u64);
     let count = if memory.is_ok() { count } else { 0 };

@@ -5,7 +5,7 @@
 
 use super::counts::PatternGrouping;
 use crate::limits::ENTRY_BYTES;
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use basics::TextHash;
 use filter::{QueryGuard, Stop};
 use model::{ServiceId, Stream};
@@ -86,7 +86,7 @@ impl CountedPattern {
     }
 
     #[inline]
-    pub(super) fn add(&mut self, more: PatternCell, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add(&mut self, more: PatternCell, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let found = match self.cells.last() {
             Some(last) if last.cell == more.cell => Ok(self.cells.len() - 1),
             Some(last) if last.cell < more.cell => Err(self.cells.len()),
@@ -96,7 +96,8 @@ impl CountedPattern {
             Ok(index) => {
                 let known = &mut self.cells[index];
                 known.count += more.count;
-                (known.first, known.last) = (known.first.min(more.first), known.last.max(more.last));
+                known.first = known.first.min(more.first);
+                known.last = known.last.max(more.last);
             }
             Err(index) => {
                 grow(&mut self.cells, held)?;
@@ -127,7 +128,7 @@ impl<'a> Tally<'a> {
     }
 
     /// The number of a shape in this tally.
-    pub(super) fn shape(&mut self, text: &str, held: &mut Held<'_>) -> Result<u32, Stop> {
+    pub(super) fn shape(&mut self, text: &str, held: &mut HeldMemory<'_>) -> Result<u32, Stop> {
         if let Some(number) = self.shape_numbers.get(text) {
             return Ok(*number);
         }
@@ -145,7 +146,7 @@ impl<'a> Tally<'a> {
     }
 
     /// The index of a part, for [`Tally::numbered`] and [`Tally::learn`].
-    pub(super) fn part(&mut self, key: usize, held: &mut Held<'_>) -> Result<usize, Stop> {
+    pub(super) fn part(&mut self, key: usize, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
         if let Some(index) = self.part_indexes.get(&key) {
             return Ok(*index);
         }
@@ -162,13 +163,20 @@ impl<'a> Tally<'a> {
     }
 
     /// Like [`Tally::shape`] for a shape of a part, and remembers it under its number there. May return [`STRUCTURED`].
-    pub(super) fn learn(&mut self, part: usize, number: u32, text: &str, held: &mut Held<'_>) -> Result<u32, Stop> {
+    pub(super) fn learn(
+        &mut self,
+        part: usize,
+        number: u32,
+        text: &str,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<u32, Stop> {
         let shape = if is_plain_shape(text) { self.shape(text, held)? } else { STRUCTURED };
         // No part has this many shapes, unless another program wrote it.
         if number >= MERGED_SHAPES.count_max {
             return Ok(shape);
         }
-        let (known, number) = (&mut self.parts[part], number as usize);
+        let known = &mut self.parts[part];
+        let number = number as usize;
         if number >= known.len() {
             let length = (number + 1).next_power_of_two();
             held.take(((length - known.len()) * size_of::<Option<u32>>()) as u64)?;
@@ -185,12 +193,12 @@ impl<'a> Tally<'a> {
         &mut self,
         shape: u32,
         stream: &Arc<Stream>,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<Option<&mut CountedPattern>, Stop> {
         if shape >= STRUCTURED {
             return Ok(None);
         }
-        let service = if self.grouping.is_by_service { Some(self.service_of(stream, held)?) } else { None };
+        let service = if self.grouping.is_by_service { Some(self.service_for(stream, held)?) } else { None };
         self.pattern_of_service(shape, service, held).map(Some)
     }
 
@@ -199,11 +207,11 @@ impl<'a> Tally<'a> {
         &mut self,
         shape: u32,
         service: Option<usize>,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<&mut CountedPattern, Stop> {
         let Shape { text, first } = &mut self.shapes[shape as usize];
         let known = match *first {
-            Some((own, index)) if own == service => Some(index),
+            Some((candidate, index)) if candidate == service => Some(index),
             Some(_) => self.shared.get(&(shape, service)).copied(),
             None => None,
         };
@@ -226,7 +234,7 @@ impl<'a> Tally<'a> {
         Ok(&mut self.patterns[index])
     }
 
-    fn service_of(&mut self, stream: &Arc<Stream>, held: &mut Held<'_>) -> Result<usize, Stop> {
+    fn service_for(&mut self, stream: &Arc<Stream>, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
         let address = Arc::as_ptr(stream).addr();
         if self.last_stream.0 != address {
             let service = match self.by_stream.get(&address) {
@@ -243,7 +251,7 @@ impl<'a> Tally<'a> {
         Ok(self.last_stream.1)
     }
 
-    fn service(&mut self, id: &ServiceId, held: &mut Held<'_>) -> Result<usize, Stop> {
+    fn service(&mut self, id: &ServiceId, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
         if let Some(number) = self.service_numbers.get(id) {
             return Ok(*number);
         }
@@ -255,14 +263,21 @@ impl<'a> Tally<'a> {
     }
 
     /// Adds the counts of another tally.
-    pub(super) fn absorb(&mut self, other: Tally<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    pub(super) fn absorb(
+        &mut self,
+        other: Tally<'_>,
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         for theirs in other.into_patterns() {
             guard.spend(theirs.shape.len() + theirs.cells.len())?;
             let shape = self.shape(&theirs.shape, held)?;
             let service = theirs.service.map(|id| self.service(&id, held)).transpose()?;
-            let own = self.pattern_of_service(shape, service, held)?;
-            own.newest = own.newest.max(theirs.newest);
-            theirs.cells.into_iter().try_for_each(|cell| own.add(cell, held))?;
+            let pattern = self.pattern_of_service(shape, service, held)?;
+            pattern.newest = pattern.newest.max(theirs.newest);
+            for cell in theirs.cells {
+                pattern.add(cell, held)?;
+            }
         }
         Ok(())
     }
@@ -275,7 +290,7 @@ impl<'a> Tally<'a> {
 }
 
 /// Makes space for one more item, by doubling.
-fn grow<T>(list: &mut Vec<T>, held: &mut Held<'_>) -> Result<(), Stop> {
+fn grow<T>(list: &mut Vec<T>, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
     if list.len() == list.capacity() {
         let more = list.len().max(1);
         held.take((more * size_of::<T>()) as u64)?;

@@ -1,9 +1,9 @@
-use super::counts::shape_of;
+use super::counts::split_shape;
 use super::*;
 use crate::pipeline::tests::matching;
 use model::Value;
 use proptest::prelude::*;
-use query_testkit::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, unlimited_guard};
+use query_testkit::{NOW, build_guard, build_sealed_snapshot, dataset, exact, range, record, unlimited_guard};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use testkit::generate;
@@ -27,18 +27,18 @@ proptest! {
         prop_assert_eq!(result.matched, found.len() as u64);
         found.retain(|record| record.body != Value::Empty || !record.message().is_empty());
         let mut splitter = Splitter::new();
-        let shapes: Vec<String> = found.iter().map(|record| shape_of(&mut splitter, &record.message()).to_owned()).collect();
+        let shapes: Vec<String> = found.iter().map(|record| split_shape(&mut splitter, &record.message()).to_owned()).collect();
         let mut distinct: Vec<&str> = shapes.iter().map(String::as_str).collect();
         distinct.sort_by_key(|shape| (std::cmp::Reverse(shapes.iter().filter(|other| other == shape).count()), *shape));
         distinct.dedup();
         let want = text_index::join_shapes(&distinct);
-        let group_of = |shape: &str| want.iter().position(|one| one.shapes.iter().any(|index| distinct[*index] == shape));
+        let group_of = |shape: &str| want.iter().position(|pattern| pattern.shapes.iter().any(|index| distinct[*index] == shape));
         prop_assert_eq!(result.patterns.len(), want.len().min(count));
         prop_assert_eq!(result.has_more, want.len() > count);
         for pattern in &result.patterns {
-            let group = group_of(shape_of(&mut splitter, &pattern.example));
+            let group = group_of(split_shape(&mut splitter, &pattern.example));
             // The newest record first.
-            let records: Vec<&Record> = found.iter().zip(&shapes).filter(|(_, shape)| group_of(shape) == group).map(|(one, _)| one).collect();
+            let records: Vec<&Record> = found.iter().zip(&shapes).filter(|(_, shape)| group_of(shape) == group).map(|(record, _)| record).collect();
             prop_assert_eq!(pattern.count, records.len() as u64);
             prop_assert_eq!(exact(pattern.record.as_ref().unwrap()), exact(records[0]));
             let mut trend: BTreeMap<i64, u64> = BTreeMap::new();
@@ -57,7 +57,7 @@ fn of_each_shape_of_a_part_one_body_is_enough() {
     // More than one slice; the second one holds no shape that is new.
     let records: Vec<Record> =
         (0..300).map(|number| record(&format!("took {number}ms on node-{}", number % 3))).collect();
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 1) };
     let request = PatternsRequest {
         filter: Filter::All,
@@ -75,7 +75,7 @@ fn of_each_shape_of_a_part_one_body_is_enough() {
 #[test]
 fn a_result_that_is_cut_short_has_no_half_trends() {
     let records: Vec<Record> = (0..500).map(|number| record(&format!("a{number}"))).collect();
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 1) };
     let request = PatternsRequest {
         filter: Filter::All,
@@ -84,12 +84,12 @@ fn a_result_that_is_cut_short_has_no_half_trends() {
         bucket: model::TimeStep::utc(Duration::from_secs(1)),
         now: NOW,
     };
-    for looks in (1..1_500).step_by(3) {
-        let result = patterns(&snapshot, &request, &guard_of(looks, 1 << 30)).unwrap();
+    for checks in (1..1_500).step_by(3) {
+        let result = patterns(&snapshot, &request, &build_guard(checks, 1 << 30)).unwrap();
         match result.cut_short {
             Some(reason) => {
                 assert_eq!(reason, CutShort::Deadline);
-                assert!(result.patterns.iter().all(|pattern| pattern.trend.is_empty()), "{looks}");
+                assert!(result.patterns.iter().all(|pattern| pattern.trend.is_empty()), "{checks}");
             }
             None => return assert_eq!(result.patterns[0].trend, [500]),
         }

@@ -67,7 +67,7 @@ impl Rank<'_> {
 }
 
 impl Cell {
-    pub(super) fn of_count(count: u64) -> Cell {
+    pub(super) fn from_count(count: u64) -> Cell {
         Cell::Value(Value::Int(i64::try_from(count).unwrap_or(i64::MAX)))
     }
 
@@ -77,7 +77,7 @@ impl Cell {
             Cell::Missing => CellRef::Missing,
             Cell::Time(time) => CellRef::Time(time.0),
             Cell::Duration(nanos) => CellRef::Duration(*nanos),
-            Cell::Value(value) => CellRef::of(value),
+            Cell::Value(value) => CellRef::from_value(value),
         }
     }
 
@@ -94,7 +94,7 @@ impl Cell {
 
 impl<'a> CellRef<'a> {
     #[inline]
-    pub(super) fn of(value: &'a Value) -> CellRef<'a> {
+    pub(super) fn from_value(value: &'a Value) -> CellRef<'a> {
         match value {
             Value::Bool(flag) => CellRef::Bool(*flag),
             Value::Int(number) => CellRef::Int(*number),
@@ -190,7 +190,7 @@ impl<'a> CellRef<'a> {
         Some(match *self {
             CellRef::Missing | CellRef::Other(Value::Empty) => Rank::Nothing,
             CellRef::Time(nanos) => Rank::Time(nanos),
-            CellRef::Duration(nanos) => Rank::Amount(Amount::of_nanos(nanos)),
+            CellRef::Duration(nanos) => Rank::Amount(Amount::from_nanos(nanos)),
             CellRef::Bool(flag) => Rank::Bool(flag),
             CellRef::Int(number) => Rank::Number(Number::Int(number)),
             CellRef::Double(number) if !number.is_nan() => Rank::Number(Number::Double(number)),
@@ -206,7 +206,7 @@ impl<'a> CellRef<'a> {
     fn text_form(self) -> Option<String> {
         match self.to_cell() {
             Cell::Missing | Cell::Time(_) => None,
-            Cell::Duration(nanos) => Some(format!("\"{}\"", Amount::of_nanos(nanos))),
+            Cell::Duration(nanos) => Some(format!("\"{}\"", Amount::from_nanos(nanos))),
             Cell::Value(value) => Some(value.to_string()),
         }
     }

@@ -21,8 +21,8 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
         }
         let names = |fields: &[Arc<Field>]| Some(fields.iter().map(|field| field.column_name()).collect());
         match pipe {
-            Pipe::Stats { columns: figures, groups } => {
-                columns = names(Stats::new(figures, groups, None)?.columns());
+            Pipe::Stats { columns: stats, groups } => {
+                columns = names(Stats::new(stats, groups, None)?.columns());
             }
             Pipe::Top { field, .. } => columns = names(top::Top::new(field, 0)?.columns()),
             Pipe::Patterns { .. } => columns = names(&patterns::columns()),
@@ -61,7 +61,7 @@ fn check_names(pipe: &Pipe, columns: &[String]) -> Result<(), QueryError> {
                 StatGroup::Field(field) => field.clone(),
                 StatGroup::TimeBucket(_) => Field::Time,
             });
-            groups.chain(columns.iter().filter_map(|column| stats::field_of(&column.function).cloned())).collect()
+            groups.chain(columns.iter().filter_map(|column| stats::function_field(&column.function).cloned())).collect()
         }
         Pipe::Top { field, .. } => vec![field.clone()],
         Pipe::Sort(keys) => keys.iter().map(|key| key.field.clone()).collect(),

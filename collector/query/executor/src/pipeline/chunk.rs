@@ -62,19 +62,24 @@ impl<'a> Chunk<'a> {
 
     /// Panics unless the field was read.
     pub(super) fn column(&self, field: &Field) -> &Column<'a> {
-        &self.columns.iter().find(|(own, _)| *own == field).expect("a pipe lists the fields that it reads").1
+        &self
+            .columns
+            .iter()
+            .find(|(candidate, _)| *candidate == field)
+            .expect("a pipe lists the fields that it reads")
+            .1
     }
 
     /// The rows that pass a filter on its columns, which is evaluated once for each class of them.
     fn rows_passing(&self, filter: &RowFilter, guard: &QueryGuard) -> Result<Vec<usize>, Stop> {
-        let classes = Classes::of_columns(self.columns.iter().map(|(_, column)| column), self.rows.len());
-        let (mut view, mut passes) = (View::nothing(), Vec::with_capacity(classes.firsts.len()));
+        let classes = Classes::from_columns(self.columns.iter().map(|(_, column)| column), self.rows.len());
+        let mut view = View::nothing();
+        let mut passes = Vec::with_capacity(classes.firsts.len());
         view.made.extend(self.columns.iter().map(|(field, _)| (Arc::new((*field).clone()), Cell::Missing)));
         for (_, row) in classes.firsts {
-            view.made
-                .iter_mut()
-                .zip(&self.columns)
-                .for_each(|((_, cell), (_, column))| *cell = column.cell(row).to_cell());
+            for ((_, cell), (_, column)) in view.made.iter_mut().zip(&self.columns) {
+                *cell = column.cell(row).to_cell();
+            }
             passes.push(filter.matches(&view, guard)?);
         }
         Ok(self.rows.iter().zip(classes.numbers).filter(|(_, class)| passes[*class]).map(|(row, _)| *row).collect())
@@ -92,7 +97,9 @@ impl<'a> Chunk<'a> {
         let unread = pick(&self.rows, &unread);
         self.rows = pick(&self.rows, &read);
         self.weights.truncate(read.len());
-        self.columns.iter_mut().for_each(|(_, column)| column.indexes = pick(&column.indexes, &read));
+        for (_, column) in self.columns.iter_mut() {
+            column.indexes = pick(&column.indexes, &read);
+        }
         unread
     }
 }
@@ -186,7 +193,9 @@ fn parsed_attributes<'a>(
         let Some((_, made)) = parsed.iter().find(|(made, _)| *made == field) else { return Ok(None) };
         let column = made.clone().or(&chunk.rows, |rows| {
             let mut stored = Column::stored(columns, field, rows);
-            stored.values.iter_mut().for_each(|value| *value = value.filter(|cell| matches!(cell, CellRef::Missing)));
+            for value in stored.values.iter_mut() {
+                *value = value.filter(|cell| matches!(cell, CellRef::Missing));
+            }
             stored
         });
         chunk.columns.push((field, column));

@@ -37,9 +37,10 @@ const _: () = assert!(SLOTS.is_power_of_two());
 
 impl Classes {
     /// Finds repeated codes with a direct-mapped cache. A collision only starts another class, so the hash needs no seed.
-    pub(super) fn of(codes: impl ExactSizeIterator<Item = u64>) -> Classes {
+    pub(super) fn from_codes(codes: impl ExactSizeIterator<Item = u64>) -> Classes {
         let mut cache = [0_u16; SLOTS];
-        let (mut numbers, mut firsts) = (vec![0; codes.len()], Vec::with_capacity(codes.len()));
+        let mut numbers = vec![0; codes.len()];
+        let mut firsts = Vec::with_capacity(codes.len());
         for (row, (code, number)) in codes.zip(&mut numbers).enumerate() {
             let hash = code.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - SLOTS.ilog2());
             let slot = &mut cache[usize::try_from(hash).expect("it is less than SLOTS")];
@@ -66,7 +67,7 @@ impl Classes {
     }
 
     /// Classes of rows that have the same entry in each column.
-    pub(super) fn of_columns<'c>(columns: impl Iterator<Item = &'c Column<'c>>, row_count: usize) -> Classes {
+    pub(super) fn from_columns<'c>(columns: impl Iterator<Item = &'c Column<'c>>, row_count: usize) -> Classes {
         let mut classes = Classes { numbers: vec![0; row_count], firsts: vec![(0, 0); row_count.min(1)] };
         for column in columns.filter(|column| column.values.len() > 1) {
             if classes.firsts.len() == 1 {
@@ -74,7 +75,7 @@ impl Classes {
                 continue;
             }
             let pairs = classes.numbers.iter().zip(&column.indexes);
-            classes = Classes::of(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
+            classes = Classes::from_codes(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
         }
         classes
     }
@@ -98,7 +99,7 @@ impl<'a> Column<'a> {
         code: impl Fn(usize) -> u64,
         value: impl Fn(usize) -> Option<CellRef<'a>>,
     ) -> Column<'a> {
-        let Classes { numbers, firsts } = Classes::of(rows.iter().map(|row| code(*row)));
+        let Classes { numbers, firsts } = Classes::from_codes(rows.iter().map(|row| code(*row)));
         Column { values: firsts.iter().map(|(_, first)| value(rows[*first])).collect(), indexes: numbers }
     }
 
@@ -120,7 +121,9 @@ impl<'a> Column<'a> {
 
     /// Replaces the values of some rows, counted within the column, by those of `other`.
     pub(super) fn set_all(&mut self, rows: &[usize], other: Column<'a>) {
-        rows.iter().zip(other.indexes).for_each(|(row, index)| self.indexes[*row] = self.values.len() + index);
+        for (row, index) in rows.iter().zip(other.indexes) {
+            self.indexes[*row] = self.values.len() + index;
+        }
         self.values.extend(other.values);
     }
 
@@ -147,7 +150,7 @@ impl<'a> Column<'a> {
 }
 
 /// The smallest range that holds these rows, which descend.
-pub(super) fn span_of(rows: &[usize]) -> Range<usize> {
+pub(super) fn covering_range(rows: &[usize]) -> Range<usize> {
     debug_assert!(rows.iter().rev().is_sorted());
     rows.last().zip(rows.first()).map_or(0..0, |(least, most)| *least..most + 1)
 }

@@ -9,7 +9,7 @@
 use super::cell::Cell;
 use super::gather::make_rows;
 use super::view::{Row, View};
-use crate::scan::{Accumulator, FoundRecord, Held, Matches, Scan};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, Scan};
 use filter::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Stream, Value};
 use std::cmp::Reverse;
@@ -29,7 +29,7 @@ pub(crate) struct ContextCollector {
     sides: Sides,
     timelines: Vec<Timeline>,
     /// For each stream of a source, its index in `timelines`.
-    places_by_source: HashMap<usize, Vec<Option<usize>>>,
+    positions_by_source: HashMap<usize, Vec<Option<usize>>>,
 }
 
 /// The hits of one stream.
@@ -52,22 +52,23 @@ struct Gap {
 }
 
 impl Accumulator for ContextCollector {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let positions = matches.positions()?;
         let streams = columns.stream_indexes()?;
-        let places = match self.places_by_source.get(&matches.source) {
-            Some(places) => places,
+        let indexes = match self.positions_by_source.get(&matches.source) {
+            Some(positions) => positions,
             None => {
                 held.take((columns.streams().len() * 2 * size_of::<Option<usize>>()) as u64)?;
-                let places = columns.streams().iter().map(|stream| timeline_of(&self.timelines, stream)).collect();
-                self.places_by_source.entry(matches.source).or_insert(places)
+                let positions =
+                    columns.streams().iter().map(|stream| timeline_index(&self.timelines, stream)).collect();
+                self.positions_by_source.entry(matches.source).or_insert(positions)
             }
         };
         guard.spend(matches.slice.rows().len())?;
         for row in matches.rows() {
-            let Some(place) = places[streams[row] as usize] else { continue };
-            self.timelines[place].offer(positions.found(row), self.sides, held)?;
+            let Some(index) = indexes[streams[row] as usize] else { continue };
+            self.timelines[index].offer(positions.found(row), self.sides, held)?;
         }
         Ok(())
     }
@@ -81,11 +82,16 @@ impl Accumulator for ContextCollector {
 impl ContextCollector {
     /// With `is_of_stream`, only records of a hit's own stream surround it.
     pub(crate) fn new(hits: Vec<Row>, sides: Sides, is_of_stream: bool) -> ContextCollector {
-        ContextCollector { timelines: timelines_of(&hits, is_of_stream), hits, sides, places_by_source: HashMap::new() }
+        ContextCollector {
+            timelines: build_timelines(&hits, is_of_stream),
+            hits,
+            sides,
+            positions_by_source: HashMap::new(),
+        }
     }
 
     /// Returns the hits and the records of the scan around them.
-    pub(crate) fn read(mut self, scan: &Scan, held: &mut Held<'_>, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
+    pub(crate) fn read(mut self, scan: &Scan, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
         let progress = scan.newest_first(&mut self, guard);
         progress.result()?;
         let mut found: Vec<FoundRecord> = self.timelines.into_iter().flat_map(Timeline::into_found).collect();
@@ -109,11 +115,11 @@ impl ContextCollector {
     }
 }
 
-fn timelines_of(hits: &[Row], is_of_stream: bool) -> Vec<Timeline> {
+fn build_timelines(hits: &[Row], is_of_stream: bool) -> Vec<Timeline> {
     let mut timelines: Vec<Timeline> = Vec::new();
     for row in hits {
         let Some(record) = &row.record else { continue };
-        let timeline = match timeline_of(&timelines, &record.stream) {
+        let timeline = match timeline_index(&timelines, &record.stream) {
             Some(timeline) => timeline,
             None => {
                 let stream = is_of_stream.then(|| record.stream.clone());
@@ -130,9 +136,9 @@ fn timelines_of(hits: &[Row], is_of_stream: bool) -> Vec<Timeline> {
     timelines
 }
 
-fn timeline_of(timelines: &[Timeline], stream: &Arc<Stream>) -> Option<usize> {
+fn timeline_index(timelines: &[Timeline], stream: &Arc<Stream>) -> Option<usize> {
     timelines.iter().position(|timeline| {
-        timeline.stream.as_ref().is_none_or(|own| Arc::ptr_eq(own, stream) || is_same(own, stream))
+        timeline.stream.as_ref().is_none_or(|candidate| Arc::ptr_eq(candidate, stream) || is_same(candidate, stream))
     })
 }
 
@@ -143,7 +149,7 @@ fn is_same(left: &Stream, right: &Stream) -> bool {
 }
 
 impl Timeline {
-    fn offer(&mut self, found: FoundRecord, sides: Sides, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn offer(&mut self, found: FoundRecord, sides: Sides, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let upper = self.hits.partition_point(|hit| *hit < found.position);
         if self.hits.get(upper) == Some(&found.position) {
             return Ok(());

@@ -6,8 +6,8 @@
 use super::cell::{Cell, CellRef, report_comparison};
 use super::chunk::Chunk;
 use super::column::Column;
-use super::sort::{by_key, by_keys, bytes_of};
-use crate::scan::{FoundRecord, Held, Matches};
+use super::sort::{by_key, by_keys, cell_bytes};
+use crate::scan::{FoundRecord, HeldMemory, Matches};
 use basics::{Reservation, try_sort_unstable_by};
 use filter::{Number, QueryGuard, Stop};
 use model::{Field, SortKey};
@@ -20,22 +20,22 @@ use std::sync::Arc;
 pub(crate) struct First {
     keys: Vec<SortKey>,
     wanted: usize,
-    found: Vec<Ranked>,
+    found: Vec<RankedRecord>,
     /// The last wanted record, once there are enough; a record that does not sort before it is ruled out.
-    last: Option<Ranked>,
+    last: Option<RankedRecord>,
     pool: Arc<Mutex<CandidatePool>>,
 }
 
 /// The candidates of all workers.
 #[derive(Debug, Default)]
 pub(crate) struct CandidatePool {
-    found: Vec<Ranked>,
+    found: Vec<RankedRecord>,
     /// The strictest [`First::last`] so far.
-    last: Option<Ranked>,
+    last: Option<RankedRecord>,
     memory: Option<Reservation>,
 }
 
-type Ranked = (Vec<Cell>, FoundRecord);
+type RankedRecord = (Vec<Cell>, FoundRecord);
 
 /// Overtaken records are discarded once they exceed half the wanted number plus this many: the sooner, the fewer are
 /// read in vain.
@@ -52,9 +52,10 @@ impl First {
 
     /// How many spans are wanted, if the longest come first.
     pub(super) fn longest(&self) -> Option<record_store::Longest> {
-        let is_by_duration =
-            |key: &SortKey| key.is_descending && key.field == Field::Record(model::RecordField::Duration);
-        self.keys.first().is_some_and(is_by_duration).then_some(record_store::Longest::Spans(self.wanted))
+        self.keys
+            .first()
+            .is_some_and(|key| key.is_descending && key.field == Field::Record(model::RecordField::Duration))
+            .then_some(record_store::Longest::Spans(self.wanted))
     }
 
     /// Notes the records of a chunk, except those that enough others sort before.
@@ -63,7 +64,7 @@ impl First {
         chunk: &Chunk<'_>,
         matches: &Matches<'_>,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let columns: Vec<_> = self.keys.iter().map(|key| chunk.column(&key.field)).collect();
         let Some(leading) = columns.first() else { return Ok(()) };
@@ -87,7 +88,7 @@ impl First {
                 }
             }
             let cells: Vec<Cell> = cells.map(|cell| cell.to_cell()).collect();
-            held.take(bytes_of::<FoundRecord>(&cells))?;
+            held.take(cell_bytes::<FoundRecord>(&cells))?;
             self.found.push((cells, found));
             if self.found.len() >= self.found_max() {
                 self.settle(guard, held)?;
@@ -97,7 +98,7 @@ impl First {
     }
 
     /// Discards the overtaken candidates of all workers when there are many, and then hands its own over.
-    pub(crate) fn exchange(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn exchange(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let pooled_count = self.pool.lock().found.len();
         if pooled_count + self.found.len() >= self.found_max() {
             self.take_pooled(held);
@@ -108,7 +109,7 @@ impl First {
     }
 
     /// Moves this worker's candidates to the pool, and learns from it which records are ruled out.
-    pub(crate) fn hand_over(&mut self, held: &mut Held<'_>) {
+    pub(crate) fn hand_over(&mut self, held: &mut HeldMemory<'_>) {
         let pool = self.pool.clone();
         let mut pool = pool.lock();
         self.last =
@@ -117,7 +118,7 @@ impl First {
         if self.found.is_empty() {
             return;
         }
-        let mut memory = held.split(self.found.iter().map(|(cells, _)| bytes_of::<FoundRecord>(cells)).sum());
+        let mut memory = held.split(self.found.iter().map(|(cells, _)| cell_bytes::<FoundRecord>(cells)).sum());
         if let Some(pooled) = pool.memory.take() {
             memory.absorb(pooled);
         }
@@ -130,7 +131,7 @@ impl First {
     }
 
     /// Takes the candidates out of the pool. They are sorted without its lock, because a sort can pause for other queries.
-    fn take_pooled(&mut self, held: &mut Held<'_>) {
+    fn take_pooled(&mut self, held: &mut HeldMemory<'_>) {
         let mut pool = self.pool.lock();
         self.found.append(&mut pool.found);
         if let Some(memory) = pool.memory.take() {
@@ -138,18 +139,22 @@ impl First {
         }
     }
 
-    fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn settle(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         try_sort_unstable_by(&mut self.found, |left, right| {
             report_comparison(&left.0, &right.0, guard).map(|()| compare(&self.keys, left, right))
         })?;
         let behind = self.found.drain(self.wanted.min(self.found.len())..);
-        held.give_back(behind.map(|(cells, _)| bytes_of::<FoundRecord>(&cells)).sum());
+        held.give_back(behind.map(|(cells, _)| cell_bytes::<FoundRecord>(&cells)).sum());
         self.last = self.found.last().filter(|_| self.found.len() == self.wanted).cloned();
         Ok(())
     }
 
     /// The first records of all workers, in their order.
-    pub(crate) fn into_sorted(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<Vec<FoundRecord>, Stop> {
+    pub(crate) fn into_sorted(
+        mut self,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<Vec<FoundRecord>, Stop> {
         self.take_pooled(held);
         self.settle(guard, held)?;
         Ok(self.found.into_iter().map(|(_, found)| found).collect())
@@ -159,25 +164,26 @@ impl First {
 /// For each value of a column, whether it sorts before `bound` or with it.
 fn not_after(key: &SortKey, column: &Column<'_>, bound: &CellRef<'_>) -> Vec<bool> {
     let after = if key.is_descending { Ordering::Less } else { Ordering::Greater };
-    let (cells, by_rank) = (column.cells(), |cell| by_key(key, cell, bound).is_le());
+    let cells = column.cells();
+    let by_rank = |cell| by_key(key, cell, bound).is_le();
     // Columns of these types have an entry for each row, so each type gets its own loop.
     match *bound {
         CellRef::Time(bound) => cells
-            .map(|cell| if let CellRef::Time(own) = cell { own.cmp(&bound) != after } else { by_rank(cell) })
+            .map(|cell| if let CellRef::Time(value) = cell { value.cmp(&bound) != after } else { by_rank(cell) })
             .collect(),
         CellRef::Duration(bound) => cells
-            .map(|cell| if let CellRef::Duration(own) = cell { own.cmp(&bound) != after } else { by_rank(cell) })
+            .map(|cell| if let CellRef::Duration(value) = cell { value.cmp(&bound) != after } else { by_rank(cell) })
             .collect(),
         _ => {
-            let bound = number_of(bound).filter(|_| key.field != Field::Level);
-            let order = |cell| bound?.compare(number_of(cell)?).map(Ordering::reverse);
+            let bound = cell_number(bound).filter(|_| key.field != Field::Level);
+            let order = |cell| bound?.compare(cell_number(cell)?).map(Ordering::reverse);
             cells.map(|cell| order(cell) != Some(after) && by_rank(cell)).collect()
         }
     }
 }
 
 #[inline(always)]
-fn number_of(cell: &CellRef<'_>) -> Option<Number> {
+fn cell_number(cell: &CellRef<'_>) -> Option<Number> {
     match *cell {
         CellRef::Int(number) => Some(Number::Int(number)),
         CellRef::Double(number) => Some(Number::Double(number)),
@@ -187,6 +193,6 @@ fn number_of(cell: &CellRef<'_>) -> Option<Number> {
 }
 
 /// Equal records sort newest first.
-fn compare(keys: &[SortKey], (left, left_found): &Ranked, (right, right_found): &Ranked) -> Ordering {
+fn compare(keys: &[SortKey], (left, left_found): &RankedRecord, (right, right_found): &RankedRecord) -> Ordering {
     by_keys(keys, left, right).then_with(|| Reverse(left_found.position).cmp(&Reverse(right_found.position)))
 }

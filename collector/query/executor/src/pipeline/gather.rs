@@ -8,15 +8,15 @@
 use super::chunk::{Chunk, ChunkReader};
 use super::first::{CandidatePool, First};
 use super::groups::Groups;
-use super::sort::{Sorter, Wanted};
+use super::sort::{Sorter, WantedRows};
 use super::step::{Reads, RowStep, run_all};
 use super::tally::Tables;
 use super::view::{Row, View};
-use super::{PipelineRequest, Plan, groups_of, rate_range};
+use super::{PipelineRequest, Plan, groups_for_pipe, rate_range};
 use crate::found_rows::FoundRows;
 use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::Newest;
-use crate::scan::{Accumulator, FoundRecord, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, Sources};
 use filter::{QueryError, QueryGuard, Stop};
 use model::{Field, Pipe, RecordField, RecordPosition, TimeRange};
 use parking_lot::Mutex;
@@ -50,7 +50,8 @@ pub(super) fn gather(
         tables: Tables::default(),
         candidates: Arc::default(),
     };
-    let (mut targets, mut from_rollups) = (Vec::new(), Progress::default());
+    let mut targets = Vec::new();
+    let mut from_rollups = Progress::default();
     match template.target()? {
         target @ Target::Newest(_) => {
             let mut feed = Feed::new(std::mem::take(&mut plan.steps), target);
@@ -91,10 +92,10 @@ pub(super) fn merge<'s>(
     progress: &mut Progress,
     sources: &'s Sources,
     guard: &QueryGuard,
-) -> Option<(Target, Held<'s>)> {
+) -> Option<(Target, HeldMemory<'s>)> {
     let mut others = targets.into_iter().zip(std::mem::take(&mut progress.memory));
     let (mut all, memory) = others.next()?;
-    let mut held = Held::of(sources, memory);
+    let mut held = HeldMemory::from_sources(sources, memory);
     let merged = others.try_for_each(|(other, memory)| match (&mut all, other) {
         (Target::Groups(groups), Target::Groups(other)) => groups.absorb(other, guard, &mut held),
         (Target::Sort(sorter), Target::Sort(other)) => {
@@ -125,11 +126,11 @@ impl TargetTemplate<'_> {
     fn target(&self) -> Result<Target, QueryError> {
         let newest = |count| Target::Newest(Newest::new(count));
         let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest(self.rows_max)) };
-        if let Some(groups) = groups_of(pipe, self.rate_range)? {
+        if let Some(groups) = groups_for_pipe(pipe, self.rate_range)? {
             return Ok(Target::Groups(groups.counting_in(&self.tables)));
         }
         Ok(match pipe {
-            Pipe::Sort(keys) => match Wanted::by(self.pipes, self.rows_max).count {
+            Pipe::Sort(keys) => match WantedRows::by(self.pipes, self.rows_max).count {
                 Some(wanted) => Target::First(First::new(keys, wanted, self.candidates.clone())),
                 None => Target::Sort(Sorter::new(keys)),
             },
@@ -164,7 +165,9 @@ impl Feed {
     fn new(steps: Vec<RowStep>, target: Target) -> Feed {
         let reads_with = |fields| {
             let mut reads = Reads::default();
-            steps.iter().for_each(|step| step.reads(&mut reads));
+            for step in steps.iter() {
+                step.reads(&mut reads);
+            }
             reads.add(fields);
             reads.add_position();
             reads
@@ -189,7 +192,7 @@ impl ParallelAccumulator for Feed {
 }
 
 impl Accumulator for Feed {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = self.reads.load(matches)?;
         let Feed { steps, fields, target, matched, .. } = self;
         // `add` returns whether to continue with the slice.
@@ -255,7 +258,7 @@ impl Accumulator for Feed {
         }
     }
 
-    fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn flush(&mut self, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         match &mut self.target {
             // Records read in time are counted, even if another worker has stopped this one.
             Target::Groups(groups) => groups.settle(&guard.later(PIPES_GRACE), held)?,
@@ -271,14 +274,14 @@ pub(crate) fn make_sorted_rows(
     sources: &Sources,
     steps: &[RowStep],
     mut found: Vec<FoundRecord>,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<Vec<Row>, Stop> {
-    let places = found.iter().enumerate().map(|(place, found)| (Some(found.position), place));
-    let places: HashMap<Option<RecordPosition>, usize> = places.collect();
+    let positions = found.iter().enumerate().map(|(index, found)| (Some(found.position), index));
+    let positions: HashMap<Option<RecordPosition>, usize> = positions.collect();
     found.sort_unstable_by_key(|found| (found.source, found.row));
     let mut rows = make_rows(sources, steps, &found, held, guard)?;
-    rows.sort_unstable_by_key(|row| places.get(&row.position).copied());
+    rows.sort_unstable_by_key(|row| positions.get(&row.position).copied());
     Ok(rows)
 }
 
@@ -287,16 +290,16 @@ pub(crate) fn make_rows(
     sources: &Sources,
     steps: &[RowStep],
     found: &[FoundRecord],
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<Vec<Row>, Stop> {
     held.take(size_of_val(found) as u64)?;
     let mut rows = Vec::with_capacity(found.len());
-    let mut places = FoundRows::new(sources, found);
+    let mut positions = FoundRows::new(sources, found);
     for found in found {
-        let (batch, row) = places.open(found, guard)?;
+        let (batch, row) = positions.open(found, guard)?;
         held.read_from(found.source);
-        let mut view = View::stored(RecordColumns::of(&batch), row);
+        let mut view = View::stored(RecordColumns::from_batch(&batch), row);
         let is_kept = run_all(steps, &mut view, guard)?;
         let row = view.keep(held)?;
         if is_kept && !sources.is_damaged(found.source, &batch) {

@@ -2,14 +2,14 @@
 
 use super::chunk::{Chunk, ChunkReader, RowBuffer};
 use super::patterns::Patterns;
-use super::sort::Wanted;
+use super::sort::WantedRows;
 use super::stats::Stats;
 use super::tally::Tables;
 use super::top::Top;
 use super::view::Row;
 use crate::limits::PIPES_GRACE;
 use crate::rollups::{self, CountedGroups, MatchingRows};
-use crate::scan::{Held, Progress, Scan};
+use crate::scan::{HeldMemory, Progress, Scan};
 use filter::limits::SLICE_RECORDS;
 use filter::{QueryGuard, Stop};
 use model::{Field, TimeRange, TimeStep};
@@ -48,13 +48,13 @@ impl Groups {
         let Some((fields, steps)) = self.counted_by() else { return progress };
         let is_one = |times: TimeRange| {
             let last = times.end.saturating_sub(Duration::from_nanos(1));
-            steps.iter().all(|step| step.start_of(times.start) == step.start_of(last))
+            steps.iter().all(|step| step.start(times.start) == step.start(last))
         };
-        let parts = rollups::take(scan, &fields, (&TimeSlots::of_steps(&steps), is_one), guard);
+        let parts = rollups::take(scan, &fields, (&TimeSlots::from_steps(&steps), is_one), guard);
         if parts.is_empty() {
             return progress;
         }
-        let result = Held::new(&scan.sources, guard).and_then(|mut held| {
+        let result = HeldMemory::new(&scan.sources, guard).and_then(|mut held| {
             let added = parts.iter().try_for_each(|part| {
                 let rows = part.matching(scan.compiled(), guard)?;
                 self.add_rollup(part, &rows, &mut progress, guard, &mut held)
@@ -73,14 +73,14 @@ impl Groups {
         rows: &MatchingRows,
         progress: &mut Progress,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let (fields, steps) = self.counted_by().expect("only then are rollups taken");
         let reader = ChunkReader { steps: &[], fields: &fields };
         let mut totals = vec![0; part.columns().batch().len()];
         let slots: Vec<_> = part.slots().collect();
-        let is_one_bucket = |one, other| steps.iter().all(|step| step.start_of(one) == step.start_of(other));
-        for slots in slots.chunk_by(|one, next| is_one_bucket(one.times.start, next.times.start)) {
+        let is_one_bucket = |left, right| steps.iter().all(|step| step.start(left) == step.start(right));
+        for slots in slots.chunk_by(|current, next| is_one_bucket(current.times.start, next.times.start)) {
             let mut found = Vec::new();
             for slot in slots {
                 progress.scanned += slot.records();
@@ -92,7 +92,7 @@ impl Groups {
                 }
             }
             // The rows of a chunk descend.
-            found.sort_unstable_by(|one, other| other.cmp(one));
+            found.sort_unstable_by(|left, right| right.cmp(left));
             for found in found.chunks(SLICE_RECORDS) {
                 reader.read(part.columns(), found.to_vec(), guard, &mut |mut chunk| {
                     chunk.weights = chunk.rows.iter().map(|row| std::mem::take(&mut totals[*row])).collect();
@@ -118,7 +118,7 @@ impl Groups {
         chunk: &Chunk<'_>,
         added: &mut u64,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match self {
             Groups::Stats(stats) => stats.add(chunk, added, guard, held),
@@ -128,7 +128,12 @@ impl Groups {
     }
 
     /// Adds the rows of an earlier pipe, and releases their memory.
-    pub(crate) fn add_rows(&mut self, rows: Vec<Row>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn add_rows(
+        &mut self,
+        rows: Vec<Row>,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         let fields = self.fields();
         let mut buffer = RowBuffer::new(&fields);
         for (number, mut row) in rows.into_iter().enumerate() {
@@ -143,7 +148,7 @@ impl Groups {
     }
 
     /// Counts the pending values; a failure loses some of them. A worker must call this before another one absorbs it.
-    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         match self {
             Groups::Top(top) => top.settle(guard, held),
             Groups::Stats(_) | Groups::Patterns(_) => Ok(()),
@@ -151,7 +156,7 @@ impl Groups {
     }
 
     /// Adds what another worker counted for the same pipe.
-    pub(crate) fn absorb(&mut self, other: Groups, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn absorb(&mut self, other: Groups, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         match (self, other) {
             (Groups::Stats(stats), Groups::Stats(other)) => stats.absorb(*other, guard, held),
             (Groups::Top(top), Groups::Top(other)) => top.absorb(*other, guard, held),
@@ -164,10 +169,10 @@ impl Groups {
 
     pub(super) fn finish(
         self,
-        wanted: Wanted<'_>,
+        wanted: WantedRows<'_>,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<super::Made, Stop> {
+        held: &mut HeldMemory<'_>,
+    ) -> Result<super::PipeOutput, Stop> {
         match self {
             Groups::Stats(stats) => stats.finish(wanted, guard, held),
             Groups::Top(top) => top.finish(guard, held),

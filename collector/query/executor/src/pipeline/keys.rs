@@ -6,7 +6,7 @@
 //! Start at [`in_batches`].
 
 use super::cell::{Cell, CellRef};
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use filter::Stop;
 use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
@@ -58,7 +58,7 @@ impl<V> KeyMap<V> {
 
     /// The entries, in no order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&[u8], &V)> {
-        self.table.iter().map(|(key, value)| (bytes_of(key, &self.long_keys), value))
+        self.table.iter().map(|(key, value)| (key_bytes(key, &self.long_keys), value))
     }
 
     #[inline(always)]
@@ -66,13 +66,13 @@ impl<V> KeyMap<V> {
         let hash = hash(&self.hasher, key);
         let found = match <&[u8; SHORT_BYTES]>::try_from(key) {
             Ok(key) => self.table.find_mut(hash, |(known, _)| known.as_flattened() == key),
-            Err(_) => self.table.find_mut(hash, |(known, _)| bytes_of(known, &self.long_keys) == key),
+            Err(_) => self.table.find_mut(hash, |(known, _)| key_bytes(known, &self.long_keys) == key),
         };
         found.map(|(_, value)| value)
     }
 
     /// Inserts a key that is not in the map.
-    pub(super) fn insert_new(&mut self, key: &[u8], value: V, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn insert_new(&mut self, key: &[u8], value: V, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let rehash = |(key, _): &(Key, V)| match key {
             [LONG, hash, _] => u64::from_ne_bytes(*hash),
             short => hash(&self.hasher, short.as_flattened()),
@@ -103,7 +103,7 @@ impl<V> KeyMap<V> {
 
 impl KeyMap<()> {
     #[inline(always)]
-    pub(super) fn insert(&mut self, key: &[u8], held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn insert(&mut self, key: &[u8], held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if self.get_mut(key).is_some() { Ok(()) } else { self.insert_new(key, (), held) }
     }
 }
@@ -128,13 +128,16 @@ pub(super) fn in_batches<'a, C: IntoIterator<Item = &'a CellRef<'a>>>(
     cells: impl Fn(usize) -> C,
     mut each: impl FnMut(&[(usize, &[u8])]) -> Result<(), Stop>,
 ) -> Result<(), Stop> {
-    let (mut bytes, mut keys) = (Vec::with_capacity(2 * BATCH_BYTES), Vec::with_capacity(BATCH_BYTES / SHORT_BYTES));
+    let mut bytes = Vec::with_capacity(2 * BATCH_BYTES);
+    let mut keys = Vec::with_capacity(BATCH_BYTES / SHORT_BYTES);
     loop {
         while bytes.len() < BATCH_BYTES
             && let Some(number) = numbers.next()
         {
             let start = bytes.len();
-            cells(number).into_iter().for_each(|cell| encode(cell, &mut bytes));
+            for cell in cells(number) {
+                encode(cell, &mut bytes);
+            }
             keys.push((number, start..bytes.len().max(start + SHORT_BYTES)));
             bytes.extend_from_slice(&[0; SHORT_BYTES]);
         }
@@ -180,7 +183,7 @@ fn hash(hasher: &DefaultHashBuilder, key: &[u8]) -> u64 {
     }
 }
 
-fn bytes_of<'a>(key: &'a Key, long_keys: &'a [Box<[u8]>]) -> &'a [u8] {
+fn key_bytes<'a>(key: &'a Key, long_keys: &'a [Box<[u8]>]) -> &'a [u8] {
     match key {
         [LONG, _, index] => &long_keys[usize::try_from(u64::from_ne_bytes(*index)).expect("it was an index")],
         short => short.as_flattened(),

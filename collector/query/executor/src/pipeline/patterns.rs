@@ -4,10 +4,10 @@
 //! with neither a body nor a message has none.
 
 use super::cell::Cell;
-use super::view::{Made as MadeField, Row, View};
+use super::view::{DerivedField as MadeField, Row, View};
 use crate::limits::ENTRY_BYTES;
-use crate::patterns::groups_of;
-use crate::scan::Held;
+use crate::patterns::group_shapes;
+use crate::scan::HeldMemory;
 use filter::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Value};
 use std::collections::HashMap;
@@ -19,7 +19,7 @@ use text_index::{PLACEHOLDER, Splitter};
 pub(crate) struct Patterns {
     count: usize,
     splitter: Splitter,
-    places: HashMap<Box<str>, usize>,
+    positions: HashMap<Box<str>, usize>,
     found: Vec<Pattern>,
 }
 
@@ -32,28 +32,28 @@ struct Pattern {
 
 impl Patterns {
     pub(crate) fn new(count: usize) -> Patterns {
-        Patterns { count, splitter: Splitter::new(), places: HashMap::new(), found: Vec::new() }
+        Patterns { count, splitter: Splitter::new(), positions: HashMap::new(), found: Vec::new() }
     }
 
     pub(crate) fn fields(&self) -> Vec<Field> {
         vec![Field::Body]
     }
 
-    pub(crate) fn add(&mut self, view: &View<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn add(&mut self, view: &View<'_>, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let Some(text) = view.message(guard)? else { return Ok(()) };
         guard.spend(text.len())?;
         let shape = match self.splitter.split(&text) {
             Some(split) => split.shape,
             None => &text,
         };
-        let Some(place) = self.places.get(shape) else {
+        let Some(index) = self.positions.get(shape) else {
             let bytes = shape.len() * 4 + text.len() * 2 + size_of::<Pattern>() * 2;
             held.take(ENTRY_BYTES + bytes as u64)?;
-            self.places.insert(shape.into(), self.found.len());
+            self.positions.insert(shape.into(), self.found.len());
             self.found.push(Pattern { count: 1, newest: view.position(), example: text.into() });
             return Ok(());
         };
-        let pattern = &mut self.found[*place];
+        let pattern = &mut self.found[*index];
         pattern.count += 1;
         let position = view.position();
         if position > pattern.newest {
@@ -66,25 +66,31 @@ impl Patterns {
     }
 
     /// Adds what another worker counted.
-    pub(crate) fn absorb(&mut self, other: Patterns, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn absorb(
+        &mut self,
+        other: Patterns,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         let mut theirs: Vec<Option<Pattern>> = other.found.into_iter().map(Some).collect();
-        for (shape, place) in other.places {
-            let Some(pattern) = theirs.get_mut(place).and_then(Option::take) else { continue };
+        for (shape, index) in other.positions {
+            let Some(pattern) = theirs.get_mut(index).and_then(Option::take) else { continue };
             guard.spend(shape.len())?;
-            match self.places.get(&*shape) {
-                Some(place) => {
-                    let own = &mut self.found[*place];
-                    own.count += pattern.count;
-                    if pattern.newest > own.newest {
+            match self.positions.get(&*shape) {
+                Some(index) => {
+                    let own_pattern = &mut self.found[*index];
+                    own_pattern.count += pattern.count;
+                    if pattern.newest > own_pattern.newest {
                         held.take(pattern.example.len() as u64 * 2)?;
-                        held.give_back(own.example.len() as u64 * 2);
-                        (own.newest, own.example) = (pattern.newest, pattern.example);
+                        held.give_back(own_pattern.example.len() as u64 * 2);
+                        own_pattern.newest = pattern.newest;
+                        own_pattern.example = pattern.example;
                     }
                 }
                 None => {
                     let bytes = shape.len() * 4 + pattern.example.len() * 2 + size_of::<Pattern>() * 2;
                     held.take(ENTRY_BYTES + bytes as u64)?;
-                    self.places.insert(shape, self.found.len());
+                    self.positions.insert(shape, self.found.len());
                     self.found.push(pattern);
                 }
             }
@@ -92,21 +98,21 @@ impl Patterns {
         Ok(())
     }
 
-    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<super::PipeOutput, Stop> {
         let found = &mut self.found;
         let sort = |shapes: &mut [(Box<str>, usize)], found: &[Pattern]| {
             shapes.sort_unstable_by(|left, right| {
                 found[right.1].count.cmp(&found[left.1].count).then_with(|| left.0.cmp(&right.0))
             });
         };
-        let mut shapes: Vec<(Box<str>, usize)> = self.places.into_iter().collect();
+        let mut shapes: Vec<(Box<str>, usize)> = self.positions.into_iter().collect();
         sort(&mut shapes, found);
-        let groups = groups_of(&shapes.iter().map(|(shape, _)| &**shape).collect::<Vec<_>>(), guard);
+        let groups = group_shapes(&shapes.iter().map(|(shape, _)| &**shape).collect::<Vec<_>>(), guard);
         // The shape with the newest message stands for its pattern.
         let joined = groups.into_iter().filter_map(|group| {
-            let places = || group.shapes.iter().map(|index| shapes[*index].1);
-            let newest = places().max_by_key(|place| found[*place].newest)?;
-            found[newest].count = places().map(|place| found[place].count).sum();
+            let positions = || group.shapes.iter().map(|index| shapes[*index].1);
+            let newest = positions().max_by_key(|index| found[*index].newest)?;
+            found[newest].count = positions().map(|index| found[index].count).sum();
             Some((group.pattern.into(), newest))
         });
         let mut shapes: Vec<(Box<str>, usize)> = joined.collect();
@@ -114,8 +120,8 @@ impl Patterns {
         shapes.truncate(self.count);
         held.give_back(found.len() as u64 * ENTRY_BYTES);
         held.take((shapes.len() * (size_of::<Row>() + 3 * size_of::<MadeField>())) as u64)?;
-        let rows = shapes.into_iter().map(|(shape, place)| {
-            let pattern = &mut found[place];
+        let rows = shapes.into_iter().map(|(shape, index)| {
+            let pattern = &mut found[index];
             let count = i64::try_from(pattern.count).unwrap_or(i64::MAX);
             let shown = shape.replace(PLACEHOLDER, "<_>");
             let example = std::mem::take(&mut pattern.example);
@@ -126,7 +132,7 @@ impl Patterns {
             ]
         });
         let rows = rows.collect();
-        Ok(super::Made { rows, columns: columns() })
+        Ok(super::PipeOutput { rows, columns: columns() })
     }
 }
 

@@ -7,7 +7,7 @@
 
 use super::{PipelineRequest, PipelineResult, run};
 use crate::arrivals::ArrivalCursor;
-use crate::scan::Arrived;
+use crate::scan::ArrivalBounds;
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, Stop};
 use record_store::Snapshot;
@@ -68,16 +68,16 @@ pub fn rule_pipeline(snapshot: &Snapshot, request: &RuleRequest, guard: &QueryGu
 
 impl Arrivals {
     /// The conditions of a scan, and why they are incomplete.
-    pub(super) fn conditions(&self, snapshot: &Snapshot, guard: &QueryGuard) -> (Arrived, Option<Stop>) {
+    pub(super) fn conditions(&self, snapshot: &Snapshot, guard: &QueryGuard) -> (ArrivalBounds, Option<Stop>) {
         match self {
             Arrivals::All => Default::default(),
             Arrivals::After(cursor) => {
                 let (after, stop) = cursor.bounds(snapshot, guard);
-                (Arrived { after, without_late: None }, stop)
+                (ArrivalBounds { after, without_late: None }, stop)
             }
             Arrivals::WithoutLate(cursor, before) => {
                 let (after, stop) = cursor.bounds(snapshot, guard);
-                (Arrived { without_late: Some((after, *before)), ..Arrived::default() }, stop)
+                (ArrivalBounds { without_late: Some((after, *before)), ..ArrivalBounds::default() }, stop)
             }
         }
     }

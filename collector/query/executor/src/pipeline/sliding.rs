@@ -10,8 +10,8 @@ use super::groups::Groups;
 use super::rule::Arrivals;
 use super::stats::Buckets;
 use super::step::RowStep;
-use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, rows_of};
-use crate::scan::{Held, Scan, Window};
+use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, state_rows};
+use crate::scan::{HeldMemory, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{GroupColumn, Pipe, StatGroup, TimeRange, TimeStep};
@@ -57,18 +57,18 @@ pub fn sliding(
         panic!("the caller checks that the pipes have a `stats`");
     };
     // No query can name this column.
-    groups.push(GroupColumn { by: StatGroup::TimeBucket(bucket_of(first.range, *step)), name: Some("".into()) });
+    groups.push(GroupColumn { by: StatGroup::TimeBucket(time_step(first.range, *step)), name: Some("".into()) });
 
     let mut plan = Plan::new(&whole)?;
     let (arrived, stop) = arrivals.conditions(snapshot, guard);
-    let mut scan = Scan::of_arrivals(snapshot, &plan.filter, Window::of(whole.range), arrived, guard)?;
+    let mut scan = Scan::from_arrivals(snapshot, &plan.filter, Window::from_range(whole.range), arrived, guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, &whole, guard)?;
     let merged = gather::merge(targets, &mut progress, &scan.sources, guard);
     if let Some(cut_short) = scan.cut_short(Stop::first([progress.stop, stop]))? {
         return Ok(Some(cut_short));
     }
     let Some((Target::Groups(Groups::Stats(mut stats)), mut held)) = merged else { return Ok(Some(CutShort::Memory)) };
-    let buckets = match stats.merge_by_text(guard, &mut held).and_then(|()| Buckets::of(*stats, guard, &mut held)) {
+    let buckets = match stats.merge_by_text(guard, &mut held).and_then(|()| Buckets::new(*stats, guard, &mut held)) {
         Ok(buckets) => buckets,
         Err(stop) => return stop.cut_short().map(Some),
     };
@@ -77,7 +77,8 @@ pub fn sliding(
     let sources = &scan.sources;
     let result = |range: TimeRange, expected: &[usize]| -> Result<PipelineRows, Stop> {
         guard.check()?;
-        let (mut state, mut held) = (PipelineState::default(), Held::new(sources, guard)?);
+        let mut state = PipelineState::default();
+        let mut held = HeldMemory::new(sources, guard)?;
         state.become_table(buckets.table(range, expected, guard, &mut held)?);
         for step in &steps {
             for mut row in std::mem::take(&mut state.rows) {
@@ -90,21 +91,23 @@ pub fn sliding(
         run.rest(&behind[steps.len()..], &mut state, &mut held, guard)?;
         state.rows.truncate(first.rows_max.saturating_add(1));
         state.settle_columns(&mut held, guard)?;
-        Ok(rows_of(state))
+        Ok(state_rows(state))
     };
     // The start of the last bucket of each recent group, among the buckets before `noted`.
-    let (mut last, mut recent, mut noted) = (None, BTreeMap::new(), 0);
+    let mut last = None;
+    let mut recent = BTreeMap::new();
+    let mut noted = 0;
     for range in (0..*count).map(window_at) {
-        let places = buckets.within(range);
+        let positions = buckets.within(range);
         if !group_retention.is_zero() {
-            recent.extend(buckets.groups(noted..places.start).map(|(start, group)| (group, start)));
+            recent.extend(buckets.groups(noted..positions.start).map(|(start, group)| (group, start)));
             recent.retain(|_, start| *start >= range.start.saturating_sub(*group_retention));
-            noted = places.start;
+            noted = positions.start;
         }
-        let places = (places, recent.keys().copied().take(first.rows_max / 2).collect::<Vec<_>>());
-        let rows = match last.take().filter(|(known, _)| *known == places) {
+        let positions = (positions, recent.keys().copied().take(first.rows_max / 2).collect::<Vec<_>>());
+        let rows = match last.take().filter(|(known, _)| *known == positions) {
             Some((_, rows)) => rows,
-            None => match result(range, &places.1) {
+            None => match result(range, &positions.1) {
                 Ok(rows) => rows,
                 Err(stop) => return stop.cut_short().map(Some),
             },
@@ -112,13 +115,13 @@ pub fn sliding(
         if !each(&rows) {
             break;
         }
-        last = Some((places, rows));
+        last = Some((positions, rows));
     }
     Ok(None)
 }
 
 /// The widest buckets whose borders include those of all windows.
-fn bucket_of(first: TimeRange, step: Duration) -> TimeStep {
+fn time_step(first: TimeRange, step: Duration) -> TimeStep {
     // Buckets that divide a day are counted from 1970.
     let mut width = Duration::from_secs(86_400).as_nanos();
     for mut other in [step.as_nanos(), first.start.0.unsigned_abs().into(), first.end.0.unsigned_abs().into()] {

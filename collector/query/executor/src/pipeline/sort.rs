@@ -5,7 +5,7 @@
 
 use super::cell::{Cell, CellRef, report_comparison};
 use super::view::{Row, View};
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use basics::try_sort_by;
 use filter::{QueryGuard, Stop};
 use model::{Field, Level, Pipe, SortKey};
@@ -20,24 +20,24 @@ pub(crate) struct Sorter {
 
 /// The rows that later pipes need: the first ones in some order.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Wanted<'a> {
+pub(super) struct WantedRows<'a> {
     /// Empty for the order that the rows have.
     pub(super) order: &'a [SortKey],
     /// `None` for all rows.
     pub(super) count: Option<usize>,
 }
 
-impl Wanted<'_> {
+impl WantedRows<'_> {
     /// What these pipes need of their input, if at most `rows_max` rows of their output are used.
-    pub(super) fn by(pipes: &[Pipe], rows_max: usize) -> Wanted<'_> {
+    pub(super) fn by(pipes: &[Pipe], rows_max: usize) -> WantedRows<'_> {
         let (order, behind) = match pipes {
             [Pipe::Sort(keys), behind @ ..] => (&keys[..], behind),
             _ => (&[][..], pipes),
         };
         match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
-            None => Wanted { order, count: Some(rows_max) },
-            Some(Pipe::Limit(count)) => Wanted { order, count: usize::try_from(*count).ok() },
-            Some(_) => Wanted::default(),
+            None => WantedRows { order, count: Some(rows_max) },
+            Some(Pipe::Limit(count)) => WantedRows { order, count: usize::try_from(*count).ok() },
+            Some(_) => WantedRows::default(),
         }
     }
 }
@@ -51,12 +51,12 @@ impl Sorter {
         self.keys.iter().map(|key| key.field.clone()).collect()
     }
 
-    pub(crate) fn add(&mut self, view: View<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn add(&mut self, view: View<'_>, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let mut cells = Vec::with_capacity(self.keys.len());
         for key in &self.keys {
             cells.push(view.value(&key.field, guard)?);
         }
-        held.take(bytes_of::<Row>(&cells))?;
+        held.take(cell_bytes::<Row>(&cells))?;
         self.rows.push((cells, view.keep(held)?));
         Ok(())
     }
@@ -87,7 +87,7 @@ pub(crate) fn sort(
     rows: Vec<Row>,
     keys: &[SortKey],
     guard: &QueryGuard,
-    held: &mut Held<'_>,
+    held: &mut HeldMemory<'_>,
 ) -> Result<Vec<Row>, Stop> {
     let mut ranked_rows = Vec::with_capacity(rows.len());
     for mut row in rows {
@@ -98,7 +98,7 @@ pub(crate) fn sort(
         }
         let made = view.made;
         row.made = made;
-        held.take(bytes_of::<Row>(&cells))?;
+        held.take(cell_bytes::<Row>(&cells))?;
         ranked_rows.push((cells, row));
     }
     try_sort_by(&mut ranked_rows, |(left, _), (right, _)| {
@@ -134,6 +134,6 @@ fn severity(level: CellRef<'_>) -> CellRef<'_> {
 }
 
 /// The memory of a row's cells, plus that of a `T`.
-pub(crate) fn bytes_of<T>(cells: &[Cell]) -> u64 {
+pub(crate) fn cell_bytes<T>(cells: &[Cell]) -> u64 {
     (size_of::<(Vec<Cell>, T)>() + size_of_val(cells)) as u64 + cells.iter().map(Cell::bytes).sum::<u64>()
 }

@@ -9,8 +9,8 @@
 
 mod aggregate;
 mod exact_sum;
-mod figure;
 mod measured;
+mod statistic;
 mod texts;
 
 use super::best::Best;
@@ -18,9 +18,9 @@ use super::cell::{Cell, CellRef, report_comparison};
 use super::chunk::Chunk;
 use super::column::{Classes, Column};
 use super::keys::{EMPTY_KEY, KeyMap, decode, in_batches, prefetch};
-use super::sort::{Wanted, by_key};
-use super::view::{Made, Row, WORK_PER_VALUE, provides};
-use crate::scan::Held;
+use super::sort::{WantedRows, by_key};
+use super::view::{DerivedField, Row, WORK_PER_VALUE, provides};
+use crate::scan::HeldMemory;
 use aggregate::Aggregate;
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, Stop};
@@ -55,11 +55,11 @@ impl Stats {
         range: Option<TimeRange>,
     ) -> Result<Stats, QueryError> {
         let names = groups.iter().map(GroupColumn::column);
-        let figures = columns.iter().map(StatColumn::column);
-        let fields: Vec<Arc<Field>> = names.chain(figures).map(Arc::new).collect();
+        let stats = columns.iter().map(StatColumn::column);
+        let fields: Vec<Arc<Field>> = names.chain(stats).map(Arc::new).collect();
         super::check_columns(fields.iter().map(|field| &**field))?;
         let aggregates: Vec<Aggregate> = columns.iter().map(|column| Aggregate::new(&column.function)).collect();
-        let row_bytes = size_of::<Row>() + fields.len() * size_of::<Made>();
+        let row_bytes = size_of::<Row>() + fields.len() * size_of::<DerivedField>();
         Ok(Stats {
             groups: groups.iter().map(|group| group.by.clone()).collect(),
             functions: columns.iter().map(|column| column.function.clone()).collect(),
@@ -96,7 +96,7 @@ impl Stats {
     /// True when there are buckets of time, and these times fall into one.
     pub(crate) fn is_one_bucket(&self, times: TimeRange) -> bool {
         let last = Timestamp(times.end.0.saturating_sub(1));
-        self.steps().next().is_some() && self.steps().all(|step| step.start_of(times.start) == step.start_of(last))
+        self.steps().next().is_some() && self.steps().all(|step| step.start(times.start) == step.start(last))
     }
 
     /// The fields that are read besides times for buckets.
@@ -106,7 +106,7 @@ impl Stats {
             StatGroup::TimeBucket(_) => None,
         });
         let mut fields: Vec<Field> = groups.collect();
-        for field in self.functions.iter().filter_map(field_of) {
+        for field in self.functions.iter().filter_map(function_field) {
             if !fields.contains(field) {
                 fields.push(field.clone());
             }
@@ -123,27 +123,29 @@ impl Stats {
         chunk: &Chunk<'_>,
         added: &mut u64,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let columns = self.groups.iter().map(|group| match group {
             StatGroup::Field(field) => Cow::Borrowed(chunk.column(field)),
-            StatGroup::TimeBucket(step) => Cow::Owned(buckets_of(chunk.column(&Field::Time), *step)),
+            StatGroup::TimeBucket(step) => Cow::Owned(bucket_column(chunk.column(&Field::Time), *step)),
         });
         let columns: Vec<_> = columns.collect();
-        let classes = Classes::of_columns(columns.iter().map(|column| &**column), chunk.rows.len());
+        let classes = Classes::from_columns(columns.iter().map(|column| &**column), chunk.rows.len());
         let mut by_class = Vec::with_capacity(classes.firsts.len());
         let cells = |row| columns.iter().map(move |column| column.cell(row));
         let mut result = in_batches(classes.firsts.iter().map(|(_, row)| *row), cells, |keys| {
             prefetch(keys.iter().map(|(_, key)| (&self.keys, *key)));
-            keys.iter().try_for_each(|(_, key)| self.group_of(key, guard, held).map(|group| by_class.push(group)))
+            keys.iter().try_for_each(|(_, key)| self.group(key, guard, held).map(|group| by_class.push(group)))
         });
         let mut groups = classes.numbers;
         if let Some((_, first_refused)) = classes.firsts.get(by_class.len()) {
             groups.truncate(*first_refused);
         }
-        groups.iter_mut().for_each(|class| *class = by_class[*class]);
+        for class in groups.iter_mut() {
+            *class = by_class[*class];
+        }
         for (aggregate, function) in self.aggregates.iter_mut().zip(&self.functions) {
-            result = result.and(aggregate.add(chunk, field_of(function), &groups, held));
+            result = result.and(aggregate.add(chunk, function_field(function), &groups, held));
         }
         *added += chunk.weights[..groups.len()].iter().sum::<u64>();
         result
@@ -151,7 +153,7 @@ impl Stats {
 
     /// Returns the number of a group, and creates the group if it is new.
     #[inline(always)]
-    fn group_of(&mut self, key: &[u8], guard: &QueryGuard, held: &mut Held<'_>) -> Result<usize, Stop> {
+    fn group(&mut self, key: &[u8], guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
         guard.spend(key.len())?;
         if let Some(group) = self.keys.get_mut(key) {
             return Ok(*group);
@@ -159,16 +161,18 @@ impl Stats {
         let group = self.keys.len();
         held.take((self.group_bytes + key.len()) as u64)?;
         self.keys.insert_new(key, group, held)?;
-        self.aggregates.iter_mut().for_each(|aggregate| aggregate.resize(group + 1));
+        for aggregate in self.aggregates.iter_mut() {
+            aggregate.resize(group + 1);
+        }
         Ok(group)
     }
 
     /// Adds what another worker counted.
-    pub(crate) fn absorb(&mut self, other: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn absorb(&mut self, other: Stats, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         for (from, key) in by_number(&other.keys) {
-            let group = self.group_of(key, guard, held)?;
-            for (own, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
-                own.absorb(group, (other, from), held)?;
+            let group = self.group(key, guard, held)?;
+            for (aggregate, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
+                aggregate.absorb(group, (other, from), held)?;
             }
         }
         Ok(())
@@ -177,31 +181,32 @@ impl Stats {
     /// The columns, and a row for each group. Rows that are not wanted may be left out.
     pub(super) fn finish(
         mut self,
-        wanted: Wanted<'_>,
+        wanted: WantedRows<'_>,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<super::Made, Stop> {
+        held: &mut HeldMemory<'_>,
+    ) -> Result<super::PipeOutput, Stop> {
         if self.groups.is_empty() {
-            self.group_of(EMPTY_KEY, guard, held)?;
+            self.group(EMPTY_KEY, guard, held)?;
         }
         let column_of = |key: &SortKey| self.columns.iter().position(|column| provides(column, &key.field));
         let sorted: Vec<_> = wanted.order.iter().filter_map(|key| Some((key, column_of(key)?))).collect();
         let mut best = Best::new(wanted.count.unwrap_or(usize::MAX), |left, right| {
             let mut orders = sorted.iter().map(|(key, at)| by_key(key, &left[*at].borrowed(), &right[*at].borrowed()));
-            orders.find(|order| order.is_ne()).unwrap_or_else(|| order_of(left, right))
+            orders.find(|order| order.is_ne()).unwrap_or_else(|| compare_values(left, right))
         });
-        let (step, mut row) = (self.steps().next(), Vec::new());
+        let step = self.steps().next();
+        let mut row = Vec::new();
         for (group, key) in by_number(&self.keys) {
             decode_into(&mut row, key, held)?;
             let bucket = row.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
                 (Cell::Time(start), StatGroup::TimeBucket(_)) => Some(*start),
                 _ => None,
             });
-            let seconds = seconds_of(self.range, bucket.zip(step));
+            let seconds = bucket_seconds(self.range, bucket.zip(step));
             row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds)));
             best.offer(&mut row, guard)?;
         }
-        Ok(super::Made { rows: best.into_sorted(guard)?, columns: self.columns })
+        Ok(super::PipeOutput { rows: best.into_sorted(guard)?, columns: self.columns })
     }
 }
 
@@ -219,7 +224,7 @@ pub(super) struct Buckets {
 
 impl Buckets {
     /// Takes apart stats whose last group is a bucket of time. That column is removed.
-    pub(super) fn of(mut stats: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<Buckets, Stop> {
+    pub(super) fn new(mut stats: Stats, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<Buckets, Stop> {
         let mut found = Vec::with_capacity(stats.keys.len());
         for (key, number) in stats.keys.iter() {
             let mut cells = Vec::new();
@@ -227,16 +232,17 @@ impl Buckets {
             found.push((cells, *number));
         }
         basics::try_sort_unstable_by(&mut found, |(left, _), (right, _)| {
-            report_comparison(left, right, guard).map(|()| order_of(left, right))
+            report_comparison(left, right, guard).map(|()| compare_values(left, right))
         })?;
         stats.columns.remove(stats.groups.len() - 1);
-        let (mut groups, mut counted) = (Vec::<Vec<Cell>>::new(), Vec::with_capacity(found.len()));
-        for (mut cells, figures) in found {
+        let mut groups = Vec::<Vec<Cell>>::new();
+        let mut counted = Vec::with_capacity(found.len());
+        for (mut cells, stats) in found {
             let Some(Cell::Time(start)) = cells.pop() else { continue };
-            if groups.last().is_none_or(|last| order_of(last, &cells).is_ne()) {
+            if groups.last().is_none_or(|last| compare_values(last, &cells).is_ne()) {
                 groups.push(cells);
             }
-            counted.push((start, groups.len() - 1, figures));
+            counted.push((start, groups.len() - 1, stats));
         }
         counted.sort_by_key(|(start, ..)| *start);
         Ok(Buckets {
@@ -250,13 +256,13 @@ impl Buckets {
 
     /// The places of the buckets that start in a range.
     pub(super) fn within(&self, range: TimeRange) -> Range<usize> {
-        let place = |time| self.counted.partition_point(|(start, ..)| *start < time);
-        place(range.start)..place(range.end)
+        let index = |time| self.counted.partition_point(|(start, ..)| *start < time);
+        index(range.start)..index(range.end)
     }
 
     /// The start of each of these buckets, and the number of its group.
-    pub(super) fn groups(&self, places: Range<usize>) -> impl Iterator<Item = (Timestamp, usize)> {
-        self.counted[places].iter().map(|(start, group, _)| (*start, *group))
+    pub(super) fn groups(&self, positions: Range<usize>) -> impl Iterator<Item = (Timestamp, usize)> {
+        self.counted[positions].iter().map(|(start, group, _)| (*start, *group))
     }
 
     /// The table that the stats without their buckets would make of this range. The `expected` groups get a row even
@@ -266,41 +272,45 @@ impl Buckets {
         range: TimeRange,
         expected: &[usize],
         guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<super::Made, Stop> {
+        held: &mut HeldMemory<'_>,
+    ) -> Result<super::PipeOutput, Stop> {
         let mut sums: Vec<Aggregate> = self.functions.iter().map(Aggregate::new).collect();
         let expected = if self.columns.len() == self.functions.len() { &[0] } else { expected };
         guard.spend(expected.len() * WORK_PER_VALUE)?;
         let mut numbers: BTreeMap<usize, usize> = expected.iter().copied().zip(0..).collect();
-        sums.iter_mut().for_each(|sum| sum.resize(numbers.len()));
-        for (_, group, figures) in &self.counted[self.within(range)] {
+        for sum in sums.iter_mut() {
+            sum.resize(numbers.len());
+        }
+        for (_, group, stats) in &self.counted[self.within(range)] {
             let next = numbers.len();
             let number = *numbers.entry(*group).or_insert(next);
             for (sum, aggregate) in sums.iter_mut().zip(&self.aggregates) {
                 guard.spend(WORK_PER_VALUE + sum.group_bytes())?;
                 sum.resize(numbers.len());
-                sum.absorb(number, (aggregate, *figures), held)?;
+                sum.absorb(number, (aggregate, *stats), held)?;
             }
         }
-        let seconds = seconds_of(Some(range), None);
+        let seconds = bucket_seconds(Some(range), None);
         // The memory of these rows was charged with their groups.
         let rows = numbers.into_iter().map(|(group, number)| {
             let cells = self.groups.get(group).into_iter().flatten().cloned();
             cells.chain(sums.iter_mut().map(|sum| sum.finish(number, seconds))).collect()
         });
-        Ok(super::Made { rows: rows.collect(), columns: self.columns.clone() })
+        Ok(super::PipeOutput { rows: rows.collect(), columns: self.columns.clone() })
     }
 }
 
 /// The groups in the order in which they were found. Their figures are stored in that order, and it is often nearly sorted.
 fn by_number(keys: &KeyMap<usize>) -> impl Iterator<Item = (usize, &[u8])> {
     let mut listed = vec![EMPTY_KEY; keys.len()];
-    keys.iter().for_each(|(key, number)| listed[*number] = key);
+    for (key, number) in keys.iter() {
+        listed[*number] = key;
+    }
     listed.into_iter().enumerate()
 }
 
 /// Replaces each time by the start of its bucket.
-fn buckets_of(times: &Column<'_>, step: TimeStep) -> Column<'static> {
+fn bucket_column(times: &Column<'_>, step: TimeStep) -> Column<'static> {
     let even_width = i64::try_from(step.width.as_nanos()).ok().filter(|width| *width > 0 && step.is_even());
     let mut bucket = 0..0;
     let starts = times.cells().map(|cell| {
@@ -310,7 +320,7 @@ fn buckets_of(times: &Column<'_>, step: TimeStep) -> Column<'static> {
                 let offset = time.rem_euclid(width);
                 time.saturating_sub(offset)..time.saturating_add(width - offset)
             } else {
-                let start = step.start_of(Timestamp(time));
+                let start = step.start(Timestamp(time));
                 start.0..step.next(start).0
             };
         }
@@ -326,19 +336,19 @@ fn buckets_of(times: &Column<'_>, step: TimeStep) -> Column<'static> {
 }
 
 /// Fills an empty row with the values of a group. The length of the key was charged for them; lists and maps take more.
-fn decode_into(row: &mut Vec<Cell>, key: &[u8], held: &mut Held<'_>) -> Result<(), Stop> {
+fn decode_into(row: &mut Vec<Cell>, key: &[u8], held: &mut HeldMemory<'_>) -> Result<(), Stop> {
     row.extend(decode(key));
     let structured = row.iter().filter(|cell| matches!(cell.borrowed(), CellRef::Other(_)));
     held.take(structured.map(Cell::bytes).sum::<u64>().saturating_sub(key.len() as u64))
 }
 
-fn order_of(left: &[Cell], right: &[Cell]) -> Ordering {
+fn compare_values(left: &[Cell], right: &[Cell]) -> Ordering {
     let mut orders = left.iter().zip(right).map(|(left, right)| left.compare(right));
     orders.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
 
 /// The time that a group covers: the range, or its bucket within the range.
-fn seconds_of(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)>) -> Option<f64> {
+fn bucket_seconds(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)>) -> Option<f64> {
     let range = match bucket {
         None => range?,
         Some((start, step)) => {
@@ -351,7 +361,7 @@ fn seconds_of(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)>) -
 }
 
 /// The field that a figure is computed from.
-pub(super) fn field_of(function: &StatFunction) -> Option<&Field> {
+pub(super) fn function_field(function: &StatFunction) -> Option<&Field> {
     match function {
         StatFunction::Count(field) => field.as_ref(),
         StatFunction::Rate => None,

@@ -5,7 +5,7 @@ use super::parse::Parse;
 use super::view::{Base, Row, View, bytes_of_made, load_anywhere, load_fields};
 use crate::filter_fields::FilterFields;
 use crate::limits::RESPONSE_COPIES;
-use crate::scan::{Held, Matches};
+use crate::scan::{HeldMemory, Matches};
 use filter::{QueryError, QueryGuard, RowFilter, Stop};
 use model::{Field, Filter, Pipe};
 use record_store::{RecordColumns, UnreadableColumn};
@@ -30,7 +30,7 @@ impl RowStep {
     /// `None` for a pipe that looks at more than one row.
     pub(crate) fn new(pipe: &Pipe) -> Result<Option<RowStep>, QueryError> {
         Ok(Some(match pipe {
-            Pipe::Where(filter) => RowStep::Where(RowFilter::compile(filter)?, Reads::of_filter(filter)),
+            Pipe::Where(filter) => RowStep::Where(RowFilter::compile(filter)?, Reads::from_filter(filter)),
             Pipe::Parse { syntax, from } => RowStep::Parse(Parse::new(syntax, from.as_ref())?),
             Pipe::Fields(chosen) => RowStep::Fields(Choice::new(chosen)?),
             Pipe::Stats { .. }
@@ -51,7 +51,12 @@ impl RowStep {
         }
     }
 
-    pub(crate) fn run_on_row(&self, row: &mut Row, guard: &QueryGuard, held: &mut Held<'_>) -> Result<bool, Stop> {
+    pub(crate) fn run_on_row(
+        &self,
+        row: &mut Row,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<bool, Stop> {
         let before: u64 = row.made.iter().map(bytes_of_made).sum();
         let mut view = row.view();
         let is_kept = self.run(&mut view, guard)?;
@@ -61,8 +66,12 @@ impl RowStep {
         if !has_record {
             row.record = None;
         }
-        if let (RowStep::Fields(choice), Some(record)) = (self, &mut row.record) {
-            choice.left_out().iter().for_each(|field| leave_out(record, field));
+        if let RowStep::Fields(choice) = self
+            && let Some(record) = &mut row.record
+        {
+            for field in choice.left_out().iter() {
+                leave_out(record, field);
+            }
         }
         let after: u64 = row.made.iter().map(bytes_of_made).sum();
         let more = after.saturating_sub(before) * RESPONSE_COPIES;
@@ -73,9 +82,9 @@ impl RowStep {
 
     pub(crate) fn reads(&self, reads: &mut Reads) {
         match self {
-            RowStep::Where(_, own) => {
-                reads.fields.extend(own.fields.iter().cloned());
-                reads.has_anywhere |= own.has_anywhere;
+            RowStep::Where(_, condition) => {
+                reads.fields.extend(condition.fields.iter().cloned());
+                reads.has_anywhere |= condition.has_anywhere;
             }
             RowStep::Parse(parse) => reads.fields.push(parse.from().clone()),
             RowStep::Fields(choice) => {
@@ -122,7 +131,7 @@ impl Reads {
         load_fields(matches, &self.fields)
     }
 
-    fn of_filter(filter: &Filter) -> Reads {
+    fn from_filter(filter: &Filter) -> Reads {
         let FilterFields { fields, has_anywhere } = FilterFields::new(filter);
         Reads { fields, has_anywhere, has_position: false }
     }

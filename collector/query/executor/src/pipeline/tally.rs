@@ -14,15 +14,15 @@
 mod table;
 mod waiting;
 
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use basics::Reservation;
 use filter::{QueryGuard, Stop};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
-use table::{Hash, Hashed, Table};
-pub(super) use table::{Stored, TextBuffer};
-use waiting::Waiting;
+use table::{Hash, HashedKey, Table};
+pub(super) use table::{StoredText, TextBuffer};
+use waiting::PendingTexts;
 
 /// Texts, each with its count.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ pub(crate) struct Tally {
     table: Table,
     tables: Tables,
     /// None, or [`BINS`].
-    waiting: Vec<Waiting>,
+    waiting: Vec<PendingTexts>,
     /// There was no memory for queues.
     stays_whole: bool,
 }
@@ -67,7 +67,7 @@ impl Tables {
     }
 
     /// Creates the tables, unless there is no memory for them.
-    fn make(&self, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn make(&self, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let bytes = (BINS * size_of::<Mutex<Table>>()) as u64;
         held.take(bytes)?;
         let memory = held.split(bytes);
@@ -88,7 +88,7 @@ impl Tally {
 
     /// Passes the texts and their counts to `show`, in no order. `show` returns the lowest count that still interests
     /// it, but may be given lower ones. No text may be queued, see [`Tally::settle`].
-    pub(crate) fn show_all(&self, mut show: impl FnMut(Stored<'_>, u64) -> Result<u64, Stop>) -> Result<(), Stop> {
+    pub(crate) fn show_all(&self, mut show: impl FnMut(StoredText<'_>, u64) -> Result<u64, Stop>) -> Result<(), Stop> {
         debug_assert!(self.waiting.iter().all(|waiting| waiting.len() == 0), "what waits is not counted");
         let mut least = 0;
         for (stored, count) in self.table.iter() {
@@ -111,12 +111,18 @@ impl Tally {
 
     /// Counts a text `count` times.
     #[inline(always)]
-    pub(crate) fn add(&mut self, text: &str, count: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn add(
+        &mut self,
+        text: &str,
+        count: u64,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         // Nearly all texts are short and fit into their queue. This path stays small, so that a loop around it writes
         // little: queued texts go to memory outside the L1 cache, and the processor can only have a few writes
         // outstanding.
         if count == 1
-            && let Some((key, bin)) = self.tables.0.hash.of_short(text)
+            && let Some((key, bin)) = self.tables.0.hash.for_short(text)
             && self.waiting.get_mut(bin).is_some_and(|waiting| waiting.note_key(key))
         {
             return Ok(());
@@ -125,8 +131,14 @@ impl Tally {
     }
 
     #[inline(never)]
-    fn add_otherwise(&mut self, text: &str, count: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        let hashed = self.tables.0.hash.of(text).ok_or(Stop::OUT_OF_MEMORY)?;
+    fn add_otherwise(
+        &mut self,
+        text: &str,
+        count: u64,
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        let hashed = self.tables.0.hash.hash(text).ok_or(Stop::OUT_OF_MEMORY)?;
         // There is no queue when the table is not partitioned.
         match self.waiting.get_mut(hashed.bin()).map(|waiting| waiting.note(hashed, count)) {
             Some(true) => Ok(()),
@@ -145,12 +157,13 @@ impl Tally {
     #[cold]
     fn add_to_full(
         &mut self,
-        hashed: Hashed<'_>,
+        hashed: HashedKey<'_>,
         count: u64,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
-        let (number, hash) = (hashed.bin(), &self.tables.0.hash);
+        let number = hashed.bin();
+        let hash = &self.tables.0.hash;
         let mut table = self.tables.bins()[number].lock();
         let put = self.waiting[number].count_and_put(hashed, count, &mut table, hash, held);
         drop(table);
@@ -165,14 +178,16 @@ impl Tally {
     }
 
     /// Counts all queued texts. A failure loses those for which there was no memory or no time.
-    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let settled = self.settle_waiting(guard, held);
         // Nothing is left to be released where all went well.
-        self.waiting.iter_mut().for_each(|waiting| waiting.release(held));
+        for waiting in self.waiting.iter_mut() {
+            waiting.release(held);
+        }
         settled.and(self.settle_table(guard, held))
     }
 
-    fn settle_waiting(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn settle_waiting(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         // Workers that end at the same time begin at different tables.
         let first = self.tables.0.settling.fetch_add(BINS / 4 + 1, Ordering::Relaxed);
         let mut settled = Ok(());
@@ -196,8 +211,9 @@ impl Tally {
     }
 
     /// Moves the texts of its own table into the shared ones, if those exist.
-    fn settle_table(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        let (bins, hash) = (self.tables.bins(), &self.tables.0.hash);
+    fn settle_table(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let bins = self.tables.bins();
+        let hash = &self.tables.0.hash;
         if bins.is_empty() {
             return Ok(());
         }
@@ -205,14 +221,14 @@ impl Tally {
         for (stored, count) in std::mem::take(&mut self.table).iter() {
             guard.spend(WORK_PER_TEXT + stored.len())?;
             let mut buffer = TextBuffer::default();
-            let hashed = hash.of(stored.text(&mut buffer)).ok_or(Stop::OUT_OF_MEMORY)?;
+            let hashed = hash.hash(stored.text(&mut buffer)).ok_or(Stop::OUT_OF_MEMORY)?;
             bins[hashed.bin()].lock().add(hashed, count, hash, held)?;
         }
         Ok(())
     }
 
     /// Adds the texts of another tally that has the same tables and no queued texts.
-    pub(crate) fn absorb(&mut self, other: Tally, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn absorb(&mut self, other: Tally, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         assert!(Arc::ptr_eq(&self.tables.0, &other.tables.0), "tallies that are put together count in the same tables");
         debug_assert!(other.waiting.iter().all(|waiting| waiting.len() == 0), "what waits is not counted");
         for (stored, count) in other.table.iter() {
@@ -223,11 +239,11 @@ impl Tally {
     }
 
     /// Queues all further texts for the shared tables, unless there is no memory for that.
-    fn part(&mut self, held: &mut Held<'_>) {
-        let bytes = (BINS * size_of::<Waiting>()) as u64;
+    fn part(&mut self, held: &mut HeldMemory<'_>) {
+        let bytes = (BINS * size_of::<PendingTexts>()) as u64;
         let made = self.tables.make(held).and_then(|()| held.take(bytes));
         if made.is_ok() {
-            self.waiting = std::iter::repeat_with(Waiting::default).take(BINS).collect();
+            self.waiting = std::iter::repeat_with(PendingTexts::default).take(BINS).collect();
         } else {
             self.stays_whole = true;
         }
@@ -237,7 +253,7 @@ impl Tally {
     #[cfg(test)]
     pub(crate) fn bytes(&self) -> u64 {
         let tables: usize = self.tables.bins().iter().map(|bin| size_of::<Mutex<Table>>() + bin.lock().bytes()).sum();
-        let waiting: usize = self.waiting.iter().map(|waiting| size_of::<Waiting>() + waiting.bytes()).sum();
+        let waiting: usize = self.waiting.iter().map(|waiting| size_of::<PendingTexts>() + waiting.bytes()).sum();
         (self.table.bytes() + tables + waiting) as u64
     }
 }

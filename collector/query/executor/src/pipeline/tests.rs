@@ -14,8 +14,8 @@ use model::{
 };
 use proptest::prelude::*;
 use query_testkit::{
-    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, record, record_with, sealed_snapshot_of, snapshot_of,
-    text, unlimited_guard,
+    Dataset, NOW, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, guard_with_grace, record,
+    record_with, text, unlimited_guard,
 };
 use record_store::Snapshot;
 use std::cmp::Reverse;
@@ -169,32 +169,32 @@ proptest! {
         prop_assert_eq!(rows.len(), want.len());
         let key_cells = 1 + usize::from(width.is_some());
         for pair in rows.windows(2) {
-            let ordering = (0..key_cells).map(|place| pair[0][place].compare(&pair[1][place])).find(|found| found.is_ne());
+            let ordering = (0..key_cells).map(|index| pair[0][index].compare(&pair[1][index])).find(|found| found.is_ne());
             prop_assert_eq!(ordering, Some(std::cmp::Ordering::Less), "groups stand in order");
         }
         for row in rows {
             let key: Vec<String> = row[..key_cells].iter().map(shown).collect();
-            let own = &want[&key];
-            let figures = &row[key_cells..];
+            let expected = &want[&key];
+            let stats = &row[key_cells..];
             let values: Vec<String> =
-                own.iter().filter_map(|record| Some(value(record, &of)?.to_string())).collect();
+                expected.iter().filter_map(|record| Some(value(record, &of)?.to_string())).collect();
             let distinct: BTreeSet<&String> = values.iter().collect();
-            let counts: Vec<String> = figures[..3].iter().map(shown).collect();
+            let counts: Vec<String> = stats[..3].iter().map(shown).collect();
             prop_assert_eq!(
                 counts,
-                [own.len().to_string(), values.len().to_string(), distinct.len().to_string()]
+                [expected.len().to_string(), values.len().to_string(), distinct.len().to_string()]
             );
-            let numbers = numbers(own, &of);
+            let numbers = numbers(expected, &of);
             let middle = numbers.get(numbers.len().div_ceil(2).saturating_sub(1)).copied();
             let want = [numbers.first().copied(), numbers.last().copied(), middle];
-            for (place, want) in want.into_iter().enumerate() {
+            for (index, want) in want.into_iter().enumerate() {
                 // Equal as doubles: 5 and 5.0, and integers beyond their precision.
-                prop_assert!(as_double(&figures[3 + place]) == want, "{figures:?} {numbers:?}");
+                prop_assert!(as_double(&stats[3 + index]) == want, "{stats:?} {numbers:?}");
             }
             if numbers.iter().all(|number| (number * 4.0).fract() == 0.0 && number.abs() < 1e12) {
                 let total: f64 = numbers.iter().sum();
-                let want = Some(total).filter(|_| !numbers.is_empty());
-                prop_assert!(as_double(&figures[6]) == want, "{figures:?} {numbers:?}");
+                let want = if !numbers.is_empty() { Some(total) } else { None };
+                prop_assert!(as_double(&stats[6]) == want, "{stats:?} {numbers:?}");
             }
         }
     }
@@ -274,7 +274,8 @@ proptest! {
         };
         let mut want = matching(&dataset, &Filter::All);
         want.sort_by(|left, right| {
-            let (left, right) = (rank(left), rank(right));
+            let left = rank(left);
+let right = rank(right);
             let is_last = |cell: &Cell| matches!(cell, Cell::Missing | Cell::Value(Value::Empty));
             let ordering = if is_descending { right.compare(&left) } else { left.compare(&right) };
             match (is_last(&left), is_last(&right)) {
@@ -300,11 +301,11 @@ proptest! {
         prop_assert_eq!((result.cut_short, result.has_more), (None, hits.len() > CONTEXT_HITS_MAX));
         let mut want = BTreeSet::new();
         for hit in hits.iter().take(CONTEXT_HITS_MAX) {
-            let own: Vec<&Record> =
+            let matching: Vec<&Record> =
                 all.iter().filter(|record| exact(&record.stream) == exact(&hit.stream)).collect();
-            let place = own.iter().position(|record| record.position == hit.position).unwrap();
-            let newest = place.saturating_sub(after);
-            want.extend(own[newest..(place + before + 1).min(own.len())].iter().map(|record| Reverse(record.position)));
+            let index = matching.iter().position(|record| record.position == hit.position).unwrap();
+            let newest = index.saturating_sub(after);
+            want.extend(matching[newest..(index + before + 1).min(matching.len())].iter().map(|record| Reverse(record.position)));
         }
         let got: Vec<_> = records(result).into_iter().map(|record| Reverse(record.position)).collect();
         prop_assert_eq!(got, want.into_iter().collect::<Vec<_>>());
@@ -315,9 +316,9 @@ proptest! {
 #[track_caller]
 fn check(query: &str, records: &[Record], want: &[&str]) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-    let mut snapshots = vec![snapshot_of(records)];
+    let mut snapshots = vec![build_snapshot(records)];
     // Nothing cannot be sealed.
-    snapshots.extend((!records.is_empty()).then(|| sealed_snapshot_of(records)));
+    snapshots.extend((!records.is_empty()).then(|| build_sealed_snapshot(records)));
     for snapshot in snapshots {
         let result = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
         let got: Vec<String> = match &result.rows {
@@ -377,7 +378,7 @@ fn what_is_left_out_is_not_there() {
     check("| fields -code | stats count(code), count(user)", &records, &["count(code) count(user)", "0 1"]);
     check("| fields user, -code, code | where user:anna", &records, &["user", "\"anna\""]);
     let (filter, pipes) = search_lang::parse_pipeline("| fields user | where code:5", NOW).unwrap();
-    let refused = pipeline(&snapshot_of(&records), &request(filter, pipes), &unlimited_guard()).unwrap_err();
+    let refused = pipeline(&build_snapshot(&records), &request(filter, pipes), &unlimited_guard()).unwrap_err();
     assert_eq!(refused.to_string(), "unknown column `code`: expected one of user");
     check("| stats count() as n by user | where n>0 user:anna | fields -n", &records, &["user", "\"anna\""]);
     check("| stats count() by user | sort by \"count()\" desc | limit 1", &records, &["user count()", "\"anna\" 1"]);
@@ -396,7 +397,7 @@ fn a_level_is_sorted_and_compared_as_one_behind_groups() {
 #[test]
 fn a_rate_is_counted_over_the_range_or_the_step() {
     let records: Vec<Record> = (0..6).map(|_| record("x")).collect();
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     let ask = |pipes: &str, range| {
         let (filter, pipes) = search_lang::parse_pipeline(pipes, NOW).unwrap();
         let result = run(&snapshot, &PipelineRequest { range, ..request(filter, pipes) }, 1_024);
@@ -425,7 +426,7 @@ fn sums_do_not_depend_on_the_order_of_records() {
             let mut shifted = numbers;
             shifted.rotate_left(shift);
             shifted[..3].reverse();
-            let snapshot = snapshot_of(&shifted.map(value));
+            let snapshot = build_snapshot(&shifted.map(value));
             let (filter, pipes) = search_lang::parse_pipeline("| stats sum(x)", NOW).unwrap();
             sums.insert(shown(&table(&run(&snapshot, &request(filter, pipes), 1_024)).1[0][0]));
         }
@@ -444,7 +445,7 @@ fn sums_do_not_depend_on_the_order_of_records() {
 fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     let records: Vec<Record> =
         (0..20_000).map(|number| record_with(&[("id", text(&format!("value {number}")))])).collect();
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     for query in [
         "| stats count() by id",
         "| stats count_distinct(id)",
@@ -454,7 +455,7 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
         "| fields id | sort by id | patterns",
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let guard = guard_of(1 << 30, 500_000);
+        let guard = build_guard(1 << 30, 500_000);
         let result = pipeline(&snapshot, &request(filter, pipes), &guard).unwrap();
         assert_eq!(result.cut_short, Some(CutShort::Memory), "{query}");
         let rows = match &result.rows {
@@ -468,10 +469,10 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     // Each row makes columns of its own.
     let wide: Vec<Record> = (0..2_000).map(|number| record(&format!(r#"{{"a{number}":1}}"#))).collect();
     let (filter, pipes) = search_lang::parse_pipeline("| fields body | parse json", NOW).unwrap();
-    let result = pipeline(&snapshot_of(&wide), &request(filter, pipes), &guard_of(1 << 30, 20_000_000)).unwrap();
+    let result = pipeline(&build_snapshot(&wide), &request(filter, pipes), &build_guard(1 << 30, 20_000_000)).unwrap();
     assert_eq!((result.cut_short, table(&result).1.len()), (Some(CutShort::Memory), 0));
     let (filter, pipes) = search_lang::parse_pipeline("| stats count() by id", NOW).unwrap();
-    let result = pipeline(&snapshot, &request(filter, pipes), &guard_of(3, 1 << 30)).unwrap();
+    let result = pipeline(&snapshot, &request(filter, pipes), &build_guard(3, 1 << 30)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Deadline));
     let (_, rows) = table(&result);
     assert!(!rows.is_empty() && rows.len() < 20_000, "{} groups were counted in time", rows.len());
@@ -480,7 +481,7 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
 #[test]
 fn more_rows_than_are_wanted_are_said_to_be_there() {
     let records: Vec<Record> = (0..9).map(|number| record_with(&[("id", Value::Int(number))])).collect();
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     for (query, has_more) in [
         ("", true),
         ("| stats count() by id", true),
@@ -512,7 +513,7 @@ fn what_has_no_meaning_is_refused() {
         ("| fields a, -a", QueryError::NoColumns),
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let refused = pipeline(&snapshot_of(&[]), &request(filter, pipes), &unlimited_guard()).unwrap_err();
+        let refused = pipeline(&build_snapshot(&[]), &request(filter, pipes), &unlimited_guard()).unwrap_err();
         assert_eq!(refused, want, "{query}");
     }
 }
@@ -525,9 +526,11 @@ mod suite_properties {
         let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
         let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
         let mut want: BTreeMap<String, i64> = BTreeMap::new();
-        values.iter().for_each(|value| *want.entry(format!("{value:?}")).or_default() += 1);
+        for value in values.iter() {
+            *want.entry(format!("{value:?}")).or_default() += 1;
+        }
         let (filter, pipes) = search_lang::parse_pipeline("| top 5000 by id", NOW).unwrap();
-        let result = run(&sealed_snapshot_of(&records), &request(filter, pipes), 1_024);
+        let result = run(&build_sealed_snapshot(&records), &request(filter, pipes), 1_024);
         let (_, rows) = table(&result);
         let got: BTreeMap<String, i64> =
             rows.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect();
@@ -544,7 +547,7 @@ mod suite_properties {
             |number: usize| if number < VALUES { format!("value {number}") } else { format!("often {}", number % 500) };
         let ids: Vec<String> = (0..VALUES + OFTEN).map(id).collect();
         let records: Vec<Record> = ids.iter().map(|id| record_with(&[("id", text(id))])).collect();
-        let snapshot = snapshot_of(&records);
+        let snapshot = build_snapshot(&records);
         drop(records);
         let ask = |query: &str, guard: &QueryGuard| {
             let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
@@ -559,11 +562,13 @@ mod suite_properties {
         };
         let of_newest = |count: usize| {
             let mut want: BTreeMap<String, usize> = BTreeMap::new();
-            ids.iter().rev().take(count).for_each(|id| *want.entry(format!("{id:?}")).or_default() += 1);
+            for id in ids.iter().rev().take(count) {
+                *want.entry(format!("{id:?}")).or_default() += 1;
+            }
             want
         };
         for query in ["| stats count() by id", "| stats count() as n, max(id) by id | sort by n"] {
-            let (result, read) = ask(query, &guard_of(1 << 30, MEMORY));
+            let (result, read) = ask(query, &build_guard(1 << 30, MEMORY));
             assert_eq!(result.cut_short, Some(CutShort::Memory), "{query}");
             let got = by_id(&result);
             // Rows take memory as well; without any left there are none.
@@ -574,14 +579,15 @@ mod suite_properties {
             assert!(got == of_newest(read), "{query}: the groups are sorted within the grace period");
         }
         // What waits to be counted may be lost where the memory ends, and the last slice is counted in part.
-        let (result, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));
+        let (result, read) = ask("| top 10000 by id", &build_guard(1 << 30, MEMORY));
         assert_eq!(result.cut_short, Some(CutShort::Memory));
-        let (got, most) = (by_id(&result), of_newest(read + SLICE_RECORDS));
+        let got = by_id(&result);
+        let most = of_newest(read + SLICE_RECORDS);
         assert!(
             got.iter().all(|(id, count)| most.get(id).is_some_and(|most| count <= most)),
             "none is counted too often"
         );
-        let (result, _) = ask("| stats count_distinct(id)", &guard_of(1 << 30, MEMORY));
+        let (result, _) = ask("| stats count_distinct(id)", &build_guard(1 << 30, MEMORY));
         assert_eq!(result.cut_short, Some(CutShort::Memory));
     }
 }

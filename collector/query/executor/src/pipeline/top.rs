@@ -8,8 +8,8 @@ use super::cell::{Cell, CellRef};
 use super::chunk::Chunk;
 use super::keys::{KeyMap, decode, in_batches, prefetch};
 use super::tally::{Tables, Tally, TextBuffer};
-use super::view::{Made as MadeField, Row};
-use crate::scan::Held;
+use super::view::{DerivedField as MadeField, Row};
+use crate::scan::HeldMemory;
 use filter::{QueryError, QueryGuard, Stop};
 use model::{Field, Value};
 use std::sync::Arc;
@@ -49,10 +49,13 @@ impl Top {
         &self.columns
     }
 
-    pub(super) fn add(&mut self, chunk: &Chunk<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add(&mut self, chunk: &Chunk<'_>, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let column = chunk.column(&self.field);
-        let (mut counts, mut others) = (vec![0; column.values.len()], Vec::new());
-        column.indexes.iter().zip(&chunk.weights).for_each(|(index, weight)| counts[*index] += weight);
+        let mut counts = vec![0; column.values.len()];
+        let mut others = Vec::new();
+        for (index, weight) in column.indexes.iter().zip(&chunk.weights) {
+            counts[*index] += weight;
+        }
         for (index, (cell, &count)) in column.cells().zip(&counts).enumerate() {
             match cell {
                 _ if count == 0 => {}
@@ -71,7 +74,7 @@ impl Top {
         )
     }
 
-    fn add_other(&mut self, key: &[u8], count: u64, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add_other(&mut self, key: &[u8], count: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if let Some(known) = self.others.get_mut(key) {
             *known += count;
             return Ok(());
@@ -81,12 +84,12 @@ impl Top {
     }
 
     /// Counts the pending values.
-    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         self.strings.settle(guard, held)
     }
 
     /// Adds what another worker counted, and settled.
-    pub(crate) fn absorb(&mut self, other: Top, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn absorb(&mut self, other: Top, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         self.strings.absorb(other.strings, guard, held)?;
         for (key, &count) in other.others.iter() {
             guard.spend(key.len())?;
@@ -95,7 +98,7 @@ impl Top {
         Ok(())
     }
 
-    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<super::PipeOutput, Stop> {
         self.settle(guard, held)?;
         // This was set aside, so that there is a result even if the values took all other memory.
         held.give_back(self.others.len() as u64 * CANDIDATE_BYTES);
@@ -105,7 +108,7 @@ impl Top {
         // Returns the lowest count that can still be among the best. Most values are rarer, and are never built.
         let mut offer = |value: Cell, count: u64| -> Result<u64, Stop> {
             let bytes = CANDIDATE_BYTES + value.bytes();
-            row.extend([value, Cell::of_count(count)]);
+            row.extend([value, Cell::from_count(count)]);
             if best.offer(&mut row, guard)? {
                 held.take(bytes)?;
             }
@@ -125,6 +128,6 @@ impl Top {
         })?;
         let rows = best.into_sorted(guard)?;
         held.take((rows.len() * (size_of::<Row>() + 2 * size_of::<MadeField>())) as u64)?;
-        Ok(super::Made { rows, columns: self.columns })
+        Ok(super::PipeOutput { rows, columns: self.columns })
     }
 }

@@ -5,9 +5,9 @@
 use super::cell::Cell;
 use crate::limits::RESPONSE_COPIES;
 use crate::result;
-use crate::scan::{Held, Matches};
+use crate::scan::{HeldMemory, Matches};
 use basics::Timestamp;
-use engine::{Batch, BodySource, KeyPlace};
+use engine::{Batch, BodySource, KeyLocation};
 use filter::{QueryGuard, RowValues, Stop, other_body_values, own_values_at, values_at_path};
 use model::{
     Amount, BodyPath, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
@@ -16,7 +16,7 @@ use record_store::{RecordColumns, UnreadableColumn};
 use std::sync::Arc;
 
 /// A field that a pipe made, and its value.
-pub(crate) type Made = (Arc<Field>, Cell);
+pub(crate) type DerivedField = (Arc<Field>, Cell);
 
 /// Where the fields that no pipe computed are.
 #[derive(Debug, Clone, Copy)]
@@ -34,7 +34,7 @@ pub(crate) enum Base<'a> {
 pub(crate) struct View<'a> {
     pub(crate) base: Base<'a>,
     pub(crate) position: Option<RecordPosition>,
-    pub(crate) made: Vec<Made>,
+    pub(crate) made: Vec<DerivedField>,
     /// Fields of the base that were left out.
     pub(crate) hidden: Vec<&'a Field>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct View<'a> {
 pub(crate) struct Row {
     pub(crate) position: Option<RecordPosition>,
     pub(crate) record: Option<Record>,
-    pub(crate) made: Vec<Made>,
+    pub(crate) made: Vec<DerivedField>,
     /// What was charged for it.
     pub(crate) bytes: u64,
 }
@@ -99,12 +99,12 @@ impl<'a> View<'a> {
     /// The message of its record, or the body that a pipe made; `None` when there is neither.
     pub(crate) fn message(&self, guard: &QueryGuard) -> Result<Option<String>, Stop> {
         let is_replaced = self.made_value(&Field::Body).is_some() || self.hidden.contains(&&Field::Body);
-        let own = match self.base {
+        let remaining = match self.base {
             Base::Stored(columns, row) if !is_replaced => columns.own_message(row),
             Base::Record(record) if !is_replaced => record.own_message(),
             Base::Nothing | Base::Stored(..) | Base::Record(_) => None,
         };
-        if let Some(message) = own {
+        if let Some(message) = remaining {
             return Ok(Some(message.into_owned()));
         }
         let Cell::Value(body) = self.value(&Field::Body, guard)? else { return Ok(None) };
@@ -134,32 +134,34 @@ impl<'a> View<'a> {
     }
 
     /// Copies the row out of its columns.
-    pub(crate) fn keep(self, held: &mut Held<'_>) -> Result<Row, Stop> {
+    pub(crate) fn keep(self, held: &mut HeldMemory<'_>) -> Result<Row, Stop> {
         let made: u64 = self.made.iter().map(bytes_of_made).sum();
         let most = match self.base {
             Base::Nothing => 0,
             Base::Stored(columns, row) => result::bytes_at_most(&columns, row),
-            Base::Record(record) => result::bytes_of(record),
+            Base::Record(record) => result::record_bytes(record),
         };
-        let own = size_of::<Row>() as u64 + made;
+        let row_bytes = size_of::<Row>() as u64 + made;
         let position = self.position();
-        held.take((own + most) * RESPONSE_COPIES)?;
+        held.take((row_bytes + most) * RESPONSE_COPIES)?;
         let mut record = match self.base {
             Base::Nothing => None,
             Base::Stored(columns, row) => Some(columns.record(row)),
             Base::Record(record) => Some(record.clone()),
         };
         if let Some(record) = &mut record {
-            self.hidden.iter().for_each(|field| super::fields::leave_out(record, field));
+            for field in self.hidden.iter() {
+                super::fields::leave_out(record, field);
+            }
         }
         let record_bytes = record.as_ref().map_or(0, |record| {
             // A stream from which something was removed is the record's own copy.
             let stream = if self.hidden.is_empty() { 0 } else { result::bytes_of_stream(&record.stream) };
-            result::bytes_of(record) + stream
+            result::record_bytes(record) + stream
         });
-        let bytes = (own + record_bytes) * RESPONSE_COPIES;
-        held.take(bytes.saturating_sub((own + most) * RESPONSE_COPIES))?;
-        held.give_back(((own + most) * RESPONSE_COPIES).saturating_sub(bytes));
+        let bytes = (row_bytes + record_bytes) * RESPONSE_COPIES;
+        held.take(bytes.saturating_sub((row_bytes + most) * RESPONSE_COPIES))?;
+        held.give_back(((row_bytes + most) * RESPONSE_COPIES).saturating_sub(bytes));
         Ok(Row { position, record, made: self.made, bytes })
     }
 
@@ -182,7 +184,7 @@ impl<'a> View<'a> {
                 let rest = columns.batch().rest();
                 columns.batch().attribute_columns(key).any(|column| column.is_present(row))
                     || rest.entries(row).any(|entry| rest.key(entry) == key)
-                    || stream_of(columns, row).attribute(key).is_some()
+                    || row_stream(columns, row).attribute(key).is_some()
             }
             Base::Record(record) => record.attribute(key).is_some(),
         }
@@ -190,7 +192,9 @@ impl<'a> View<'a> {
 
     fn values_of_base(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
         // A path or the message takes a pass over the body, however short its value is.
-        if let (Base::Record(record), Field::BodyPath(_) | Field::Record(RecordField::Message)) = (self.base, field) {
+        if let Base::Record(record) = self.base
+            && let Field::BodyPath(_) | Field::Record(RecordField::Message) = field
+        {
             guard.spend(usize::try_from(result::behind(&record.body)).unwrap_or(usize::MAX))?;
         }
         Ok(match self.base {
@@ -218,8 +222,8 @@ pub(super) fn provides(made: &Field, field: &Field) -> bool {
 }
 
 /// The memory of a computed field.
-pub(crate) fn bytes_of_made((_, cell): &Made) -> u64 {
-    size_of::<Made>() as u64 + cell.bytes()
+pub(crate) fn bytes_of_made((_, cell): &DerivedField) -> u64 {
+    size_of::<DerivedField>() as u64 + cell.bytes()
 }
 
 impl Row {
@@ -234,7 +238,7 @@ impl RowValues for View<'_> {
     fn values(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
         match self.made_value(field) {
             Some(Cell::Value(value)) => Ok(vec![value.clone()]),
-            Some(Cell::Duration(nanos)) => Ok(vec![text(&Amount::of_nanos(*nanos).to_string())]),
+            Some(Cell::Duration(nanos)) => Ok(vec![text(&Amount::from_nanos(*nanos).to_string())]),
             Some(Cell::Time(_) | Cell::Missing) => Ok(Vec::new()),
             None if self.hidden.contains(&field) => Ok(Vec::new()),
             None => self.values_of_base(field, guard),
@@ -244,7 +248,7 @@ impl RowValues for View<'_> {
     fn service_stream(&self) -> Option<&Stream> {
         let is_replaced = self.made_value(&Field::Service).is_some() || self.hidden.contains(&&Field::Service);
         match self.base {
-            Base::Stored(columns, row) if !is_replaced => Some(stream_of(columns, row)),
+            Base::Stored(columns, row) if !is_replaced => Some(row_stream(columns, row)),
             Base::Record(record) if !is_replaced => Some(&record.stream),
             Base::Nothing | Base::Stored(..) | Base::Record(_) => None,
         }
@@ -299,7 +303,7 @@ fn nonempty(texts: &[&str]) -> Vec<Value> {
     texts.iter().filter(|found| !found.is_empty()).map(|found| text(found)).collect()
 }
 
-fn stream_of<'a>(columns: RecordColumns<'a>, row: usize) -> &'a Stream {
+fn row_stream<'a>(columns: RecordColumns<'a>, row: usize) -> &'a Stream {
     let batch = columns.batch();
     &batch.streams()[batch.stream_indexes()[row] as usize]
 }
@@ -309,7 +313,7 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
         Field::Time => Vec::new(),
         Field::Body | Field::Record(RecordField::Name) if columns.body_kind(row) == ValueKind::Empty => Vec::new(),
         Field::Body | Field::Record(RecordField::Name) => vec![columns.body_value(row)],
-        Field::Service => stream_of(columns, row).service().map(text).into_iter().collect(),
+        Field::Service => row_stream(columns, row).service().map(text).into_iter().collect(),
         Field::Level => {
             let name = Severity(columns.severity()[row]).level().map_or("", Level::name);
             nonempty(&[name, columns.severity_text(row)])
@@ -317,13 +321,13 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
         Field::TraceId => columns.trace_id(row).map(|id| text(&id.to_string())).into_iter().collect(),
         Field::SpanId => columns.span_id(row).map(|id| text(&id.to_string())).into_iter().collect(),
         Field::EventName => nonempty(&[columns.event_name(row)]),
-        Field::ScopeName => nonempty(&[&stream_of(columns, row).scope_name]),
+        Field::ScopeName => nonempty(&[&row_stream(columns, row).scope_name]),
         // Read on its own, since it is sorted and compared by more often than any other field.
         Field::Record(RecordField::Duration) => {
-            let duration = columns.spans().map(|spans| Amount::of_nanos(spans.durations()[row]).to_string());
+            let duration = columns.spans().map(|spans| Amount::from_nanos(spans.durations()[row]).to_string());
             duration.iter().map(|duration| text(duration)).collect()
         }
-        Field::Record(field) => own_value(*field, &Own::stored(columns, row)).into_iter().collect(),
+        Field::Record(field) => own_value(*field, &RemainingFields::stored(columns, row)).into_iter().collect(),
         // Read by the caller that has the guard.
         Field::Attribute(_) | Field::Scoped(..) | Field::BodyPath(_) => Vec::new(),
     }
@@ -356,25 +360,25 @@ fn stored_body_values(
 /// The values of an attribute: first the one in a column of its own.
 fn stored_attribute(columns: RecordColumns<'_>, row: usize, key: &str, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
     let batch = columns.batch();
-    match batch.key_place(key) {
-        Some(KeyPlace::Column(number)) => {
+    match batch.key_location(key) {
+        Some(KeyLocation::Column(number)) => {
             let column = batch.typed_column(number);
             return Ok(if column.is_present(row) { vec![column.value(row)] } else { Vec::new() });
         }
-        Some(KeyPlace::Streams) => {
-            let stream = stream_of(columns, row);
+        Some(KeyLocation::Streams) => {
+            let stream = row_stream(columns, row);
             return Ok(match stream.attribute(key) {
                 Some(_) => stream.attribute_values(key).cloned().collect(),
                 None => stream.values_at(key).into_iter().cloned().collect(),
             });
         }
-        Some(KeyPlace::Anywhere) | None => {}
+        Some(KeyLocation::Anywhere) | None => {}
     }
     let mut values = own_values(batch, row, key);
     if !values.is_empty() {
         return Ok(values);
     }
-    let stream = stream_of(columns, row);
+    let stream = row_stream(columns, row);
     values.extend(stream.attribute_values(key).cloned());
     if values.is_empty() && key.contains('.') {
         values = own_values_at(batch, row, key, guard)?;
@@ -399,9 +403,9 @@ fn stored_in_scope(
     (scope, key): (model::AttributeScope, &str),
     guard: &QueryGuard,
 ) -> Result<Vec<Value>, Stop> {
-    match (scope, columns.batch().key_place(key)) {
-        (model::AttributeScope::Record, Some(KeyPlace::Column(_))) => stored_attribute(columns, row, key, guard),
-        (model::AttributeScope::Record, Some(KeyPlace::Anywhere) | None) => {
+    match (scope, columns.batch().key_location(key)) {
+        (model::AttributeScope::Record, Some(KeyLocation::Column(_))) => stored_attribute(columns, row, key, guard),
+        (model::AttributeScope::Record, Some(KeyLocation::Anywhere) | None) => {
             let values = own_values(columns.batch(), row, key);
             if values.is_empty() && key.contains('.') {
                 own_values_at(columns.batch(), row, key, guard)
@@ -409,7 +413,7 @@ fn stored_in_scope(
                 Ok(values)
             }
         }
-        _ => Ok(scope.in_stream(stream_of(columns, row), key).into_iter().cloned().collect()),
+        _ => Ok(scope.in_stream(row_stream(columns, row), key).into_iter().cloned().collect()),
     }
 }
 
@@ -429,7 +433,7 @@ fn record_attribute(record: &Record, key: &str) -> Vec<Value> {
 }
 
 /// The remaining fields of a record.
-struct Own<'a> {
+struct RemainingFields<'a> {
     severity: u8,
     severity_text: &'a str,
     observed: Timestamp,
@@ -440,22 +444,22 @@ struct Own<'a> {
     span: Option<Span>,
 }
 
-impl<'a> Own<'a> {
-    fn stored(columns: RecordColumns<'a>, row: usize) -> Own<'a> {
-        Own {
+impl<'a> RemainingFields<'a> {
+    fn stored(columns: RecordColumns<'a>, row: usize) -> RemainingFields<'a> {
+        RemainingFields {
             severity: columns.severity()[row],
             severity_text: columns.severity_text(row),
             observed: Timestamp(columns.observed()[row]),
             flags: columns.flags()[row],
             dropped_attributes: columns.dropped_attributes()[row],
-            scope_version: &stream_of(columns, row).scope_version,
+            scope_version: &row_stream(columns, row).scope_version,
             sequence: columns.batch().sequences()[row],
             span: columns.spans().map(|spans| spans.span(row)),
         }
     }
 
-    fn of(record: &'a Record) -> Own<'a> {
-        Own {
+    fn from_record(record: &'a Record) -> RemainingFields<'a> {
+        RemainingFields {
             severity: record.severity.0,
             severity_text: &record.severity_text,
             observed: record.observed,
@@ -468,23 +472,23 @@ impl<'a> Own<'a> {
     }
 }
 
-fn own_value(field: RecordField, own: &Own<'_>) -> Option<Value> {
+fn own_value(field: RecordField, remaining: &RemainingFields<'_>) -> Option<Value> {
     let sent_text = |found: &str| (!found.is_empty()).then(|| text(found));
     let count = |count: u32| (count > 0).then(|| Value::Int(i64::from(count)));
     match field {
-        RecordField::SeverityNumber => count(u32::from(own.severity)),
-        RecordField::SeverityText => sent_text(own.severity_text),
-        RecordField::ObservedTime => sent_text(&own.observed.to_string()),
-        RecordField::Flags => count(own.flags),
-        RecordField::DroppedAttributes => count(own.dropped_attributes),
-        RecordField::ScopeVersion => sent_text(own.scope_version),
-        RecordField::Sequence => sent_text(&own.sequence.to_string()),
+        RecordField::SeverityNumber => count(u32::from(remaining.severity)),
+        RecordField::SeverityText => sent_text(remaining.severity_text),
+        RecordField::ObservedTime => sent_text(&remaining.observed.to_string()),
+        RecordField::Flags => count(remaining.flags),
+        RecordField::DroppedAttributes => count(remaining.dropped_attributes),
+        RecordField::ScopeVersion => sent_text(remaining.scope_version),
+        RecordField::Sequence => sent_text(&remaining.sequence.to_string()),
         // Read like a body.
         RecordField::Name | RecordField::Message => None,
-        RecordField::Duration => own.span.and_then(|span| sent_text(&span.duration().to_string())),
-        RecordField::Kind => own.span.and_then(|span| sent_text(span.kind.name())),
-        RecordField::Status => own.span.and_then(|span| sent_text(span.status.name())),
-        RecordField::ParentSpanId => own.span.and_then(|span| sent_text(&span.parent_span_id?.to_string())),
+        RecordField::Duration => remaining.span.and_then(|span| sent_text(&span.duration().to_string())),
+        RecordField::Kind => remaining.span.and_then(|span| sent_text(span.kind.name())),
+        RecordField::Status => remaining.span.and_then(|span| sent_text(span.status.name())),
+        RecordField::ParentSpanId => remaining.span.and_then(|span| sent_text(&span.parent_span_id?.to_string())),
     }
 }
 
@@ -502,7 +506,7 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
         Field::Record(RecordField::Message) => {
             [nonempty(&[&record.message()]), record_attribute(record, MESSAGE)].concat()
         }
-        Field::Record(field) => own_value(*field, &Own::of(record)).into_iter().collect(),
+        Field::Record(field) => own_value(*field, &RemainingFields::from_record(record)).into_iter().collect(),
         Field::Attribute(key) => record_attribute(record, key),
         Field::Scoped(scope, key) => scope.values(record, key).into_iter().cloned().collect(),
         Field::BodyPath(path) => {
@@ -586,23 +590,25 @@ pub(crate) fn load_field(columns: RecordColumns<'_>, field: &Field) {
             batch.sequences();
         }
         Field::Attribute(key) => {
-            match batch.key_place(key) {
-                Some(KeyPlace::Column(number)) => {
+            match batch.key_location(key) {
+                Some(KeyLocation::Column(number)) => {
                     batch.typed_column(number);
                     return;
                 }
-                Some(KeyPlace::Streams) => {
+                Some(KeyLocation::Streams) => {
                     batch.stream_indexes();
                     return;
                 }
-                Some(KeyPlace::Anywhere) | None => {}
+                Some(KeyLocation::Anywhere) | None => {}
             }
             batch.attribute_columns(key).for_each(drop);
             batch.rest();
             batch.stream_indexes();
             // A path needs the enclosing attributes, and the first one with a key may be in a column.
             let begins = |first: &str| batch.attribute_columns(first).for_each(drop);
-            path::halves(key).for_each(|(first, _)| begins(first));
+            for (first, _) in path::halves(key) {
+                begins(first);
+            }
         }
     }
 }
@@ -616,21 +622,21 @@ pub(crate) fn load_anywhere(columns: RecordColumns<'_>) {
 }
 
 /// Where a key is in a batch. A row group knows this; in memory, the few attributes without a column are searched.
-pub(crate) fn place_in(batch: &Batch, key: &str) -> KeyPlace {
-    if let Some(place) = batch.key_place(key) {
-        return place;
+pub(crate) fn position_in(batch: &Batch, key: &str) -> KeyLocation {
+    if let Some(index) = batch.key_location(key) {
+        return index;
     }
     let rest = batch.rest();
     let is_elsewhere = |entry: usize| {
-        let own = rest.key(entry);
-        own == key || path::halves(key).any(|(first, _)| first == own)
+        let entry_key = rest.key(entry);
+        entry_key == key || path::halves(key).any(|(first, _)| first == entry_key)
     };
     let has_it =
         || batch.streams().iter().any(|stream| stream.attribute(key).is_some() || !stream.values_at(key).is_empty());
     match batch.attribute_columns(key).count() {
-        _ if (0..rest.len()).any(is_elsewhere) => KeyPlace::Anywhere,
-        0 => KeyPlace::Streams,
-        1 if !has_it() => KeyPlace::Column(0),
-        _ => KeyPlace::Anywhere,
+        _ if (0..rest.len()).any(is_elsewhere) => KeyLocation::Anywhere,
+        0 => KeyLocation::Streams,
+        1 if !has_it() => KeyLocation::Column(0),
+        _ => KeyLocation::Anywhere,
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use proptest::prelude::*;
-use query_testkit::{snapshot_of, unlimited_guard};
+use query_testkit::{build_snapshot, unlimited_guard};
 use testkit::generate;
 
 proptest! {
@@ -9,12 +9,12 @@ proptest! {
     /// So the reservation made before a record is never too small.
     #[test]
     fn a_record_takes_no_more_than_was_expected(record in generate::log_record()) {
-        let snapshot = snapshot_of(&[record]);
-        let columns = RecordColumns::of(&snapshot.batches()[0]);
-        prop_assert!(bytes_of(&columns.record(0)) <= bytes_at_most(&columns, 0));
+        let snapshot = build_snapshot(&[record]);
+        let columns = RecordColumns::from_batch(&snapshot.batches()[0]);
+        prop_assert!(record_bytes(&columns.record(0)) <= bytes_at_most(&columns, 0));
         let mut memory = ResultMemory::new(&unlimited_guard()).unwrap();
         memory.expect(&columns, 0, &unlimited_guard()).unwrap();
         memory.charge(&columns.record(0));
-        prop_assert_eq!(memory.settle().bytes(), bytes_of(&columns.record(0)) * RESPONSE_COPIES);
+        prop_assert_eq!(memory.settle().bytes(), record_bytes(&columns.record(0)) * RESPONSE_COPIES);
     }
 }

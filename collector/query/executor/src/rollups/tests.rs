@@ -1,7 +1,7 @@
 use crate::{HistogramRequest, PipelineRequest, PipelineResult, PipelineRows, histogram, pipeline};
 use basics::Timestamp;
 use model::{Record, Severity, Stream, TimeRange, TimeStep};
-use query_testkit::{NOW, guard_of, record_with, sealed_snapshot_of, store_with_parts, text, unlimited_guard};
+use query_testkit::{NOW, build_guard, build_sealed_snapshot, record_with, store_with_parts, text, unlimited_guard};
 use record_store::Snapshot;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +13,15 @@ fn records() -> Vec<Record> {
         Arc::new(Stream { resource, ..Stream::default() })
     };
     let streams = [stream("cart"), stream("stock")];
-    let record = |number: usize| {
-        let mut record = record_with(&[("route", text(["/a", "/b", "/c"][number % 3]))]);
-        record.position.time = second(number);
-        record.severity = Severity(if number.is_multiple_of(5) { 17 } else { 9 });
-        record.stream = streams[number % 2].clone();
-        record
-    };
-    (0..120).map(record).collect()
+    (0..120)
+        .map(|number| {
+            let mut record = record_with(&[("route", text(["/a", "/b", "/c"][number % 3]))]);
+            record.position.time = second(number);
+            record.severity = Severity(if number.is_multiple_of(5) { 17 } else { 9 });
+            record.stream = streams[number % 2].clone();
+            record
+        })
+        .collect()
 }
 
 fn second(number: usize) -> Timestamp {
@@ -39,7 +40,8 @@ fn run_query(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineRes
 #[test]
 fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
     let records = records();
-    let (sealed, in_memory) = (sealed_snapshot_of(&records), query_testkit::snapshot_of(&records));
+    let sealed = build_sealed_snapshot(&records);
+    let in_memory = query_testkit::build_snapshot(&records);
     for query in [
         "| stats count()",
         "service:cart | stats count()",
@@ -59,7 +61,8 @@ fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
 #[test]
 fn row_groups_at_the_edge_of_a_range_are_read() {
     let records = records();
-    let (sealed, in_memory) = (sealed_snapshot_of(&records), query_testkit::snapshot_of(&records));
+    let sealed = build_sealed_snapshot(&records);
+    let in_memory = query_testkit::build_snapshot(&records);
     let range = TimeRange { start: second(13), end: second(101) };
     let query = "level:error | stats count() by service, 20s";
     let (result, rows) = run_query(&sealed, query, range);
@@ -70,7 +73,8 @@ fn row_groups_at_the_edge_of_a_range_are_read() {
     let (filter, _) = search_lang::parse_pipeline("service:stock", NOW).unwrap();
     let request = HistogramRequest { filter, range, bucket: TimeStep::utc(Duration::from_secs(20)) };
     let counts = |snapshot: &Snapshot| histogram(snapshot, &request, &unlimited_guard()).unwrap();
-    let (found, want) = (counts(&sealed), counts(&in_memory));
+    let found = counts(&sealed);
+    let want = counts(&in_memory);
     assert_eq!((found.buckets, found.matched, found.scanned), (want.buckets, 44, 88));
     assert!(found.work.groups_opened > 0 && found.work.groups_counted > 0, "{:?}", found.work);
 }
@@ -91,11 +95,11 @@ fn deleted_records_are_not_counted() {
 
 #[test]
 fn a_query_without_memory_or_time_is_cut_short_and_not_wrong() {
-    let sealed = sealed_snapshot_of(&records());
+    let sealed = build_sealed_snapshot(&records());
     let (filter, pipes) = search_lang::parse_pipeline("| stats count() by service", NOW).unwrap();
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 100, now: NOW };
     let rows = |memory_bytes: u64| {
-        let result = pipeline(&sealed, &request, &guard_of(1 << 20, memory_bytes)).unwrap();
+        let result = pipeline(&sealed, &request, &build_guard(1 << 20, memory_bytes)).unwrap();
         let PipelineRows::Table { rows, .. } = result.rows else { panic!("a table is expected") };
         (result.cut_short.is_some(), format!("{rows:?}"))
     };
@@ -117,7 +121,7 @@ fn services_of_one_name_in_two_namespaces_are_counted_apart() {
         let resource = vec![("k8s.deployment.name".into(), text("cart")), ("k8s.namespace.name".into(), namespace)];
         record.stream = Arc::new(Stream { resource, ..Stream::default() });
     }
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     for (service, want) in [("cart.admin", 10), ("cart.shop", 30), ("cart", 40)] {
         let (result, _) = run_query(&snapshot, &format!("service={service} route=/a | stats count()"), TimeRange::ALL);
         assert_eq!(result.matched, want, "{service}");

@@ -1,6 +1,6 @@
 //! The part of a scan that each query writes for itself: what it keeps of the matches.
 
-use super::Held;
+use super::HeldMemory;
 use basics::Timestamp;
 use filter::{QueryGuard, RowBitmap, Slice, Stop};
 use model::{CollectorId, RecordPosition};
@@ -12,7 +12,7 @@ pub trait Accumulator {
     ///
     /// An [`UnreadableColumn`] is passed on with `?`. The scan then marks its result as incomplete, and continues with the next
     /// row group.
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop>;
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop>;
 
     /// Records that are not newer than this need not be read.
     fn floor(&self) -> Option<RecordPosition> {
@@ -25,7 +25,7 @@ pub trait Accumulator {
     }
 
     /// Called once at the end, even when the guard has ended the scan.
-    fn flush(&mut self, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn flush(&mut self, _held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 //! Each batch of a page is a source. The latest pages stay in memory. An earlier one is fetched again when a query returns to its
 //! records, and it must then have the same ones.
 //!
-//! Start at [`Fetched::next_page`].
+//! Start at [`FetchedPages::next_page`].
 
 use super::plan::Window;
 use crate::limits::{
@@ -26,7 +26,7 @@ pub(super) const UNREACHABLE: Stop = Stop::CutShort(CutShort::Unreachable);
 
 /// The pages of one selection. Its sources are numbered from 0, in the order in which they were first fetched.
 #[derive(Debug)]
-pub(super) struct Fetched {
+pub(super) struct FetchedPages {
     pages: Box<dyn ExternalPages>,
     state: Mutex<State>,
 }
@@ -69,17 +69,22 @@ pub(super) struct NewPage {
     pub(super) next: Option<RecordPosition>,
 }
 
-impl Fetched {
+impl FetchedPages {
     /// `None` if the database has no records in the window.
-    pub(super) fn select(snapshot: &Snapshot, filter: &Filter, window: &Window, guard: &QueryGuard) -> Option<Fetched> {
-        let judge = &|filter: &Filter, batches: &[Batch]| verdicts(filter, batches, guard);
-        let pages =
-            snapshot.select_external(Selection { filter, range: window.range, since: window.since, judge }, guard)?;
-        Some(Fetched::of(pages))
+    pub(super) fn select(
+        snapshot: &Snapshot,
+        filter: &Filter,
+        window: &Window,
+        guard: &QueryGuard,
+    ) -> Option<FetchedPages> {
+        let evaluate = &|filter: &Filter, batches: &[Batch]| verdicts(filter, batches, guard);
+        let pages = snapshot
+            .select_external(Selection { filter, range: window.range, since: window.since, evaluate }, guard)?;
+        Some(FetchedPages::from_pages(pages))
     }
 
-    pub(super) fn of(pages: Box<dyn ExternalPages>) -> Fetched {
-        Fetched { pages, state: Mutex::default() }
+    pub(super) fn from_pages(pages: Box<dyn ExternalPages>) -> FetchedPages {
+        FetchedPages { pages, state: Mutex::default() }
     }
 
     /// See [`ExternalPages::count`].
@@ -93,10 +98,10 @@ impl Fetched {
     }
 
     /// See [`ExternalPages::keep_longest`].
-    pub(super) fn keep_longest(&self, longest: Longest, guard: &QueryGuard) -> Result<(Fetched, u64), FetchError> {
+    pub(super) fn keep_longest(&self, longest: Longest, guard: &QueryGuard) -> Result<(FetchedPages, u64), FetchError> {
         let (pages, shorter) =
             self.pages.keep_longest(longest, &|filter, batches| verdicts(filter, batches, guard), guard)?;
-        Ok((Fetched::of(pages), shorter))
+        Ok((FetchedPages::from_pages(pages), shorter))
     }
 
     /// Begins with a page for this many matches, if that is a small one. Its margin tells whether more follow.
@@ -119,9 +124,12 @@ impl Fetched {
         let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());
         let request = PageRequest { before, records_max, bytes_max };
         let (page, memory) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)?;
-        let (outline, next, mut state) = (outline_of(&page), page.next, self.state.lock());
+        let outline = page_outline(&page);
+        let next = page.next;
+        let mut state = self.state.lock();
         let first = state.known.last().map_or(0, |last| last.sources.end);
-        let (sources, records_max) = (first..first + outline.len(), outline.iter().map(|(records, _)| records).sum());
+        let sources = first..first + outline.len();
+        let records_max = outline.iter().map(|(records, _)| records).sum();
         let request = PageRequest { before, records_max, bytes_max: u64::MAX };
         state.known.push(KnownPage { request, sources: sources.clone(), outline, bytes: memory.bytes() });
         Ok(NewPage { batches: sources.clone().zip(state.open(page, sources, memory)).collect(), next })
@@ -130,8 +138,8 @@ impl Fetched {
     /// The batch of a source.
     pub(super) fn batch(&self, source: usize, guard: &QueryGuard) -> Result<Arc<Batch>, Stop> {
         let mut state = self.state.lock();
-        let place = state.open.iter().position(|page| page.sources.contains(&source));
-        if let Some(page) = place.and_then(|place| state.open.remove(place)) {
+        let index = state.open.iter().position(|page| page.sources.contains(&source));
+        if let Some(page) = index.and_then(|index| state.open.remove(index)) {
             let batch = page.batches[source - page.sources.start].clone();
             state.open.push_back(page);
             return Ok(batch);
@@ -139,11 +147,11 @@ impl Fetched {
         let known = state.known[state.known.partition_point(|page| page.sources.end <= source)].clone();
         drop(state);
         let (page, memory) = self.fetch(known.request, known.bytes * PAGE_MEMORY_PER_BYTE, guard)?;
-        if outline_of(&page) != known.outline {
+        if page_outline(&page) != known.outline {
             return Err(UNREACHABLE);
         }
-        let place = source - known.sources.start;
-        Ok(self.state.lock().open(page, known.sources, memory).swap_remove(place))
+        let index = source - known.sources.start;
+        Ok(self.state.lock().open(page, known.sources, memory).swap_remove(index))
     }
 
     /// Frees the pages in memory, except the one with the source `kept`.
@@ -183,7 +191,7 @@ impl State {
     }
 }
 
-fn outline_of(page: &Page) -> Vec<(usize, RecordPosition)> {
+fn page_outline(page: &Page) -> Vec<(usize, RecordPosition)> {
     page.batches.iter().map(|batch| (batch.len(), batch.position(0))).collect()
 }
 
@@ -192,8 +200,10 @@ fn verdicts(filter: &Filter, batches: &[Batch], guard: &QueryGuard) -> Result<Ve
     let mut all = Vec::new();
     for batch in batches {
         for start in (0..batch.len()).step_by(guard.slice_records()) {
-            let slice = Slice::new(RecordColumns::of(batch), start..batch.len().min(start + guard.slice_records()));
-            let (first, count) = (all.len(), slice.rows().len());
+            let slice =
+                Slice::new(RecordColumns::from_batch(batch), start..batch.len().min(start + guard.slice_records()));
+            let first = all.len();
+            let count = slice.rows().len();
             all.resize(first + count, false);
             let matches = compiled.matches(slice, RowBitmap::first(count), guard).map_err(|_| FetchError::Cancelled)?;
             matches.for_each_row(|row| all[first + row] = true);

@@ -8,7 +8,7 @@ use filter::{QueryGuard, Stop};
 /// Held memory, reserved in steps from the memory of queries. Open row groups use the same memory, and are closed when
 /// it is short.
 #[derive(Debug)]
-pub struct Held<'s> {
+pub struct HeldMemory<'s> {
     reservation: Reservation,
     used: u64,
     sources: &'s Sources,
@@ -16,14 +16,14 @@ pub struct Held<'s> {
     reading: usize,
 }
 
-impl<'s> Held<'s> {
-    pub(crate) fn new(sources: &'s Sources, guard: &QueryGuard) -> Result<Held<'s>, Stop> {
-        Ok(Held { reservation: guard.reserve(0)?, used: 0, sources, reading: 0 })
+impl<'s> HeldMemory<'s> {
+    pub(crate) fn new(sources: &'s Sources, guard: &QueryGuard) -> Result<HeldMemory<'s>, Stop> {
+        Ok(HeldMemory { reservation: guard.reserve(0)?, used: 0, sources, reading: 0 })
     }
 
     /// Continues with a settled reservation.
-    pub(crate) fn of(sources: &'s Sources, memory: Reservation) -> Held<'s> {
-        Held { used: memory.bytes(), reservation: memory, sources, reading: 0 }
+    pub(crate) fn from_sources(sources: &'s Sources, memory: Reservation) -> HeldMemory<'s> {
+        HeldMemory { used: memory.bytes(), reservation: memory, sources, reading: 0 }
     }
 
     /// Names the source that is read now.
@@ -53,7 +53,8 @@ impl<'s> Held<'s> {
 
     #[cold]
     fn enlarge<T>(&mut self, list: &mut Vec<T>, additional: usize) -> Result<(), Stop> {
-        let (old, new) = (list.capacity(), (list.len() + additional).max(list.capacity() * 2).max(4));
+        let old = list.capacity();
+        let new = (list.len() + additional).max(list.capacity() * 2).max(4);
         // While it grows, the old list is there beside the new one.
         self.take((new * size_of::<T>()) as u64)?;
         list.reserve_exact(new - list.len());

@@ -37,14 +37,14 @@ pub struct Window {
 
 /// Conditions on the sequences of records. They do not apply to a collector that they do not list.
 #[derive(Debug, Default)]
-pub(crate) struct Arrived {
+pub(crate) struct ArrivalBounds {
     /// Only records of a higher sequence are inside.
     pub(crate) after: Sequences,
     /// Records of a higher sequence are outside if their time is before this one.
     pub(crate) without_late: Option<(Sequences, Timestamp)>,
 }
 
-impl Arrived {
+impl ArrivalBounds {
     /// Whether one of these sequences of a collector may be inside.
     pub(crate) fn may_hold(&self, collector: CollectorId, sequences: &Range<u64>) -> bool {
         may_exceed(&self.after, collector, sequences).unwrap_or(true)
@@ -97,26 +97,26 @@ pub(super) struct NextSlice {
 
 impl NextSlice {
     pub(crate) fn slice(&self) -> Slice<'_> {
-        Slice::new(RecordColumns::of(&self.batch), self.start..self.end)
+        Slice::new(RecordColumns::from_batch(&self.batch), self.start..self.end)
     }
 }
 
 impl From<TimeRange> for Window {
     fn from(range: TimeRange) -> Window {
-        Window::of(range)
+        Window::from_range(range)
     }
 }
 
 impl Window {
     /// All records that began in a range.
-    pub fn of(range: TimeRange) -> Window {
+    pub fn from_range(range: TimeRange) -> Window {
         Window { range, since: Timestamp::MIN, before: None }
     }
 
-    /// Like [`Window::of`], with the spans that began before the range and end after its start.
+    /// Like [`Window::from_range`], with the spans that began before the range and end after its start.
     pub fn overlapping(range: TimeRange) -> Window {
         let start = if range.is_empty() { range.start } else { Timestamp::MIN };
-        Window { since: range.start, ..Window::of(TimeRange { start, ..range }) }
+        Window { since: range.start, ..Window::from_range(TimeRange { start, ..range }) }
     }
 
     /// The range in which every record that began there is inside.
@@ -126,19 +126,21 @@ impl Window {
 
     /// Tells for a row whether its record had not ended at `since`.
     fn lasts<'a>(&self, batch: &'a Batch) -> impl Fn(usize) -> bool + 'a {
-        let (times, since) = (batch.times(), self.since.0);
-        let durations = RecordColumns::of(batch).spans().map_or(&[][..], |spans| spans.durations());
+        let times = batch.times();
+        let since = self.since.0;
+        let durations = RecordColumns::from_batch(batch).spans().map_or(&[][..], |spans| spans.durations());
         move |row| {
             times[row] >= since || durations.get(row).is_some_and(|nanos| times[row].saturating_add(*nanos) > since)
         }
     }
 
     /// The records of a sorted batch that may be inside, sequences aside.
-    fn rows_of(&self, batch: &Batch) -> Range<usize> {
+    fn rows(&self, batch: &Batch) -> Range<usize> {
         let times = batch.times();
         let mut start = times.partition_point(|time| *time < self.starts().start.0);
         if self.since > self.range.start && batch.extent().end > self.since {
-            let (first, lasts) = (times.partition_point(|time| *time < self.range.start.0), self.lasts(batch));
+            let first = times.partition_point(|time| *time < self.range.start.0);
+            let lasts = self.lasts(batch);
             start = (first..start).find(|row| lasts(*row)).unwrap_or(start);
         }
         let mut end = times.partition_point(|time| *time < self.range.end.0);
@@ -155,7 +157,7 @@ impl Window {
     }
 
     /// The newest position that a record with one of these times can have inside.
-    fn newest_of(&self, times: TimeRange) -> RecordPosition {
+    fn newest(&self, times: TimeRange) -> RecordPosition {
         let last = self.range.intersect(times).end.0.saturating_sub(1);
         let newest = RecordPosition::last_at(Timestamp(last));
         self.before.map_or(newest, |before| newest.min(before))
@@ -173,7 +175,9 @@ impl Window {
             let lasts = self.lasts(batch);
             candidates = candidates.retain(|row| lasts(rows.start + row));
         }
-        if let Some(before) = self.before.filter(|_| !batch.is_sorted()) {
+        if let Some(before) = self.before
+            && !batch.is_sorted()
+        {
             let position = batch.positions();
             candidates = candidates.retain(|row| position(rows.start + row) < before);
         }
@@ -183,7 +187,8 @@ impl Window {
 
 /// The first record of a sorted batch at or after the position.
 fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
-    let (times, sequences) = (batch.times(), batch.sequences());
+    let times = batch.times();
+    let sequences = batch.sequences();
     let start = times.partition_point(|time| *time < position.time.0);
     let end = times.partition_point(|time| *time <= position.time.0);
     let row = start + sequences[start..end].partition_point(|sequence| *sequence < position.sequence);
@@ -193,9 +198,12 @@ fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
 
 impl Unread {
     /// `None` if the batch has no record in the window.
-    fn of_sorted(source: usize, batch: &Batch, window: &Window, arrived: &Arrived) -> Option<Unread> {
-        let rows = arrived.may_hold(batch.collector(), &batch.sequence_range()).then(|| window.rows_of(batch))?;
-        let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
+    fn from_sorted(source: usize, batch: &Batch, window: &Window, arrived: &ArrivalBounds) -> Option<Unread> {
+        let rows = arrived.may_hold(batch.collector(), &batch.sequence_range()).then(|| window.rows(batch))?;
+        let last = rows.end.checked_sub(1)?;
+        if rows.is_empty() {
+            return None;
+        }
         Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
     }
 
@@ -213,12 +221,12 @@ impl<'s> ReadPlan<'s> {
     ) -> ReadPlan<'s> {
         let in_memory = sources
             .in_memory()
-            .filter_map(|(source, batch)| Unread::of_sorted(source, batch, &window, sources.arrived()));
+            .filter_map(|(source, batch)| Unread::from_sorted(source, batch, &window, sources.arrived()));
         let stored = sources.stored().map(|(source, group)| {
-            let newest = window.newest_of(group.time_range());
+            let newest = window.newest(group.time_range());
             Unread { newest, source, start: 0, end: group.records(), is_closed: true }
         });
-        let unfetched = sources.fetches().then(|| Unread::unfetched(window.newest_of(TimeRange::ALL)));
+        let unfetched = sources.fetches().then(|| Unread::unfetched(window.newest(TimeRange::ALL)));
         let unread = in_memory.chain(stored).chain(unfetched).collect();
         let is_rare = compiled.is_selective();
         ReadPlan {
@@ -285,7 +293,9 @@ impl<'s> ReadPlan<'s> {
                 continue;
             }
             let mut start = unread.start.max(unread.end.saturating_sub(self.slice_records));
-            if let Some(floor) = floor.filter(|_| batch.is_sorted()) {
+            if let Some(floor) = floor
+                && batch.is_sorted()
+            {
                 start = start.max(first_row_from(&batch, floor)).min(unread.end - 1);
             }
             let candidates = self.candidates(&batch, start..unread.end);
@@ -299,9 +309,10 @@ impl<'s> ReadPlan<'s> {
         let page = self.sources.next_page(before, count, guard)?;
         self.unread.pop();
         let Some(NewPage { batches, next }) = page else { return Ok(()) };
-        let (window, arrived) = (&self.window, self.sources.arrived());
+        let window = &self.window;
+        let arrived = self.sources.arrived();
         self.unread
-            .extend(batches.iter().filter_map(|(source, batch)| Unread::of_sorted(*source, batch, window, arrived)));
+            .extend(batches.iter().filter_map(|(source, batch)| Unread::from_sorted(*source, batch, window, arrived)));
         self.unread.extend(next.map(Unread::unfetched));
         self.pages = (count + 1, next);
         Ok(())
@@ -309,7 +320,8 @@ impl<'s> ReadPlan<'s> {
 
     /// The records of a slice that the query covers. Here, and nowhere else, deleted ones are left out.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> RowBitmap {
-        let (arrived, collector) = (self.sources.arrived(), batch.collector());
+        let arrived = self.sources.arrived();
+        let collector = batch.collector();
         let mut candidates = self.window.candidates(batch, rows.clone());
         if let Some(after) = arrived.after.get(&collector).copied() {
             let sequences = &batch.sequences()[rows.clone()];
@@ -318,7 +330,8 @@ impl<'s> ReadPlan<'s> {
         if let Some((bounds, before)) = &arrived.without_late
             && let Some(after) = bounds.get(&collector).copied()
         {
-            let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows.clone()]);
+            let times = &batch.times()[rows.clone()];
+            let sequences = &batch.sequences()[rows.clone()];
             candidates = candidates.retain(|row| times[row] >= before.0 || sequences[row] <= after);
         }
         let hidden = self.sources.hidden(collector);
@@ -334,7 +347,7 @@ impl<'s> ReadPlan<'s> {
     fn has_match(&self, batch: &Batch, guard: &QueryGuard) -> Result<bool, Stop> {
         for start in (0..batch.len()).step_by(self.slice_records) {
             let rows = start..batch.len().min(start + self.slice_records);
-            let slice = Slice::new(RecordColumns::of(batch), rows);
+            let slice = Slice::new(RecordColumns::from_batch(batch), rows);
             if !self.compiled.matches(slice, RowBitmap::first(slice.rows().len()), guard)?.is_empty() {
                 return Ok(true);
             }
@@ -362,7 +375,8 @@ impl<'s> ReadPlan<'s> {
             let candidates = self.candidates(batch, start..end);
             // Comparing times first is several times as fast as comparing positions.
             let mut newest: Option<RecordPosition> = None;
-            let (times, mut latest) = (&batch.times()[start..end], i64::MIN);
+            let times = &batch.times()[start..end];
+            let mut latest = i64::MIN;
             candidates.for_each_row(|row| latest = latest.max(times[row]));
             candidates.for_each_row(|row| {
                 if times[row] == latest {

@@ -4,8 +4,8 @@
 //! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
 //! overlap in time; the least recently used is closed to open another.
 
-use super::fetched::{Fetched, NewPage, UNREACHABLE};
-use super::plan::{Arrived, Window};
+use super::fetched::{FetchedPages, NewPage, UNREACHABLE};
+use super::plan::{ArrivalBounds, Window};
 use crate::limits::{
     COUNTS_BYTES_MAX, COUNTS_MEMORY_PER_BYTE, GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS,
 };
@@ -34,7 +34,7 @@ pub(crate) struct Sources {
     worker: usize,
     worker_count: usize,
     /// The open row groups, the most recently used last.
-    opened: RefCell<Vec<Opened>>,
+    opened: RefCell<Vec<OpenGroup>>,
     opened_max: Cell<usize>,
     work: Cell<Work>,
     /// What this thread had read before.
@@ -47,24 +47,24 @@ struct SourceList {
     in_memory: Vec<Arc<Batch>>,
     /// The records of those batches that may be inside the window.
     head_records: usize,
-    stored: Vec<Stored>,
+    stored: Vec<StoredSource>,
     /// The records in a database, if there is one.
     external: Option<Snapshot>,
-    fetched: Option<Fetched>,
+    fetched: Option<FetchedPages>,
     hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
-    arrived: Arrived,
+    arrived: ArrivalBounds,
     has_damage: AtomicBool,
     has_unreachable: AtomicBool,
 }
 
 impl SourceList {
     /// The pages that a source belongs to, and its number among their batches.
-    fn fetched(&self, source: usize) -> Option<(&Fetched, usize)> {
+    fn fetched(&self, source: usize) -> Option<(&FetchedPages, usize)> {
         self.fetched.as_ref().zip(source.checked_sub(self.in_memory.len() + self.stored.len()))
     }
 
     /// The pages, if the database can count their matches. It cannot leave out records that arrived late.
-    fn countable(&self) -> Result<&Fetched, FetchError> {
+    fn countable(&self) -> Result<&FetchedPages, FetchError> {
         if self.arrived.without_late.is_some() {
             return Err(FetchError::Unsupported);
         }
@@ -79,7 +79,7 @@ impl SourceList {
 }
 
 #[derive(Debug)]
-struct Stored {
+struct StoredSource {
     group: StoredGroup,
     part: Arc<LivePart>,
     /// It was answered from a rollup or a summary, and is not scanned. Single records can still be picked.
@@ -90,7 +90,7 @@ struct Stored {
 
 /// A row group that is open.
 #[derive(Debug)]
-struct Opened {
+struct OpenGroup {
     source: usize,
     batch: Arc<Batch>,
     _memory: Reservation,
@@ -105,7 +105,7 @@ impl Default for Sources {
             opened: RefCell::default(),
             opened_max: Cell::new(OPEN_GROUPS_MAX),
             work: Cell::default(),
-            read_before: Cell::new(BytesRead::of_this_thread()),
+            read_before: Cell::new(BytesRead::for_this_thread()),
         }
     }
 }
@@ -114,7 +114,7 @@ impl Default for Sources {
 #[derive(Debug)]
 pub(crate) struct ListedGroups<'a> {
     /// In ascending order of their numbers.
-    groups: &'a [Stored],
+    groups: &'a [StoredSource],
     /// The source number of the first of them.
     first_source: usize,
     hidden: &'a HiddenSequences,
@@ -122,13 +122,13 @@ pub(crate) struct ListedGroups<'a> {
 
 impl ListedGroups<'_> {
     /// The source number of a row group that is here.
-    pub(crate) fn source_of(&self, group: usize) -> usize {
+    pub(crate) fn source(&self, group: usize) -> usize {
         self.first_source + self.groups.partition_point(|stored| stored.group.number() < group)
     }
 
     /// The times of a piece's records; `None` unless all of its row groups are here, and none of their
     /// records was deleted.
-    pub(crate) fn times_of(&self, piece: Range<usize>) -> Option<TimeRange> {
+    pub(crate) fn times(&self, piece: Range<usize>) -> Option<TimeRange> {
         let first = self.groups.partition_point(|stored| stored.group.number() < piece.start);
         let groups = self.groups.get(first..first + piece.len())?;
         // Numbers ascend, so if both ends are right, so are those between.
@@ -137,22 +137,22 @@ impl ListedGroups<'_> {
             return None;
         }
         let times = groups.iter().map(|stored| stored.group.time_range());
-        times.reduce(|one, other| TimeRange { start: one.start.min(other.start), end: one.end.max(other.end) })
+        times.reduce(|left, right| TimeRange { start: left.start.min(right.start), end: left.end.max(right.end) })
     }
 }
 
 /// Some records of one source, ready to be made.
 #[derive(Debug)]
-pub(crate) struct Picked {
+pub(crate) struct PickedRecords {
     pub(crate) batch: Arc<Batch>,
     is_whole: bool,
     _memory: Option<Reservation>,
 }
 
-impl Picked {
+impl PickedRecords {
     /// The index in the batch of the source's record `row`, which was picked as number `place`.
-    pub(crate) fn row(&self, row: usize, place: usize) -> usize {
-        if self.is_whole { row } else { place }
+    pub(crate) fn row(&self, row: usize, index: usize) -> usize {
+        if self.is_whole { row } else { index }
     }
 }
 
@@ -163,7 +163,7 @@ impl Sources {
         snapshot: &Snapshot,
         filter: &Filter,
         window: &Window,
-        arrived: Arrived,
+        arrived: ArrivalBounds,
         guard: &QueryGuard,
     ) -> Sources {
         let may_hold = |collector, sequences, times, extent| {
@@ -171,8 +171,8 @@ impl Sources {
         };
         let is_selected =
             |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());
-        let own = snapshot.collectors()[0].id;
-        let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(|part| is_selected(own, part)));
+        let this_collector = snapshot.collectors()[0].id;
+        let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(|part| is_selected(this_collector, part)));
         let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
         let mut list =
             SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
@@ -194,11 +194,13 @@ impl Sources {
             match part.part().groups() {
                 Ok(groups) => {
                     work.groups += groups.len() as u64;
-                    let (known, listed, collector) = (list.stored.len(), groups.len(), part.part().collector());
+                    let known = list.stored.len();
+                    let listed = groups.len();
+                    let collector = part.part().collector();
                     let candidates = groups.into_iter().filter(|group| {
                         may_hold(collector, group.sequence_range(), group.time_range(), group.extent())
                     });
-                    list.stored.extend(candidates.map(|group| Stored {
+                    list.stored.extend(candidates.map(|group| StoredSource {
                         group,
                         part: part.clone(),
                         is_taken: false,
@@ -212,7 +214,7 @@ impl Sources {
         }
         if snapshot.has_external() {
             let external = snapshot.restricted_with_external(&[], &[], &arrived.after);
-            list.fetched = Fetched::select(&external, filter, window, guard);
+            list.fetched = FetchedPages::select(&external, filter, window, guard);
             list.external = Some(external);
         }
         Sources { list: Arc::new(SourceList { arrived, ..list }), work: Cell::new(work), ..empty }
@@ -225,10 +227,12 @@ impl Sources {
 
     /// Notes that the scan ends after about this many matches, so that a database is not asked for many more.
     pub(crate) fn expect(&self, matches: usize) {
-        self.list.fetched.iter().for_each(|fetched| fetched.expect(matches));
+        for fetched in self.list.fetched.iter() {
+            fetched.expect(matches);
+        }
     }
 
-    /// Like [`Fetched::next_page`], with the numbers that its batches have here.
+    /// Like [`FetchedPages::next_page`], with the numbers that its batches have here.
     ///
     /// Returns `None` if the database has failed. The scan then continues with its other sources, and is incomplete.
     pub(super) fn next_page(
@@ -255,7 +259,7 @@ impl Sources {
 
     /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
     pub(crate) fn begin_on_this_thread(&self) {
-        self.read_before.set(BytesRead::of_this_thread());
+        self.read_before.set(BytesRead::for_this_thread());
     }
 
     /// The deleted records of a source's collector, which no result may contain.
@@ -263,7 +267,7 @@ impl Sources {
         &self.list.hidden[&collector]
     }
 
-    pub(crate) fn arrived(&self) -> &Arrived {
+    pub(crate) fn arrived(&self) -> &ArrivalBounds {
         &self.list.arrived
     }
 
@@ -274,12 +278,12 @@ impl Sources {
 
     /// This worker's row groups, each with its number.
     pub(crate) fn stored(&self) -> impl Iterator<Item = (usize, &StoredGroup)> {
-        let own = self.unread().skip(self.worker).step_by(self.worker_count);
-        own.map(|(source, stored)| (source, &stored.group))
+        let share = self.unread().skip(self.worker).step_by(self.worker_count);
+        share.map(|(source, stored)| (source, &stored.group))
     }
 
     /// The row groups that all workers together scan, each with its number.
-    fn unread(&self) -> impl Iterator<Item = (usize, &Stored)> {
+    fn unread(&self) -> impl Iterator<Item = (usize, &StoredSource)> {
         (self.list.in_memory.len()..).zip(&self.list.stored).filter(|(_, stored)| !stored.is_taken)
     }
 
@@ -298,8 +302,8 @@ impl Sources {
             return fetched.batch(number, guard);
         }
         let mut opened = self.opened.borrow_mut();
-        if let Some(place) = opened.iter().position(|opened| opened.source == source) {
-            let found = opened.remove(place);
+        if let Some(index) = opened.iter().position(|opened| opened.source == source) {
+            let found = opened.remove(index);
             let batch = found.batch.clone();
             opened.push(found);
             return Ok(batch);
@@ -316,18 +320,18 @@ impl Sources {
         let memory = guard.reserve(bytes)?;
         let batch = Arc::new(group.clone().open());
         stored.was_opened.store(true, Relaxed);
-        opened.push(Opened { source, batch: batch.clone(), _memory: memory });
+        opened.push(OpenGroup { source, batch: batch.clone(), _memory: memory });
         Ok(batch)
     }
 
     /// The batch that holds these records of a source, given in ascending order, and where the first of them is in it.
     /// For a source in memory it is the whole batch, for a row group only these records.
-    pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<Picked, Stop> {
+    pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<PickedRecords, Stop> {
         let Some(group) = self.group(source) else {
             let batch = self.batch(source, guard)?;
             // The caller may keep a fetched batch after its page was closed.
             let memory = self.list.fetched(source).map(|_| guard.reserve(batch.memory_bytes())).transpose()?;
-            return Ok(Picked { batch, is_whole: true, _memory: memory });
+            return Ok(PickedRecords { batch, is_whole: true, _memory: memory });
         };
         let share = rows.len() as u64 * PICKED_SHARE;
         let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
@@ -337,17 +341,20 @@ impl Sources {
             self.close_all();
         }
         let memory = guard.reserve(bytes)?;
-        Ok(Picked { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
+        Ok(PickedRecords { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
     }
 
     /// Passes the row groups of each part to `choose`, which returns, ascending, the numbers of those not to scan.
     pub(crate) fn take_groups(&mut self, mut choose: impl FnMut(&Part, ListedGroups<'_>) -> Vec<usize>) {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
-        let (mut first_source, mut work) = (list.in_memory.len(), self.work.get());
-        for groups in list.stored.chunk_by_mut(|one, next| Arc::ptr_eq(&one.part, &next.part)) {
+        let mut first_source = list.in_memory.len();
+        let mut work = self.work.get();
+        for groups in list.stored.chunk_by_mut(|current, next| Arc::ptr_eq(&current.part, &next.part)) {
             let part = groups[0].part.part();
             let taken = choose(part, ListedGroups { groups, first_source, hidden: &list.hidden[&part.collector()] });
-            groups.iter_mut().for_each(|stored| stored.is_taken |= taken.binary_search(&stored.group.number()).is_ok());
+            for stored in groups.iter_mut() {
+                stored.is_taken |= taken.binary_search(&stored.group.number()).is_ok();
+            }
             work.groups_counted += taken.len() as u64;
             first_source += groups.len();
         }
@@ -391,7 +398,7 @@ impl Sources {
             rest = counts.rest.take();
             take(counts)
         })?;
-        list.fetched = rest.map(Fetched::of);
+        list.fetched = rest.map(FetchedPages::from_pages);
         Ok(())
     }
 
@@ -417,8 +424,9 @@ impl Sources {
     /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.
     pub(super) fn split(&self, worker_count: usize) -> Vec<Sources> {
         self.work.set(self.own_work());
-        let share = |worker| Sources { list: self.list.clone(), worker, worker_count, ..Sources::default() };
-        (0..worker_count).map(share).collect()
+        (0..worker_count)
+            .map(|worker| Sources { list: self.list.clone(), worker, worker_count, ..Sources::default() })
+            .collect()
     }
 
     /// Adds the work of the workers. This thread may have been one of them, so its count of bytes starts again.
@@ -434,28 +442,34 @@ impl Sources {
 
     /// Closes the row groups and pages that are open.
     pub(crate) fn close_all(&self) {
-        self.list.fetched.iter().filter(|_| self.fetches()).for_each(|fetched| fetched.close(None));
-        self.opened.borrow_mut().drain(..).for_each(|opened| self.close(opened));
+        for fetched in self.list.fetched.iter().filter(|_| self.fetches()) {
+            fetched.close(None);
+        }
+        for opened in self.opened.borrow_mut().drain(..) {
+            self.close(opened);
+        }
     }
 
     /// Closes all open row groups and pages except that of this source.
     pub(crate) fn close_all_but(&self, source: usize) {
         let kept = self.list.fetched(source).map(|(_, number)| number);
-        self.list.fetched.iter().filter(|_| self.fetches()).for_each(|fetched| fetched.close(kept));
+        for fetched in self.list.fetched.iter().filter(|_| self.fetches()) {
+            fetched.close(kept);
+        }
         let mut opened = self.opened.borrow_mut();
-        while let Some(place) = opened.iter().position(|opened| opened.source != source) {
-            self.close(opened.remove(place));
+        while let Some(index) = opened.iter().position(|opened| opened.source != source) {
+            self.close(opened.remove(index));
         }
     }
 
-    fn close(&self, opened: Opened) {
+    fn close(&self, opened: OpenGroup) {
         self.note_texts(&opened);
     }
 
-    fn note_texts(&self, opened: &Opened) {
+    fn note_texts(&self, opened: &OpenGroup) {
         if let Some(stored) =
             opened.source.checked_sub(self.list.in_memory.len()).and_then(|at| self.list.stored.get(at))
-            && RecordColumns::of(&opened.batch).has_read_body()
+            && RecordColumns::from_batch(&opened.batch).has_read_body()
         {
             stored.had_texts.store(true, Relaxed);
         }
@@ -469,8 +483,11 @@ impl Sources {
 
     /// The work so far.
     pub(crate) fn work(&self) -> Work {
-        self.opened.borrow().iter().for_each(|opened| self.note_texts(opened));
-        let count = |is_so: fn(&Stored) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
+        for opened in self.opened.borrow().iter() {
+            self.note_texts(opened);
+        }
+        let count =
+            |is_so: fn(&StoredSource) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
         Work {
             groups_opened: count(|stored| stored.was_opened.load(Relaxed)),
             groups_with_texts: count(|stored| stored.had_texts.load(Relaxed)),
@@ -480,7 +497,7 @@ impl Sources {
 
     /// The work without the figures that workers record in the shared list.
     pub(super) fn own_work(&self) -> Work {
-        let read = BytesRead::of_this_thread().since(self.read_before.get());
+        let read = BytesRead::for_this_thread().since(self.read_before.get());
         self.work.get().and(Work { index_bytes_read: read.index, record_bytes_read: read.records, ..Work::default() })
     }
 
@@ -526,10 +543,14 @@ pub fn prefetching<'a>(
     guard: &'a QueryGuard,
 ) -> impl Iterator<Item = (&'a Arc<LivePart>, bool)> {
     let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|part| part.is_remote());
-    remote.iter().take(PREFETCHED_PARTS).for_each(|part| part.prefetch_remote());
+    for part in remote.iter().take(PREFETCHED_PARTS) {
+        part.prefetch_remote();
+    }
     let fetched = (0..remote.len()).map(move |number| {
         let is_in_time = guard.check().is_ok();
-        if let Some(later) = remote.get(number + PREFETCHED_PARTS).filter(|_| is_in_time) {
+        if let Some(later) = remote.get(number + PREFETCHED_PARTS)
+            && is_in_time
+        {
             later.prefetch_remote();
         }
         (remote[number], is_in_time)

@@ -1,7 +1,7 @@
 use super::*;
 use model::Signal;
 use proptest::prelude::*;
-use query_testkit::{Dataset, TENANT, dataset, exact, guard_of, new_logs, record, snapshot_of, unlimited_guard};
+use query_testkit::{Dataset, TENANT, build_guard, build_snapshot, dataset, exact, new_logs, record, unlimited_guard};
 use record_store::RecordStore;
 use std::path::Path;
 use std::sync::Arc;
@@ -14,11 +14,10 @@ fn cursor(after: Option<u64>) -> ArrivalCursor {
 
 /// By rising sequence.
 fn arrived_since(dataset: &Dataset, filter: &Filter, after: Option<u64>) -> Vec<Record> {
-    let is_new = |record: &&Record| after.is_none_or(|after| record.position.sequence > after);
     let mut found: Vec<Record> = dataset
         .records
         .iter()
-        .filter(is_new)
+        .filter(|record| after.is_none_or(|after| record.position.sequence > after))
         .filter(|record| testkit::naive::matches(filter, record))
         .cloned()
         .collect();
@@ -79,11 +78,12 @@ proptest! {
 fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
     let mut records = vec![record("small"), record(&"long ".repeat(100_000)), record("last")];
     records.push(record("very last"));
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
-    let (mut found, mut missed) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut missed = 0;
     for _ in 0..10 {
-        let result = tail(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
+        let result = tail(&snapshot, &request, &build_guard(1 << 30, 400_000)).unwrap();
         assert_eq!(result.cut_short, None);
         found.extend(result.records.iter().map(|record| record.body.to_string()));
         missed += result.missed;
@@ -94,9 +94,9 @@ fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
 
 #[test]
 fn without_time_the_stream_goes_on_behind_what_was_not_looked_through() {
-    let snapshot = snapshot_of(&[record("a")]);
+    let snapshot = build_snapshot(&[record("a")]);
     let request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
-    let result = tail(&snapshot, &request, &guard_of(0, 1 << 30)).unwrap();
+    let result = tail(&snapshot, &request, &build_guard(0, 1 << 30)).unwrap();
     assert_eq!((result.cut_short, result.next), (Some(CutShort::Deadline), cursor(Some(1 << 20))));
 }
 
@@ -110,7 +110,7 @@ fn a_damaged_part_is_reported_once_and_what_arrived_beside_it_is_given() {
     store.seal().unwrap();
     drop(store);
     let file = disk.paths().into_iter().find(|path| path.ends_with("records.parquet")).expect("a part");
-    let bytes = disk.bytes_of(&file).len() as u64;
+    let bytes = disk.bytes(&file).len() as u64;
     let mut told = 0;
     for offset in (0..bytes).step_by(usize::try_from(bytes / 60).unwrap().max(1)) {
         let disk = disk.copy();

@@ -1,17 +1,17 @@
 //! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head and in
 //! parts.
 
-use super::fixture::request_of;
-use crate::matching::matches_of;
+use super::fixture::search_request;
+use crate::matching::collect_matches;
 use crate::scan::{Scan, Window};
 use crate::search;
 use model::{Record, TimeRange, Value};
-use query_testkit::{NOW, record, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
+use query_testkit::{NOW, build_sealed_snapshot, build_snapshot, record, record_with, text, unlimited_guard};
 use record_store::Snapshot;
 
 fn found(snapshot: &Snapshot, compiled: &str) -> usize {
     let filter = search_lang::parse(compiled, NOW).unwrap_or_else(|error| panic!("{compiled}: {error}"));
-    let result = search(snapshot, &request_of(filter), &unlimited_guard()).unwrap();
+    let result = search(snapshot, &search_request(filter), &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None, "{compiled}");
     result.records.len()
 }
@@ -21,12 +21,12 @@ fn found(snapshot: &Snapshot, compiled: &str) -> usize {
 fn check(sought: Record, finding: &[&str], others: &[&str]) {
     let plain = (0..30).map(|number| record(&format!("request {number} took {}ms on node-{}", number * 7, number % 5)));
     let records: Vec<Record> = std::iter::once(sought).chain(plain).collect();
-    for (place, snapshot) in [("head", snapshot_of(&records)), ("part", sealed_snapshot_of(&records))] {
+    for (index, snapshot) in [("head", build_snapshot(&records)), ("part", build_sealed_snapshot(&records))] {
         for compiled in finding {
-            assert_eq!(found(&snapshot, compiled), 1, "{compiled} in the {place}, {:?}", records[0]);
+            assert_eq!(found(&snapshot, compiled), 1, "{compiled} in the {index}, {:?}", records[0]);
         }
         for compiled in others {
-            assert_eq!(found(&snapshot, compiled), 0, "{compiled} in the {place}, {:?}", records[0]);
+            assert_eq!(found(&snapshot, compiled), 0, "{compiled} in the {index}, {:?}", records[0]);
         }
     }
 }
@@ -98,14 +98,15 @@ fn a_word_behind_an_escape_is_found_though_a_uuid_has_it_too() {
 #[test]
 fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
     // The variables hold all letters of both words, so only the row groups' words can tell.
-    let coloured = |number| record(&format!("\u{1b}[36mqueue\u{1b}[0m sent {number}timeoutrefused"));
-    let mut records: Vec<Record> = (0..40).map(coloured).collect();
+    let mut records: Vec<Record> =
+        (0..40).map(|number| record(&format!("\u{1b}[36mqueue\u{1b}[0m sent {number}timeoutrefused"))).collect();
     records.extend([record("timeout 1"), record("\u{1b}[31mrefused\u{1b}[0m 2")]);
-    let snapshot = sealed_snapshot_of(&records);
+    let snapshot = build_sealed_snapshot(&records);
     for (compiled, groups) in [("timeout", 0), ("refused", 1)] {
-        let (filter, window) = (search_lang::parse(compiled, NOW).unwrap(), Window::of(TimeRange::ALL));
+        let filter = search_lang::parse(compiled, NOW).unwrap();
+        let window = Window::from_range(TimeRange::ALL);
         let scan = Scan::new(&snapshot, &filter, window, &query_testkit::unlimited_guard()).unwrap();
-        let (result, _) = matches_of(&scan, None, &unlimited_guard()).unwrap();
+        let (result, _) = collect_matches(&scan, None, &unlimited_guard()).unwrap();
         assert_eq!((result.matched, scan.sources.work().groups_with_texts), (1, groups), "{compiled}");
     }
 }

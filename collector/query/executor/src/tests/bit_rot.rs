@@ -14,8 +14,8 @@ use model::{Record, Severity, SpanId, Stream, TraceId, Value};
 use record_store::{NewRecords, PartId, PartSettings, RecordStore};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use testkit::decoded_records::log_batch_of;
-use testkit::faulty_disk::{Chance, FaultyDisk, Unsynced};
+use testkit::decoded_records::to_log_batch;
+use testkit::faulty_disk::{Chance, FaultyDisk, UnsyncedFate};
 
 const DIR: &str = "/data/logs";
 
@@ -35,7 +35,7 @@ struct Whole {
 
 /// Where the records are that are not damaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Location {
     Part,
     Head,
 }
@@ -91,15 +91,15 @@ fn records(count: i64) -> Vec<Record> {
                 3 => "disk full".to_owned(),
                 _ => format!("user_id={} signed in", number % 13),
             };
-            let own = |text: String| Value::Str(text.into());
+            let string = |text: String| Value::Str(text.into());
             let mut attributes: model::Attributes = vec![
-                ("user".into(), own(format!("user {}", number % 3))),
+                ("user".into(), string(format!("user {}", number % 3))),
                 ("took".into(), Value::Int(number)),
                 ("share".into(), Value::Double(0.5)),
                 ("done".into(), Value::Bool(number % 2 == 0)),
             ];
             if number == count / 2 {
-                attributes.push(("rare".into(), Value::Array(vec![Value::Int(1), own("x".to_owned())])));
+                attributes.push(("rare".into(), Value::Array(vec![Value::Int(1), string("x".to_owned())])));
             }
             Record {
                 position: model::RecordPosition {
@@ -126,17 +126,18 @@ fn records(count: i64) -> Vec<Record> {
 
 impl Whole {
     /// A part of all of these records but every fourth, which are in another part, or in memory.
-    fn new(count: i64, group_records: usize, other_place: Place) -> Whole {
+    fn new(count: i64, group_records: usize, other_position: Location) -> Whole {
         let settings = PartSettings { group_records, ..PartSettings::SEALED };
         let disk = FaultyDisk::new(1);
         let (other, damaged): (Vec<_>, Vec<_>) =
             records(count).into_iter().enumerate().partition(|(number, _)| number % 4 == 0);
         let records = |of: Vec<(usize, Record)>| of.into_iter().map(|(_, record)| record).collect::<Vec<_>>();
-        let (other, damaged) = (records(other), records(damaged));
+        let other = records(other);
+        let damaged = records(damaged);
         let store =
             RecordStore::open_with(model::Signal::Logs, Arc::new(disk.clone()), Path::new(DIR), settings).unwrap();
         let mut sealed = vec![&damaged];
-        if other_place == Place::Part {
+        if other_position == Location::Part {
             sealed.push(&other);
         }
         for records in sealed {
@@ -148,9 +149,11 @@ impl Whole {
         let part = parts.into_iter().min().expect("there is a part");
         // The mark behind the last commit has reached the disk, as it has a moment later.
         drop(store);
-        disk.cut_power(Unsynced::Kept);
-        let in_head = if other_place == Place::Head { other } else { Vec::new() };
-        let (probes, whole, rest) = (all_probes(), Vec::new(), Vec::new());
+        disk.cut_power(UnsyncedFate::Kept);
+        let in_head = if other_position == Location::Head { other } else { Vec::new() };
+        let probes = all_probes();
+        let whole = Vec::new();
+        let rest = Vec::new();
         let mut made = Whole { disk, settings, in_head, part, probes, whole, rest };
         made.whole = made.results(&made.disk.copy());
         let without = made.disk.copy();
@@ -173,20 +176,25 @@ impl Whole {
     fn results(&self, disk: &FaultyDisk) -> Vec<ProbeResult> {
         let store = self.open(disk).unwrap();
         let results = self.probes.iter().map(|probe| probe.run(&store)).collect();
-        store.parts().quarantine_damaged().into_iter().for_each(|part| drop(part.unwrap()));
+        for part in store.parts().quarantine_damaged() {
+            part.unwrap();
+        }
         results
     }
 
     /// The files that belong to the damaged part, and the manifest.
     fn file(&self, name: &str) -> PathBuf {
-        let is_it = |path: &PathBuf| path.ends_with(name) && (name == "manifest" || is_of(path, self.part));
-        self.disk.paths().into_iter().find(is_it).unwrap_or_else(|| panic!("there is no {name}"))
+        self.disk
+            .paths()
+            .into_iter()
+            .find(|path| path.ends_with(name) && (name == "manifest" || is_of(path, self.part)))
+            .unwrap_or_else(|| panic!("there is no {name}"))
     }
 
     /// Damages one bit, asks, and judges what was answered. All records are asked for unless other queries, `more` of
     /// them, have shown the damage already; in turn also then.
     #[track_caller]
-    fn judge(&self, path: &Path, offset: u64, bit: u32, more: usize) -> Outcome {
+    fn evaluate(&self, path: &Path, offset: u64, bit: u32, more: usize) -> Outcome {
         let what = || format!("{} byte {offset} bit {bit}", path.display());
         let disk = self.disk.copy();
         disk.flip(path, offset, bit);
@@ -209,8 +217,9 @@ impl Whole {
                 continue;
             }
             let result = self.probes[*number].run(&store);
-            let (whole, rest) = (&self.whole[*number], &self.rest[*number]);
-            let verdict = result.judged(whole, rest);
+            let whole = &self.whole[*number];
+            let rest = &self.rest[*number];
+            let verdict = result.evaluated(whole, rest);
             assert!(verdict.is_ok(), "{}, {}: {}", what(), self.probes[*number].text, verdict.unwrap_err());
             is_told |= result.cut_short.is_some();
         }
@@ -250,15 +259,16 @@ fn is_of(path: &Path, part: PartId) -> bool {
 
 /// Adds a request behind all that the store has.
 fn append(store: &RecordStore, records: &[Record]) {
-    let (tenant, position, received) = (TENANT, store.sealed().max(1), NOW);
-    let batch = log_batch_of(records);
+    let tenant = TENANT;
+    let position = store.sealed().max(1);
+    let received = NOW;
+    let batch = to_log_batch(records);
     store.append(vec![NewRecords { tenant, position, received, batch, ordinals: None, reservation: None }]);
 }
 
 /// Where a file of many zeroes says something, and some places among the zeroes.
-fn told_places(bytes: &[u8]) -> Vec<u64> {
-    let is_told = |(at, byte): &(u64, &u8)| **byte != 0 || at.is_multiple_of(64);
-    (0..).zip(bytes).filter(is_told).map(|(at, _)| at).collect()
+fn told_positions(bytes: &[u8]) -> Vec<u64> {
+    (0_u64..).zip(bytes).filter(|(at, byte)| **byte != 0 || at.is_multiple_of(64)).map(|(at, _)| at).collect()
 }
 
 mod suite_properties {
@@ -267,13 +277,13 @@ mod suite_properties {
     /// Every byte of the part in turn.
     #[test]
     fn every_byte_of_a_small_part_may_change_and_no_result_is_wrong() {
-        let whole = Whole::new(12, 7, Place::Head);
+        let whole = Whole::new(12, 7, Location::Head);
         let mut tallies = Vec::new();
         for name in ["records.parquet", "index"] {
             let path = whole.file(name);
             let mut tally = Tally::default();
-            for offset in 0..whole.disk.bytes_of(&path).len() as u64 {
-                tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
+            for offset in 0..whole.disk.bytes(&path).len() as u64 {
+                tally.count(whole.evaluate(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
             }
             println!("{name}: {tally:?}");
             tallies.push(tally);
@@ -290,11 +300,11 @@ mod suite_properties {
     /// Every byte of the manifest in turn that is not one of many zeroes.
     #[test]
     fn every_byte_of_a_small_manifest_may_change_and_no_result_is_wrong() {
-        let whole = Whole::new(12, 7, Place::Head);
+        let whole = Whole::new(12, 7, Location::Head);
         let path = whole.file("manifest");
         let mut tally = Tally::default();
-        for offset in told_places(&whole.disk.bytes_of(&path)) {
-            tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
+        for offset in told_positions(&whole.disk.bytes(&path)) {
+            tally.count(whole.evaluate(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
         }
         println!("manifest: {tally:?}");
         assert_eq!((tally.told, tally.found_by_check), (0, 0), "{tally:?}");
@@ -304,16 +314,17 @@ mod suite_properties {
     /// 1,000 bits by lot, of each kind of file, in larger ones.
     #[test]
     fn a_thousand_bits_of_each_file_may_change_and_no_result_is_wrong() {
-        let whole = Whole::new(400, 100, Place::Part);
+        let whole = Whole::new(400, 100, Location::Part);
         let mut chance = Chance::new(11);
         for name in ["records.parquet", "index", "manifest"] {
             let path = whole.file(name);
-            let bytes = whole.disk.bytes_of(&path);
-            let places = if name == "manifest" { told_places(&bytes) } else { (0..bytes.len() as u64).collect() };
+            let bytes = whole.disk.bytes(&path);
+            let positions = if name == "manifest" { told_positions(&bytes) } else { (0..bytes.len() as u64).collect() };
             let mut tally = Tally::default();
             for _ in 0..1_000 {
-                let (offset, bit) = (places[chance.index(places.len())], u32::try_from(chance.index(8)).unwrap());
-                tally.count(whole.judge(&path, offset, bit, 1));
+                let offset = positions[chance.index(positions.len())];
+                let bit = u32::try_from(chance.index(8)).unwrap();
+                tally.count(whole.evaluate(&path, offset, bit, 1));
             }
             println!("{name} of {} bytes: {tally:?}", bytes.len());
             match name {

@@ -2,7 +2,7 @@
 //!
 //! A database hands a scan the batches of several collectors. Here they come from three stores, and the suite `clickhouse` has the real one.
 
-use super::fixture::request_of;
+use super::fixture::search_request;
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
 use engine::{RemoteFile, RemoteParts};
@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
-use testkit::spans::{failed, span, span_batch_of};
+use testkit::spans::{failed, span, to_span_batch};
 use testkit::{generate, naive};
 
 /// The collector of the process is neither the first nor the last in the order of ids.
@@ -120,7 +120,7 @@ fn open(id: CollectorId, signal: Signal, disk: &FaultyDisk) -> RecordStore {
 fn request(signal: Signal, position: u64, records: &[Record]) -> NewRecords {
     match signal {
         Signal::Logs => new_logs(position, records, None),
-        Signal::Spans => NewRecords { batch: span_batch_of(records), ..new_logs(position, &[], None) },
+        Signal::Spans => NewRecords { batch: to_span_batch(records), ..new_logs(position, &[], None) },
     }
 }
 
@@ -136,7 +136,8 @@ impl Fleet {
         let position = store.appended().max(1);
         for (ordinal, record) in (0..).zip(&mut records) {
             record.observed = record.position.time;
-            (record.position.sequence, record.position.collector) = (position << 20 | ordinal, IDS[number]);
+            record.position.sequence = position << 20 | ordinal;
+            record.position.collector = IDS[number];
         }
         let new = |tenant, position| NewRecords { tenant, received, ..request(store.signal(), position, &records) };
         store.append(vec![new(TENANT, position), new(STRANGER, position + 1)]);
@@ -181,7 +182,8 @@ impl Fleet {
 
     /// The same records in one store, in which they have the same order.
     fn in_one_store(&self) -> Snapshot {
-        let (store, mut records) = (RecordStore::new(self.stores[0].signal()), self.records.clone());
+        let store = RecordStore::new(self.stores[0].signal());
+        let mut records = self.records.clone();
         records.sort_by_key(|record| record.position);
         store.append(vec![request(store.signal(), 1, &records)]);
         store.snapshot(TENANT)
@@ -189,8 +191,12 @@ impl Fleet {
 
     /// Newest first.
     fn matching(&self, filter: &Filter, range: TimeRange) -> Vec<Record> {
-        let is_selected = |record: &&Record| range.contains(record.position.time) && naive::matches(filter, record);
-        let mut found: Vec<Record> = self.records.iter().filter(is_selected).cloned().collect();
+        let mut found: Vec<Record> = self
+            .records
+            .iter()
+            .filter(|record| range.contains(record.position.time) && naive::matches(filter, record))
+            .cloned()
+            .collect();
         found.sort_by_key(|record| std::cmp::Reverse(record.position));
         found
     }
@@ -225,7 +231,8 @@ fn plain_log() -> impl Strategy<Value = Record> {
     (1..4i64, 0..2usize, 0..3usize, 0..50i64).prop_map(|(time, service, wording, took)| {
         let resource = vec![("service.name".into(), text(["shop", "mail"][service]))];
         let body = format!("{} {took}", ["order took", "disk full on node", "timeout after"][wording]);
-        let (stream, severity) = (Arc::new(Stream { resource, ..Stream::default() }), Severity([9, 17][service]));
+        let stream = Arc::new(Stream { resource, ..Stream::default() });
+        let severity = Severity([9, 17][service]);
         at(
             time,
             Record { stream, severity, attributes: vec![("took".into(), model::Value::Int(took))], ..record(&body) },
@@ -263,7 +270,8 @@ fn all_pages(snapshot: &Snapshot, mut request: SearchRequest) -> Vec<Record> {
 
 /// Follows until nothing is left, and takes only the first record of each result, as a client without memory does.
 fn follow(snapshot: &Snapshot, filter: &Filter, after: &mut ArrivalCursor, backlog_max: usize) -> (Vec<Record>, u64) {
-    let (mut found, mut missed) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut missed = 0;
     loop {
         let request = TailRequest { filter: filter.clone(), after: after.clone(), records_max: 3, backlog_max };
         let result = tail(snapshot, &request, &unlimited_guard()).unwrap();
@@ -290,8 +298,9 @@ proptest! {
         fleet in fleet(Signal::Logs, any_log()), filter in prop_oneof![generate::filter(), Just(Filter::All)],
         range in range(), limit in 1..7usize, marks in [0..6u64, 0..6u64, 0..6u64],
     ) {
-        let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, range));
-        let request = SearchRequest { range, limit, ..request_of(filter.clone()) };
+        let snapshot = fleet.snapshot();
+let want = fleet.matching(&filter, range);
+        let request = SearchRequest { range, limit, ..search_request(filter.clone()) };
         prop_assert_eq!(exact(&all_pages(&snapshot, request.clone())), exact(&want));
 
         let mut exported = Vec::new();
@@ -304,7 +313,7 @@ proptest! {
 
         let input = MatchingRequest { filter: filter.clone(), range, records_max: Some(1_000) };
         let listed = matching(&snapshot, &input, &unlimited_guard()).unwrap().sequences.into_iter();
-        let listed: BTreeSet<_> = listed.flat_map(|(id, all)| all.into_iter().map(move |one| (id, one))).collect();
+        let listed: BTreeSet<_> = listed.flat_map(|(id, all)| all.into_iter().map(move |record| (id, record))).collect();
         prop_assert_eq!(listed, want.iter().map(|record| (record.position.collector, record.position.sequence)).collect());
 
         let cursor = ArrivalCursor { after: IDS.into_iter().zip(marks.map(|mark| mark << 20)).collect(), since: None };
@@ -318,7 +327,7 @@ proptest! {
             let (mut found, missed) = follow(&snapshot, &filter, &mut cursor.clone(), backlog_max);
             prop_assert_eq!((found.len(), missed), (arrived.len().min(backlog_max), arrived.len().saturating_sub(backlog_max) as u64));
             for id in IDS {
-                prop_assert!(found.iter().filter(|record| record.position.collector == id).is_sorted_by(|one, next| one.position.sequence < next.position.sequence));
+                prop_assert!(found.iter().filter(|record| record.position.collector == id).is_sorted_by(|current, next| current.position.sequence < next.position.sequence));
             }
             found.sort_by_key(|record| std::cmp::Reverse(record.position));
             prop_assert!(missed > 0 || exact(&found) == exact(&arrived));
@@ -333,19 +342,21 @@ proptest! {
         }
 
         let all = fleet.matching(&Filter::All, TimeRange::ALL);
-        for (place, record) in all.iter().enumerate().step_by(7) {
+        for (index, record) in all.iter().enumerate().step_by(7) {
             let input = ContextRequest { position: record.position, before: 2, after: 2, is_of_stream: false };
             let around = context(&snapshot, &input, &unlimited_guard()).unwrap();
             let found: Vec<Record> = around.after.into_iter().chain(around.record).chain(around.before).collect();
-            prop_assert_eq!(exact(&found), exact(&&all[place.saturating_sub(2)..all.len().min(place + 3)]));
+            prop_assert_eq!(exact(&found), exact(&&all[index.saturating_sub(2)..all.len().min(index + 3)]));
         }
     }
 
     #[test]
     fn figures_of_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Logs, plain_log())) {
         let results = |snapshot: &Snapshot| {
-            let (guard, filter) = (unlimited_guard(), Filter::All);
-            let (range, bucket) = (TimeRange { start: Timestamp(0), end: Timestamp(4) }, TimeStep::utc(Duration::from_nanos(4)));
+            let guard = unlimited_guard();
+let filter = Filter::All;
+            let range = TimeRange { start: Timestamp(0), end: Timestamp(4) };
+let bucket = TimeStep::utc(Duration::from_nanos(4));
             let piped = [
                 "| stats count(), sum(took), count_distinct(took) by service",
                 "| stats count() by level",
@@ -377,7 +388,8 @@ proptest! {
     #[test]
     fn traces_over_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Spans, any_span())) {
         let results = |snapshot: &Snapshot| {
-            let (guard, range) = (unlimited_guard(), TimeRange::ALL);
+            let guard = unlimited_guard();
+let range = TimeRange::ALL;
             let present = model::Present { signal: Signal::Spans, ..NOW.into() };
             let filter = search_lang::parse("service:pay", present).unwrap();
             let listed = [TracesOrder::Newest, TracesOrder::Slowest].map(|order| {
@@ -447,7 +459,7 @@ fn with_remote_parts(count: i64) -> (Fleet, Arc<Remote>) {
 fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
     let (fleet, remote) = with_remote_parts(20);
     let snapshot = fleet.stores[0].snapshot(TENANT);
-    let first = SearchRequest { limit: 10, ..request_of(Filter::All) };
+    let first = SearchRequest { limit: 10, ..search_request(Filter::All) };
     let want = fleet.matching(&Filter::All, TimeRange::ALL);
     assert_eq!(search(&snapshot, &first, &unlimited_guard()).unwrap().records, want[..10]);
     assert_eq!(remote.opened.lock().unwrap().len(), 4);
@@ -467,9 +479,10 @@ mod suite_properties {
         let mut failures = 0;
         for call in (1..40).chain([u64::MAX]) {
             let (fleet, remote) = with_remote_parts(2);
-            let (snapshot, want) = (fleet.stores[0].snapshot(TENANT), fleet.matching(&filter, TimeRange::ALL));
+            let snapshot = fleet.stores[0].snapshot(TENANT);
+            let want = fleet.matching(&filter, TimeRange::ALL);
             remote.failing.store(call, Relaxed);
-            let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
+            let result = search(&snapshot, &search_request(filter.clone()), &unlimited_guard()).unwrap();
             assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
             assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
             failures += u32::from(result.cut_short.is_some());
@@ -477,7 +490,7 @@ mod suite_properties {
                 snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none())
             );
             remote.failing.store(0, Relaxed);
-            assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");
+            assert_eq!(all_pages(&snapshot, search_request(filter.clone())), want, "after call {call}");
         }
         assert!(failures > 4, "{failures}");
     }

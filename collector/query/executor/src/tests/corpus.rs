@@ -5,7 +5,7 @@ use crate::fuzz::{Dataset, part};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::FaultyDisk;
 use testkit::fuzz_corpus::{Effort, replay, seeds};
 use testkit::naive;
@@ -18,19 +18,22 @@ fn any_bytes_in_the_files_of_a_part_are_survived() {
 /// The parts of the samples, each as one input.
 fn sample_seeds() -> Vec<(String, Vec<u8>)> {
     let samples = [("part-2", "sample_2"), ("part-3", "sample_3")];
-    samples.iter().flat_map(|(sample, name)| seeds_of(sample, name)).collect()
+    samples.iter().flat_map(|(sample, name)| seeds_from_sample(sample, name)).collect()
 }
 
-fn seeds_of(sample: &str, begin: &str) -> Vec<(String, Vec<u8>)> {
+fn seeds_from_sample(sample: &str, begin: &str) -> Vec<(String, Vec<u8>)> {
     let disk = sample_part::load_from(sample);
     let indexes: Vec<_> = disk.paths().into_iter().filter(|path| path.ends_with("index")).collect();
-    let seed = |path: &std::path::PathBuf| {
-        let (index, records) = (disk.bytes_of(path), disk.bytes_of(&path.with_file_name("records.parquet")));
-        let length = u32::try_from(index.len()).unwrap().to_le_bytes();
-        let name = path.parent().unwrap().file_name().unwrap().to_string_lossy().into_owned();
-        (format!("{begin}_{name}"), [&length[..], &index, &records].concat())
-    };
-    indexes.iter().map(seed).collect()
+    indexes
+        .iter()
+        .map(|path| {
+            let index = disk.bytes(path);
+            let records = disk.bytes(&path.with_file_name("records.parquet"));
+            let length = u32::try_from(index.len()).unwrap().to_le_bytes();
+            let name = path.parent().unwrap().file_name().unwrap().to_string_lossy().into_owned();
+            (format!("{begin}_{name}"), [&length[..], &index, &records].concat())
+        })
+        .collect()
 }
 
 /// Writes the seeds that are whole parts when `UPDATE_EXPECT` is set; else wants them to be there.
@@ -51,7 +54,7 @@ mod suite_properties {
 
     #[test]
     fn any_text_finds_what_the_reference_finds() {
-        let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
+        let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &to_log_batch);
         for target in ["query", "search_lang"] {
             replay(target, Effort::default(), |input| dataset.ask(&naive::matches, input));
         }

@@ -1,4 +1,4 @@
-use super::fixture::request_of;
+use super::fixture::search_request;
 use crate::{
     CutShort, HistogramRequest, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest, histogram,
     pipeline, search,
@@ -7,14 +7,14 @@ use basics::{ErrorClass, MemoryBudget, Timestamp};
 use filter::limits::{FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use model::{Field, Filter, Record, Term, TextTarget, TimeRange};
 use query_testkit::{
-    NOW, SteppingClock, TENANT, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts,
-    unlimited_guard,
+    NOW, SteppingClock, TENANT, build_guard, build_sealed_snapshot, build_snapshot, exact, new_logs, record,
+    store_with_parts, unlimited_guard,
 };
 use record_store::{NewRecords, RecordStore, Snapshot};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 
 /// Times count up from 1.
 fn snapshot_of_count(count: i64) -> Snapshot {
@@ -25,21 +25,21 @@ fn snapshot_of_count(count: i64) -> Snapshot {
             record
         })
         .collect();
-    snapshot_of(&records)
+    build_snapshot(&records)
 }
 
 #[test]
 fn a_search_whose_time_is_up_gives_what_it_found_and_says_so() {
     let snapshot = snapshot_of_count(5_000);
-    let request = request_of(Filter::All);
-    let result = search(&snapshot, &request, &guard_of(1, 1 << 30)).unwrap();
+    let request = search_request(Filter::All);
+    let result = search(&snapshot, &request, &build_guard(1, 1 << 30)).unwrap();
     assert_eq!((result.records.len(), result.scanned, result.cut_short), (0, 0, Some(CutShort::Deadline)));
     let resumed = SearchRequest { before: result.next, limit: 1, ..request.clone() };
     let result = search(&snapshot, &resumed, &unlimited_guard()).unwrap();
     assert_eq!(result.records[0].position.time, Timestamp(5_000), "nothing is lost between the two");
 
     let rare = SearchRequest { filter: Filter::Exists(Field::SpanId), ..request };
-    let result = search(&snapshot, &rare, &guard_of(3, 1 << 30)).unwrap();
+    let result = search(&snapshot, &rare, &build_guard(3, 1 << 30)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Deadline));
     assert!((1_000..4_000).contains(&result.scanned), "{} records scanned", result.scanned);
     let next = result.next.expect("more may follow").time;
@@ -52,17 +52,17 @@ fn a_search_whose_caller_is_gone_ends_without_a_result() {
     let is_cancelled = Arc::new(AtomicBool::new(false));
     let told = is_cancelled.clone();
     let clock = Arc::new(SteppingClock {
-        looks: AtomicU64::new(0),
-        at_look: Box::new(move |look| told.store(look == 2, Ordering::Relaxed)),
+        checks: AtomicU64::new(0),
+        at_check: Box::new(move |check| told.store(check == 2, Ordering::Relaxed)),
     });
     let guard = || {
         let memory = MemoryBudget::new(1 << 30);
         QueryGuard::new(clock.clone(), Duration::MAX, is_cancelled.clone(), memory)
     };
     let snapshot = snapshot_of_count(5_000);
-    let error = search(&snapshot, &request_of(Filter::Exists(Field::SpanId)), &guard()).unwrap_err();
+    let error = search(&snapshot, &search_request(Filter::Exists(Field::SpanId)), &guard()).unwrap_err();
     assert_eq!(error, QueryError::Cancelled);
-    assert_eq!(clock.looks.load(Ordering::Relaxed), 2, "it ended at the next look");
+    assert_eq!(clock.checks.load(Ordering::Relaxed), 2, "it ended at the next look");
     let request = HistogramRequest {
         filter: Filter::All,
         range: TimeRange { start: Timestamp(0), end: Timestamp(10_000) },
@@ -74,10 +74,10 @@ fn a_search_whose_caller_is_gone_ends_without_a_result() {
 #[test]
 fn a_search_without_memory_gives_what_fits_and_says_so() {
     let snapshot = snapshot_of_count(500);
-    let request = request_of(Filter::All);
-    let result = search(&snapshot, &request, &guard_of(1 << 30, 0)).unwrap();
+    let request = search_request(Filter::All);
+    let result = search(&snapshot, &request, &build_guard(1 << 30, 0)).unwrap();
     assert_eq!((result.records.len(), result.cut_short), (0, Some(CutShort::Memory)));
-    let result = search(&snapshot, &request, &guard_of(1 << 30, 100_000)).unwrap();
+    let result = search(&snapshot, &request, &build_guard(1 << 30, 100_000)).unwrap();
     let count = i64::try_from(result.records.len()).unwrap();
     assert!((10..400).contains(&count), "{count} records in 100 kB");
     assert_eq!(result.cut_short, Some(CutShort::Memory));
@@ -88,10 +88,10 @@ fn a_search_without_memory_gives_what_fits_and_says_so() {
 #[test]
 fn a_result_is_charged_as_long_as_it_is_held() {
     let budget = MemoryBudget::new(1 << 30);
-    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+    let clock = Arc::new(SteppingClock { checks: AtomicU64::new(0), at_check: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock, Duration::MAX, Arc::default(), budget.clone());
-    let snapshot = snapshot_of(&[record(&"x".repeat(100_000))]);
-    let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
+    let snapshot = build_snapshot(&[record(&"x".repeat(100_000))]);
+    let result = search(&snapshot, &search_request(Filter::All), &guard).unwrap();
     let held = budget.used_bytes();
     assert!((300_000..310_000).contains(&held), "{held} bytes for a record, its JSON and its text");
     drop(result);
@@ -101,19 +101,19 @@ fn a_result_is_charged_as_long_as_it_is_held() {
 #[test]
 fn while_a_replay_runs_every_result_says_so_first() {
     let store = RecordStore::new(model::Signal::Logs);
-    let batch = log_batch_of(&[record("x")]);
+    let batch = to_log_batch(&[record("x")]);
     let new = NewRecords { tenant: TENANT, position: 1, received: NOW, batch, ordinals: None, reservation: None };
     store.append(vec![new]);
     store.set_replaying(true);
     let snapshot = store.snapshot(TENANT);
-    for guard in [unlimited_guard(), guard_of(1, 1 << 30), guard_of(1 << 30, 0)] {
-        let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
+    for guard in [unlimited_guard(), build_guard(1, 1 << 30), build_guard(1 << 30, 0)] {
+        let result = search(&snapshot, &search_request(Filter::All), &guard).unwrap();
         assert_eq!(result.cut_short, Some(CutShort::Replaying));
     }
-    let nothing = SearchRequest { limit: 0, ..request_of(Filter::All) };
+    let nothing = SearchRequest { limit: 0, ..search_request(Filter::All) };
     assert_eq!(search(&snapshot, &nothing, &unlimited_guard()).unwrap().cut_short, Some(CutShort::Replaying));
     store.set_replaying(false);
-    let result = search(&store.snapshot(TENANT), &request_of(Filter::All), &unlimited_guard()).unwrap();
+    let result = search(&store.snapshot(TENANT), &search_request(Filter::All), &unlimited_guard()).unwrap();
     assert_eq!((result.records.len(), result.cut_short), (1, None));
 }
 
@@ -124,7 +124,8 @@ fn nested(depth: usize) -> Filter {
 #[test]
 fn a_filter_beyond_the_limits_is_refused() {
     let snapshot = snapshot_of_count(3);
-    let ask = |filter| search(&snapshot, &request_of(filter), &unlimited_guard()).map(|result| result.records.len());
+    let ask =
+        |filter| search(&snapshot, &search_request(filter), &unlimited_guard()).map(|result| result.records.len());
     assert_eq!(ask(nested(FILTER_DEPTH_MAX + 1)), Err(QueryError::FilterTooDeep));
     let many = |count| Filter::And(vec![Filter::Exists(Field::Body); count]);
     assert_eq!(ask(many(FILTER_CONDITIONS_MAX)), Ok(3));
@@ -137,10 +138,10 @@ fn the_deepest_query_of_the_language_is_answered() {
     let snapshot = snapshot_of_count(3);
     let deep = format!("{}line{}", "-(x OR y z OR -(".repeat(32), "))".repeat(32));
     let filter = search_lang::parse(&deep, NOW).unwrap();
-    assert!(search(&snapshot, &request_of(filter), &unlimited_guard()).is_ok());
+    assert!(search(&snapshot, &search_request(filter), &unlimited_guard()).is_ok());
     let wide = "a OR level:[debug TO error] ".repeat(500);
     let filter = search_lang::parse(&wide, NOW).unwrap();
-    assert_eq!(search(&snapshot, &request_of(filter), &unlimited_guard()).unwrap().matched, 3);
+    assert_eq!(search(&snapshot, &search_request(filter), &unlimited_guard()).unwrap().matched, 3);
 }
 
 #[test]
@@ -148,7 +149,7 @@ fn an_empty_store_has_a_result() {
     let snapshot = RecordStore::new(model::Signal::Logs).snapshot(TENANT);
     let term = Term { text: "x".into(), is_open_start: false, is_open_end: false };
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
-    let result = search(&snapshot, &request_of(filter), &guard_of(1, 1 << 20)).unwrap();
+    let result = search(&snapshot, &search_request(filter), &build_guard(1, 1 << 20)).unwrap();
     assert_eq!((result.records.len(), result.cut_short, result.next), (0, None, None));
 }
 
@@ -176,7 +177,7 @@ fn snapshot_of_parts_by_turns(parts: i64) -> Snapshot {
 /// A guard of this much memory, and how much of it is used.
 fn guard_with(memory_bytes: u64) -> (QueryGuard, MemoryBudget) {
     let memory = MemoryBudget::new(memory_bytes);
-    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+    let clock = Arc::new(SteppingClock { checks: AtomicU64::new(0), at_check: Box::new(|_| ()) });
     (QueryGuard::new(clock, Duration::MAX, Arc::default(), memory.clone()), memory)
 }
 
@@ -186,7 +187,7 @@ mod suite_limits {
     #[test]
     fn the_deepest_filter_fits_the_stack() {
         let ask = || {
-            search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &unlimited_guard())
+            search(&snapshot_of_count(3), &search_request(nested(FILTER_DEPTH_MAX)), &unlimited_guard())
                 .map(|result| result.records.len())
         };
         assert_eq!(
@@ -205,7 +206,7 @@ mod suite_properties {
         let bodies =
             ["disk full", "disk 5 full", "user 7 left", "disk gone", "the end", "fully", "full", "no", "full 3"];
         let records: Vec<Record> = bodies.iter().map(|body| record(body)).collect();
-        let snapshot = sealed_snapshot_of(&records);
+        let snapshot = build_sealed_snapshot(&records);
         let term = Term { text: "full".into(), is_open_start: false, is_open_end: false };
         let filter = Filter::Text { target: TextTarget::Anywhere, term };
         let request = HistogramRequest {
@@ -213,8 +214,9 @@ mod suite_properties {
             range: TimeRange { start: Timestamp(NOW.0 - 1), end: Timestamp(NOW.0 + 1) },
             bucket: model::TimeStep::utc(Duration::from_secs(3_600)),
         };
-        let counted = |memory_bytes| histogram(&snapshot, &request, &guard_of(1 << 30, memory_bytes)).unwrap();
-        let (mut short, mut whole) = (0, 0);
+        let counted = |memory_bytes| histogram(&snapshot, &request, &build_guard(1 << 30, memory_bytes)).unwrap();
+        let mut short = 0;
+        let mut whole = 0;
         // Byte by byte around what the row group takes, so that once only what the index tells has no room.
         for memory_bytes in 0..8_000 {
             let result = counted(memory_bytes);
@@ -238,7 +240,7 @@ mod suite_properties {
     fn a_search_needs_the_memory_of_its_result_and_of_one_row_group() {
         const PARTS: i64 = 6;
         let snapshot = snapshot_of_parts_by_turns(PARTS);
-        let request = SearchRequest { limit: 8, ..request_of(Filter::All) };
+        let request = SearchRequest { limit: 8, ..search_request(Filter::All) };
         let (guard, used) = guard_with(1 << 40);
         let whole = search(&snapshot, &request, &guard).unwrap();
         assert_eq!(whole.records.len(), 8);

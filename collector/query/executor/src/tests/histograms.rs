@@ -2,7 +2,7 @@ use crate::{CutShort, HistogramRequest, HistogramResult, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
 use proptest::prelude::*;
-use query_testkit::{Dataset, dataset, guard_of, range, record, snapshot_of, unlimited_guard};
+use query_testkit::{Dataset, build_guard, build_snapshot, dataset, range, record, unlimited_guard};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use testkit::{generate, naive};
@@ -44,8 +44,7 @@ proptest! {
         prop_assert_eq!(result.matched, want.values().sum::<u64>());
         prop_assert_eq!(result.cut_short, None);
         let starts: Vec<i64> = result.buckets.iter().map(|bucket| bucket.start.0).collect();
-        let meets = |start: &i64| *start < range.end.0 && *start + width > range.start.0 && !range.is_empty();
-        let all: Vec<i64> = (-20..40).filter(|start| start % width == 0).filter(meets).collect();
+        let all: Vec<i64> = (-20..40).filter(|start| start % width == 0).filter(|start| *start < range.end.0 && *start + width > range.start.0 && !range.is_empty()).collect();
         prop_assert_eq!(starts, all);
     }
 }
@@ -60,7 +59,7 @@ fn buckets_begin_at_multiples_of_their_width_and_empty_ones_are_there() {
     let mut record = record("x");
     record.position.time = Timestamp(25);
     record.severity = Severity(18);
-    let result = histogram(&snapshot_of(&[record]), &request(13, 41, 10), &unlimited_guard()).unwrap();
+    let result = histogram(&build_snapshot(&[record]), &request(13, 41, 10), &unlimited_guard()).unwrap();
     let shown: Vec<(i64, u64)> = result.buckets.iter().map(|bucket| (bucket.start.0, bucket.count)).collect();
     assert_eq!(shown, [(10, 0), (20, 1), (30, 0), (40, 0)]);
     assert_eq!(result.buckets[1].levels().find(|(_, count)| *count > 0), Some((Some(Level::Error), 1)));
@@ -70,7 +69,7 @@ fn buckets_begin_at_multiples_of_their_width_and_empty_ones_are_there() {
 
 #[test]
 fn the_ends_of_time_are_survived() {
-    let snapshot = snapshot_of(&[record("x")]);
+    let snapshot = build_snapshot(&[record("x")]);
     let day = 86_400_000_000_000;
     let whole = request(i64::MIN, i64::MAX, day * 365);
     let result = histogram(&snapshot, &whole, &unlimited_guard()).unwrap();
@@ -81,7 +80,7 @@ fn the_ends_of_time_are_survived() {
 
 #[test]
 fn what_cannot_be_counted_is_refused() {
-    let snapshot = snapshot_of(&[record("x")]);
+    let snapshot = build_snapshot(&[record("x")]);
     let ask = |request| histogram(&snapshot, &request, &unlimited_guard()).map(|result| result.matched);
     assert_eq!(ask(request(0, 10, 0)), Err(QueryError::BucketWithoutWidth));
     assert_eq!(ask(request(0, 20_001, 1)), Err(QueryError::TooManyBuckets { buckets: 20_001 }));
@@ -91,10 +90,10 @@ fn what_cannot_be_counted_is_refused() {
 
 #[test]
 fn a_histogram_that_is_cut_short_says_so() {
-    let snapshot = snapshot_of(&[record("x")]);
+    let snapshot = build_snapshot(&[record("x")]);
     let now = query_testkit::NOW.0;
     let ask = |guard| histogram(&snapshot, &request(now - 5, now + 5, 1), &guard).unwrap();
-    let late = ask(guard_of(1, 1 << 30));
+    let late = ask(build_guard(1, 1 << 30));
     assert_eq!((late.cut_short, late.matched, late.buckets.len()), (Some(CutShort::Deadline), 0, 10));
-    assert_eq!(ask(guard_of(1 << 30, 10)).cut_short, Some(CutShort::Memory));
+    assert_eq!(ask(build_guard(1 << 30, 10)).cut_short, Some(CutShort::Memory));
 }

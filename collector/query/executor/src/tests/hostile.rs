@@ -3,15 +3,15 @@
 use crate::{ExportRequest, FieldsRequest, PipelineRequest, QueryGuard, export, fields, pipeline};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::{Filter, Record, TimeRange};
-use query_testkit::{NOW, guard_of, record, record_with, sealed_snapshot_of, snapshot_of, text};
+use query_testkit::{NOW, build_guard, build_sealed_snapshot, build_snapshot, record, record_with, text};
 use record_store::Snapshot;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 const MIB: u64 = 1 << 20;
 /// What a query may hold, and what it may take in fact: buffers of one slice of records are not counted.
@@ -42,18 +42,19 @@ impl Clock for NotedClock {
 
 /// Records whose fields have long texts, many names, and values that are all different.
 fn records() -> Vec<Record> {
-    let record = |number: usize| {
-        let long = format!("{number} {}", "took=12ms path=/a/b/c user=anna \"x\" ".repeat(20));
-        let name = format!("field{}", number % 400);
-        let json = format!("{{\"a\":{{\"b\":[{number},\"{long}\"]}}}}").replace(" \"x\"", "");
-        record_with(&[
-            ("long", text(&long)),
-            ("json", text(&json)),
-            ("n", model::Value::Int(i64::try_from(number).unwrap())),
-            (&name, text(&long[..40])),
-        ])
-    };
-    (0..6_000).map(record).collect()
+    (0..6_000)
+        .map(|number| {
+            let long = format!("{number} {}", "took=12ms path=/a/b/c user=anna \"x\" ".repeat(20));
+            let name = format!("field{}", number % 400);
+            let json = format!("{{\"a\":{{\"b\":[{number},\"{long}\"]}}}}").replace(" \"x\"", "");
+            record_with(&[
+                ("long", text(&long)),
+                ("json", text(&json)),
+                ("n", model::Value::Int(i64::try_from(number).unwrap())),
+                (&name, text(&long[..40])),
+            ])
+        })
+        .collect()
 }
 
 /// Asks something, and checks what it took.
@@ -64,7 +65,8 @@ fn ask(what: &str, work: impl FnOnce(&QueryGuard)) {
     let guard = QueryGuard::new(clock.clone(), DEADLINE, Arc::default(), MemoryBudget::new(BUDGET_BYTES));
     let ((), taken) = measure(|| work(&guard));
     clock.monotonic();
-    let (peak, unwatched) = (taken.peak_bytes / MIB, clock.looked.lock().unwrap().1);
+    let peak = taken.peak_bytes / MIB;
+    let unwatched = clock.looked.lock().unwrap().1;
     let shown: String = what.chars().take(120).collect();
     assert!(taken.peak_bytes <= PEAK_BYTES_MAX, "{peak} MiB for {shown}");
     assert!(unwatched <= UNWATCHED_MAX, "{unwatched:?} without a look for {shown}");
@@ -84,7 +86,7 @@ fn pipes_report_the_work_of_reading_values_that_they_do_not_find() {
     for (record, condition) in [(record(&body), any_of("body.b:x")), (record_with(&blob), any_of("w"))] {
         let (filter, pipes) = search_lang::parse_pipeline(&format!("* | limit 5 | where {condition}"), NOW).unwrap();
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };
-        let result = pipeline(&snapshot_of(&[record]), &request, &guard_of(100, 64 * MIB)).unwrap();
+        let result = pipeline(&build_snapshot(&[record]), &request, &build_guard(100, 64 * MIB)).unwrap();
         assert_eq!(result.cut_short, Some(filter::CutShort::Deadline), "{condition:.20}");
     }
 }
@@ -92,11 +94,11 @@ fn pipes_report_the_work_of_reading_values_that_they_do_not_find() {
 #[test]
 fn the_sort_of_every_pipe_ends_at_the_deadline() {
     let value = |number: usize| text(&format!("{}{}", "x".repeat(1_000), number * 389 % 1_000));
-    let snapshot = snapshot_of(&(0..1_000).map(|number| record_with(&[("v", value(number))])).collect::<Vec<_>>());
+    let snapshot = build_snapshot(&(0..1_000).map(|number| record_with(&[("v", value(number))])).collect::<Vec<_>>());
     let cut_short = |pipes: &str| {
         let (filter, pipes) = search_lang::parse_pipeline(&format!("* | {pipes}"), NOW).unwrap();
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
-        pipeline(&snapshot, &request, &guard_of(150, 64 * MIB)).unwrap().cut_short
+        pipeline(&snapshot, &request, &build_guard(150, 64 * MIB)).unwrap().cut_short
     };
     assert_eq!(cut_short("stats count_distinct(v)"), None, "there is time to read the values");
     for pipes in ["sort by v", "sort by v | where *", "limit 1000 | sort by v", "stats count() by v", "top 1000 by v"] {
@@ -111,7 +113,7 @@ mod suite_limits {
     fn every_pipe_keeps_to_its_memory_and_lets_others_work() {
         let records = records();
         let names = |count: usize| (0..count).map(|number| format!("field{number}")).collect::<Vec<_>>().join(", ");
-        let figures = (0..40).map(|number| format!("count_distinct(field{number}) as c{number}")).collect::<Vec<_>>();
+        let stats = (0..40).map(|number| format!("count_distinct(field{number}) as c{number}")).collect::<Vec<_>>();
         let filters = [
             "*".to_owned(),
             "long:*a*n*n*a*".to_owned(),
@@ -126,7 +128,7 @@ mod suite_limits {
             "limit 10000".to_owned(),
             "stats count() by long, json, n".to_owned(),
             format!("stats count() by {}", names(30)),
-            format!("stats {} by n", figures.join(", ")),
+            format!("stats {} by n", stats.join(", ")),
             "stats count_distinct(long), max(json), min(long) by n".to_owned(),
             "top 10000 by long".to_owned(),
             "top 10000 by json".to_owned(),
@@ -135,10 +137,10 @@ mod suite_limits {
             "sort by long desc".to_owned(),
             format!("fields {} | sort by field1 | limit 10000", names(60)),
         ];
-        for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records[..1_500])] {
-            for (place, pipe) in pipes.iter().enumerate() {
+        for snapshot in [build_snapshot(&records), build_sealed_snapshot(&records[..1_500])] {
+            for (index, pipe) in pipes.iter().enumerate() {
                 ask_pipes(&snapshot, &format!("* | {pipe}"));
-                ask_pipes(&snapshot, &format!("{} | {pipe}", filters[place % filters.len()]));
+                ask_pipes(&snapshot, &format!("{} | {pipe}", filters[index % filters.len()]));
             }
             ask("fields", |guard| {
                 let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 1_000_000 };

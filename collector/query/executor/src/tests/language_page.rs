@@ -5,10 +5,10 @@
 
 mod examples;
 
-use super::fixture::request_of;
+use super::fixture::search_request;
 use crate::search;
 use examples::{blocks, search_examples};
-use query_testkit::{NOW, sealed_snapshot_of, snapshot_of, unlimited_guard};
+use query_testkit::{NOW, build_sealed_snapshot, build_snapshot, unlimited_guard};
 
 #[test]
 fn every_example_of_the_page_holds() {
@@ -16,8 +16,8 @@ fn every_example_of_the_page_holds() {
         for (record, want) in records {
             assert_eq!(testkit::naive::matches(&filter, &record), want, "the reference: {record:?}, {filter:?}");
             let records = [record];
-            for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
-                let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
+            for snapshot in [build_snapshot(&records), build_sealed_snapshot(&records)] {
+                let result = search(&snapshot, &search_request(filter.clone()), &unlimited_guard()).unwrap();
                 assert_eq!(result.matched == 1, want, "{records:?}, {filter:?}");
             }
         }

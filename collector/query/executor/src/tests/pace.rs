@@ -1,22 +1,22 @@
 //! How soon a query notices that it must stop, whatever it is doing. Work is counted, not time.
 
-use super::fixture::request_of;
+use super::fixture::search_request;
 use crate::{QueryGuard, search};
 use basics::MemoryBudget;
 use model::{Record, Stream, Value};
-use query_testkit::{NOW, SteppingClock, record, record_with, snapshot_of, text};
+use query_testkit::{NOW, SteppingClock, build_snapshot, record, record_with, text};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// How often the guard looks while a query that matches nothing runs.
-fn looks(query: &str, records: &[Record]) -> u64 {
-    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+fn checks(query: &str, records: &[Record]) -> u64 {
+    let clock = Arc::new(SteppingClock { checks: AtomicU64::new(0), at_check: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 30));
     let filter = search_lang::parse(query, NOW).unwrap();
-    let result = search(&snapshot_of(records), &request_of(filter), &guard).unwrap();
+    let result = search(&build_snapshot(records), &search_request(filter), &guard).unwrap();
     assert_eq!(result.matched, 0, "{query}");
-    clock.looks.load(Ordering::Relaxed)
+    clock.checks.load(Ordering::Relaxed)
 }
 
 #[test]
@@ -24,8 +24,8 @@ fn many_conditions_are_looked_up_from() {
     let records = vec![record_with(&[("a", Value::Int(1)), ("b", Value::Double(0.5)), ("c", text("x"))]); 1_000];
     for condition in ["a=2", "b>1", "a:2", "c=y", "level=error", "trace_id:*", "d:*", "service:x", "event_name:*"] {
         let query = vec![condition; 600].join(" OR ");
-        let looks = looks(&query, &records);
-        assert!(looks >= 6, "{condition}: {looks} looks for 600,000 comparisons");
+        let checks = checks(&query, &records);
+        assert!(checks >= 6, "{condition}: {checks} looks for 600,000 comparisons");
     }
 }
 
@@ -52,8 +52,8 @@ mod suite_properties {
             ("a>ü", &attributes),
             ("body<a", &bodies),
         ] {
-            let looks = looks(query, records);
-            assert!(looks >= 20, "{query}: {looks} looks at 20 long texts");
+            let checks = checks(query, records);
+            assert!(checks >= 20, "{query}: {checks} looks at 20 long texts");
         }
     }
 
@@ -68,7 +68,7 @@ mod suite_properties {
             });
         }
         for query in ["service:à", "a:à", "service.name:à"] {
-            assert!(looks(query, &records) >= 8, "{query}");
+            assert!(checks(query, &records) >= 8, "{query}");
         }
     }
 }

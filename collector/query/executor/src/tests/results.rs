@@ -1,11 +1,11 @@
-use super::fixture::{expected_records, request_of};
+use super::fixture::{expected_records, search_request};
 use crate::{CutShort, QueryGuard, SearchRequest, SearchResult, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use query_testkit::{Dataset, dataset, exact, guard_of, range, record, snapshot_of, unlimited_guard};
+use query_testkit::{Dataset, build_guard, build_snapshot, dataset, exact, range, record, unlimited_guard};
 use testkit::generate;
 
 /// A place at a record or beside it: where the ends of a query's range are told apart.
@@ -40,13 +40,13 @@ fn all_pages(
     request: &SearchRequest,
     slice_records: usize,
     guard: impl Fn() -> QueryGuard,
-    mut look_at: impl FnMut(&SearchResult),
+    mut check_at: impl FnMut(&SearchResult),
 ) -> Vec<Record> {
     let mut request = request.clone();
     let mut found = Vec::new();
     for _ in 0..2_000 {
         let result = search(&dataset.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
-        look_at(&result);
+        check_at(&result);
         found.extend(result.records);
         match result.next {
             Some(next) => request.before = Some(next),
@@ -79,7 +79,7 @@ proptest! {
     #[test]
     fn every_operator_is_judged_like_the_reference(dataset in dataset(), filters in vec(generate::simple_filter(), 24)) {
         for filter in filters {
-            let request = request_of(filter);
+            let request = search_request(filter);
             let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(exact(&result.records), exact(&expected_records(&dataset, &request)), "{:?}", request.filter);
             prop_assert_eq!(result.matched, result.records.len() as u64);
@@ -97,9 +97,9 @@ proptest! {
     /// The records of a result that a deadline cut are a beginning without gaps, and the next one goes on there.
     #[test]
     fn pages_that_time_cuts_short_lose_and_double_nothing(
-        (dataset, request) in dataset_and_request(), slice_records in 1..4usize, looks in 2..6u64,
+        (dataset, request) in dataset_and_request(), slice_records in 1..4usize, checks in 2..6u64,
     ) {
-        let found = all_pages(&dataset, &request, slice_records, || guard_of(looks, 1 << 30), |result| {
+        let found = all_pages(&dataset, &request, slice_records, || build_guard(checks, 1 << 30), |result| {
             assert!(matches!(result.cut_short, None | Some(CutShort::Deadline)));
             assert!(result.cut_short.is_none() || result.next.is_some(), "{result:?}");
             assert!(result.cut_short.is_some() || result.next.is_none() || result.records.len() == request.limit);
@@ -112,7 +112,7 @@ proptest! {
         (dataset, request) in dataset_and_request(), memory_bytes in 100_000..200_000u64,
     ) {
         let request = SearchRequest { limit: request.limit * 8, ..request };
-        let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |result| {
+        let found = all_pages(&dataset, &request, 3, || build_guard(1 << 30, memory_bytes), |result| {
             assert!(matches!(result.cut_short, None | Some(CutShort::Memory)));
         });
         prop_assert_eq!(exact(&found), exact(&expected_records(&dataset, &request)), "{:?}", request);
@@ -132,10 +132,10 @@ fn a_search_stops_when_nothing_newer_can_follow() {
             record
         })
         .collect();
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     let term = Term { text: "line".into(), is_open_start: false, is_open_end: false };
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
-    let request = SearchRequest { limit: 2, ..request_of(filter) };
+    let request = SearchRequest { limit: 2, ..search_request(filter) };
     let result = search(&snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(bodies(&result), [r#"Str("line 9999")"#, r#"Str("line 9998")"#]);
     assert!(result.scanned < 2_000, "{} records scanned", result.scanned);
@@ -158,17 +158,17 @@ fn times_in_the_filter_keep_the_search_from_reading_the_rest() {
     };
     let filter =
         Filter::And(vec![compare(model::Comparison::Greater, 10), compare(model::Comparison::LessOrEqual, 20)]);
-    let result = search(&snapshot_of(&records), &request_of(filter), &unlimited_guard()).unwrap();
+    let result = search(&build_snapshot(&records), &search_request(filter), &unlimited_guard()).unwrap();
     assert_eq!((result.scanned, result.matched), (10, 10));
 }
 
 #[test]
 fn a_limit_of_zero_finds_nothing_and_any_other_is_no_reason_to_reserve() {
-    let snapshot = snapshot_of(&[record("a"), record("b")]);
-    let request = |limit| SearchRequest { limit, ..request_of(Filter::All) };
+    let snapshot = build_snapshot(&[record("a"), record("b")]);
+    let request = |limit| SearchRequest { limit, ..search_request(Filter::All) };
     let result = search(&snapshot, &request(0), &unlimited_guard()).unwrap();
     assert_eq!((result.records.len(), result.next), (0, None));
-    let result = search(&snapshot, &request(usize::MAX), &guard_of(1 << 30, 1 << 20)).unwrap();
+    let result = search(&snapshot, &request(usize::MAX), &build_guard(1 << 30, 1 << 20)).unwrap();
     assert_eq!((result.records.len(), result.next, result.cut_short), (2, None, None));
 }
 
@@ -179,8 +179,8 @@ fn a_range_leaves_out_its_end() {
         record.position.time = Timestamp(time);
     }
     let range = TimeRange { start: Timestamp(5), end: Timestamp(7) };
-    let request = SearchRequest { range, ..request_of(Filter::All) };
-    let result = search(&snapshot_of(&records), &request, &unlimited_guard()).unwrap();
+    let request = SearchRequest { range, ..search_request(Filter::All) };
+    let result = search(&build_snapshot(&records), &request, &unlimited_guard()).unwrap();
     assert_eq!(bodies(&result), [r#"Str("b")"#, r#"Str("a")"#]);
 }
 
@@ -190,12 +190,12 @@ fn following_finds_exactly_what_arrived_later_whatever_its_time() {
     for (record, time) in records.iter_mut().zip([9, 5, 7]) {
         record.position.time = Timestamp(time);
     }
-    let snapshot = snapshot_of(&records);
+    let snapshot = build_snapshot(&records);
     let first = 1 << 20;
     for (after, want) in [(first - 1, 3), (first, 2), (first + 1, 1), (first + 2, 0)] {
         let request = SearchRequest {
             after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
-            ..request_of(Filter::All)
+            ..search_request(Filter::All)
         };
         let result = search(&snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!((result.records.len(), result.scanned, result.next), (want, want as u64, None), "after {after}");

@@ -4,7 +4,7 @@
 //! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; older ones stay
 //! unchanged.
 
-use super::fixture::request_of;
+use super::fixture::search_request;
 use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search};
 use basics::{Disk, TenantId, Timestamp};
 use engine::MergeOutcome;
@@ -15,8 +15,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use testkit::decoded_records::log_batch_of;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::decoded_records::to_log_batch;
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 pub(super) const DIR: &str = "/data/logs";
 /// Another tenant, with a part of its own.
@@ -137,7 +137,7 @@ fn make() -> FaultyDisk {
         let records: Vec<Record> =
             (0..6).map(|ordinal| sample_record(position * 6 + ordinal, position == 10)).collect();
         let tenant = if position == 5 { OTHER } else { TENANT };
-        let batch = log_batch_of(&records);
+        let batch = to_log_batch(&records);
         let position = u64::try_from(position).unwrap();
         store.append(vec![NewRecords { tenant, position, received: NOW, batch, ordinals: None, reservation: None }]);
         assert!(store.freeze());
@@ -149,7 +149,7 @@ fn make() -> FaultyDisk {
         }
     }
     drop(store);
-    disk.cut_power(Unsynced::Kept);
+    disk.cut_power(UnsyncedFate::Kept);
     disk
 }
 
@@ -174,9 +174,9 @@ pub(super) fn load_from(sample: &str) -> FaultyDisk {
 
 fn store(disk: &FaultyDisk, folder: &Path) {
     for path in disk.paths() {
-        let place = folder.join("store").join(path.strip_prefix(DIR.trim_start_matches('/')).unwrap());
-        fs::create_dir_all(place.parent().unwrap()).unwrap();
-        fs::write(place, disk.bytes_of(&path)).unwrap();
+        let location = folder.join("store").join(path.strip_prefix(DIR.trim_start_matches('/')).unwrap());
+        fs::create_dir_all(location.parent().unwrap()).unwrap();
+        fs::write(location, disk.bytes(&path)).unwrap();
     }
     fs::write(folder.join("answers.txt"), results(&open(disk))).unwrap();
 }
@@ -192,18 +192,18 @@ fn results(store: &RecordStore) -> String {
         let snapshot = store.snapshot(tenant);
         for compiled in QUERIES.iter().filter(|compiled| tenant == TENANT || compiled.is_empty()) {
             out.push_str(&format!("\n## tenant {}: {compiled}\n", tenant.0));
-            out.push_str(&result_of(&snapshot, compiled));
+            out.push_str(&describe_result(&snapshot, compiled));
         }
     }
     // The samples are from before an event without a body had its name as its message.
     out.replace("\"step.done\" | 3 | \"step.done\"\n", "")
 }
 
-fn result_of(snapshot: &Snapshot, compiled: &str) -> String {
+fn describe_result(snapshot: &Snapshot, compiled: &str) -> String {
     let parsed = search_lang::parse_pipeline(compiled, NOW);
     let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{compiled}: {error}"));
     if pipes.is_empty() {
-        let request = SearchRequest { limit: 1_000, ..request_of(filter) };
+        let request = SearchRequest { limit: 1_000, ..search_request(filter) };
         let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None, "{compiled}");
         // All of each record once; then what tells records apart.
@@ -261,7 +261,9 @@ fn a_store_of_each_version_answers_as_it_did_and_is_gone_on_with() {
     if std::env::var_os("UPDATE_EXPECT").is_some() && !folder(latest).exists() {
         store(&make(), &folder(latest));
     }
-    SAMPLES.iter().for_each(|(sample, _)| answers_as_it_did(sample));
+    for (sample, _) in SAMPLES.iter() {
+        answers_as_it_did(sample);
+    }
 }
 
 fn answers_as_it_did(sample: &str) {
@@ -280,7 +282,7 @@ fn answers_as_it_did(sample: &str) {
     assert_eq!((store.sealed(), store.part_stats().parts, store.part_stats().records), (11, 3, 60));
     // What was stored then is merged and sealed on by the present program.
     let records: Vec<Record> = (60..66).map(|number| sample_record(number + 6, false)).collect();
-    let batch = log_batch_of(&records);
+    let batch = to_log_batch(&records);
     store.append(vec![NewRecords {
         tenant: TENANT,
         position: 11,
@@ -296,7 +298,8 @@ fn answers_as_it_did(sample: &str) {
     assert_eq!(open(&disk).part_stats().records, 66);
     // All earlier records are among those of today's answer, as they were.
     let first = |text: &str| text.split("\n## ").nth(1).unwrap().lines().skip(1).map(str::to_owned).collect::<Vec<_>>();
-    let (found, want) = (first(&found), first(&want));
+    let found = first(&found);
+    let want = first(&want);
     assert!(found.len() == 60 && want.len() == 54 && want.iter().all(|line| found.contains(line)));
 }
 
@@ -321,7 +324,7 @@ fn indexes_of_an_earlier_version_are_done_without_and_rebuilt() {
 fn a_merge_that_meets_an_index_of_an_earlier_version_leaves_the_part_in_use() {
     let store = open(&load_from("part-2-earlier-index"));
     for position in 11..19 {
-        let batch = log_batch_of(&(0..48).map(|number| sample_record(number, false)).collect::<Vec<Record>>());
+        let batch = to_log_batch(&(0..48).map(|number| sample_record(number, false)).collect::<Vec<Record>>());
         let records = NewRecords { tenant: TENANT, position, received: NOW, batch, ordinals: None, reservation: None };
         store.append(vec![records]);
         assert!(store.freeze());
@@ -336,18 +339,20 @@ fn a_merge_that_meets_an_index_of_an_earlier_version_leaves_the_part_in_use() {
 /// The sample stays what it is for: each file says the version that it is of, and nothing in it is damaged.
 #[test]
 fn the_samples_are_sound_and_small() {
-    SAMPLES.iter().for_each(|(sample, version)| is_sound_and_small(&load_from(sample), *version));
+    for (sample, version) in SAMPLES.iter() {
+        is_sound_and_small(&load_from(sample), *version);
+    }
 }
 
 fn is_sound_and_small(disk: &FaultyDisk, version: u8) {
-    let bytes: usize = disk.paths().iter().map(|path| disk.bytes_of(path).len()).sum();
+    let bytes: usize = disk.paths().iter().map(|path| disk.bytes(path).len()).sum();
     assert!(bytes < 200 * 1024, "{bytes} bytes are more than a sample");
     let check = RecordStore::check(model::Signal::Logs, &(Arc::new(disk.clone()) as Arc<dyn Disk>), Path::new(DIR))
         .unwrap()
         .unwrap();
     assert!(check.is_sound() && check.orphans.is_empty(), "{check:?}");
     for path in disk.paths().iter().filter(|path| path.ends_with("index")) {
-        let bytes = disk.bytes_of(path);
+        let bytes = disk.bytes(path);
         assert_eq!((&bytes[..8], bytes[8]), (&b"OTRINDEX"[..], version), "{}", path.display());
     }
 }

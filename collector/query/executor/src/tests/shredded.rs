@@ -1,6 +1,6 @@
 //! Parts whose JSON and logfmt lines are in columns return the same lines and results as the naive reference.
 
-use super::fixture::{check, expected_records, request_of};
+use super::fixture::{check, expected_records, search_request};
 use crate::{SearchRequest, search};
 use basics::{MIB, Timestamp};
 use filter::CutShort;
@@ -9,7 +9,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use query_testkit::{
-    Dataset, NOW, TENANT, exact, guard_of, new_logs, record, sealed_snapshot_of, store_with_parts, text,
+    Dataset, NOW, TENANT, build_guard, build_sealed_snapshot, exact, new_logs, record, store_with_parts, text,
     unlimited_guard,
 };
 use record_store::{PartSettings, RecordStore, Snapshot};
@@ -67,7 +67,8 @@ pub(crate) fn shredded_dataset() -> impl Strategy<Value = Dataset> {
     let body = prop_oneof![2 => line().prop_map(|line| text(&line)), 1 => generate::body()];
     let request = (vec(body, 1..6), vec((generate::log_record(), any::<Index>()), 1..14));
     (vec(request, 1..4), any::<[bool; 2]>()).prop_map(|(requests, [is_merged, is_in_order])| {
-        let (store, mut records) = (store_with_parts(), Vec::new());
+        let store = store_with_parts();
+        let mut records = Vec::new();
         let count = if is_merged { 8 } else { requests.len() };
         for (position, (bodies, sent)) in (1..).zip(requests.iter().cycle().take(count)) {
             let first = records.len();
@@ -125,7 +126,7 @@ proptest! {
     fn random_filters_on_random_lines_equal_the_reference(
         dataset in shredded_dataset(), filters in vec(prop_oneof![4 => body_filter(), 1 => generate::simple_filter()], 48),
     ) {
-        for request in [Filter::All].into_iter().chain(filters).map(request_of) {
+        for request in [Filter::All].into_iter().chain(filters).map(search_request) {
             let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(result.cut_short, None);
             prop_assert_eq!(exact(&result.records), exact(&expected_records(&dataset, &request)), "{:?}", request.filter);
@@ -196,7 +197,7 @@ fn conditions_on_fields_and_messages_read_no_lines() {
         _ => text(&format!(r#"{{"msg":"done","key{number}":1}}"#)),
     };
     let snapshot =
-        sealed_snapshot_of(&Vec::from_iter((0..40).map(|number| Record { body: line(number), ..record("") })));
+        build_sealed_snapshot(&Vec::from_iter((0..40).map(|number| Record { body: line(number), ..record("") })));
     let cases = [
         ("body.user.id=\"u8\"", 1),
         ("body.took<2", 12),
@@ -211,7 +212,7 @@ fn conditions_on_fields_and_messages_read_no_lines() {
 }
 
 /// A store with one part of these lines.
-fn part_of(lines: impl Iterator<Item = String>, settings: PartSettings) -> Snapshot {
+fn snapshot_with_part(lines: impl Iterator<Item = String>, settings: PartSettings) -> Snapshot {
     let records: Vec<Record> = lines.map(|line| record(&line)).collect();
     let disk = Arc::new(FaultyDisk::new(1));
     let store = RecordStore::open_with(Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
@@ -222,13 +223,13 @@ fn part_of(lines: impl Iterator<Item = String>, settings: PartSettings) -> Snaps
 }
 
 fn request_for(query: &str) -> SearchRequest {
-    request_of(search_lang::parse(query, NOW).unwrap())
+    search_request(search_lang::parse(query, NOW).unwrap())
 }
 
 #[test]
 fn lines_whose_keys_all_differ_come_back() {
     let line = |number| format!(r#"{{"n":{number},"key{number}":"{}"}}"#, "x".repeat(1_000));
-    let snapshot = part_of((0..1_500).map(line), PartSettings::SEALED);
+    let snapshot = snapshot_with_part((0..1_500).map(line), PartSettings::SEALED);
     for query in ["body.n=1234", "body.key1234:x*", "key1234"] {
         let found = search(&snapshot, &request_for(query), &unlimited_guard()).unwrap().records;
         assert_eq!(Vec::from_iter(found.into_iter().map(|record| record.body)), [text(&line(1234))], "{query}");
@@ -238,9 +239,9 @@ fn lines_whose_keys_all_differ_come_back() {
 #[test]
 fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
     let line = |number| format!(r#"{{"level":"info","a":{{"key{number}":"{}"}}}}"#, "x".repeat(1_000));
-    let snapshot = part_of((0..100).map(line), PartSettings::SEALED);
+    let snapshot = snapshot_with_part((0..100).map(line), PartSettings::SEALED);
     let query = Vec::from_iter((0..100).map(|number| format!("body.a.other{number}>1"))).join(" OR ");
-    let result = search(&snapshot, &request_for(&query), &guard_of(20, 1 << 30)).unwrap();
+    let result = search(&snapshot, &request_for(&query), &build_guard(20, 1 << 30)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Deadline));
 }
 
@@ -248,12 +249,12 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
     let request = request_for("body.key7=7");
-    let snapshot = part_of(lines.clone(), PartSettings::SEALED.fit_into(64 * MIB));
-    let result = search(&snapshot, &request, &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    let snapshot = snapshot_with_part(lines.clone(), PartSettings::SEALED.fit_into(64 * MIB));
+    let result = search(&snapshot, &request, &build_guard(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
     // The same lines in row groups of the usual size do not fit, so the smaller row groups are the reason.
-    let snapshot = part_of(lines, PartSettings::SEALED);
-    let result = search(&snapshot, &request, &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    let snapshot = snapshot_with_part(lines, PartSettings::SEALED);
+    let result = search(&snapshot, &request, &build_guard(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Memory));
 }
 
@@ -263,7 +264,7 @@ fn a_row_group_holds_no_more_than_a_query_is_charged_for_it() {
     let time = record("").position.time;
     for (start, escape) in [(String::new(), ""), (String::new(), r"\n"), (time.to_string(), r"\n")] {
         let line = |number: u32| format!(r#"{{"msg":"{start} {}{escape}{}"}}"#, "x".repeat(2_000), number % 3);
-        let snapshot = part_of((0..500).map(line), PartSettings::SEALED);
+        let snapshot = snapshot_with_part((0..500).map(line), PartSettings::SEALED);
         let group = snapshot.parts()[0].part().groups().unwrap().remove(0);
         let charged = crate::scan::open_bytes(&group);
         let batch = group.open();
@@ -272,7 +273,7 @@ fn a_row_group_holds_no_more_than_a_query_is_charged_for_it() {
         for row in 0..batch.len() {
             lines.line(row);
         }
-        record_store::RecordColumns::of(&batch).body();
+        record_store::RecordColumns::from_batch(&batch).body();
         let held = batch.memory_bytes();
         assert!(held <= charged, "{held} of {charged} bytes with {start:?} and {escape:?}");
     }

@@ -131,11 +131,11 @@ impl Day {
                 }
                 other => panic!("{other:?}"),
             }
-            self.look_at_files();
+            self.check_files();
         }
     }
 
-    fn look_at_files(&mut self) {
+    fn check_files(&mut self) {
         self.most.files = self.most.files.max(self.disk.paths().len());
         self.most.open_files = self.most.open_files.max(self.counting.open_most());
         let PartStats { parts, quarantined, .. } = self.store.part_stats();
@@ -144,11 +144,13 @@ impl Day {
     }
 
     /// Parts of each tenant and day, after the merges that were due.
-    fn look_at_days(&mut self, now: Timestamp) {
+    fn check_days(&mut self, now: Timestamp) {
         for tenant in &self.tenants {
             let snapshot = self.store.snapshot(tenant.borrow().id);
             let mut days: BTreeMap<i32, usize> = BTreeMap::new();
-            snapshot.parts().iter().for_each(|part| *days.entry(part.entry().day).or_default() += 1);
+            for part in snapshot.parts().iter() {
+                *days.entry(part.entry().day).or_default() += 1;
+            }
             for (day, parts) in days {
                 if is_closed(day, now) {
                     assert!(
@@ -176,12 +178,14 @@ impl Day {
         let held: Vec<_> =
             holding.map(|number| (number, QueryRun::hold(&self.store, &self.tenants[number].borrow(), now))).collect();
         self.store.seal().unwrap().expect("there were records");
-        self.look_at_files();
+        self.check_files();
         self.merge(now);
         let retention = RetentionSettings { keep: KEEP, bytes_max: None };
         self.most.forgotten += self.store.parts().expire(retention, now).unwrap().aged;
-        held.into_iter().for_each(|(number, held)| held.check(&self.tenants[number].borrow()));
-        self.look_at_days(now);
+        for (number, held) in held {
+            held.check(&self.tenants[number].borrow());
+        }
+        self.check_days(now);
         self.ask(3, now);
         // No follower lags so far that a newly arrived late record expires before it is read.
         for (_, tenant) in self.tenants.iter().enumerate().filter(|(number, _)| is_due(*number, 4)) {

@@ -1,6 +1,6 @@
 //! An accumulator that only passes errors on never sees the values of a damaged column.
 
-use crate::scan::{Accumulator, Held, Matches, Scan};
+use crate::scan::{Accumulator, HeldMemory, Matches, Scan};
 use filter::{CutShort, QueryGuard, Stop};
 use model::{Signal, TimeRange};
 use query_testkit::{NOW, TENANT, new_logs, record, unlimited_guard};
@@ -17,7 +17,7 @@ const BODY: &str = "disk full";
 struct Bodies(Vec<String>);
 
 impl Accumulator for Bodies {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let bodies = matches.columns().body()?;
         self.0.extend(matches.rows().map(|row| bodies.value(row).to_owned()));
         Ok(())
@@ -45,7 +45,7 @@ fn an_unreadable_column_costs_its_row_group_and_is_reported() {
     let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
     let mut has_lost_one_group = false;
     // Every column chunk is longer than this step.
-    for offset in (0..whole.bytes_of(&file).len() as u64).step_by(17) {
+    for offset in (0..whole.bytes(&file).len() as u64).step_by(17) {
         let disk = whole.copy();
         disk.flip(&file, offset, 3);
         let store = open(&disk);

@@ -28,7 +28,8 @@ fn stored_record() -> impl Strategy<Value = (Record, bool)> {
             record.attributes.extend(attribute.map(|word| ("note".into(), text(word))));
             let resource = vec![("service.name".into(), text(service))];
             record.stream = Arc::new(Stream { resource, ..Stream::default() });
-            (record.position.time, record.observed) = (Timestamp(time), Timestamp(time));
+            record.position.time = Timestamp(time);
+            record.observed = Timestamp(time);
             (record, is_deleted)
         },
     )
@@ -50,7 +51,8 @@ proptest! {
     fn words_are_counted_like_the_reference(
         requests in vec(vec(stored_record(), 1..40), 1..4), queries in vec((query(), range()), 16),
     ) {
-        let (store, mut kept) = (store_with_parts(), Vec::new());
+        let store = store_with_parts();
+let mut kept = Vec::new();
         for (position, request) in (1u64..).zip(requests) {
             let (records, are_deleted): (Vec<Record>, Vec<bool>) = request.into_iter().unzip();
             store.append(vec![new_logs(position, &records, None)]);

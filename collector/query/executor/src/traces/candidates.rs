@@ -10,9 +10,9 @@
 use super::evaluate::{LeafReader, Leaves, SpanFacts, Trace};
 use super::ids::{ChosenTraces, newest};
 use super::outline::{Outline, OutlineColumns, repair_ids};
-use super::{AROUND, Chosen, TracesOrder, TracesRequest, of_trace};
+use super::{AROUND, ChosenSpan, TracesOrder, TracesRequest, trace_filter};
 use crate::limits::{CANDIDATES_MAX, ENTRY_BYTES, FETCHED_CANDIDATES_MAX, INDEXED_CANDIDATES_MAX, PIPES_GRACE};
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, scan_all};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::{HashMap, HashSet};
@@ -40,7 +40,7 @@ pub(super) struct Candidates<'q> {
 
 /// What a walk took.
 #[derive(Debug, Default)]
-pub(super) struct Walked {
+pub(super) struct WalkResult {
     pub(super) scanned: u64,
     pub(super) cut_short: Option<CutShort>,
 }
@@ -50,11 +50,12 @@ pub(super) fn each_candidate(
     snapshot: &Snapshot,
     candidates: &Candidates<'_>,
     guard: &QueryGuard,
-    each: &mut dyn FnMut(Chosen, &Trace<'_>) -> Result<bool, Stop>,
-) -> Result<Walked, QueryError> {
-    let mut walked = Walked::default();
+    each: &mut dyn FnMut(ChosenSpan, &Trace<'_>) -> Result<bool, Stop>,
+) -> Result<WalkResult, QueryError> {
+    let mut walked = WalkResult::default();
     let (mut request, mut found) = rarest(snapshot, candidates, &mut walked, guard)?;
-    let (mut seen, mut memory) = (HashSet::new(), Vec::new());
+    let mut seen = HashSet::new();
+    let mut memory = Vec::new();
     loop {
         let is_last = found.chosen.len() < request.limit;
         found.chosen.retain(|chosen| seen.insert(chosen.trace_id));
@@ -70,7 +71,7 @@ pub(super) fn each_candidate(
         match passed.and_then(|wants_more| Ok((wants_more, guard.reserve(found.chosen.len() as u64 * SEEN_BYTES)?))) {
             Ok((true, more)) if !is_last && !is_stopped(found.cut_short) => memory.push(more),
             Ok(_) => return Ok(walked),
-            Err(stop) => return Ok(Walked { cut_short: Some(stop.cut_short()?), ..walked }),
+            Err(stop) => return Ok(WalkResult { cut_short: Some(stop.cut_short()?), ..walked }),
         }
         let fitting =
             usize::try_from(guard.free_bytes() / 3 / (bytes_per_trace + 3 * ENTRY_BYTES)).unwrap_or(usize::MAX);
@@ -85,7 +86,7 @@ pub(super) fn each_candidate(
 fn rarest(
     snapshot: &Snapshot,
     candidates: &Candidates<'_>,
-    walked: &mut Walked,
+    walked: &mut WalkResult,
     guard: &QueryGuard,
 ) -> Result<(TracesRequest, ChosenTraces), QueryError> {
     let Candidates { query, range, first_count: limit, .. } = *candidates;
@@ -93,11 +94,11 @@ fn rarest(
     let mut filters = needed(query);
     filters.truncate(FILTERS_COMPARED_MAX);
     if !filters.iter().any(|needed| needed.is_of_result) {
-        filters.push(Needed { filter: Filter::All, is_of_result: true });
+        filters.push(RequiredFilter { filter: Filter::All, is_of_result: true });
     }
     let earliest = earliest_time(snapshot);
     let mut best: Option<(f64, TracesRequest, ChosenTraces)> = None;
-    for Needed { filter, is_of_result } in filters {
+    for RequiredFilter { filter, is_of_result } in filters {
         let range = if is_of_result { range } else { around };
         let request = TracesRequest { filter, range, order: TracesOrder::Newest, limit };
         let found = newest(snapshot, &request, None, guard)?;
@@ -124,25 +125,26 @@ fn earliest_time(snapshot: &Snapshot) -> Timestamp {
 }
 
 /// Estimates how many batches like this one it takes to get back to `start`.
-fn batches_until(start: Timestamp, batch: &[Chosen]) -> f64 {
-    let (Some(newest), Some(oldest)) = (batch.first(), batch.last()) else { return 0.0 };
+fn batches_until(start: Timestamp, batch: &[ChosenSpan]) -> f64 {
+    let Some(newest) = batch.first() else { return 0.0 };
+    let Some(oldest) = batch.last() else { return 0.0 };
     let newest = Timestamp(newest.time);
     newest.since(start).as_secs_f64() / newest.since(Timestamp(oldest.time)).as_secs_f64().max(1e-9)
 }
 
 /// A filter that some span of every matching trace meets.
-pub(super) struct Needed {
+pub(super) struct RequiredFilter {
     pub(super) filter: Filter,
     /// That span is in the result.
     is_of_result: bool,
 }
 
-fn needed(query: &Spanset) -> Vec<Needed> {
+fn needed(query: &Spanset) -> Vec<RequiredFilter> {
     match query {
         Spanset::Select(condition) => needed_for(condition),
         Spanset::Related(_, relation, right) if relation.is_negated => needed(right),
         Spanset::Related(left, relation, right) if !relation.is_union => {
-            let relatives = needed(left).into_iter().map(|needed| Needed { is_of_result: false, ..needed });
+            let relatives = needed(left).into_iter().map(|needed| RequiredFilter { is_of_result: false, ..needed });
             relatives.chain(needed(right)).collect()
         }
         Spanset::And(left, right) | Spanset::Related(left, _, right) => both(needed(left), needed(right)),
@@ -153,15 +155,15 @@ fn needed(query: &Spanset) -> Vec<Needed> {
 }
 
 /// Like [`needed`]. Unless the condition is about the root, the span for which it holds meets them all.
-pub(super) fn needed_for(condition: &SpanExpr) -> Vec<Needed> {
-    let of_result = |filter| vec![Needed { filter, is_of_result: true }];
+pub(super) fn needed_for(condition: &SpanExpr) -> Vec<RequiredFilter> {
+    let of_result = |filter| vec![RequiredFilter { filter, is_of_result: true }];
     match condition {
         SpanExpr::Matches(Filter::All) => Vec::new(),
         SpanExpr::Matches(filter) => of_result(filter.clone()),
         SpanExpr::RootMatches(filter) => {
             let has_parent = Filter::Exists(Field::Record(RecordField::ParentSpanId));
             let filter = Filter::And(vec![Filter::Not(Box::new(has_parent)), filter.clone()]);
-            vec![Needed { filter, is_of_result: false }]
+            vec![RequiredFilter { filter, is_of_result: false }]
         }
         SpanExpr::Binary(left, BinaryOperator::Or, right) => either(needed_for(left), needed_for(right)),
         SpanExpr::Binary(left, BinaryOperator::And, right) => both(needed_for(left), needed_for(right)),
@@ -181,15 +183,15 @@ pub(super) fn needed_for(condition: &SpanExpr) -> Vec<Needed> {
     }
 }
 
-fn both(mut left: Vec<Needed>, right: Vec<Needed>) -> Vec<Needed> {
+fn both(mut left: Vec<RequiredFilter>, right: Vec<RequiredFilter>) -> Vec<RequiredFilter> {
     left.extend(right);
     left
 }
 
-fn either(left: Vec<Needed>, right: Vec<Needed>) -> Vec<Needed> {
+fn either(left: Vec<RequiredFilter>, right: Vec<RequiredFilter>) -> Vec<RequiredFilter> {
     let (Some(left), Some(right)) = (left.into_iter().next(), right.into_iter().next()) else { return Vec::new() };
     let is_of_result = left.is_of_result && right.is_of_result;
-    vec![Needed { filter: Filter::Or(vec![left.filter, right.filter]), is_of_result }]
+    vec![RequiredFilter { filter: Filter::Or(vec![left.filter, right.filter]), is_of_result }]
 }
 
 /// The spans of some traces.
@@ -202,19 +204,28 @@ struct Batch {
     memory: Vec<Reservation>,
 }
 
-fn read(snapshot: &Snapshot, chosen: &[Chosen], leaves: &Leaves<'_>, guard: &QueryGuard) -> Result<Batch, QueryError> {
-    let (Some(newest), Some(oldest)) = (chosen.first(), chosen.last()) else { return Ok(Batch::default()) };
+fn read(
+    snapshot: &Snapshot,
+    chosen: &[ChosenSpan],
+    leaves: &Leaves<'_>,
+    guard: &QueryGuard,
+) -> Result<Batch, QueryError> {
+    let Some(newest) = chosen.first() else { return Ok(Batch::default()) };
+    let Some(oldest) = chosen.last() else { return Ok(Batch::default()) };
     let start = Timestamp(oldest.time).saturating_sub(AROUND);
     let end = Timestamp(newest.time).saturating_add(AROUND);
-    let places: HashMap<[u8; 16], usize> = chosen.iter().map(|one| one.trace_id).zip(0..).collect();
-    let make = || Ok(Gatherer { places: &places, reader: leaves.reader()?, batch: Batch::default() });
+    let positions: HashMap<[u8; 16], usize> = chosen.iter().map(|span| span.trace_id).zip(0..).collect();
     let filter = filter_for(snapshot, chosen);
     // Traces that were found in time are checked even after the deadline.
-    let scan = scan_all(snapshot, &filter, TimeRange { start, end }, &guard.later(PIPES_GRACE), make)?;
+    let scan = scan_all(snapshot, &filter, TimeRange { start, end }, &guard.later(PIPES_GRACE), || {
+        Ok(Gatherer { positions: &positions, reader: leaves.reader()?, batch: Batch::default() })
+    })?;
     let mut all = Batch { cut_short: scan.cut_short, memory: scan.memory, ..Batch::default() };
     for Batch { mut spans, facts, .. } in scan.outputs {
         let before = u32::try_from(all.facts.len()).unwrap_or(u32::MAX);
-        spans.iter_mut().for_each(|(_, span)| span.place += before);
+        for (_, span) in spans.iter_mut() {
+            span.position += before;
+        }
         all.spans.append(&mut spans);
         all.facts.append(facts);
     }
@@ -222,15 +233,15 @@ fn read(snapshot: &Snapshot, chosen: &[Chosen], leaves: &Leaves<'_>, guard: &Que
 }
 
 /// A filter that all spans of these traces match.
-fn filter_for(snapshot: &Snapshot, chosen: &[Chosen]) -> Filter {
+fn filter_for(snapshot: &Snapshot, chosen: &[ChosenSpan]) -> Filter {
     if chosen.len() <= INDEXED_CANDIDATES_MAX {
-        return Filter::Or(chosen.iter().filter_map(|one| of_trace(&one.trace_id)).collect());
+        return Filter::Or(chosen.iter().filter_map(|span| trace_filter(&span.trace_id)).collect());
     }
     if !snapshot.has_external() {
         return Filter::All;
     }
     // A database would otherwise send every span of two days.
-    let ids = chosen.iter().filter_map(|one| TraceId::new(one.trace_id));
+    let ids = chosen.iter().filter_map(|span| TraceId::new(span.trace_id));
     Filter::OneOf { field: Field::TraceId, values: ids.map(|id| id.to_string().into()).collect() }
 }
 
@@ -238,12 +249,13 @@ impl Batch {
     /// Returns whether `each` wants more.
     fn pass(
         mut self,
-        chosen: &[Chosen],
+        chosen: &[ChosenSpan],
         leaves: &Leaves<'_>,
-        each: &mut dyn FnMut(Chosen, &Trace<'_>) -> Result<bool, Stop>,
+        each: &mut dyn FnMut(ChosenSpan, &Trace<'_>) -> Result<bool, Stop>,
     ) -> Result<bool, Stop> {
         self.spans.sort_unstable_by_key(|(trace, _)| *trace);
-        let (mut rest, mut spans) = (self.spans.into_iter().peekable(), Vec::new());
+        let mut rest = self.spans.into_iter().peekable();
+        let mut spans = Vec::new();
         while let Some(trace) = rest.peek().map(|(trace, _)| *trace) {
             spans.clear();
             spans.extend(std::iter::from_fn(|| rest.next_if(|(of, _)| *of == trace)).map(|(_, span)| span));
@@ -257,27 +269,28 @@ impl Batch {
 }
 
 struct Gatherer<'a> {
-    places: &'a HashMap<[u8; 16], usize>,
+    positions: &'a HashMap<[u8; 16], usize>,
     reader: LeafReader<'a>,
     batch: Batch,
 }
 
 impl Accumulator for Gatherer<'_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, first) = (matches.columns(), matches.slice.rows().start);
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let first = matches.slice.rows().start;
         guard.spend(matches.count() * size_of::<[u8; 16]>())?;
         let ids = columns.trace_ids()?;
-        let trace_of = |row: usize| self.places.get(&ids[first + row]).copied();
+        let trace_of = |row: usize| self.positions.get(&ids[first + row]).copied();
         let rows = matches.mask.retain(|row| trace_of(row).is_some());
         if rows.is_empty() {
             return Ok(());
         }
         let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
         held.take(rows.count() as u64 * SPAN_BYTES)?;
-        let places = u32::try_from(self.batch.facts.len()).map_err(|_| Stop::OUT_OF_MEMORY)?..;
+        let positions = u32::try_from(self.batch.facts.len()).map_err(|_| Stop::OUT_OF_MEMORY)?..;
         let bytes = self.reader.read((matches, rows), &mut self.batch.facts, guard)?;
-        let outline = |(row, place)| Outline { place, ..outlines.outline(first + row) };
-        self.batch.spans.extend(rows.rows().filter_map(trace_of).zip(rows.rows().zip(places).map(outline)));
+        let outline = |(row, position)| Outline { position, ..outlines.outline(first + row) };
+        self.batch.spans.extend(rows.rows().filter_map(trace_of).zip(rows.rows().zip(positions).map(outline)));
         held.take(bytes)
     }
 }

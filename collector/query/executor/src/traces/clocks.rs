@@ -4,9 +4,9 @@
 //! that a client waited for does not end after that client. Consumers, calls that failed and children that last longer
 //! than their parent were not waited for, so it means nothing when they are late.
 //!
-//! Start at [`Clocks::of`].
+//! Start at [`Clocks::from_spans`].
 
-use super::outline::{Outline, processes_of};
+use super::outline::{Outline, collect_processes};
 use model::{ServiceId, ServiceNames, SpanId, SpanKind};
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -51,10 +51,11 @@ struct Estimate {
 
 impl Clocks {
     /// The spans are ordered by time, and have different ids.
-    pub(super) fn of(spans: &[Outline]) -> Clocks {
-        let processes = processes_of(spans);
-        let places: HashMap<SpanId, usize> = (0..).zip(spans).filter_map(|(at, span)| Some((span.id?, at))).collect();
-        let parent_of = |span: &Outline| places.get(&span.parent?).copied();
+    pub(super) fn from_spans(spans: &[Outline]) -> Clocks {
+        let processes = collect_processes(spans);
+        let positions: HashMap<SpanId, usize> =
+            (0..).zip(spans).filter_map(|(at, span)| Some((span.id?, at))).collect();
+        let parent_of = |span: &Outline| positions.get(&span.parent?).copied();
         // By the processes of parent and child, each with one of these children.
         let mut pairs: BTreeMap<(usize, usize), (Bounds, &Outline)> = BTreeMap::new();
         for (child, process) in spans.iter().zip(&processes) {
@@ -65,7 +66,8 @@ impl Clocks {
         }
         let mut origins: Vec<usize> = (0..spans.len()).filter(|at| parent_of(&spans[*at]).is_none()).collect();
         origins.sort_by_key(|at| spans[*at].parent.is_some());
-        let (mut estimates, mut skewed) = (HashMap::<usize, Estimate>::new(), Vec::new());
+        let mut estimates = HashMap::<usize, Estimate>::new();
+        let mut skewed = Vec::new();
         for origin in origins {
             let mut waiting = VecDeque::from_iter(Some(processes[origin]).filter(|new| !estimates.contains_key(new)));
             while let Some(process) = waiting.pop_front() {

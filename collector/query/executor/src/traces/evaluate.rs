@@ -48,7 +48,10 @@ pub(super) struct LeafReader<'q> {
 
 impl<'q> Leaves<'q> {
     /// Fails for more than [`SPANSETS_MAX`] filters.
-    pub(super) fn of(spanset: &'q Spanset, more: impl Iterator<Item = &'q SpanExpr>) -> Result<Leaves<'q>, QueryError> {
+    pub(super) fn new(
+        spanset: &'q Spanset,
+        more: impl Iterator<Item = &'q SpanExpr>,
+    ) -> Result<Leaves<'q>, QueryError> {
         let mut leaves = Leaves::default();
         let mut add = |expr: &'q SpanExpr| {
             use SpanExpr::{Aggregate, ChildCount, RootField, RootMatches, TraceDuration};
@@ -66,7 +69,9 @@ impl<'q> Leaves<'q> {
             }
         };
         spanset.visit(&mut add);
-        more.for_each(|expr| expr.visit(&mut add));
+        for expr in more {
+            expr.visit(&mut add);
+        }
         if leaves.filters.len() > SPANSETS_MAX { Err(QueryError::FilterTooLarge) } else { Ok(leaves) }
     }
 
@@ -89,10 +94,10 @@ impl LeafReader<'_> {
         let matched = matched.collect::<Result<Vec<_>, _>>()?;
         let columns = load_fields(matches, self.leaves.fields.iter().copied())?;
         let mut bytes = 0;
-        for place in rows.rows() {
-            facts.matched.push(matched.iter().rfold(0, |bits, rows| bits << 1 | u64::from(rows.has(place))));
+        for index in rows.rows() {
+            facts.matched.push(matched.iter().rfold(0, |bits, rows| bits << 1 | u64::from(rows.has(index))));
             for field in &self.leaves.fields {
-                let value = value_of(columns, first + place, field, guard)?;
+                let value = read_value(columns, first + index, field, guard)?;
                 bytes += 2 * size_of::<Value>() as u64 + crate::result::behind(&value);
                 facts.values.push(value);
             }
@@ -102,7 +107,7 @@ impl LeafReader<'_> {
 }
 
 /// In TraceQL every span has a status and a kind. Its status is the one that was sent.
-fn value_of(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
+fn read_value(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
     if *field == Field::Record(RecordField::Status)
         && columns.spans().is_some_and(|spans| spans.sent_status(row) == SpanStatus::Unset)
     {
@@ -140,7 +145,7 @@ pub(super) struct Set {
 pub(super) struct Trace<'a> {
     pub(super) spans: &'a [Outline],
     leaves: &'a Leaves<'a>,
-    /// By [`Outline::place`].
+    /// By [`Outline::position`].
     facts: &'a SpanFacts,
     tree: OnceCell<Tree>,
     roots: OnceCell<Vec<usize>>,
@@ -164,7 +169,11 @@ impl<'a> Trace<'a> {
                 return stages.iter().try_fold(input, |sets, stage| self.apply(stage, sets, guard));
             }
             Spanset::Coalesce => output.push(Set { spans: joined(input), attributes: Vec::new() }),
-            _ => input.into_iter().try_for_each(|set| self.apply_to_set(query, set, &mut output, guard))?,
+            _ => {
+                for set in input {
+                    self.apply_to_set(query, set, &mut output, guard)?;
+                }
+            }
         }
         output.retain(|set| !set.spans.is_empty());
         Ok(output)
@@ -184,7 +193,8 @@ impl<'a> Trace<'a> {
             Spanset::Select(condition) => set.spans.retain(|span| self.holds(condition, *span, &[])),
             Spanset::And(left, right) | Spanset::Or(left, right) | Spanset::Related(left, _, right) => {
                 let side = |side| self.apply(side, vec![set.clone()], guard).map(joined);
-                let (left, right) = (side(left)?, side(right)?);
+                let left = side(left)?;
+                let right = side(right)?;
                 set.spans = match query {
                     Spanset::And(..) if left.is_empty() || right.is_empty() => Vec::new(),
                     Spanset::Related(_, relation, _)
@@ -204,7 +214,8 @@ impl<'a> Trace<'a> {
             Spanset::By(name, by) => {
                 let mut groups = BTreeMap::<String, Set>::new();
                 for span in std::mem::take(&mut set.spans) {
-                    let (value, mut key) = (self.group(by, span), String::new());
+                    let value = self.group(by, span);
+                    let mut key = String::new();
                     value.plain_text(&mut key);
                     guard.spend(key.len())?;
                     let attributes = || set.attributes.iter().cloned().chain([(name.clone(), value)]).collect();
@@ -253,29 +264,28 @@ impl<'a> Trace<'a> {
             SpanExpr::Constant(value) => value.clone(),
             SpanExpr::Field(field) => self.field(field, span),
             SpanExpr::RootField(field) => self.roots().first().map_or(Value::Empty, |root| self.field(field, *root)),
-            SpanExpr::TraceDuration => Value::Int(*self.duration.get_or_init(|| duration_of(self.spans))),
+            SpanExpr::TraceDuration => Value::Int(*self.duration.get_or_init(|| total_duration(self.spans))),
             SpanExpr::ChildCount => Value::Int(self.tree().child_counts[span].into()),
             SpanExpr::Binary(left, operator, right) if operator.is_arithmetic() => {
                 match (self.value(left, span, set), self.value(right, span, set)) {
-                    (Value::Array(all), one) => {
-                        Value::Array(all.iter().map(|each| each.calculate(*operator, &one)).collect())
+                    (Value::Array(all), scalar) => {
+                        Value::Array(all.iter().map(|each| each.calculate(*operator, &scalar)).collect())
                     }
-                    (one, Value::Array(all)) => {
-                        Value::Array(all.iter().map(|each| one.calculate(*operator, each)).collect())
+                    (scalar, Value::Array(all)) => {
+                        Value::Array(all.iter().map(|each| scalar.calculate(*operator, each)).collect())
                     }
                     (left, right) => left.calculate(*operator, &right),
                 }
             }
             SpanExpr::Aggregate(_, Aggregate::Count, _) => Value::Int(i64::try_from(set.len()).unwrap_or(i64::MAX)),
             SpanExpr::Aggregate(_, aggregate, of) => {
-                let mut figure = Figure::default();
+                let mut statistic = Statistic::default();
                 for span in set {
-                    elements(&self.value(of, *span, &[]))
-                        .iter()
-                        .filter_map(Value::as_number)
-                        .for_each(|number| figure.add(number));
+                    for number in elements(&self.value(of, *span, &[])).iter().filter_map(Value::as_number) {
+                        statistic.add(number);
+                    }
                 }
-                figure.value(*aggregate).map_or(Value::Empty, Value::Double)
+                statistic.value(*aggregate).map_or(Value::Empty, Value::Double)
             }
             SpanExpr::Matches(_) | SpanExpr::RootMatches(_) | SpanExpr::Not(_) | SpanExpr::Binary(..) => {
                 Value::Bool(self.holds(expr, span, set))
@@ -296,17 +306,17 @@ impl<'a> Trace<'a> {
 
     fn matches(&self, filter: &Filter, span: usize) -> bool {
         let bit = self.leaves.filters.iter().position(|leaf| std::ptr::eq(*leaf, filter)).expect("it is of this query");
-        self.facts.matched[self.spans[span].place as usize] >> bit & 1 == 1
+        self.facts.matched[self.spans[span].position as usize] >> bit & 1 == 1
     }
 
     fn field(&self, field: &Field, span: usize) -> Value {
         let column =
             self.leaves.fields.iter().position(|leaf| std::ptr::eq(*leaf, field)).expect("it is of this query");
-        self.facts.values[self.spans[span].place as usize * self.leaves.fields.len() + column].clone()
+        self.facts.values[self.spans[span].position as usize * self.leaves.fields.len() + column].clone()
     }
 
     fn tree(&self) -> &Tree {
-        self.tree.get_or_init(|| Tree::of(self.spans))
+        self.tree.get_or_init(|| Tree::new(self.spans))
     }
 
     /// The first few spans without a parent.
@@ -317,8 +327,8 @@ impl<'a> Trace<'a> {
 }
 
 /// By the clock of the root, as in a summary.
-fn duration_of(spans: &[Outline]) -> i64 {
-    let offsets = Clocks::of(spans).offsets;
+fn total_duration(spans: &[Outline]) -> i64 {
+    let offsets = Clocks::from_spans(spans).offsets;
     let times = |time: fn(&Outline) -> i64| {
         spans.iter().zip(&offsets).map(move |(span, offset)| time(span).saturating_sub(*offset))
     };
@@ -349,12 +359,12 @@ fn sorted_kinds(all: &[Value]) -> [Vec<&Value>; 4] {
                     matches!(value, Value::Str(_) | Value::Bool(_))
                 }
         };
-        let mut own: Vec<&Value> = all.iter().filter(is_own).collect();
-        own.sort_by(|one, other| match one.as_number().zip(other.as_number()).filter(|_| is_number) {
-            Some((one, other)) => one.total_cmp(&other),
-            None => order(one, other).unwrap_or(Ordering::Equal),
+        let mut comparable: Vec<&Value> = all.iter().filter(is_own).collect();
+        comparable.sort_by(|left, right| match left.as_number().zip(right.as_number()).filter(|_| is_number) {
+            Some((left, right)) => left.total_cmp(&right),
+            None => order(left, right).unwrap_or(Ordering::Equal),
         });
-        own
+        comparable
     };
     [of_kind(true, false), of_kind(true, true), of_kind(false, true), of_kind(false, false)]
 }
@@ -395,22 +405,22 @@ fn order(left: &Value, right: &Value) -> Option<Ordering> {
 
 /// What is known of some numbers.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Figure {
+pub(super) struct Statistic {
     pub(super) count: f64,
     sum: CompensatedSum,
     /// The least and the greatest.
     range: Option<(f64, f64)>,
 }
 
-impl Figure {
+impl Statistic {
     pub(super) fn add(&mut self, number: f64) {
-        self.absorb(Figure { count: 1.0, sum: CompensatedSum::new(number), range: Some((number, number)) });
+        self.absorb(Statistic { count: 1.0, sum: CompensatedSum::new(number), range: Some((number, number)) });
     }
 
-    pub(super) fn absorb(&mut self, other: Figure) {
+    pub(super) fn absorb(&mut self, other: Statistic) {
         let ranges = self.range.into_iter().chain(other.range);
-        let range = ranges.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
-        *self = Figure { count: self.count + other.count, sum: self.sum.plus(other.sum), range };
+        let range = ranges.reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
+        *self = Statistic { count: self.count + other.count, sum: self.sum.plus(other.sum), range };
     }
 
     /// Without numbers there is only a count.

@@ -1,8 +1,8 @@
 //! Chooses the newest or the slowest traces that have a match.
 
-use super::{Chosen, TracesRequest};
+use super::{ChosenSpan, TracesRequest};
 use crate::limits::ENTRY_BYTES;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::RecordPosition;
@@ -12,7 +12,7 @@ use std::collections::HashMap;
 
 /// The chosen traces, and the work that took.
 pub(super) struct ChosenTraces {
-    pub(super) chosen: Vec<Chosen>,
+    pub(super) chosen: Vec<ChosenSpan>,
     /// Where a search for older ones continues.
     pub(super) oldest: Option<RecordPosition>,
     pub(super) scanned: u64,
@@ -52,7 +52,7 @@ struct Newest {
 }
 
 impl Accumulator for Newest {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let trace_ids = matches.columns().trace_ids()?;
         let positions = matches.positions()?;
         for row in matches.rows() {
@@ -71,7 +71,7 @@ impl Accumulator for Newest {
 }
 
 impl Newest {
-    fn offer(&mut self, trace_id: [u8; 16], position: RecordPosition, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn offer(&mut self, trace_id: [u8; 16], position: RecordPosition, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if trace_id == NO_TRACE || self.floor.is_some_and(|floor| position <= floor) {
             return Ok(());
         }
@@ -99,12 +99,12 @@ impl Newest {
     }
 
     /// Newest first. After an early end, only matches newer than everything unread are certain.
-    fn into_chosen(self, frontier: Option<RecordPosition>) -> Vec<Chosen> {
+    fn into_chosen(self, frontier: Option<RecordPosition>) -> Vec<ChosenSpan> {
         let mut found: Vec<([u8; 16], RecordPosition)> = self.found.into_iter().collect();
         found.retain(|(_, position)| frontier.is_none_or(|frontier| *position > frontier));
         found.sort_unstable_by_key(|(_, position)| Reverse(*position));
         found.truncate(self.limit);
-        found.into_iter().map(|(trace_id, position)| Chosen { trace_id, time: position.time.0 }).collect()
+        found.into_iter().map(|(trace_id, position)| ChosenSpan { trace_id, time: position.time.0 }).collect()
     }
 }
 
@@ -114,10 +114,9 @@ pub(super) fn slowest(
     request: &TracesRequest,
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
-    let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
     let mut scan = Scan::new(snapshot, &request.filter, Window::overlapping(request.range), guard)?;
     let shorter = scan.sources.keep_longest(record_store::Longest::Traces(request.limit), guard);
-    let scan = scan.read_all(guard, make)?;
+    let scan = scan.read_all(guard, || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN }))?;
     let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
     for (trace_id, longest) in scan.outputs.into_iter().flatten() {
         let known = all.found.entry(trace_id).or_insert(longest);
@@ -137,7 +136,7 @@ type Longest = (i64, i64);
 /// The rank of a trace among the slowest.
 type SlowestRank = (Reverse<Longest>, [u8; 16]);
 
-fn place_of(trace_id: [u8; 16], longest: Longest) -> SlowestRank {
+fn slowest_rank(trace_id: [u8; 16], longest: Longest) -> SlowestRank {
     (Reverse(longest), trace_id)
 }
 
@@ -153,21 +152,21 @@ impl Slowest {
     /// Keeps exactly as many as are wanted: matches may be alike in length and time.
     fn keep_slowest(&mut self) {
         let mut all: Vec<SlowestRank> =
-            self.found.iter().map(|(trace_id, longest)| place_of(*trace_id, *longest)).collect();
+            self.found.iter().map(|(trace_id, longest)| slowest_rank(*trace_id, *longest)).collect();
         all.sort_unstable();
         if let Some(last) = self.limit.checked_sub(1).and_then(|last| all.get(last).copied()) {
-            self.found.retain(|trace_id, longest| place_of(*trace_id, *longest) <= last);
+            self.found.retain(|trace_id, longest| slowest_rank(*trace_id, *longest) <= last);
             let (Reverse((nanos, _)), _) = last;
             self.floor = nanos;
         }
     }
 
-    fn into_chosen(mut self) -> Vec<Chosen> {
+    fn into_chosen(mut self) -> Vec<ChosenSpan> {
         self.keep_slowest();
         let mut found: Vec<([u8; 16], Longest)> = self.found.into_iter().collect();
-        found.sort_unstable_by_key(|(trace_id, longest)| place_of(*trace_id, *longest));
+        found.sort_unstable_by_key(|(trace_id, longest)| slowest_rank(*trace_id, *longest));
         found.truncate(self.limit);
-        found.into_iter().map(|(trace_id, (_, time))| Chosen { trace_id, time }).collect()
+        found.into_iter().map(|(trace_id, (_, time))| ChosenSpan { trace_id, time }).collect()
     }
 }
 
@@ -180,7 +179,7 @@ impl ParallelAccumulator for Slowest {
 }
 
 impl Accumulator for Slowest {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let durations = spans.durations()?;

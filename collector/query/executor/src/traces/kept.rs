@@ -3,7 +3,7 @@
 //! Roots are kept first, then failed spans, then the longest. A parent usually lasts longer than its children, so what is
 //! kept is mostly still a tree. Copies of a span take one place. Of log records the newest are kept.
 
-use crate::scan::{Accumulator, FoundRecord, Held, Matches};
+use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
 use model::{RecordPosition, SpanId, SpanStatus};
@@ -32,15 +32,15 @@ enum Identity {
 type Candidate = (Option<SpanRank>, Timestamp, Identity);
 
 /// The best records so far, the least of them first.
-pub(super) struct Kept {
+pub(super) struct BestRecords {
     limit: usize,
     found: BTreeMap<Candidate, FoundRecord>,
     has_left_out: bool,
 }
 
-impl Kept {
-    pub(super) fn new(limit: usize) -> Kept {
-        Kept { limit, found: BTreeMap::new(), has_left_out: false }
+impl BestRecords {
+    pub(super) fn new(limit: usize) -> BestRecords {
+        BestRecords { limit, found: BTreeMap::new(), has_left_out: false }
     }
 
     pub(super) fn has_left_out(&self) -> bool {
@@ -57,8 +57,8 @@ impl Kept {
     }
 }
 
-impl Accumulator for Kept {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+impl Accumulator for BestRecords {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
         let positions = matches.positions()?;
         let spans = RankColumns::read(matches.columns())?;

@@ -6,11 +6,11 @@
 //! Start at [`trace_metric`].
 
 use super::candidates::{Candidates, each_candidate, needed_for};
-use super::evaluate::{Figure, LeafReader, Leaves, SpanFacts, Trace, joined};
+use super::evaluate::{LeafReader, Leaves, SpanFacts, Statistic, Trace, joined};
 use super::outline::{Outline, OutlineColumns};
 use crate::limits::{ENTRY_BYTES, INDEXED_CANDIDATES_MAX, PIPES_GRACE, TRACE_SERIES_MAX};
 use crate::lines::Windows;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, scan_all};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::HashMap;
@@ -59,28 +59,36 @@ pub fn trace_metric(
     guard: &QueryGuard,
 ) -> Result<TraceMetricResult, QueryError> {
     let TraceMetricRequest { query, metric, windows } = request;
-    let leaves = Leaves::of(query, metric.labels.iter().map(|(_, value)| value).chain([&metric.of]))?;
-    let (mut table, mut result) = (Table::default(), TraceMetricResult::default());
-    if let (Spanset::Select(condition), false) = (query, leaves.needs_trace) {
-        let make =
-            || Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() });
+    let leaves = Leaves::new(query, metric.labels.iter().map(|(_, value)| value).chain([&metric.of]))?;
+    let mut table = Table::default();
+    let mut result = TraceMetricResult::default();
+    if let Spanset::Select(condition) = query
+        && !leaves.needs_trace
+    {
         let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
-        let scan = scan_all(snapshot, &filter, windows.range(), guard, make)?;
-        scan.outputs.into_iter().for_each(|other| table.absorb(other));
-        (result.cut_short, result.memory) = (scan.cut_short, scan.memory);
+        let scan = scan_all(snapshot, &filter, windows.range(), guard, || {
+            Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() })
+        })?;
+        for other in scan.outputs {
+            table.absorb(other);
+        }
+        result.cut_short = scan.cut_short;
+        result.memory = scan.memory;
     } else {
         let TimeRange { start, end } = windows.range();
         let range =
             TimeRange { start: start.saturating_sub(CANDIDATE_MARGIN), end: end.saturating_add(CANDIDATE_MARGIN) };
         let candidates = Candidates { query, leaves: &leaves, range, first_count: INDEXED_CANDIDATES_MAX };
-        let (mut memory, mut bytes) = (None::<Reservation>, 0);
+        let mut memory = None::<Reservation>;
+        let mut bytes = 0;
         let walked = each_candidate(snapshot, &candidates, guard, &mut |_, trace| {
             bytes +=
                 joined(trace.sets(query, guard)?).into_iter().map(|span| table.add(request, trace, span)).sum::<u64>();
             let memory = if let Some(memory) = &mut memory { memory } else { memory.insert(guard.reserve(0)?) };
             if memory.try_grow_to(bytes) { Ok(!table.has_too_many) } else { Err(Stop::OUT_OF_MEMORY) }
         })?;
-        (result.cut_short, result.memory) = (walked.cut_short, memory.into_iter().collect());
+        result.cut_short = walked.cut_short;
+        result.memory = memory.into_iter().collect();
     }
     result.has_too_many = table.has_too_many || table.series.len() > TRACE_SERIES_MAX;
     if !result.has_too_many {
@@ -104,7 +112,7 @@ struct Table {
 
 #[derive(Default)]
 struct Step {
-    figure: Figure,
+    statistic: Statistic,
     /// Only for quantiles.
     numbers: Vec<f64>,
 }
@@ -126,7 +134,8 @@ impl Table {
             let unit = if metric.is_duration { 1e9 } else { 1.0 };
             labels.push(Value::Double(if number > 0.0 { (number * unit).log2().ceil().exp2() / unit } else { 0.0 }));
         }
-        let (mut key, mut bytes) = (String::new(), 0);
+        let mut key = String::new();
+        let mut bytes = 0;
         for value in &labels {
             value.plain_text(&mut key);
             key.push('\0');
@@ -139,8 +148,8 @@ impl Table {
             bytes += (2 + labels.len() as u64) * ENTRY_BYTES + 2 * key.len() as u64;
         }
         let step = self.series.entry(key).or_insert_with(|| (labels, HashMap::new())).1.entry(step).or_default();
-        bytes += if step.figure.count == 0.0 { 2 * ENTRY_BYTES } else { 0 };
-        step.figure.add(number);
+        bytes += if step.statistic.count == 0.0 { 2 * ENTRY_BYTES } else { 0 };
+        step.statistic.add(number);
         if let MetricFunction::Quantiles(_) = metric.function {
             step.numbers.push(number);
             // The list grows by doubling, and is copied when the workers' tables are joined.
@@ -152,11 +161,11 @@ impl Table {
     fn absorb(&mut self, other: Table) {
         self.has_too_many |= other.has_too_many;
         for (key, (labels, steps)) in other.series {
-            let own = &mut self.series.entry(key).or_insert_with(|| (labels, HashMap::new())).1;
+            let buckets = &mut self.series.entry(key).or_insert_with(|| (labels, HashMap::new())).1;
             for (number, mut step) in steps {
-                let own = own.entry(number).or_default();
-                own.figure.absorb(step.figure);
-                own.numbers.append(&mut step.numbers);
+                let bucket = buckets.entry(number).or_default();
+                bucket.statistic.absorb(step.statistic);
+                bucket.numbers.append(&mut step.numbers);
             }
         }
     }
@@ -175,8 +184,9 @@ impl Table {
         let values_count = (self.series.len() * shares.len()) as u64 * u64::from(windows.count);
         let memory = guard.reserve(values_count * size_of::<Option<f64>>() as u64)?;
         let mut sorted: Vec<_> = self.series.into_iter().collect();
-        sorted.sort_unstable_by(|one, other| one.0.cmp(&other.0));
-        let (mut all, mut empty) = (Vec::new(), Step::default());
+        sorted.sort_unstable_by(|left, right| left.0.cmp(&right.0));
+        let mut all = Vec::new();
+        let mut empty = Step::default();
         for (_, (values, mut steps)) in sorted {
             for share in &shares {
                 let names = metric.labels.iter().map(|(name, _)| name.clone()).chain(["__bucket".into()]);
@@ -187,9 +197,9 @@ impl Table {
                     let step = steps.get_mut(&number).unwrap_or(&mut empty);
                     guard.spend(size_of::<f64>() * (1 + step.numbers.len()))?;
                     values.push(match &metric.function {
-                        MetricFunction::Rate => Some(step.figure.count / windows.length.as_secs_f64()),
-                        MetricFunction::Aggregate(aggregate) => step.figure.value(*aggregate),
-                        MetricFunction::Histogram => step.figure.value(Aggregate::Count),
+                        MetricFunction::Rate => Some(step.statistic.count / windows.length.as_secs_f64()),
+                        MetricFunction::Aggregate(aggregate) => step.statistic.value(*aggregate),
+                        MetricFunction::Histogram => step.statistic.value(Aggregate::Count),
                         MetricFunction::Quantiles(_) => share.and_then(|share| quantile(&mut step.numbers, share)),
                     });
                 }
@@ -198,7 +208,9 @@ impl Table {
         }
         for stage in &metric.stages {
             guard.spend(usize::try_from(values_count).unwrap_or(usize::MAX))?;
-            (0..windows.count as usize).for_each(|step| apply(*stage, &mut all, step));
+            for step in 0..windows.count as usize {
+                apply(*stage, &mut all, step);
+            }
         }
         all.retain(|series| series.values.iter().any(Option::is_some));
         Ok((all, memory))
@@ -219,12 +231,16 @@ fn apply(stage: MetricStage, all: &mut [TraceSeries], step: usize) {
         MetricStage::Top(count) => (count, -1.0),
         MetricStage::Bottom(count) => (count, 1.0),
         MetricStage::Keep(operator, limit) => {
-            let passes = |value: &f64| value.partial_cmp(&limit).is_some_and(|order| operator.holds(order));
-            return values.into_iter().for_each(|value| *value = value.filter(passes));
+            for value in values {
+                *value = value.filter(|value| value.partial_cmp(&limit).is_some_and(|order| operator.holds(order)));
+            }
+            return;
         }
     };
-    values.sort_by(|one, other| (sign * one.unwrap_or(0.0)).total_cmp(&(sign * other.unwrap_or(0.0))));
-    values.into_iter().skip(count).for_each(|value| *value = None);
+    values.sort_by(|left, right| (sign * left.unwrap_or(0.0)).total_cmp(&(sign * right.unwrap_or(0.0))));
+    for value in values.into_iter().skip(count) {
+        *value = None;
+    }
 }
 
 /// Counts spans that can be judged alone.
@@ -237,7 +253,7 @@ struct Counter<'q> {
 }
 
 impl Accumulator for Counter<'_> {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.table.has_too_many {
             return Ok(());
         }
@@ -246,7 +262,7 @@ impl Accumulator for Counter<'_> {
         let bytes = self.reader.read((matches, matches.mask), &mut facts, guard)?;
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX) + matches.count() * size_of::<Outline>())?;
         let spans: Vec<_> =
-            matches.rows().zip(0..).map(|(row, place)| Outline { place, ..outlines.outline(row) }).collect();
+            matches.rows().zip(0..).map(|(row, position)| Outline { position, ..outlines.outline(row) }).collect();
         // No expression looks beyond its span, so these need not be of one trace.
         let all = Trace::new(&spans, self.leaves, &facts);
         let selected = (0..spans.len()).filter(|span| all.holds(self.condition, *span, &[]));

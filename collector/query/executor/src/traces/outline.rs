@@ -27,7 +27,7 @@ pub(super) struct Outline {
     /// It matches the filter of a search.
     pub(super) is_match: bool,
     /// Where its reader keeps more about it.
-    pub(super) place: u32,
+    pub(super) position: u32,
     pub(super) stream: Arc<Stream>,
 }
 
@@ -76,7 +76,7 @@ impl<'a> OutlineColumns<'a> {
             is_error,
             is_sent_error: is_error && !is_status_derived,
             is_match: false,
-            place: 0,
+            position: 0,
             stream: self.streams[self.stream_indexes[row] as usize].clone(),
         }
     }
@@ -87,7 +87,7 @@ const INSTANCE_KEYS: [&str; 4] = ["service.instance.id", "k8s.pod.name", "host.n
 
 impl Outline {
     /// `None` for a log record.
-    pub(super) fn of(record: &Record) -> Option<Outline> {
+    pub(super) fn from_record(record: &Record) -> Option<Outline> {
         let span = record.span?;
         Some(Outline {
             id: record.span_id,
@@ -99,7 +99,7 @@ impl Outline {
             is_error: span.status == SpanStatus::Error,
             is_sent_error: span.sent_status() == SpanStatus::Error,
             is_match: false,
-            place: 0,
+            position: 0,
             stream: record.stream.clone(),
         })
     }
@@ -115,16 +115,18 @@ impl Outline {
 }
 
 /// For each span the number of the process that reported it, from 0 in order of appearance.
-pub(super) fn processes_of(spans: &[Outline]) -> Vec<usize> {
-    let (mut by_stream, mut numbers) = (HashMap::new(), HashMap::new());
+pub(super) fn collect_processes(spans: &[Outline]) -> Vec<usize> {
+    let mut by_stream = HashMap::new();
+    let mut numbers = HashMap::new();
     let mut number_of = |stream: &Stream| {
         let instance = INSTANCE_KEYS.iter().find_map(|key| stream.resource_text(key)).map(str::to_owned);
         let next = numbers.len();
         *numbers.entry((stream.service_id(), instance)).or_insert(next)
     };
-    let of_span =
-        |span: &Outline| *by_stream.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| number_of(&span.stream));
-    spans.iter().map(of_span).collect()
+    spans
+        .iter()
+        .map(|span| *by_stream.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| number_of(&span.stream)))
+        .collect()
 }
 
 /// Leaves one copy of each span, ordered by time, and gives each an id of its own.
@@ -154,37 +156,42 @@ struct Sharers {
 
 /// Gives new ids to spans that share one, and to the parents of their children. The spans are ordered by id and start.
 fn separate(spans: &mut [Outline]) {
-    let processes = processes_of(spans);
-    let (mut shared, mut results, mut first) = (HashMap::new(), Vec::new(), 0);
-    for group in spans.chunk_by_mut(|one, next| one.id.is_some() && one.id == next.id) {
-        let places = first..first + group.len();
-        first = places.end;
-        let (Some(id), 2..) = (group[0].id, group.len()) else { continue };
-        let call = group.iter().position(|span| span.kind.is_call()).map(|call| places.start + call);
+    let processes = collect_processes(spans);
+    let mut shared = HashMap::new();
+    let mut results = Vec::new();
+    let mut first = 0;
+    for group in spans.chunk_by_mut(|current, next| current.id.is_some() && current.id == next.id) {
+        let positions = first..first + group.len();
+        first = positions.end;
+        let Some(id) = group[0].id else { continue };
+        let 2.. = group.len() else { continue };
+        let call = group.iter().position(|span| span.kind.is_call()).map(|call| positions.start + call);
         let mut others = Vec::new();
-        for (place, span) in places.clone().zip(group).filter(|(place, _)| Some(*place) != call) {
-            if call.is_some() || place > places.start {
+        for (index, span) in positions.clone().zip(group).filter(|(index, _)| Some(*index) != call) {
+            if call.is_some() || index > positions.start {
                 span.id = Some(new_id(id, span));
             }
             if call.is_some() && span.kind.is_request() {
-                results.push((place, id));
+                results.push((index, id));
             }
-            others.push((processes[place], span.start, span.id));
+            others.push((processes[index], span.start, span.id));
         }
         others.sort_unstable();
         shared.insert(id, Sharers { caller: call.map(|call| processes[call]), others });
     }
     for (span, process) in spans.iter_mut().zip(processes) {
         if let Some(sharers) = span.parent.and_then(|parent| shared.get(&parent)) {
-            span.parent = sharers.parent_of(process, span.start).or(span.parent);
+            span.parent = sharers.parent(process, span.start).or(span.parent);
         }
     }
-    results.into_iter().for_each(|(place, call)| spans[place].parent = Some(call));
+    for (index, call) in results {
+        spans[index].parent = Some(call);
+    }
 }
 
 impl Sharers {
     /// The last one that began before a child in the child's process. `None` when the child is the call's.
-    fn parent_of(&self, process: usize, start: i64) -> Option<SpanId> {
+    fn parent(&self, process: usize, start: i64) -> Option<SpanId> {
         let after = self.others.partition_point(|(other, began, _)| (*other, *began) <= (process, start));
         let near = self.others[after.saturating_sub(1)..].iter().take(2).find(|(other, ..)| *other == process);
         near.or(self.others.first().filter(|_| self.caller != Some(process)))?.2

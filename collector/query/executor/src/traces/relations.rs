@@ -14,19 +14,21 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    pub(super) fn of(spans: &[Outline]) -> Tree {
+    pub(super) fn new(spans: &[Outline]) -> Tree {
         let mut by_id: Vec<(SpanId, usize)> =
-            spans.iter().zip(0..).filter_map(|(span, place)| Some((span.id?, place))).collect();
+            spans.iter().zip(0..).filter_map(|(span, index)| Some((span.id?, index))).collect();
         by_id.sort_unstable();
-        let place_of =
+        let position_of =
             |id: SpanId| by_id.binary_search_by_key(&id, |(known, _)| *known).ok().map(|found| by_id[found].1);
         let parents: Vec<_> =
-            spans.iter().map(|span| span.parent.filter(|_| span.parent != span.id).and_then(place_of)).collect();
+            spans.iter().map(|span| span.parent.filter(|_| span.parent != span.id).and_then(position_of)).collect();
         let mut child_counts = vec![0; spans.len()];
-        parents.iter().flatten().for_each(|parent| child_counts[*parent] += 1);
+        for parent in parents.iter().flatten() {
+            child_counts[*parent] += 1;
+        }
         let mut waiting = child_counts.clone();
-        let (mut upwards, mut next): (Vec<usize>, _) =
-            ((0..spans.len()).filter(|span| waiting[*span] == 0).collect(), 0);
+        let mut upwards: Vec<usize> = (0..spans.len()).filter(|span| waiting[*span] == 0).collect();
+        let mut next = 0;
         while let Some(span) = upwards.get(next) {
             if let Some(parent) = parents[*span] {
                 waiting[parent] -= 1;
@@ -58,16 +60,33 @@ impl Tree {
 
     /// For each span, whether it is such a relative of one of these.
     fn relatives(&self, of: &[usize], kind: RelationKind) -> Vec<bool> {
-        let (mut is_given, mut found) = (vec![false; self.parents.len()], vec![false; self.parents.len()]);
-        of.iter().for_each(|span| is_given[*span] = true);
+        let mut is_given = vec![false; self.parents.len()];
+        let mut found = vec![false; self.parents.len()];
+        for span in of.iter() {
+            is_given[*span] = true;
+        }
         let edges = self.upwards.iter().filter_map(|span| Some((*span, self.parents[*span]?)));
         match kind {
-            RelationKind::Child => edges.for_each(|(span, parent)| found[span] = is_given[parent]),
-            RelationKind::Parent => edges.for_each(|(span, parent)| found[parent] |= is_given[span]),
-            RelationKind::Descendant => {
-                edges.rev().for_each(|(span, parent)| found[span] = is_given[parent] || found[parent])
+            RelationKind::Child => {
+                for (span, parent) in edges {
+                    found[span] = is_given[parent];
+                }
             }
-            RelationKind::Ancestor => edges.for_each(|(span, parent)| found[parent] |= is_given[span] || found[span]),
+            RelationKind::Parent => {
+                for (span, parent) in edges {
+                    found[parent] |= is_given[span];
+                }
+            }
+            RelationKind::Descendant => {
+                for (span, parent) in edges.rev() {
+                    found[span] = is_given[parent] || found[parent];
+                }
+            }
+            RelationKind::Ancestor => {
+                for (span, parent) in edges {
+                    found[parent] |= is_given[span] || found[span];
+                }
+            }
             RelationKind::Sibling => {
                 // Their parent need not have arrived.
                 let mut parents: Vec<SpanId> = of.iter().filter_map(|span| self.parent_ids[*span]).collect();

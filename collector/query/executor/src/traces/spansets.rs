@@ -7,7 +7,7 @@ use super::evaluate::{Leaves, Set, Trace};
 use super::ids::ChosenTraces;
 use super::outline::Outline;
 use super::summary::TraceSummary;
-use super::{of_id, summarize};
+use super::{summarize, trace_id_filter};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE, SPANSET_SPANS_MAX};
 use crate::search::{SearchRequest, search};
 use basics::{Reservation, Timestamp};
@@ -60,9 +60,11 @@ pub fn spansets(
     guard: &QueryGuard,
 ) -> Result<SpansetsResult, QueryError> {
     let SpansetsRequest { query, range, limit, spans_max } = request;
-    let leaves = Leaves::of(query, std::iter::empty())?;
+    let leaves = Leaves::new(query, std::iter::empty())?;
     let candidates = Candidates { query, leaves: &leaves, range: *range, first_count: *limit };
-    let (mut chosen, mut outlines, mut result) = (Vec::new(), Vec::new(), SpansetsResult::default());
+    let mut chosen = Vec::new();
+    let mut outlines = Vec::new();
+    let mut result = SpansetsResult::default();
     let late_guard = guard.later(PIPES_GRACE);
     let walked = each_candidate(snapshot, &candidates, guard, &mut |candidate, trace| {
         let sets = trace.sets(query, &late_guard)?;
@@ -72,15 +74,18 @@ pub fn spansets(
         }
         result.has_more_sets |= sets.len() > SPANSET_SPANS_MAX;
         let sets = shown(sets, trace, *spans_max);
-        result.memory.push(late_guard.reserve(sets.iter().map(bytes_of).sum())?);
+        result.memory.push(late_guard.reserve(sets.iter().map(set_bytes).sum())?);
         chosen.push(candidate);
         outlines.push((candidate.trace_id, sets));
         Ok(chosen.len() < *limit)
     })?;
-    let (scanned, cut_short, work) = (walked.scanned, walked.cut_short, Default::default());
+    let scanned = walked.scanned;
+    let cut_short = walked.cut_short;
+    let work = Default::default();
     let mut found = ChosenTraces { chosen, oldest: None, scanned, cut_short, work };
     let summaries = summarize(snapshot, &mut found, &Filter::All, guard)?;
-    (result.scanned, result.cut_short) = (scanned, found.cut_short);
+    result.scanned = scanned;
+    result.cut_short = found.cut_short;
     let mut outlines = outlines.into_iter();
     for summary in summaries {
         let Some((_, sets)) = outlines.find(|(id, _)| id == summary.trace_id.bytes()) else { break };
@@ -92,15 +97,17 @@ pub fn spansets(
 /// The first sets, with [`SPANSET_SPANS_MAX`] spans in all.
 fn shown(sets: Vec<Set>, trace: &Trace<'_>, spans_max: usize) -> Vec<MatchedSet<Outline>> {
     let spans_max = spans_max.min(SPANSET_SPANS_MAX / sets.len().clamp(1, SPANSET_SPANS_MAX));
-    let shown = |Set { spans, attributes }| MatchedSet {
-        spans: spans.iter().take(spans_max).map(|span| trace.spans[*span].clone()).collect(),
-        matched: spans.len() as u64,
-        attributes,
-    };
-    sets.into_iter().take(SPANSET_SPANS_MAX).map(shown).collect()
+    sets.into_iter()
+        .take(SPANSET_SPANS_MAX)
+        .map(|Set { spans, attributes }| MatchedSet {
+            spans: spans.iter().take(spans_max).map(|span| trace.spans[*span].clone()).collect(),
+            matched: spans.len() as u64,
+            attributes,
+        })
+        .collect()
 }
 
-fn bytes_of(set: &MatchedSet<Outline>) -> u64 {
+fn set_bytes(set: &MatchedSet<Outline>) -> u64 {
     let attributes =
         set.attributes.iter().map(|(name, value)| ENTRY_BYTES + name.len() as u64 + crate::result::behind(value));
     ENTRY_BYTES + size_of_val(&set.spans[..]) as u64 + attributes.sum::<u64>()
@@ -121,7 +128,7 @@ impl SpansetsResult {
         let starts = || spans().map(|span| span.start);
         let (start, last) = starts().min().zip(starts().max()).unwrap_or((0, -1));
         let request = SearchRequest {
-            filter: Filter::And(vec![of_id(summary.trace_id), wanted]),
+            filter: Filter::And(vec![trace_id_filter(summary.trace_id), wanted]),
             range: TimeRange { start: Timestamp(start), end: Timestamp(last.saturating_add(1)) },
             // Each collector may have a span of this trace with one of the sequences.
             limit: spans().count() * snapshot.collectors().len(),

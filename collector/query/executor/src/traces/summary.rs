@@ -3,7 +3,7 @@
 use super::clocks::{ClockSkew, Clocks};
 use super::outline::{Outline, OutlineColumns, repair_ids};
 use crate::limits::{ENTRY_BYTES, OUTLINES_MAX};
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, ServiceId, ServiceNames, SpanId, TraceId};
@@ -91,7 +91,7 @@ struct Rank {
 }
 
 impl Rank {
-    fn of(span: &Outline) -> Rank {
+    fn from_span(span: &Outline) -> Rank {
         let has_parent = span.parent.is_some();
         let may_be_child = has_parent || !span.kind.is_call();
         Rank { has_parent, may_be_child, start: span.start, duration: Reverse(span.duration), id: span.id }
@@ -143,7 +143,7 @@ impl Draft {
     fn absorb(&mut self, other: Draft) {
         let Some(start) = other.start else { return };
         self.end = self.start.map_or(other.end, |_| self.end.max(other.end));
-        self.start = Some(self.start.map_or(start, |own| own.min(start)));
+        self.start = Some(self.start.map_or(start, |earliest| earliest.min(start)));
         self.spans += other.spans;
         self.errors += other.errors;
         self.matched += other.matched;
@@ -162,7 +162,8 @@ impl Draft {
 
     /// Counts again, with each span once and on the clock of the root.
     fn recount(&mut self, mut spans: Vec<Outline>, names: &ServiceNames) -> Vec<ClockSkew> {
-        let (clocks, mut services) = (Clocks::of(&spans), HashMap::new());
+        let clocks = Clocks::from_spans(&spans);
+        let mut services = HashMap::new();
         if spans.len() as u64 == self.spans && clocks.offsets.iter().all(|offset| *offset == 0) {
             return Vec::new();
         }
@@ -211,11 +212,13 @@ impl Draft {
 
 impl TraceSummary {
     /// Summarizes spans in memory; `None` when there are none.
-    pub fn of(trace_id: TraceId, spans: &[Record]) -> Option<TraceSummary> {
+    pub fn new(trace_id: TraceId, spans: &[Record]) -> Option<TraceSummary> {
         let mut draft = Draft::default();
         for record in spans {
-            let Some(span) = Outline::of(record) else { continue };
-            let (service, start, rank) = (&record.stream.service_id(), record.position.time, Rank::of(&span));
+            let Some(span) = Outline::from_record(record) else { continue };
+            let service = &record.stream.service_id();
+            let start = record.position.time;
+            let rank = Rank::from_span(&span);
             draft.add(&span, service);
             draft.outlines.push(span);
             if draft.would_be_named_by(rank) {
@@ -244,7 +247,7 @@ pub(super) type Drafts = HashMap<[u8; 16], Draft>;
 
 /// The drafts of all workers.
 #[derive(Debug, Default)]
-pub(super) struct Gathered(Drafts);
+pub(super) struct GatheredDrafts(Drafts);
 
 /// The memory of a trace while it is summarized and shown, without its services and the texts of its root.
 const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
@@ -258,7 +261,7 @@ impl Summaries {
     }
 }
 
-impl Gathered {
+impl GatheredDrafts {
     pub(super) fn absorb(&mut self, drafts: Drafts) {
         for (trace_id, draft) in drafts {
             self.0.entry(trace_id).or_default().absorb(draft);
@@ -281,7 +284,7 @@ impl ParallelAccumulator for Summaries {
 }
 
 impl Accumulator for Summaries {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
         let trace_ids = columns.trace_ids()?;
@@ -291,8 +294,8 @@ impl Accumulator for Summaries {
         matches.slice.columns().check()?;
         let first = matches.slice.rows().start;
         let mut last: Option<(u32, ServiceId)> = None;
-        for place in matches.mask.rows() {
-            let row = first + place;
+        for index in matches.mask.rows() {
+            let row = first + index;
             let trace_id = trace_ids[row];
             if !self.drafts.contains_key(&trace_id) {
                 held.take(DRAFT_BYTES)?;
@@ -310,13 +313,13 @@ impl Accumulator for Summaries {
                 // Also for its place among the names, and its label.
                 held.take(3 * (ENTRY_BYTES + service_bytes as u64))?;
             }
-            let span = Outline { is_match: wanted.has(place), ..outlines.outline(row) };
+            let span = Outline { is_match: wanted.has(index), ..outlines.outline(row) };
             let Outline { id: span_id, start, .. } = span;
             draft.add(&span, service);
-            let rank = Rank::of(&span);
+            let rank = Rank::from_span(&span);
             // Outlines leave most of the memory to the rest of the query.
-            let has_room = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();
-            if has_room && held.take_if_free(OUTLINE_BYTES) {
+            let has_capacity = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();
+            if has_capacity && held.take_if_free(OUTLINE_BYTES) {
                 self.outline_bytes += OUTLINE_BYTES;
                 draft.outlines.push(span);
             }

@@ -9,18 +9,19 @@ use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use testkit::faulty_disk::FaultyDisk;
-use testkit::spans::{failed, span, span_batch_of};
+use testkit::spans::{failed, span, to_span_batch};
 
 /// Each request is a batch of its own, so that the spans of a trace are stored apart.
-fn snapshot_of(requests: &[Vec<Record>]) -> Snapshot {
+fn build_snapshot(requests: &[Vec<Record>]) -> Snapshot {
     stored(requests, false)
 }
 
 fn stored(requests: &[Vec<Record>], is_sealed: bool) -> Snapshot {
-    let (disk, settings) = (Arc::new(FaultyDisk::new(1)), PartSettings { group_records: 9, ..PartSettings::SEALED });
+    let disk = Arc::new(FaultyDisk::new(1));
+    let settings = PartSettings { group_records: 9, ..PartSettings::SEALED };
     let store = RecordStore::open_with(Signal::Spans, disk, std::path::Path::new("/data/spans"), settings).unwrap();
     for (position, spans) in (1..).zip(requests) {
-        let batch = span_batch_of(spans);
+        let batch = to_span_batch(spans);
         let received = Timestamp(0);
         store.append(vec![NewRecords { tenant: TENANT, position, received, batch, ordinals: None, reservation: None }]);
         if is_sealed {
@@ -42,7 +43,7 @@ fn ids(result: &TracesResult) -> Vec<u8> {
 
 /// Three traces: 1 is the oldest and slowest, 2 failed two services down, 3 is the newest.
 fn dataset() -> Snapshot {
-    snapshot_of(&[
+    build_snapshot(&[
         vec![span("gateway", "GET /pay", (1, 1, 0), 100, 9_000), span("gateway", "GET /pay", (2, 1, 0), 200, 500)],
         vec![failed(span("bank", "charge", (2, 3, 2), 230, 50)), span("pay", "POST /pay", (2, 2, 1), 210, 400)],
         vec![span("gateway", "GET /", (3, 1, 0), 300, 10), span("stock", "late", (1, 2, 1), 400, 20_000)],
@@ -85,13 +86,13 @@ fn the_slowest_traces_are_exact_over_the_whole_range() {
 #[test]
 fn matches_that_are_alike_in_length_and_time_do_not_pile_up() {
     let alike = (1..=200).map(|trace| span("cron", "tick", (trace, 1, 0), 100, 5)).collect();
-    let result = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &unlimited_guard()).unwrap();
+    let result = traces(&build_snapshot(&[alike]), &request("", TracesOrder::Slowest, 3), &unlimited_guard()).unwrap();
     assert_eq!(ids(&result), [1, 2, 3]);
 }
 
 /// A clock that stands, until it is a second past the deadline from its look of this number on.
 struct SuddenlyLate {
-    looks: AtomicU64,
+    checks: AtomicU64,
     late_from: u64,
 }
 
@@ -103,7 +104,7 @@ impl Clock for SuddenlyLate {
     }
 
     fn monotonic(&self) -> Duration {
-        let is_late = self.looks.fetch_add(1, Ordering::Relaxed) >= self.late_from;
+        let is_late = self.checks.fetch_add(1, Ordering::Relaxed) >= self.late_from;
         if is_late { DEADLINE + Duration::from_secs(1) } else { Duration::ZERO }
     }
 }
@@ -112,12 +113,12 @@ impl Clock for SuddenlyLate {
 fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
     let mut is_shown_late = false;
     for late_from in 0..10 {
-        let clock = Arc::new(SuddenlyLate { looks: AtomicU64::new(0), late_from });
+        let clock = Arc::new(SuddenlyLate { checks: AtomicU64::new(0), late_from });
         let guard = QueryGuard::new(clock.clone(), DEADLINE, Arc::default(), MemoryBudget::new(1 << 40));
         let result = traces(&dataset(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
         let is_whole = ids(&result) == [1, 3, 2];
         assert!(is_whole || result.cut_short == Some(CutShort::Deadline), "{late_from}");
-        is_shown_late |= is_whole && clock.looks.load(Ordering::Relaxed) > late_from;
+        is_shown_late |= is_whole && clock.checks.load(Ordering::Relaxed) > late_from;
     }
     assert!(is_shown_late);
 }
@@ -128,7 +129,7 @@ fn one_trace_comes_with_all_its_spans_in_order() {
     let found = trace(&dataset(), id, 10, &unlimited_guard()).unwrap();
     let starts: Vec<i64> = found.records.iter().map(|record| record.position.time.0).collect();
     assert_eq!((starts, found.has_more), (vec![200, 210, 230], false));
-    assert_eq!(TraceSummary::of(id, &found.records).unwrap().errors, 1);
+    assert_eq!(TraceSummary::new(id, &found.records).unwrap().errors, 1);
     let cut = trace(&dataset(), id, 2, &unlimited_guard()).unwrap();
     assert_eq!((cut.records.len(), cut.has_more), (2, true));
     assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &unlimited_guard()).unwrap().records.is_empty());
@@ -170,7 +171,7 @@ fn a_trace_without_its_root_is_named_by_its_first_span() {
             let listed =
                 traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
             let whole = trace(&snapshot, listed.trace_id, 10, &unlimited_guard()).unwrap();
-            for summary in [TraceSummary::of(listed.trace_id, &whole.records).unwrap(), listed] {
+            for summary in [TraceSummary::new(listed.trace_id, &whole.records).unwrap(), listed] {
                 let [found_root, found_first] = [summary.root, summary.first]
                     .map(|span| span.map(|span| format!("{} {}", span.service, span.name)));
                 assert_eq!((found_root.as_deref(), found_first.as_deref()), (root, first));
@@ -219,7 +220,7 @@ fn the_spans_that_a_result_is_related_to_may_be_outside_the_range() {
             );
         }
         let query = search_lang::traceql::parse(&format!("{text} | count_over_time()")).unwrap();
-        let windows = crate::Windows::of(range);
+        let windows = crate::Windows::from_range(range);
         let request = TraceMetricRequest { query: &query.spanset, metric: query.metric.as_ref().unwrap(), windows };
         let series = trace_metric(&snapshot, request, &unlimited_guard()).unwrap().series;
         assert_eq!(series[0].values, [Some(count as f64)], "{text}");

@@ -58,7 +58,7 @@ fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> 
     }
     // The longest key that leads to a value wins.
     members.sort_by_key(|(name, _)| Reverse(*name));
-    for of_key in members.chunk_by(|one, next| one.0 == next.0) {
+    for of_key in members.chunk_by(|current, next| current.0 == next.0) {
         for &(name, value) in of_key {
             match value.as_bytes().first() {
                 _ if name + 1 == path.name_count => values.extend(found(value)),

@@ -79,9 +79,9 @@ fn an_id_is_equal_in_either_case() {
     check(&format!("trace_id:{}", "ab".repeat(16)), &records, &[0]);
     check(&format!("span_id={}", "cd".repeat(8)), &records, &[0]);
     check(&format!("trace_id={}", "00".repeat(16)), &records, &[]);
-    assert_eq!(bytes_of("0aF0"), None, "an id is shown in lower case");
-    assert_eq!(bytes_of("abc"), None);
-    assert_eq!(bytes_of("0aff"), Some(vec![10, 255]));
+    assert_eq!(decode_digits("0aF0"), None, "an id is shown in lower case");
+    assert_eq!(decode_digits("abc"), None);
+    assert_eq!(decode_digits("0aff"), Some(vec![10, 255]));
 }
 
 #[test]

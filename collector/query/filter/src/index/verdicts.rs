@@ -1,6 +1,6 @@
 //! The verdicts of one search term on the shapes of a part, computed once for all workers of a scan.
 
-use super::Known;
+use super::MessageFacts;
 use crate::bitmap::RowBitmap;
 use crate::limits::OPEN_GROUPS_MAX;
 use basics::Reservation;
@@ -40,7 +40,7 @@ const ALWAYS: Verdict = 1 << 6;
 const _: () = assert!(NEEDLES_MAX <= 6);
 
 impl SharedVerdicts {
-    pub(super) fn of_test(&self, number: usize) -> Arc<VerdictCache> {
+    pub(super) fn for_test(&self, number: usize) -> Arc<VerdictCache> {
         let mut caches = self.0.lock();
         let count = caches.len().max(number + 1);
         caches.resize_with(count, Arc::default);
@@ -54,7 +54,7 @@ impl VerdictCache {
         &self,
         part: usize,
         escaped: EscapedWords,
-        judge: impl FnOnce() -> Option<Verdicts>,
+        evaluate: impl FnOnce() -> Option<Verdicts>,
     ) -> Option<(Arc<Verdicts>, usize)> {
         let slot = {
             let mut slots = self.0.lock();
@@ -68,7 +68,7 @@ impl VerdictCache {
         if let Some(known) = &*slot {
             return Some((known.clone(), 0));
         }
-        let verdicts = slot.insert(Arc::new(judge()?));
+        let verdicts = slot.insert(Arc::new(evaluate()?));
         Some((verdicts.clone(), verdicts.by_shape.len()))
     }
 }
@@ -79,8 +79,8 @@ impl Verdicts {
         let open_sets = result.depends.iter().fold(0, |sets, (_, needles)| sets | 1 << needles);
         let mut by_shape = vec![NEVER; shapes as usize];
         for (number, verdict) in result.always.into_iter().map(|number| (number, ALWAYS)).chain(result.depends) {
-            if let Some(place) = by_shape.get_mut(number as usize) {
-                *place = verdict;
+            if let Some(index) = by_shape.get_mut(number as usize) {
+                *index = verdict;
             }
         }
         Verdicts { by_shape, has_always, open_sets, _memory: Some(memory) }
@@ -97,8 +97,8 @@ impl Verdicts {
     }
 
     /// Decides the candidates of a slice by the numbers of their shapes, where these needles are in no variable.
-    pub(super) fn of_records(&self, numbers: &[u32], candidates: RowBitmap, absent: NeedleSet) -> Known {
-        let mut known = Known { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
+    pub(super) fn for_records(&self, numbers: &[u32], candidates: RowBitmap, absent: NeedleSet) -> MessageFacts {
+        let mut known = MessageFacts { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
         for (word, numbers) in numbers.chunks(u64::BITS as usize).enumerate() {
             let wanted = candidates.word(word);
             if wanted == 0 {
@@ -112,8 +112,10 @@ impl Verdicts {
             if verdicts.iter().fold(NEVER, |all, verdict| all & verdict) == NEVER {
                 continue;
             }
-            known.passed.set_word(word, wanted & bits_of(&verdicts, |verdict| verdict == ALWAYS));
-            known.open.set_word(word, wanted & bits_of(&verdicts, |verdict| verdict & (NEVER | ALWAYS | absent) == 0));
+            known.passed.set_word(word, wanted & verdict_bits(&verdicts, |verdict| verdict == ALWAYS));
+            known
+                .open
+                .set_word(word, wanted & verdict_bits(&verdicts, |verdict| verdict & (NEVER | ALWAYS | absent) == 0));
         }
         known
     }
@@ -121,9 +123,11 @@ impl Verdicts {
 
 /// One bit for each verdict that passes a test, lowest first. It has no branch, so that it becomes vector instructions.
 #[inline]
-fn bits_of(verdicts: &[Verdict; u64::BITS as usize], test: impl Fn(Verdict) -> bool) -> u64 {
+fn verdict_bits(verdicts: &[Verdict; u64::BITS as usize], test: impl Fn(Verdict) -> bool) -> u64 {
     let mut flags = [0; u64::BITS as usize];
-    flags.iter_mut().zip(verdicts).for_each(|(flag, verdict)| *flag = u8::from(test(*verdict)));
+    for (flag, verdict) in flags.iter_mut().zip(verdicts) {
+        *flag = u8::from(test(*verdict));
+    }
     // The product has the lowest bit of each of the eight bytes in its highest byte.
     let packed = |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
     flags.as_chunks::<8>().0.iter().rev().fold(0, |bits, eight| bits << 8 | packed(eight))

@@ -8,7 +8,8 @@ fn check(left: Number, right: Number, want: Option<Ordering>) {
 
 #[test]
 fn integers_and_doubles_are_compared_by_value() {
-    let (int, double) = (Number::Int, Number::Double);
+    let int = Number::Int;
+    let double = Number::Double;
     check(int(5), double(5.0), Some(Ordering::Equal));
     check(int(5), double(5.5), Some(Ordering::Less));
     check(int(-5), double(-5.5), Some(Ordering::Greater));
@@ -22,7 +23,8 @@ fn integers_and_doubles_are_compared_by_value() {
 
 #[test]
 fn nothing_is_rounded_where_doubles_are_coarser_than_integers() {
-    let (int, double) = (Number::Int, Number::Double);
+    let int = Number::Int;
+    let double = Number::Double;
     check(int(9_007_199_254_740_993), double(9_007_199_254_740_992.0), Some(Ordering::Greater));
     check(int(i64::MAX), double(9_223_372_036_854_775_808.0), Some(Ordering::Less));
     check(int(i64::MIN), double(-9_223_372_036_854_775_808.0), Some(Ordering::Equal));
@@ -43,6 +45,6 @@ fn only_a_text_that_is_a_number_in_full_is_one() {
 proptest::proptest! {
     #[test]
     fn a_text_reads_as_the_same_number_as_in_a_query(text in "-?[0-9]{0,9}[.]?[0-9]{0,9}[.e]?") {
-        proptest::prop_assert_eq!(Number::parse(&text), Literal::number(&text).as_ref().and_then(Number::of));
+        proptest::prop_assert_eq!(Number::parse(&text), Literal::number(&text).as_ref().and_then(Number::from_literal));
     }
 }

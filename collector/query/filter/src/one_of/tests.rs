@@ -52,7 +52,7 @@ proptest! {
         let others = [Number::Int(near), Number::Double(near as f64), Number::Double(0.0), Number::Double(-0.0), left];
         for right in others {
             let is_equal = left.compare(right) == Some(Ordering::Equal);
-            prop_assert_eq!(key_of(left).is_some() && key_of(left) == key_of(right), is_equal, "{:?} {:?}", left, right);
+            prop_assert_eq!(number_key(left).is_some() && number_key(left) == number_key(right), is_equal, "{:?} {:?}", left, right);
         }
     }
 }

@@ -2,7 +2,7 @@ use super::*;
 use basics::MemoryBudget;
 use proptest::collection::vec;
 use proptest::prelude::*;
-use query_testkit::Standing;
+use query_testkit::StoppedClock;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::{generate, naive};
@@ -10,17 +10,18 @@ use text_index::fold;
 
 /// The guards of the test fixture belong to the build of this crate that `executor` links.
 fn unlimited_guard() -> QueryGuard {
-    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 40))
+    QueryGuard::new(Arc::new(StoppedClock), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 40))
 }
 
 fn visited(term: &str, texts: &[String]) -> Vec<usize> {
     let column = StringArray::from_iter_values(texts);
     let mut found = Vec::new();
-    let visit = |text, _| {
-        found.push(text);
-        Ok(())
-    };
-    Prefilter::new(term).visit(&column, 0..texts.len(), &unlimited_guard(), visit).unwrap();
+    Prefilter::new(term)
+        .visit(&column, 0..texts.len(), &unlimited_guard(), |text, _| {
+            found.push(text);
+            Ok(())
+        })
+        .unwrap();
     found
 }
 
@@ -55,11 +56,12 @@ fn only_hangul_on_its_own_is_certain() {
     let sights = |term: &str, text: &str| {
         let column = StringArray::from_iter_values([text]);
         let mut sights = Vec::new();
-        let visit = |_, sight| {
-            sights.push(sight);
-            Ok(())
-        };
-        Prefilter::new(term).visit(&column, 0..1, &unlimited_guard(), visit).unwrap();
+        Prefilter::new(term)
+            .visit(&column, 0..1, &unlimited_guard(), |_, sight| {
+                sights.push(sight);
+                Ok(())
+            })
+            .unwrap();
         sights
     };
     assert_eq!(sights("검색", "로그검색이"), [Sight::Certain]);
@@ -98,12 +100,11 @@ proptest! {
             prop_assert!(found.contains(&index) || !naive::term_matches(&term, text), "{term:?} in {text:?}");
         }
         let column = StringArray::from_iter_values(&texts);
-        let visit = |index: usize, sight| {
+        Prefilter::new(&term.text).visit(&column, 0..texts.len(), &unlimited_guard(), |index: usize, sight| {
             let is_true = sight == Sight::Possible || naive::term_matches(&term, &texts[index]);
             assert!(is_true, "{term:?} in {:?}", texts[index]);
             Ok(())
-        };
-        Prefilter::new(&term.text).visit(&column, 0..texts.len(), &unlimited_guard(), visit).unwrap();
+        }).unwrap();
         prop_assert!(found.is_sorted() && found.windows(2).all(|pair| pair[0] != pair[1]));
     }
 

@@ -8,7 +8,7 @@
 //! out, or the expression needs something the automaton does not support (word boundaries beyond ASCII), the text
 //! decides.
 //!
-//! Start at [`Automaton::judge`].
+//! Start at [`Automaton::evaluate`].
 
 use crate::limits::{AUTOMATON_BYTES_MAX, AUTOMATON_STATES_MAX, AUTOMATON_STEPS_MAX};
 use basics::TextHash;
@@ -28,10 +28,10 @@ use text_index::{CharacterSet, ShapePiece, ShapeText, VariableForm};
 pub(crate) struct Automaton {
     regex: String,
     /// `None` for an expression that such an automaton does not support, or that is too large for it.
-    built: OnceLock<Option<Built>>,
+    built: OnceLock<Option<BuiltAutomaton>>,
 }
 
-struct Built {
+struct BuiltAutomaton {
     dfa: DFA,
     memory: Mutex<Memory>,
 }
@@ -70,13 +70,13 @@ impl Automaton {
     }
 
     /// Tells whether all texts of the shape match, or none; `None` where the text decides.
-    pub(crate) fn judge(&self, shape: ShapeText<'_>) -> Option<bool> {
-        self.built.get_or_init(|| Built::new(&self.regex)).as_ref()?.judge(shape)
+    pub(crate) fn evaluate(&self, shape: ShapeText<'_>) -> Option<bool> {
+        self.built.get_or_init(|| BuiltAutomaton::new(&self.regex)).as_ref()?.evaluate(shape)
     }
 }
 
-impl Built {
-    fn new(regex: &str) -> Option<Built> {
+impl BuiltAutomaton {
+    fn new(regex: &str) -> Option<BuiltAutomaton> {
         let config = DFA::config()
             .match_kind(MatchKind::All)
             .unicode_word_boundary(true)
@@ -89,12 +89,13 @@ impl Built {
         if dfa.get_nfa().has_empty() && !dfa.get_nfa().look_set_any().is_empty() {
             return None;
         }
-        let (cache, bytes_of) = (dfa.create_cache(), HashMap::default());
+        let cache = dfa.create_cache();
+        let bytes_of = HashMap::default();
         let memory = Memory { cache, bytes_of, steps_left: AUTOMATON_STEPS_MAX, is_full: false };
-        Some(Built { dfa, memory: Mutex::new(memory) })
+        Some(BuiltAutomaton { dfa, memory: Mutex::new(memory) })
     }
 
-    fn judge(&self, shape: ShapeText<'_>) -> Option<bool> {
+    fn evaluate(&self, shape: ShapeText<'_>) -> Option<bool> {
         let memory = &mut *self.memory.lock();
         if memory.steps_left == 0 || memory.is_full {
             return None;
@@ -179,7 +180,8 @@ impl Paths<'_> {
             if reached.is_tagged() {
                 break;
             }
-            (*state, count) = (reached, count + 1);
+            *state = reached;
+            count = count + 1;
         }
         self.memory.steps_left = self.memory.steps_left.checked_sub(count).ok_or(Unclear)?;
         Ok(&bytes[count..])
@@ -195,7 +197,7 @@ impl Paths<'_> {
 
     /// Reads the part of a variable between its head and its tail.
     fn read_between(&mut self, form: &VariableForm) -> Result<(), Unclear> {
-        let bytes = self.bytes_of(form.between());
+        let bytes = self.bytes(form.between());
         // Reading fewer bytes than the minimum only makes the language larger.
         for _ in 0..form.shortest().min(SHORTEST_READ_MAX) {
             for index in 0..self.states.len() {
@@ -221,7 +223,10 @@ impl Paths<'_> {
     }
 
     fn step_by_each(&mut self, state: LazyStateID, bytes: &[u8]) -> Result<(), Unclear> {
-        bytes.iter().try_for_each(|byte| self.step(state, *byte))
+        for byte in bytes.iter() {
+            self.step(state, *byte)?;
+        }
+        Ok(())
     }
 
     /// Advances from a state, into [`Paths::next`].
@@ -256,17 +261,19 @@ impl Paths<'_> {
         Ok(())
     }
 
-    fn bytes_of(&mut self, characters: CharacterSet) -> Arc<[u8]> {
+    fn bytes(&mut self, characters: CharacterSet) -> Arc<[u8]> {
         let classes = self.dfa.byte_classes();
         if self.memory.bytes_of.len() >= SETS_KEPT_MAX {
             self.memory.bytes_of.clear();
         }
         let bytes = self.memory.bytes_of.entry(characters).or_insert_with(|| {
             let mut is_known = [false; 256];
-            let is_new = |byte: &u8| {
-                characters.has_byte(*byte) && !std::mem::replace(&mut is_known[usize::from(classes.get(*byte))], true)
-            };
-            (0..=u8::MAX).filter(is_new).collect()
+            (0..=u8::MAX)
+                .filter(|byte| {
+                    characters.has_byte(*byte)
+                        && !std::mem::replace(&mut is_known[usize::from(classes.get(*byte))], true)
+                })
+                .collect()
         });
         bytes.clone()
     }

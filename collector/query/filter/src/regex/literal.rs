@@ -1,11 +1,11 @@
 //! Pieces of text that every match of a regular expression contains, for the prefilter and the index.
 
-use regex_syntax::hir::{Class, Hir, HirKind, Look};
+use regex_syntax::hir::{Look, Class, Hir, HirKind};
 use text_index::Needle;
 
 /// What is known of an expression.
 #[derive(Debug, Default)]
-pub(crate) struct Required {
+pub(crate) struct RequiredLiterals {
     pieces: Vec<LiteralPiece>,
 }
 
@@ -22,13 +22,13 @@ struct LiteralPiece {
     is_settled: bool,
 }
 
-impl Required {
-    pub(crate) fn of(regex: &str) -> Required {
+impl RequiredLiterals {
+    pub(crate) fn from_regex(regex: &str) -> RequiredLiterals {
         // Compiling reports the error of an expression that cannot be parsed.
-        let Ok(hir) = regex_syntax::parse(regex) else { return Required::default() };
+        let Ok(hir) = regex_syntax::parse(regex) else { return RequiredLiterals::default() };
         let mut pieces = Vec::new();
         collect(&hir, false, &mut pieces);
-        Required { pieces }
+        RequiredLiterals { pieces }
     }
 
     /// The longest piece, as it occurs in each match; empty if none is known.

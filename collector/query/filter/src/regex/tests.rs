@@ -1,10 +1,10 @@
 use super::*;
-use crate::tests::{check, request_of};
+use crate::tests::{check, search_request};
 use executor::{QueryError, search};
 use model::{Filter, Record, TextTarget, TraceId, Value};
 use proptest::prelude::*;
 use proptest::sample::select;
-use query_testkit::{record, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
+use query_testkit::{build_sealed_snapshot, build_snapshot, record, record_with, text, unlimited_guard};
 use testkit::generate;
 
 proptest! {
@@ -12,7 +12,7 @@ proptest! {
 
     #[test]
     fn what_is_taken_for_required_stands_in_each_match(regex in generate::regex(), text in generate::text()) {
-        let required = Required::of(&regex);
+        let required = RequiredLiterals::from_regex(&regex);
         let literal = required.longest();
         for found in compile(&regex).unwrap().find_iter(&text) {
             prop_assert!(found.as_str().contains(literal), "{} needs {:?}, found {:?}", regex, literal, found.as_str());
@@ -21,7 +21,7 @@ proptest! {
 
     #[test]
     fn no_text_is_read_wrongly_for_a_required_literal(regex in "[ab(){}|*+?\\[\\]\\\\.^$dwxpQE0-9,:<>P-]{0,12}", text in "[ab0-9x{}()|]{0,12}") {
-        let required = Required::of(&regex);
+        let required = RequiredLiterals::from_regex(&regex);
         let literal = required.longest();
         if let Ok(compiled) = compile(&regex) {
             for found in compiled.find_iter(&text) {
@@ -83,7 +83,7 @@ fn the_longest_piece_that_every_match_holds_is_found() {
         (r#"say "hello""#, "hello"),
         ("(", ""),
     ] {
-        assert_eq!(Required::of(regex).longest(), want, "{regex}");
+        assert_eq!(RequiredLiterals::from_regex(regex).longest(), want, "{regex}");
     }
 }
 
@@ -104,7 +104,7 @@ fn what_the_index_is_asked_is_in_each_text_that_matches() {
         ("aa-aa.-aa", &["*aa-a*", "*-a*"]),
         ("(ab)x.(ab)x", &["*ab*"]),
     ] {
-        let required = Required::of(regex);
+        let required = RequiredLiterals::from_regex(regex);
         let star = |is_open| if is_open { "*" } else { "" };
         let shown = |needle: &text_index::Needle<'_>| {
             format!("{}{}{}", star(needle.is_open_start), needle.text, star(needle.is_open_end))
@@ -198,7 +198,8 @@ proptest! {
         regexes in proptest::collection::vec(proptest::collection::vec(select(REGEX_PIECES), 1..5), 1..12),
     ) {
         let records: Vec<Record> = messages.iter().map(|said| record(&said.concat())).collect();
-        let (head, part) = (snapshot_of(&records), sealed_snapshot_of(&records));
+        let head = build_snapshot(&records);
+let part = build_sealed_snapshot(&records);
         for regex in regexes.iter().map(|pieces| pieces.concat()) {
             let Ok(compiled) = compile(&regex) else { continue };
             let want = records.iter().filter(|record| match &record.body {
@@ -208,7 +209,7 @@ proptest! {
             let want = want.count() as u64;
             let filter = Filter::Regex { target: TextTarget::Field(model::Field::Body), regex: regex.as_str().into() };
             for snapshot in [&head, &part] {
-                let result = search(snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
+                let result = search(snapshot, &search_request(filter.clone()), &unlimited_guard()).unwrap();
                 prop_assert_eq!(result.matched, want, "{}", &regex);
             }
         }
@@ -257,16 +258,17 @@ fn nothing_is_folded_or_composed() {
 fn an_expression_that_is_invalid_or_too_large_is_refused_however_it_came_here() {
     let ask = |regex: &str| {
         let filter = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
-        search(&snapshot_of(&[record("x")]), &request_of(filter), &unlimited_guard()).map(|result| result.matched)
+        search(&build_snapshot(&[record("x")]), &search_request(filter), &unlimited_guard())
+            .map(|result| result.matched)
     };
     assert_eq!(ask("(x"), Err(QueryError::RegexRefused));
     assert_eq!(ask(r"\w{900}"), Err(QueryError::RegexRefused));
     assert_eq!(ask(&"x".repeat(REGEX_BYTES_MAX + 1)), Err(QueryError::RegexRefused));
     assert_eq!(ask("x"), Ok(1));
     let many = |count: usize, regex: &str| {
-        let one = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
-        let request = request_of(Filter::Or(vec![one; count]));
-        search(&snapshot_of(&[record("x")]), &request, &unlimited_guard()).map(|result| result.matched)
+        let single = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
+        let request = search_request(Filter::Or(vec![single; count]));
+        search(&build_snapshot(&[record("x")]), &request, &unlimited_guard()).map(|result| result.matched)
     };
     assert_eq!(many(16, "x+"), Ok(1));
     assert_eq!(many(17, "x+"), Err(QueryError::FilterTooLarge));

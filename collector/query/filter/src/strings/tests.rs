@@ -4,11 +4,11 @@ use proptest::prelude::*;
 use testkit::generate;
 
 /// All strings in order, by another road.
-fn strings_of(value: &Value) -> Vec<String> {
+fn collect_strings(value: &Value) -> Vec<String> {
     match value {
         Value::Str(text) => vec![text.to_string()],
-        Value::Array(values) => values.iter().flat_map(strings_of).collect(),
-        Value::Map(entries) => entries.iter().flat_map(|(_, value)| strings_of(value)).collect(),
+        Value::Array(values) => values.iter().flat_map(collect_strings).collect(),
+        Value::Map(entries) => entries.iter().flat_map(|(_, value)| collect_strings(value)).collect(),
         Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => vec![],
     }
 }
@@ -27,7 +27,7 @@ proptest! {
 
     #[test]
     fn the_strings_of_a_value_are_found_in_its_text_form(value in generate::value()) {
-        prop_assert_eq!(strings_in(&value.to_string()), strings_of(&value));
+        prop_assert_eq!(strings_in(&value.to_string()), collect_strings(&value));
     }
 
     #[test]

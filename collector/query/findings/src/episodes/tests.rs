@@ -11,7 +11,7 @@ fn series(bad: impl Fn(usize) -> u64) -> Vec<Cell> {
 #[track_caller]
 fn check(cells: &[Cell], wanted: &[(usize, usize)]) {
     let found: Vec<(usize, usize)> =
-        episodes(cells, CELLS / 2, LIKELIER).iter().map(|one| (one.from, one.until)).collect();
+        episodes(cells, CELLS / 2, LIKELIER).iter().map(|episode| (episode.from, episode.until)).collect();
     assert_eq!(found, wanted);
 }
 
@@ -111,17 +111,15 @@ fn time_before_the_first_record_is_no_calm_time() {
 
 #[test]
 fn cells_begin_at_whole_minutes_wherever_the_time_begins() {
-    let (hour, second) = (3_600_000_000_000i64, 1_000_000_000i64);
-    let looked_at = 500_000 * hour + 17 * 60 * second;
+    let hour = 3_600_000_000_000i64;
+    let second = 1_000_000_000i64;
+    let examined = 500_000 * hour + 17 * 60 * second;
     for passed in (1..1_800).step_by(7) {
-        let now = looked_at + passed * second;
+        let now = examined + passed * second;
         let grid = Grid::over(TimeRange { start: Timestamp(now - 2 * hour), end: Timestamp(now + 1) });
-        let cell = grid.cell_of(looked_at).unwrap();
-        assert_eq!(
-            (grid.time_of(cell), grid.time_of(cell + 1)),
-            (Timestamp(looked_at), Timestamp(looked_at + 60 * second))
-        );
-        assert!(grid.cell_of(now).is_some() && grid.cell_of(now - 2 * hour - 60 * second).is_none());
+        let cell = grid.cell(examined).unwrap();
+        assert_eq!((grid.time(cell), grid.time(cell + 1)), (Timestamp(examined), Timestamp(examined + 60 * second)));
+        assert!(grid.cell(now).is_some() && grid.cell(now - 2 * hour - 60 * second).is_none());
     }
 }
 
@@ -129,11 +127,11 @@ fn cells_begin_at_whole_minutes_wherever_the_time_begins() {
 fn a_cell_weighs_as_much_as_it_has_had_time() {
     let minute = 60_000_000_000i64;
     let grid = Grid::over(TimeRange { start: Timestamp(0), end: Timestamp(100 * minute + minute / 4) });
-    assert_eq!([0, 99, 100].map(|cell| grid.weight_of(cell)), [1_000, 1_000, 250]);
+    assert_eq!([0, 99, 100].map(|cell| grid.weight(cell)), [1_000, 1_000, 250]);
 }
 
 #[test]
 fn all_of_time_has_its_cells() {
     let all = Grid::over(TimeRange { start: Timestamp::MIN, end: Timestamp::MAX });
-    assert!(all.cell_of(0).is_some());
+    assert!(all.cell(0).is_some());
 }

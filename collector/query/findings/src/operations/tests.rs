@@ -3,11 +3,11 @@ use super::*;
 #[test]
 fn steps_are_four_between_a_number_and_its_double() {
     for step in 8..252 {
-        assert_eq!(step_of(nanos_of_step(step)), step);
+        assert_eq!(duration_step(nanos_of_step(step)), step);
     }
-    assert_eq!(step_of(-5), step_of(0));
-    assert!(step_of(1_000_000) < step_of(1_300_000));
-    assert_eq!(step_of(i64::MAX), 251);
+    assert_eq!(duration_step(-5), duration_step(0));
+    assert!(duration_step(1_000_000) < duration_step(1_300_000));
+    assert_eq!(duration_step(i64::MAX), 251);
 }
 
 #[test]
@@ -17,25 +17,25 @@ fn slow_is_what_a_person_feels_and_would_write() {
 
 /// A cell in which all spans took so long.
 fn cell(all: u64, nanos: i64) -> Spans {
-    Spans { all: Slot { spans: all, steps: vec![(step_of(nanos), all)], example: None }, ..Spans::default() }
+    Spans { all: Slot { spans: all, steps: vec![(duration_step(nanos), all)], example: None }, ..Spans::default() }
 }
 
 #[test]
 fn an_episode_does_not_count_itself_as_usual() {
     let slow = |from: usize| {
         let cells = (0..100).map(|number| (number, cell(50, if number < from { 5_000_000 } else { 900_000_000 })));
-        Course { cells: cells.collect(), ..Course::default() }.slow_nanos().unwrap()
+        TimeSeries { cells: cells.collect(), ..TimeSeries::default() }.slow_nanos().unwrap()
     };
     assert_eq!([slow(40), slow(2)], [slow(100); 2]);
     assert!((50_000_000..60_000_000).contains(&slow(40)), "{}", slow(40));
-    assert_eq!(Course { cells: BTreeMap::from([(1, cell(1, 5))]), ..Course::default() }.slow_nanos(), None);
+    assert_eq!(TimeSeries { cells: BTreeMap::from([(1, cell(1, 5))]), ..TimeSeries::default() }.slow_nanos(), None);
 }
 
 #[test]
 fn examples_are_spread_over_the_time() {
     let cells =
         (0..100u8).map(|number| (usize::from(number), Spans { failed_in: Some((0, [number; 16])), ..cell(1, 1) }));
-    let course = Course { cells: cells.collect(), ..Course::default() };
-    let found: Vec<u8> = course.examples(20..60, None, 4).iter().map(|example| example.trace[0]).collect();
+    let series = TimeSeries { cells: cells.collect(), ..TimeSeries::default() };
+    let found: Vec<u8> = series.examples(20..60, None, 4).iter().map(|example| example.trace[0]).collect();
     assert_eq!(found, [25, 35, 45, 55]);
 }

@@ -2,13 +2,13 @@
 
 use super::Sample;
 use super::spans::Attributes;
-use crate::context::Inquiry;
+use crate::context::FindingsContext;
 use basics::TextHash;
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
 use model::{Field, Filter, Level, Severity, TimeRange, Value};
 use record_store::Snapshot;
-use record_store::traffic::key_of;
+use record_store::traffic::pairing_key;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -46,18 +46,18 @@ pub(crate) fn shape_key(shape: &str) -> u64 {
 /// Adds the lines of a slice. False if they could not all be read.
 pub(super) fn add(
     sample: &mut Sample,
-    inquiry: &mut Inquiry<'_>,
+    context: &mut FindingsContext<'_>,
     logs: &Snapshot,
     slice: TimeRange,
 ) -> Result<bool, QueryError> {
     // The reader skips the other records too, but a database would send them.
-    let mut scan = scan_all(logs, &Filter::Exists(Field::SpanId), slice, inquiry.guard, || Ok(Reader::default()))?;
+    let mut scan = scan_all(logs, &Filter::Exists(Field::SpanId), slice, context.guard, || Ok(Reader::default()))?;
     sample.memory.append(&mut scan.memory);
     for mut read in scan.outputs {
         sample.lines.append(&mut read.lines);
         sample.statements.extend(read.statements);
     }
-    Ok(inquiry.count(0, scan.cut_short, scan.work))
+    Ok(context.count(0, scan.cut_short, scan.work))
 }
 
 #[derive(Default)]
@@ -76,7 +76,7 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let span_ids = columns.span_ids()?;
         let rows: Vec<usize> = matches.rows().filter(|row| span_ids[*row] != [0; 8]).collect();
@@ -88,13 +88,13 @@ impl Accumulator for Reader {
         let trace_ids = columns.trace_ids()?;
         let times = columns.times()?;
         let severities = columns.severity()?;
-        let source_lines = columns.read(|columns| Attributes::of(columns.batch(), &LINE_KEYS))?;
+        let source_lines = columns.read(|columns| Attributes::new(columns.batch(), &LINE_KEYS))?;
         for row in rows {
-            let Some(span_key) = key_of(&trace_ids[row], &span_ids[row]) else { continue };
+            let Some(span_key) = pairing_key(&trace_ids[row], &span_ids[row]) else { continue };
             guard.spend(messages.work(row))?;
             let message = messages.value(row);
             let beginning = &message[..message.floor_char_boundary(BEGINNING_BYTES)];
-            let statement = statement_of(beginning, source_lines.values(row).next().map(|(_, line)| line));
+            let statement = log_statement_id(beginning, source_lines.values(row).next().map(|(_, line)| line));
             if let Entry::Vacant(unknown) = self.statements.entry(statement) {
                 held.take(2 * ENTRY_BYTES + BEGINNING_BYTES as u64)?;
                 unknown.insert(beginning.into());
@@ -109,7 +109,7 @@ impl Accumulator for Reader {
 }
 
 /// Two statements may log the same words, so their places in the source count, where the record has them.
-fn statement_of(beginning: &str, source_line: Option<Value>) -> u64 {
+fn log_statement_id(beginning: &str, source_line: Option<Value>) -> u64 {
     let mut hasher = DefaultHasher::new();
     let mut words = 0;
     if let Some(Value::Int(line)) = source_line {
@@ -137,9 +137,9 @@ fn statement_of(beginning: &str, source_line: Option<Value>) -> u64 {
 /// True for `shop.Orders#42` and `orders.py:42`.
 fn is_source_location(word: &str) -> bool {
     let word = word.trim_end_matches([':', ']', ')']);
-    let place = word.trim_end_matches(|character: char| character.is_ascii_digit());
+    let index = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_class = |name: &str| name.contains('.') && name.ends_with(|last: char| last.is_ascii_alphabetic());
     let is_file = |name: &str| SOURCE_ENDINGS.iter().any(|ending| name.ends_with(ending));
-    place.len() < word.len()
-        && (place.strip_suffix('#').is_some_and(is_class) || place.strip_suffix(':').is_some_and(is_file))
+    index.len() < word.len()
+        && (index.strip_suffix('#').is_some_and(is_class) || index.strip_suffix(':').is_some_and(is_file))
 }

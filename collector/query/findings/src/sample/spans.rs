@@ -2,9 +2,9 @@
 
 use engine::{AttributeColumn, Batch, RestColumn};
 use executor::QueryGuard;
-use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop};
+use executor::scanning::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Stop};
 use model::{AddedAttribute, SpanKind, Value};
-use record_store::traffic::{ClassColumns, Classifier, Detail, Names, key_of, linked_keys};
+use record_store::traffic::{ClassColumns, Classifier, Detail, Names, linked_keys, pairing_key};
 
 /// The memory of a span while it is read, and with its places in the sample's tables.
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
@@ -75,7 +75,7 @@ impl StatusCode {
 }
 
 /// The index of an exception in a list, to which it is added if there is room. Further ones are taken for the last.
-pub(super) fn number_of(all: &mut Vec<(&'static str, Box<str>)>, exception: (&'static str, Box<str>)) -> u16 {
+pub(super) fn exception_index(all: &mut Vec<(&'static str, Box<str>)>, exception: (&'static str, Box<str>)) -> u16 {
     let known = all.iter().position(|other| *other == exception);
     if known.is_none() && all.len() < EXCEPTIONS_MAX {
         all.push(exception);
@@ -92,9 +92,10 @@ pub(super) struct Attributes<'a> {
 
 impl<'a> Attributes<'a> {
     /// Reads the columns.
-    pub(super) fn of(batch: &'a Batch, keys: &'static [&'static str]) -> Attributes<'a> {
-        let columns =
-            |(number, key): (usize, &&'static str)| batch.attribute_columns(key).map(move |one| (number, one));
+    pub(super) fn new(batch: &'a Batch, keys: &'static [&'static str]) -> Attributes<'a> {
+        let columns = |(number, key): (usize, &&'static str)| {
+            batch.attribute_columns(key).map(move |attribute_column| (number, attribute_column))
+        };
         Attributes { rest: batch.rest(), keys, columns: keys.iter().enumerate().flat_map(columns).collect() }
     }
 
@@ -133,7 +134,7 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 128)?;
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
@@ -141,9 +142,9 @@ impl Accumulator for Reader {
         let ClassColumns { times, durations, parent_ids, .. } = class_columns;
         let trace_ids = columns.trace_ids()?;
         let span_ids = columns.span_ids()?;
-        let statuses = columns.read(|columns| Attributes::of(columns.batch(), &STATUS_KEYS))?;
-        let scheduled = columns.read(|columns| Attributes::of(columns.batch(), &SCHEDULED_KEYS))?;
-        let error_types = columns.read(|columns| Attributes::of(columns.batch(), &ERROR_TYPE_KEYS))?;
+        let statuses = columns.read(|columns| Attributes::new(columns.batch(), &STATUS_KEYS))?;
+        let scheduled = columns.read(|columns| Attributes::new(columns.batch(), &SCHEDULED_KEYS))?;
+        let error_types = columns.read(|columns| Attributes::new(columns.batch(), &ERROR_TYPE_KEYS))?;
         let rows = self.classifier.classify(&class_columns, matches.rows());
         let classes = &self.classifier.classes;
         // Events and links are long, and few spans need them.
@@ -152,7 +153,8 @@ impl Accumulator for Reader {
         let has_consumers = rows.iter().any(|(_, class)| classes[*class].kind == SpanKind::Consumer);
         let links = if has_consumers { Some(spans.added(AddedAttribute::Links)?) } else { None };
         for (row, class) in rows {
-            let (of, trace_id) = (&classes[class], &trace_ids[row]);
+            let of = &classes[class];
+            let trace_id = &trace_ids[row];
             let is_consumer = of.kind == SpanKind::Consumer;
             let exception = events.as_ref().filter(|_| of.is_error).and_then(|events| {
                 events.text(row).and_then(exception_in).or_else(|| error_types.values(row).find_map(error_type))
@@ -162,16 +164,21 @@ impl Accumulator for Reader {
             let has_status = of.kind == SpanKind::Server || of.is_error;
             self.spans.push(SampledSpan {
                 trace_id: *trace_id,
-                key: key_of(trace_id, &span_ids[row]),
-                parent_key: key_of(trace_id, &parent_ids[row]),
+                key: pairing_key(trace_id, &span_ids[row]),
+                parent_key: pairing_key(trace_id, &parent_ids[row]),
                 link_key: links.and_then(|links| linked_keys(links).pop()),
                 start: times[row],
                 nanos: durations[row].max(0),
                 class,
                 status: has_status
-                    .then(|| statuses.values(row).filter_map(status_of).max_by_key(|one| one.is_client_error()))
+                    .then(|| {
+                        statuses
+                            .values(row)
+                            .filter_map(status_from_attribute)
+                            .max_by_key(|status| status.is_client_error())
+                    })
                     .flatten(),
-                exception: exception.map(|exception| number_of(&mut self.exceptions, exception)),
+                exception: exception.map(|exception| exception_index(&mut self.exceptions, exception)),
                 is_scheduled: is_consumer && scheduled.values(row).next().is_some(),
                 is_in_slice: false,
                 is_whole: false,
@@ -184,7 +191,7 @@ impl Accumulator for Reader {
     }
 }
 
-fn status_of((key, value): (usize, Value)) -> Option<StatusCode> {
+fn status_from_attribute((key, value): (usize, Value)) -> Option<StatusCode> {
     let code = match value {
         Value::Int(code) => u16::try_from(code).ok()?,
         Value::Str(text) => text.parse().ok()?,

@@ -44,10 +44,11 @@ impl Sample {
             }
         }
         // Workers deliver spans in any order, and findings must be repeatable.
-        by_operation
-            .iter_mut()
-            .for_each(|spans| spans.sort_unstable_by_key(|at| (self.spans[*at].start, self.spans[*at].key)));
-        (self.tree, self.by_operation) = (tree, by_operation);
+        for spans in by_operation.iter_mut() {
+            spans.sort_unstable_by_key(|at| (self.spans[*at].start, self.spans[*at].key));
+        }
+        self.tree = tree;
+        self.by_operation = by_operation;
     }
 
     pub(crate) fn parent(&self, of: usize) -> Option<usize> {
@@ -67,8 +68,11 @@ impl Sample {
 
     /// A span and those descendants that are reached through spans for which `is_entered` holds.
     pub(crate) fn walk(&self, from: usize, is_entered: impl Fn(usize) -> bool) -> Vec<usize> {
-        let (mut all, mut next) = (vec![from], 0);
-        while let Some(at) = all.get(next).copied().filter(|_| all.len() < WALK_MAX) {
+        let mut all = vec![from];
+        let mut next = 0;
+        while let Some(at) = all.get(next).copied()
+            && all.len() < WALK_MAX
+        {
             all.extend(self.children(at).filter(|child| *child != from && is_entered(*child)).take(WALK_MAX));
             next += 1;
         }
@@ -81,8 +85,8 @@ impl Sample {
         linked.into_iter().chain(self.parent(of)).find(|at| self.class(*at).kind == SpanKind::Producer)
     }
 
-    pub(crate) fn is_one_service(&self, one: usize, other: usize) -> bool {
-        self.operation(one).service == self.operation(other).service
+    pub(crate) fn is_one_service(&self, left: usize, right: usize) -> bool {
+        self.operation(left).service == self.operation(right).service
     }
 
     /// The span of the request that a span is part of, within its service. That may be the span itself.
@@ -99,41 +103,43 @@ impl Sample {
 
     /// The spans of other services that serve a call, directly or behind further spans of the caller and its proxy.
     pub(crate) fn answers(&self, call: usize) -> Vec<usize> {
-        let is_way_out = |at: usize| self.is_one_service(at, call) && self.operation(at).is_outgoing();
-        let way_out = self.walk(call, is_way_out).into_iter();
+        let way_out =
+            self.walk(call, |at: usize| self.is_one_service(at, call) && self.operation(at).is_outgoing()).into_iter();
         way_out.flat_map(|at| self.children(at)).filter(|child| !self.is_one_service(*child, call)).collect()
     }
 
     /// The service that answers the calls of an operation, or else other calls of its service to the same peer.
     pub(crate) fn answering(&self, operation: &Operation) -> Option<Box<str>> {
-        let of_operation = |operation: &Operation| {
+        let siblings = self.operations.iter().filter(|other| other.peer.is_some() && other.is_sibling_of(operation));
+        [operation].into_iter().chain(siblings).find_map(|operation| {
             let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-            let calls = self.spans_of(operation, TimeRange::ALL).iter().filter(|at| !self.class(**at).is_error);
-            for answer in calls.take(ANSWERS_MAX).filter_map(|call| self.answers(*call).pop()) {
-                *counts.entry(&self.operation(answer).service).or_default() += 1;
+            let calls = self.spans(operation, TimeRange::ALL).iter().filter(|at| !self.class(**at).is_error);
+            for response in calls.take(ANSWERS_MAX).filter_map(|call| self.answers(*call).pop()) {
+                *counts.entry(&self.operation(response).service).or_default() += 1;
             }
             // Several services may be behind one gateway.
             counts.pop_first().filter(|_| counts.is_empty()).map(|(service, _)| Box::from(service))
-        };
-        let siblings = self.operations.iter().filter(|other| other.peer.is_some() && other.is_sibling_of(operation));
-        [operation].into_iter().chain(siblings).find_map(of_operation)
+        })
     }
 
     /// The calls of a span's request that run during the span without being below it. Some frameworks have the span that waits
     /// for a call as its sibling.
     pub(crate) fn calls_beside(&self, at: usize) -> Vec<usize> {
-        let (request, span) = (self.request(at), &self.spans[at]);
+        let request = self.request(at);
+        let span = &self.spans[at];
         if request == at || span.nanos < BESIDE_NANOS_MIN || self.operation(at).is_outgoing() {
             return Vec::new();
         }
-        let is_inner =
-            |other: usize| other != at && self.is_one_service(other, at) && !self.operation(other).is_outgoing();
-        let calls = self.walk(request, is_inner).into_iter().flat_map(|inner| self.children(inner));
-        let overlaps = |call: &usize| self.spans[*call].start < span.end() && span.start < self.spans[*call].end();
+        let calls = self
+            .walk(request, |other: usize| {
+                other != at && self.is_one_service(other, at) && !self.operation(other).is_outgoing()
+            })
+            .into_iter()
+            .flat_map(|inner| self.children(inner));
         let is_above = |call: usize| self.ancestors(at).any(|above| above == call);
         calls
             .filter(|call| self.operation(*call).is_outgoing())
-            .filter(overlaps)
+            .filter(|call| self.spans[*call].start < span.end() && span.start < self.spans[*call].end())
             .filter(|call| !is_above(*call))
             .collect()
     }
@@ -141,15 +147,16 @@ impl Sample {
     /// The part of a span's duration in which it did not wait for another span, in nanoseconds. For a call that is the time on the
     /// way to the callee and back.
     pub(crate) fn own_nanos(&self, at: usize) -> i64 {
-        let (span, operation) = (&self.spans[at], self.operation(at));
+        let span = &self.spans[at];
+        let operation = self.operation(at);
         let is_passed_on = operation.is_outgoing() || operation.proxy.is_some();
         // The callee has another clock, so durations are subtracted here instead of comparing start and end times.
         if is_passed_on {
             // A driver's steps within a call, such as opening a socket, are part of the way.
-            let is_inner =
-                |child: &usize| self.class(*child).kind != SpanKind::Internal || !self.is_one_service(at, *child);
-            let inner =
-                self.children(at).filter(is_inner).fold(0i64, |sum, child| sum.saturating_add(self.spans[child].nanos));
+            let inner = self
+                .children(at)
+                .filter(|child| self.class(*child).kind != SpanKind::Internal || !self.is_one_service(at, *child))
+                .fold(0i64, |sum, child| sum.saturating_add(self.spans[child].nanos));
             return span.nanos.saturating_sub(inner).max(0);
         }
         // Children may run in parallel, so the union of their times is subtracted, not the sum.

@@ -7,7 +7,7 @@ use testkit::faulty_disk::Chance;
 
 #[test]
 fn the_slow_queries_of_two_requests_are_two_observations() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let took = if [1_200, 1_560].contains(&second) { 100 } else { 1 };
         let queries = (0..12).map(|number| query("order", 2 + number, (i64::from(number) * took, took)));
         queries.chain([request("order", "GET /", 12 * took + 2)]).collect()
@@ -19,10 +19,12 @@ fn the_slow_queries_of_two_requests_are_two_observations() {
 fn traces_in_random_order_give_no_finding() {
     for seed in testkit::random_cases::sampled(1..=6) {
         let mut chance = Chance::new(seed);
-        let scene = Scene::of(ENDS, |_| {
+        let scene = Scene::new(ENDS, |_| {
             let mut is_one_in = |count: u64| chance.number().is_multiple_of(count);
             // A stall makes all queries of its request slow, and a bad request logs many warnings.
-            let (took, fails, warns) = (if is_one_in(40) { 150 } else { 2 }, is_one_in(50), is_one_in(30));
+            let took = if is_one_in(40) { 150 } else { 2 };
+            let fails = is_one_in(50);
+            let warns = is_one_in(30);
             let mut all = vec![failed_if(fails, request("shop", "GET /", 8 * took + 20))];
             all.extend((0..8).map(|number| query("shop", 10 + number, (i64::from(number) * took, took))));
             all.extend(exchange("shop", "stock", 2, 8 * took, (10, 8)).into_iter().filter(|_| warns == fails));
@@ -35,18 +37,19 @@ fn traces_in_random_order_give_no_finding() {
 
 #[test]
 fn the_most_harmful_incident_is_the_first() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let mail = request("mail", "POST /", if second >= BEGINS - 300 { 80 } else { 2 });
-        of_trace(2, [failed_if(second >= BEGINS, request("pay", "POST /", 5))]).chain([mail]).collect()
+        in_trace(2, [failed_if(second >= BEGINS, request("pay", "POST /", 5))]).chain([mail]).collect()
     });
-    let result = scene.look();
-    let order: Vec<_> = result.incidents.iter().map(|one| (&*one.service, one.severity.name())).collect();
+    let result = scene.detect();
+    let order: Vec<_> =
+        result.incidents.iter().map(|incident| (&*incident.service, incident.severity.name())).collect();
     assert_eq!(order, [("pay", "critical"), ("mail", "warning")]);
 }
 
 #[test]
 fn calls_with_one_name_are_told_apart_by_their_callees() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let (callee, took) = match second % 15 {
             0 => ("food", (if second >= BEGINS { 2_000 } else { 6 }, 5)),
             _ if second % 25 == 1 => ("travel", (2_000, 1_999)),
@@ -58,7 +61,7 @@ fn calls_with_one_name_are_told_apart_by_their_callees() {
 }
 
 fn with_slow_calls() -> Scene {
-    Scene::of(ENDS, |second| {
+    Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 106 } else { 6 };
         let calls = ["cart", "ads", "stock"].into_iter().zip(0u8..);
         let calls =
@@ -75,12 +78,11 @@ fn a_caller_that_waits_longer_for_all_its_callees_is_the_suspect() {
 #[test]
 fn cpu_near_its_limit_is_the_cause_of_the_delay_that_begins_with_it() {
     let pod = [("pod", "front-5d8f-x2x7q"), ("container", "front")];
-    let seconds = |second: i64| 0.05 * second as f64 + 0.39 * (second - BEGINS).max(0) as f64;
-    let scene = with_slow_calls().with_series("container_cpu_usage_seconds_total", &pod, seconds).with_series(
-        "kube_pod_container_resource_limits",
-        &[pod[0], pod[1], ("resource", "cpu")],
-        |_| 0.5,
-    );
+    let scene = with_slow_calls()
+        .with_series("container_cpu_usage_seconds_total", &pod, |second: i64| {
+            0.05 * second as f64 + 0.39 * (second - BEGINS).max(0) as f64
+        })
+        .with_series("kube_pod_container_resource_limits", &[pod[0], pod[1], ("resource", "cpu")], |_| 0.5);
     let expected = [
         "front: CPU at 88% of its limit in front-5d8f-x2x7q",
         "front: calls to ads, cart, stock slow (p95 106ms, was 6.02ms)",
@@ -91,7 +93,7 @@ fn cpu_near_its_limit_is_the_cause_of_the_delay_that_begins_with_it() {
 #[test]
 fn memory_that_fills_its_limit_is_found_and_a_full_cache_is_not() {
     let scene = |bytes: fn(i64) -> f64| {
-        Scene::of(ENDS, |_| vec![request("cart", "GET /", 5)])
+        Scene::new(ENDS, |_| vec![request("cart", "GET /", 5)])
             .with_series("container_memory_working_set_bytes", &[("pod", "cart-0")], bytes)
             .with_series("container_spec_memory_limit_bytes", &[("pod", "cart-0")], |_| 1_000.0)
     };
@@ -102,7 +104,7 @@ fn memory_that_fills_its_limit_is_found_and_a_full_cache_is_not() {
 
 #[test]
 fn a_span_that_waits_for_its_sibling_is_not_the_origin() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 900 } else { 10 };
         let waiting = timed(Internal, "gateway", "filter", (4, 1), (0, took + 2));
         let all = exchange("gateway", "travel", 2, 1, (took + 1, took)).into_iter();
@@ -115,7 +117,7 @@ fn a_span_that_waits_for_its_sibling_is_not_the_origin() {
 fn an_error_with_a_name_in_it_is_one_new_message() {
     let name =
         |second: i64| second.to_string().bytes().map(|digit| char::from(digit - b'0' + b'k')).collect::<String>();
-    let scene = Scene::of(ENDS, |second| match second >= BEGINS {
+    let scene = Scene::new(ENDS, |second| match second >= BEGINS {
         true => vec![
             request("users", "GET /", 5),
             line("users", 1, 17, &format!("cannot load profile of {}", name(second))),
@@ -123,12 +125,12 @@ fn an_error_with_a_name_in_it_is_one_new_message() {
         false => vec![request("users", "GET /", 5), line("users", 1, 9, "profile loaded")],
     });
     scene.check("users: new error: cannot load profile of …");
-    assert_eq!(scene.look().patterns[0].records, 180);
+    assert_eq!(scene.detect().patterns[0].records, 180);
 }
 
 #[test]
 fn a_call_or_a_log_line_that_vanishes_is_found() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         exchange("front", "pay", 2, 1, (6, 5))
             .into_iter()
             .filter(|_| second < BEGINS)
@@ -136,7 +138,7 @@ fn a_call_or_a_log_line_that_vanishes_is_found() {
             .collect()
     });
     scene.check("front: POST / skips pay (HTTP GET)");
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let lines = ["order received", "order saved"].map(|text| line("order", 1, 9, text));
         lines.into_iter().take(if second < BEGINS { 2 } else { 1 }).chain([request("order", "POST /", 9)]).collect()
     });
@@ -145,14 +147,14 @@ fn a_call_or_a_log_line_that_vanishes_is_found() {
 
 #[test]
 fn a_query_that_is_repeated_for_each_row_is_named() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let count = if second >= BEGINS { 51 } else { 1 };
         let queries = (0..count).map(|number| query("library", 2 + number, (i64::from(number) * 5, 4)));
         queries.chain([request("library", "GET authors", 18 + 5 * i64::from(count))]).collect()
     });
-    let result = scene.look();
+    let result = scene.detect();
     let [fault] = &result.faults[..] else { panic!("{result:#?}") };
-    let detail = fault.detail_of(DetailKind::Repeats).unwrap();
+    let detail = fault.detail(DetailKind::Repeats).unwrap();
     assert_eq!(format!("{:?} {} {}", detail.names, detail.value, detail.before), r#"["mysql SELECT"] 51 1"#);
 }
 
@@ -160,30 +162,36 @@ fn a_query_that_is_repeated_for_each_row_is_named() {
 fn a_slowdown_at_the_margin_of_the_gate_is_found_and_a_smaller_one_is_not() {
     let scene = |percent: i64| {
         let mut chance = Chance::new(1);
-        Scene::of(ENDS, |second| {
+        Scene::new(ENDS, |second| {
             let took = 90 + (chance.number() % 20).cast_signed();
             vec![request("api", "GET /", if second >= BEGINS { took * percent / 100 } else { took })]
         })
     };
-    let result = scene(160).look();
-    assert_eq!(result.faults.iter().map(|one| (one.kind, one.until)).collect::<Vec<_>>(), [(FaultKind::Delay, None)]);
+    let result = scene(160).detect();
+    assert_eq!(
+        result.faults.iter().map(|fault| (fault.kind, fault.until)).collect::<Vec<_>>(),
+        [(FaultKind::Delay, None)]
+    );
     scene(125).check_calm();
 }
 
 #[test]
 fn a_drift_over_six_hours_is_found() {
-    let scene = Scene::of(6 * 3_600, |second| {
+    let scene = Scene::new(6 * 3_600, |second| {
         (second % 6 == 0).then(|| request("api", "GET /", 100 + second / 150)).into_iter().collect()
     });
-    let result = scene.look();
-    assert_eq!(result.faults.iter().map(|one| (one.kind, one.until)).collect::<Vec<_>>(), [(FaultKind::Delay, None)]);
+    let result = scene.detect();
+    assert_eq!(
+        result.faults.iter().map(|fault| (fault.kind, fault.until)).collect::<Vec<_>>(),
+        [(FaultKind::Delay, None)]
+    );
 }
 
 #[test]
 fn a_database_that_stops_is_a_new_incident_with_all_its_routes() {
-    let scene = Scene::of(ENDS, |second| {
-        let (route, is_down) =
-            (["GET books", "GET authors", "POST loans"][usize::try_from(second % 3).unwrap()], second >= BEGINS);
+    let scene = Scene::new(ENDS, |second| {
+        let route = ["GET books", "GET authors", "POST loans"][usize::try_from(second % 3).unwrap()];
+        let is_down = second >= BEGINS;
         let has_bug = route == "GET authors" && second >= BEGINS - 600;
         vec![
             failed_if(is_down || has_bug, request("library", route, 9)),
@@ -196,7 +204,7 @@ fn a_database_that_stops_is_a_new_incident_with_all_its_routes() {
 
 #[test]
 fn a_call_that_always_fails_is_not_the_cause() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let probe = with(timed(Client, "pay", "GET", (2, 1), (1, 2)), "server.address", "metadata.example");
         vec![failed_if(second >= BEGINS, request("pay", "POST /", 9)), failed(probe)]
     });
@@ -205,30 +213,30 @@ fn a_call_that_always_fails_is_not_the_cause() {
 
 #[test]
 fn of_two_attempts_the_last_one_is_the_cause() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let attempt =
             |id, bank| with(timed(Client, "pay", "charge", (id, 1), (i64::from(id), 1)), "server.address", bank);
         let all = [request("pay", "POST /", 9), attempt(2, "old.example"), attempt(3, "bank.example")];
         all.map(|record| failed_if(second >= BEGINS, record)).into()
     });
-    let result = scene.look();
+    let result = scene.detect();
     assert!(result.faults.iter().all(|fault| fault.called.is_some()), "{result:#?}");
     assert!(result.faults.iter().any(|fault| fault.headline() == "pay: 100% errors in calls to bank.example"));
 }
 
 #[test]
 fn spans_that_are_each_others_parents_come_to_an_end() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 900 } else { 5 };
         let pair = [timed(Server, "a", "x", (1, 2), (0, took)), timed(Server, "b", "y", (2, 1), (0, took))];
         pair.map(|record| failed_if(second >= BEGINS, record)).into()
     });
-    assert!(!scene.look().faults.is_empty());
+    assert!(!scene.detect().faults.is_empty());
 }
 
 #[test]
 fn a_stray_failure_just_before_a_fault_is_not_its_start() {
-    let scene = Scene::of(3 * 3_600, |second| {
+    let scene = Scene::new(3 * 3_600, |second| {
         let fails = second >= 3 * 3_600 - 183 || second % 400 == 192;
         vec![failed_if(fails, request("pay", "POST /", 9))]
     });
@@ -237,15 +245,15 @@ fn a_stray_failure_just_before_a_fault_is_not_its_start() {
 
 #[test]
 fn a_line_that_is_logged_for_each_failure_does_not_join_two_faults() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let fails = second >= BEGINS;
         let mut all = vec![failed_if(fails, request("shop", if second % 2 == 0 { "GET /" } else { "GET /cart" }, 9))];
         all.extend((second % 2 == 0).then(|| failed_if(fails, query("shop", 2, (1, 2)))));
         all.push(if fails { line("shop", 1, 17, "Internal Server Error") } else { line("shop", 1, 9, "done") });
         all
     });
-    let result = scene.look();
-    let mut titles: Vec<&str> = result.incidents.iter().map(|one| &*one.title).collect();
+    let result = scene.detect();
+    let mut titles: Vec<&str> = result.incidents.iter().map(|incident| &*incident.title).collect();
     titles.sort_unstable();
     assert_eq!(titles, ["shop: 100% errors in GET /cart", "shop: 100% errors in calls to mysql"]);
     assert_ne!(result.incidents[0].id, result.incidents[1].id);
@@ -253,7 +261,7 @@ fn a_line_that_is_logged_for_each_failure_does_not_join_two_faults() {
 
 #[test]
 fn the_usual_failures_of_a_caller_are_no_fault_while_it_passes_on_another() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let is_passed_on = second >= BEGINS && second % 5 == 1;
         let calls = exchange("shop", "stock", 2, 1, (6, 5)).map(|record| failed_if(is_passed_on, record));
         calls.into_iter().chain([failed_if(is_passed_on || second % 7 == 0, request("shop", "GET /", 9))]).collect()

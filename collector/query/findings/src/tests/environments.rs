@@ -9,7 +9,7 @@ use model::{ENVIRONMENT_KEYS, Environment, Filter, Present, Signal, TimeRange};
 use record_store::{PartSettings, Snapshot};
 use testkit::faulty_disk::FaultyDisk;
 
-fn of(environment: &str, record: Record) -> Record {
+fn in_environment(environment: &str, record: Record) -> Record {
     if environment.is_empty() { record } else { with_resource(ENVIRONMENT_KEYS[0], environment, record) }
 }
 
@@ -19,9 +19,11 @@ fn named(name: &str) -> Environment {
 
 /// A request a second in production and in staging, where all fail from [`BEGINS`] until `recovers`.
 fn fleet(production: &'static str, seconds: i64, recovers: i64) -> Scene {
-    Scene::of(seconds, |second| {
+    Scene::new(seconds, |second| {
         let staging = failed_if((BEGINS..recovers).contains(&second), request("api", "GET /", 9));
-        of_trace(2, [of("staging", staging)]).chain([of(production, request("api", "GET /", 9))]).collect()
+        in_trace(2, [in_environment("staging", staging)])
+            .chain([in_environment(production, request("api", "GET /", 9))])
+            .collect()
     })
 }
 
@@ -30,8 +32,8 @@ fn a_fault_in_staging_is_a_finding_of_staging_alone() {
     for (production, name) in [("production", "production"), ("", Environment::NONE)] {
         let mut scene = fleet(production, ENDS, ENDS);
         scene.check("api: 100% errors in GET /");
-        assert_eq!(scene.look().incidents[0].environment, Some(named("staging")));
-        let known = Environments::of([&scene.logs, &scene.spans], TimeRange::ALL, &unlimited_guard());
+        assert_eq!(scene.detect().incidents[0].environment, Some(named("staging")));
+        let known = Environments::new([&scene.logs, &scene.spans], TimeRange::ALL, &unlimited_guard());
         assert_eq!((known.primary(), known.are_mixed()), (Some(&named(name)), true));
         scene.spans = scene.spans.in_environment(Some(&named(name)));
         scene.check_calm();
@@ -40,63 +42,72 @@ fn a_fault_in_staging_is_a_finding_of_staging_alone() {
 
 #[test]
 fn an_incident_in_staging_opens_stays_out_of_production_and_closes() {
-    let (mut scene, watch) = (fleet("production", ENDS + 300, ENDS), Some(Watch { is_live: true }));
-    let (mut watcher, mut tracked) = (Watcher::default(), Vec::new());
-    let mut look = |second: i64| {
-        tracked = watcher.advance(&tracked, &scene.look_at(second, &tracked, watch), scene.time(second));
+    let mut scene = fleet("production", ENDS + 300, ENDS);
+    let watch = Some(Watch { is_live: true });
+    let mut watcher = Watcher::default();
+    let mut tracked = Vec::new();
+    let mut check = |second: i64| {
+        tracked = watcher.advance(&tracked, &scene.detect_at(second, &tracked, watch), scene.time(second));
         tracked.clone()
     };
-    let open = [BEGINS + 30, BEGINS + 45, ENDS].map(&mut look)[2].clone();
+    let open = [BEGINS + 30, BEGINS + 45, ENDS].map(&mut check)[2].clone();
     assert_eq!((open.len(), open[0].closed, open[0].findings.len()), (1, None, 1));
     assert_eq!(TrackedIncident::decode(&open[0].encode()).unwrap().environment, Some(named("staging")));
-    let closed = look(ENDS + 200);
+    let closed = check(ENDS + 200);
     assert!(closed.len() == 1 && closed[0].id == open[0].id && closed[0].closed.is_some(), "{closed:#?}");
-    scene.check_numbers(&scene.look_at(ENDS, &open, None));
+    scene.check_numbers(&scene.detect_at(ENDS, &open, None));
     scene.spans = scene.spans.in_environment(Some(&named("production")));
-    assert_eq!(scene.look_at(ENDS, &open, None).incidents, []);
+    assert_eq!(scene.detect_at(ENDS, &open, None).incidents, []);
 }
 
 #[test]
 fn a_service_that_begins_to_state_its_environment_has_not_stopped() {
     for name in ["prod", "staging"] {
-        Scene::of(ENDS, |second| vec![of(if second < BEGINS { "" } else { name }, request("api", "GET /", 9))])
-            .check_calm();
+        Scene::new(ENDS, |second| {
+            vec![in_environment(if second < BEGINS { "" } else { name }, request("api", "GET /", 9))]
+        })
+        .check_calm();
     }
 }
 
 #[test]
 fn a_service_without_an_environment_is_missed_although_it_runs_in_staging() {
-    let scene = Scene::of(ENDS, |second| {
-        let own = (second < BEGINS).then(|| request("api", "GET /", 9));
-        of_trace(2, [of("staging", request("api", "GET /", 9))])
-            .chain(of_trace(3, [request("web", "GET /", 9)]))
-            .chain(own)
+    let scene = Scene::new(ENDS, |second| {
+        let requests = (second < BEGINS).then(|| request("api", "GET /", 9));
+        in_trace(2, [in_environment("staging", request("api", "GET /", 9))])
+            .chain(in_trace(3, [request("web", "GET /", 9)]))
+            .chain(requests)
             .collect()
     });
-    assert!(scene.look().faults.iter().any(|fault| fault.kind == FaultKind::Silence), "{:#?}", scene.look());
+    assert!(scene.detect().faults.iter().any(|fault| fault.kind == FaultKind::Silence), "{:#?}", scene.detect());
 }
 
 #[test]
 fn a_service_whose_logs_or_spans_lack_the_environment_is_one_deployment() {
     for (of_spans, of_logs) in [("qa", ""), ("", "qa")] {
-        let scene =
-            Scene::of(60, |_| vec![of(of_spans, request("api", "GET /", 9)), of(of_logs, line("api", 1, 9, "served"))]);
-        let known = Environments::of([&scene.logs, &scene.spans], TimeRange::ALL, &unlimited_guard());
-        assert_eq!((known.are_mixed(), known.of_service("api").count()), (false, 1));
+        let scene = Scene::new(60, |_| {
+            vec![
+                in_environment(of_spans, request("api", "GET /", 9)),
+                in_environment(of_logs, line("api", 1, 9, "served")),
+            ]
+        });
+        let known = Environments::new([&scene.logs, &scene.spans], TimeRange::ALL, &unlimited_guard());
+        assert_eq!((known.are_mixed(), known.for_service("api").count()), (false, 1));
     }
 }
 
 #[test]
 fn a_silence_closes_when_its_service_comes_back_in_production() {
-    let scene = Scene::of(ENDS + 300, |second| {
-        let own = (!(BEGINS..ENDS).contains(&second))
-            .then(|| of(if second < ENDS { "" } else { "prod" }, request("api", "GET /", 9)));
-        let web = |trace, name| of_trace(trace, [of(name, request("web", "GET /", 9))]);
-        web(2, "prod").chain(web(3, "staging")).chain(web(4, "")).chain(own).collect()
+    let scene = Scene::new(ENDS + 300, |second| {
+        let requests = (!(BEGINS..ENDS).contains(&second))
+            .then(|| in_environment(if second < ENDS { "" } else { "prod" }, request("api", "GET /", 9)));
+        let web = |trace, name| in_trace(trace, [in_environment(name, request("web", "GET /", 9))]);
+        web(2, "prod").chain(web(3, "staging")).chain(web(4, "")).chain(requests).collect()
     });
-    let (mut watcher, mut tracked) = (Watcher::default(), Vec::new());
+    let mut watcher = Watcher::default();
+    let mut tracked = Vec::new();
     for second in [ENDS - 60, ENDS - 30, ENDS + 120] {
-        let seen = scene.look_at(second, &tracked, Some(Watch { is_live: true }));
+        let seen = scene.detect_at(second, &tracked, Some(Watch { is_live: true }));
         tracked = watcher.advance(&tracked, &seen, scene.time(second));
     }
     assert!(matches!(&tracked[..], [one] if one.closed.is_some()), "{tracked:#?}");
@@ -104,13 +115,16 @@ fn a_silence_closes_when_its_service_comes_back_in_production() {
 
 #[test]
 fn an_incident_opens_although_another_environment_is_cut_short() {
-    let (scene, watch) = (fleet("production", ENDS, ENDS), Some(Watch { is_live: true }));
+    let scene = fleet("production", ENDS, ENDS);
+    let watch = Some(Watch { is_live: true });
     for (finished, opened) in [("staging", 1), ("production", 0)] {
-        let (mut watcher, mut tracked) = (Watcher::default(), Vec::new());
+        let mut watcher = Watcher::default();
+        let mut tracked = Vec::new();
         for second in [BEGINS + 30, BEGINS + 45] {
-            let mut seen = scene.look_at(second, &tracked, watch);
+            let mut seen = scene.detect_at(second, &tracked, watch);
             assert_eq!(seen.finished, ["production", "staging"].map(named));
-            (seen.cut_short, seen.finished) = (Some(executor::CutShort::Deadline), vec![named(finished)]);
+            seen.cut_short = Some(executor::CutShort::Deadline);
+            seen.finished = vec![named(finished)];
             tracked = watcher.advance(&tracked, &seen, scene.time(second));
         }
         assert_eq!(tracked.len(), opened);
@@ -119,9 +133,9 @@ fn an_incident_opens_although_another_environment_is_cut_short() {
 
 #[test]
 fn rates_count_only_the_time_in_which_their_environment_has_data() {
-    let scene = Scene::of(ENDS, |second| {
-        let young = (second >= BEGINS).then(|| of("prod", request("api", "GET /", 9)));
-        of_trace(2, [of("staging", request("api", "GET /", 9))]).chain(young).collect()
+    let scene = Scene::new(ENDS, |second| {
+        let young = (second >= BEGINS).then(|| in_environment("prod", request("api", "GET /", 9)));
+        in_trace(2, [in_environment("staging", request("api", "GET /", 9))]).chain(young).collect()
     });
     let range = TimeRange { start: scene.time(60), end: scene.time(ENDS) };
     let start = |name| {
@@ -132,11 +146,12 @@ fn rates_count_only_the_time_in_which_their_environment_has_data() {
 }
 
 /// The figures that pages show about some snapshots.
-fn figures(logs: &Snapshot, spans: &Snapshot) -> String {
-    let (guard, range) = (unlimited_guard(), TimeRange { start: Timestamp(NOW.0 - 3_600 * SECOND), end: NOW });
+fn stats(logs: &Snapshot, spans: &Snapshot) -> String {
+    let guard = unlimited_guard();
+    let range = TimeRange { start: Timestamp(NOW.0 - 3_600 * SECOND), end: NOW };
     let request = ServicesRequest { filter: Filter::All, range };
-    let groups =
-        [services(spans, &request, &guard), operations(spans, "api", &request, &guard)].map(|one| one.unwrap().groups);
+    let groups = [services(spans, &request, &guard), operations(spans, "api", &request, &guard)]
+        .map(|result| result.unwrap().groups);
     let counts = ["* | stats count() by level", "* | stats count() by route", "* | patterns"].map(|query| {
         let (filter, pipes) = search_lang::parse_pipeline(query, Present::from(NOW)).unwrap();
         format!(
@@ -158,7 +173,7 @@ fn sealed(records: &[Record]) -> [Snapshot; 2] {
     let settings = PartSettings { group_records: 64, ..PartSettings::SEALED };
     [
         (Signal::Logs, new_logs(1, &lines, None)),
-        (Signal::Spans, NewRecords { batch: span_batch_of(&spans), ..new_logs(1, &[], None) }),
+        (Signal::Spans, NewRecords { batch: to_span_batch(&spans), ..new_logs(1, &[], None) }),
     ]
     .map(|(signal, records)| {
         let store = RecordStore::open_with(signal, Arc::new(FaultyDisk::new(1)), "/data".as_ref(), settings).unwrap();
@@ -174,16 +189,16 @@ mod suite_properties {
     #[test]
     fn summaries_give_each_environment_the_figures_of_its_own_records() {
         let of_number = |number: i64| {
-            let own = [
+            let records = [
                 request("api", "GET /", 9 + number % 3),
                 query("api", 4, (1, 2)),
                 with(line("api", 1, 9, "served"), "route", "/"),
             ];
-            own.into_iter().chain(exchange("api", "pay", 2, 4, (3, 2))).map(move |mut record| {
+            records.into_iter().chain(exchange("api", "pay", 2, 4, (3, 2))).map(move |mut record| {
                 record.position.time.0 += NOW.0 - (1 + number) * SECOND;
                 record.trace_id = model::TraceId::new(u128::from(1 + number.unsigned_abs()).to_be_bytes());
                 match number % 3 {
-                    0 => of("prod", record),
+                    0 => in_environment("prod", record),
                     1 => with_resource(ENVIRONMENT_KEYS[1], "staging", failed_if(record.span.is_some(), record)),
                     _ => record,
                 }
@@ -194,11 +209,11 @@ mod suite_properties {
         for environment in ["prod", "staging", Environment::NONE].map(named) {
             let alone =
                 sealed(&all.iter().filter(|record| environment.has(&record.stream)).cloned().collect::<Vec<_>>());
-            let want = figures(&alone[0], &alone[1]);
+            let want = stats(&alone[0], &alone[1]);
             for [logs, spans] in
-                [&mixed, &alone].map(|of| of.each_ref().map(|one| one.in_environment(Some(&environment))))
+                [&mixed, &alone].map(|of| of.each_ref().map(|snapshot| snapshot.in_environment(Some(&environment))))
             {
-                assert_eq!(figures(&logs, &spans), want, "{environment:?}");
+                assert_eq!(stats(&logs, &spans), want, "{environment:?}");
             }
         }
     }

@@ -23,7 +23,9 @@ fn thrown(mut span: Record, kind: &str, stack: &str) -> Record {
     let attributes = map(vec![("exception.type", text(kind)), ("exception.stacktrace", text(stack))]);
     let event = map(vec![("name", text("exception")), ("attributes", attributes)]);
     span.attributes.push((AddedAttribute::Events.key().into(), Value::Array(vec![event])));
-    span.span.iter_mut().for_each(|own| own.added = own.added.with(AddedAttribute::Events));
+    for fields in span.span.iter_mut() {
+        fields.added = fields.added.with(AddedAttribute::Events);
+    }
     failed(span)
 }
 
@@ -34,8 +36,9 @@ fn groups(scene: &Scene) -> Vec<ExceptionGroup> {
 
 #[test]
 fn an_exception_counts_once_whoever_reports_it_and_wherever_its_line_moves() {
-    let scene = Scene::of(20, |second| {
-        let (version, stack) = (if second < 10 { "1.9" } else { "1.10" }, traceback("price", 7 + second / 10));
+    let scene = Scene::new(20, |second| {
+        let version = if second < 10 { "1.9" } else { "1.10" };
+        let stack = traceback("price", 7 + second / 10);
         let inner = timed(SpanKind::Internal, "shop", "render", (2, 1), (1, 5));
         let spans = [request("shop", "GET /", 9), inner].map(|span| thrown(span, "orm.Missing", &stack));
         let in_library =
@@ -43,7 +46,7 @@ fn an_exception_counts_once_whoever_reports_it_and_wherever_its_line_moves() {
         spans
             .into_iter()
             .chain([logged("Missing", &stack), in_library])
-            .map(|record| of_version(version, record))
+            .map(|record| with_version(version, record))
             .collect()
     });
     let [group] = &groups(&scene)[..] else { panic!("{:#?}", groups(&scene)) };
@@ -56,7 +59,7 @@ fn an_exception_counts_once_whoever_reports_it_and_wherever_its_line_moves() {
 
 #[test]
 fn exceptions_without_a_stack_trace_are_grouped_by_their_words() {
-    let scene = Scene::of(10, |second| {
+    let scene = Scene::new(10, |second| {
         let message = if second < 3 { "disk full".to_owned() } else { format!("order {second} not found") };
         vec![with(
             with(line("shop", 1, 17, "failed"), "exception.type", "*errors.errorString"),
@@ -72,8 +75,8 @@ fn exceptions_without_a_stack_trace_are_grouped_by_their_words() {
 }
 
 /// One request in five throws in `price`. From [`BEGINS`] on, a few throw the same type in `review`.
-fn with_new_place(report: impl Fn(Record, &str) -> Vec<Record>) -> Scene {
-    Scene::of(ENDS, |second| match (request("shop", "GET /", 9), second % 30) {
+fn with_new_position(report: impl Fn(Record, &str) -> Vec<Record>) -> Scene {
+    Scene::new(ENDS, |second| match (request("shop", "GET /", 9), second % 30) {
         (span, 1) if second >= BEGINS => report(span, &traceback("review", 7)),
         (span, _) if second % 5 == 0 => report(span, &traceback("price", 7)),
         (span, _) => vec![span],
@@ -82,21 +85,21 @@ fn with_new_place(report: impl Fn(Record, &str) -> Vec<Record>) -> Scene {
 
 #[test]
 fn a_known_type_from_a_new_place_is_a_finding() {
-    let scene = with_new_place(|span, stack| vec![thrown(span, "Missing", stack)]);
+    let scene = with_new_position(|span, stack| vec![thrown(span, "Missing", stack)]);
     scene.check("shop: 3.4% errors in GET / (Missing in review (views.py))");
     assert_eq!(groups(&scene).iter().map(|group| group.is_new).collect::<Vec<_>>(), [false, true]);
 }
 
 #[test]
 fn a_new_exception_that_is_logged_with_an_old_message_is_a_finding() {
-    let headlines = with_new_place(|span, stack| vec![span, logged("Missing", stack)]).headlines().concat();
+    let headlines = with_new_position(|span, stack| vec![span, logged("Missing", stack)]).headlines().concat();
     assert!(matches!(&headlines[..], [only] if only.contains("Missing in review (views.py)")), "{headlines:?}");
 }
 
 #[test]
 fn a_rare_exception_is_not_new_because_it_came_late() {
     let rare = |second: i64| [900, 1_500, 1_900].contains(&second).then(|| logged("Missing", &traceback("price", 7)));
-    let scene = Scene::of(ENDS, |second| rare(second).into_iter().chain([request("shop", "GET /", 9)]).collect());
+    let scene = Scene::new(ENDS, |second| rare(second).into_iter().chain([request("shop", "GET /", 9)]).collect());
     scene.check_calm();
     assert!(!groups(&scene)[0].is_new);
 }
@@ -121,7 +124,7 @@ fn the_search_of_a_group_finds_no_exception_of_another_group() {
         let frame = |name: &&str| format!("main.{name}(0x1)\n\t/app/cart.go:{line} +0x1d\n");
         format!("goroutine 1 [running]:\n{}", String::from_iter(chain.iter().rev().map(frame)))
     };
-    let scene = Scene::of(5, |second| {
+    let scene = Scene::new(5, |second| {
         let chain = chains[usize::try_from(second).unwrap()];
         let stacks = [python(chain, second), java(chain, second), node(chain, second), go(chain, second)];
         let mut all = vec![thrown(request("shop", "GET /", 9), "Other", &stacks[0])];
@@ -129,7 +132,7 @@ fn the_search_of_a_group_finds_no_exception_of_another_group() {
         all.push(logged("", &stacks[1]));
         for message in ["disk full", "disk full again"] {
             let typed = with(line("shop", 1, 17, "failed"), "exception.type", "Missing");
-            all.extend(of_trace(2, [with(typed, "exception.message", message)]));
+            all.extend(in_trace(2, [with(typed, "exception.message", message)]));
         }
         all.push(with(logged("Missing", &python(&["save"], 1)), "exception.message", "disk full"));
         all

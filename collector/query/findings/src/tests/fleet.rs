@@ -12,13 +12,13 @@ mod suite_properties {
 
     #[test]
     fn findings_from_summaries_have_the_figures_of_those_from_spans() {
-        let fleet = Fleet::of(5, 1_200);
+        let fleet = Fleet::new(5, 1_200);
         let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
         // Two hours before this end hold the data in cells of a minute.
         let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
         let run_query = |spans: &Snapshot| {
             findings(
-                crate::sources::FindingsSources::of(&logs, spans),
+                crate::sources::FindingsSources::new(&logs, spans),
                 &FindingsRequest { range, limit: 5 },
                 &unlimited_guard(),
             )

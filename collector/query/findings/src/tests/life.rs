@@ -9,24 +9,25 @@ type Event = (i64, &'static str);
 
 /// A request every three seconds, or none where `fails` says nothing. Another service is always heard.
 fn api(minutes: i64, fails: impl Fn(i64) -> Option<bool>) -> Scene {
-    Scene::of(minutes * 60, |second| {
+    Scene::new(minutes * 60, |second| {
         let api = fails(second).map(|fails| failed_if(fails, request("api", "GET /", 20)));
-        of_trace(2, [request("other", "GET /", 5)]).chain(api).filter(|_| second % 3 == 0).collect()
+        in_trace(2, [request("other", "GET /", 5)]).chain(api).filter(|_| second % 3 == 0).collect()
     })
 }
 
 /// Looks at each of these seconds. Only the stored form of incidents lasts from one look to the next.
 fn watch(scene: &Scene, seconds: impl Iterator<Item = i64>, tracked: &mut Vec<TrackedIncident>) -> Vec<Event> {
-    let (mut watcher, mut events) = (Watcher::default(), Vec::new());
-    let open = |all: &[TrackedIncident]| all.iter().filter(|one| one.closed.is_none()).count();
+    let mut watcher = Watcher::default();
+    let mut events = Vec::new();
+    let open = |all: &[TrackedIncident]| all.iter().filter(|incident| incident.closed.is_none()).count();
     for second in seconds {
-        let result = scene.look_at(second, tracked, Some(Watch { is_live: true }));
+        let result = scene.detect_at(second, tracked, Some(Watch { is_live: true }));
         let next = watcher.advance(tracked, &result, scene.time(second));
         events.extend(
             (open(&next) != open(tracked))
                 .then_some((second / 60, if open(&next) > open(tracked) { "opens" } else { "closes" })),
         );
-        *tracked = next.iter().map(|one| TrackedIncident::decode(&one.encode()).unwrap()).collect();
+        *tracked = next.iter().map(|incident| TrackedIncident::decode(&incident.encode()).unwrap()).collect();
     }
     events
 }
@@ -38,7 +39,7 @@ fn an_incident_opens_stays_open_for_hours_and_closes_after_its_recovery() {
     assert_eq!(watch(&scene, (58 * 60..63 * 60).step_by(30), &mut tracked), [(61, "opens")]);
     let opened = tracked[0].clone();
     assert_eq!(watch(&scene, (70 * 60..390 * 60).step_by(20 * 60), &mut tracked), []);
-    let result = scene.look_at(389 * 60, &tracked, None);
+    let result = scene.detect_at(389 * 60, &tracked, None);
     scene.check_numbers(&result);
     let [incident] = &result.incidents[..] else { panic!("{result:#?}") };
     assert_eq!((&incident.id, incident.since, incident.until), (&opened.id, scene.time(60 * 60), None));
@@ -48,8 +49,8 @@ fn an_incident_opens_stays_open_for_hours_and_closes_after_its_recovery() {
 
 #[test]
 fn an_outage_of_130_minutes_is_found_without_a_watcher() {
-    let result = api(370, |second| Some(second >= 240 * 60 && second % 2 == 0)).look();
-    let titles: Vec<_> = result.incidents.iter().map(|one| (&*one.title, one.until)).collect();
+    let result = api(370, |second| Some(second >= 240 * 60 && second % 2 == 0)).detect();
+    let titles: Vec<_> = result.incidents.iter().map(|incident| (&*incident.title, incident.until)).collect();
     assert_eq!(titles, [("api: 50% errors in GET /", None)]);
 }
 
@@ -60,25 +61,28 @@ fn missing_data_is_not_recovery() {
     assert_eq!(watch(&scene, (30 * 60..33 * 60).step_by(30), &mut tracked), [(31, "opens")]);
     let id = tracked[0].id.clone();
     watch(&scene, (35 * 60..120 * 60).step_by(10 * 60), &mut tracked);
-    assert!(tracked.iter().all(|one| one.closed.is_none()) && tracked[0].id == id, "{tracked:#?}");
+    assert!(tracked.iter().all(|incident| incident.closed.is_none()) && tracked[0].id == id, "{tracked:#?}");
 }
 
 #[test]
 fn requests_that_fail_early_are_no_recovery_from_a_delay() {
-    let scene = Scene::of(45 * 60, |second| {
+    let scene = Scene::new(45 * 60, |second| {
         let took = if (BEGINS..ENDS).contains(&second) { 900 } else { 20 };
         (second % 2 == 0).then(|| failed_if(second >= ENDS, request("api", "GET /", took))).into_iter().collect()
     });
-    let is_slow = |one: &Fault| one.kind == FaultKind::Delay && one.until.is_none();
-    assert!(scene.look().faults.iter().any(is_slow));
+    let is_slow = |fault: &Fault| fault.kind == FaultKind::Delay && fault.until.is_none();
+    assert!(scene.detect().faults.iter().any(is_slow));
     let mut tracked = Vec::new();
     watch(&scene, (31 * 60..45 * 60).step_by(60), &mut tracked);
-    assert!(tracked.iter().flat_map(|one| &one.findings).filter_map(Finding::fault).any(is_slow), "{tracked:#?}");
+    assert!(
+        tracked.iter().flat_map(|incident| &incident.findings).filter_map(Finding::fault).any(is_slow),
+        "{tracked:#?}"
+    );
 }
 
 #[test]
 fn an_error_that_stops_because_its_service_is_gone_has_not_recovered() {
-    let scene = Scene::of(60 * 60, |second| {
+    let scene = Scene::new(60 * 60, |second| {
         let (severity, text) = if second < BEGINS { (9, "saved") } else { (17, "disk full") };
         [line("store", 1, severity, text)].into_iter().filter(|_| second % 3 == 0 && second < 40 * 60).collect()
     });
@@ -114,18 +118,20 @@ fn a_warning_becomes_critical_when_its_service_fails() {
     let mut tracked = Vec::new();
     for (minutes, severity) in [(31..34, "warning"), (43..45, "critical")] {
         watch(&scene, minutes.map(|minute| minute * 60), &mut tracked);
-        assert_eq!(tracked.iter().map(|one| one.severity.name()).collect::<Vec<_>>(), [severity]);
+        assert_eq!(tracked.iter().map(|incident| incident.severity.name()).collect::<Vec<_>>(), [severity]);
     }
 }
 
 #[test]
 fn a_sender_that_delivers_in_batches_is_taken_for_silent_only_once() {
-    let (mut watcher, mut tracked, mut opened) = (Watcher::default(), Vec::<TrackedIncident>::new(), 0);
+    let mut watcher = Watcher::default();
+    let mut tracked = Vec::<TrackedIncident>::new();
+    let mut opened = 0;
     for now in (600..1_200).step_by(20) {
         let scene = api(20, |second| (second < now / 120 * 120).then_some(false));
-        let result = scene.look_at(now, &tracked, Some(Watch { is_live: true }));
+        let result = scene.detect_at(now, &tracked, Some(Watch { is_live: true }));
         tracked = watcher.advance(&tracked, &result, scene.time(now));
-        opened += tracked.iter().filter(|one| one.opened == scene.time(now)).count();
+        opened += tracked.iter().filter(|incident| incident.opened == scene.time(now)).count();
     }
     assert_eq!(opened, 1);
 }
@@ -165,7 +171,7 @@ mod suite_properties {
     fn a_modest_rise_does_not_flap() {
         for seed in 1..=2 {
             let mut chance = testkit::faulty_disk::Chance::new(seed);
-            let scene = Scene::of(60 * 60, |second| {
+            let scene = Scene::new(60 * 60, |second| {
                 vec![failed_if(
                     chance.number() % 100 < if second < BEGINS { 8 } else { 22 },
                     request("api", "GET /", 20),
@@ -185,12 +191,12 @@ mod suite_properties {
         let id = tracked[0].id.clone();
         let events = watch(&scene, (44 * 60..58 * 60).step_by(30), &mut tracked);
         assert!(matches!(events[..], [(45..=46, "opens")]), "{events:?}");
-        assert_eq!(tracked.iter().map(|one| (&one.id, one.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
+        assert_eq!(tracked.iter().map(|incident| (&incident.id, incident.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
     }
 
     #[test]
     fn a_fault_that_turns_out_to_be_that_of_one_statement_stays_one_incident() {
-        let scene = Scene::of(ENDS, |second| {
+        let scene = Scene::new(ENDS, |second| {
             let took = if second >= BEGINS { 300 } else { 3 };
             let by_isbn = with(query("library", 2, (0, took)), "db.statement", "SELECT by isbn");
             let others = (3..8)

@@ -22,11 +22,17 @@ fn read(name: &str) -> Json {
 /// Calls `change` with each field of each object.
 fn for_each_field(json: &mut Json, change: &mut dyn FnMut(&str, &mut Json)) {
     match json {
-        Json::Array(items) => items.iter_mut().for_each(|item| for_each_field(item, change)),
-        Json::Object(fields) => fields.iter_mut().for_each(|(key, value)| {
-            change(key, value);
-            for_each_field(value, change);
-        }),
+        Json::Array(items) => {
+            for item in items.iter_mut() {
+                for_each_field(item, change);
+            }
+        }
+        Json::Object(fields) => {
+            for (key, value) in fields.iter_mut() {
+                change(key, value);
+                for_each_field(value, change);
+            }
+        }
         _ => {}
     }
 }
@@ -60,7 +66,8 @@ fn repeated(signal: Signal, each: impl Fn(i64) -> Option<Json>) -> Snapshot {
         });
         let mut body = Vec::new();
         codecs::otlp_json::to_protobuf(json.to_string().as_bytes(), &limits, &mut body).unwrap();
-        let (batch, position) = (decode(signal, &body, &[]).unwrap(), number.cast_unsigned() + 1);
+        let batch = decode(signal, &body, &[]).unwrap();
+        let position = number.cast_unsigned() + 1;
         store.append(vec![NewRecords {
             tenant: TENANT,
             position,
@@ -87,7 +94,9 @@ fn scene(case: &str, fault: &str) -> Scene {
 fn with_worker(case: &str, change: impl Fn(&mut Json)) -> Json {
     let mut trace = read(&format!("{case}/healthy.traces"));
     let exports = trace["resourceSpans"].as_array_mut().unwrap().iter_mut();
-    exports.filter(|export| export["resource"].to_string().contains("\"worker\"")).for_each(change);
+    for export in exports.filter(|export| export["resource"].to_string().contains("\"worker\"")) {
+        change(export);
+    }
     trace
 }
 
@@ -108,8 +117,9 @@ fn with_late_worker(case: &str, seconds: i64) -> Scene {
 fn edges(scene: &Scene) -> Vec<String> {
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start: scene.time(0), end: NOW } };
     let edges = service_graph(&scene.spans, &request, &unlimited_guard()).unwrap().edges.into_iter();
-    let mut edges: Vec<_> =
-        edges.map(|one| format!("{} > {} {} {}", one.from, one.to, one.figures.requests, one.figures.errors)).collect();
+    let mut edges: Vec<_> = edges
+        .map(|edge| format!("{} > {} {} {}", edge.from, edge.to, edge.stats.requests, edge.stats.errors))
+        .collect();
     edges.sort();
     edges
 }
@@ -125,7 +135,7 @@ fn longest_step(scene: &Scene) -> String {
 fn a_handler_that_raises_to_say_not_found_has_not_failed() {
     let scene = scene("grpc-raises", "not-found");
     assert!(matches(&scene.spans, "service=stock status:error", TimeRange::ALL).is_empty());
-    assert_eq!(scene.look().incidents.iter().map(|one| &*one.service).collect::<Vec<_>>(), ["stock"]);
+    assert_eq!(scene.detect().incidents.iter().map(|incident| &*incident.service).collect::<Vec<_>>(), ["stock"]);
 }
 
 #[test]

@@ -33,7 +33,7 @@ pub(super) fn timed(
     (id, parent): (u8, u8),
     (start, took): (i64, i64),
 ) -> Record {
-    of_kind(kind, span(service, name, (1, id, parent), start * MILLISECOND, took * MILLISECOND))
+    with_kind(kind, span(service, name, (1, id, parent), start * MILLISECOND, took * MILLISECOND))
 }
 
 /// A request that nothing has called.
@@ -58,7 +58,7 @@ pub(super) fn line(service: &str, span_id: u8, severity: u8, text: &str) -> Reco
 }
 
 /// Moves records to another trace of the same second.
-pub(super) fn of_trace(trace: u8, records: impl IntoIterator<Item = Record>) -> impl Iterator<Item = Record> {
+pub(super) fn in_trace(trace: u8, records: impl IntoIterator<Item = Record>) -> impl Iterator<Item = Record> {
     records.into_iter().map(move |record| Record { trace_id: model::TraceId::new([trace; 16]), ..record })
 }
 
@@ -68,7 +68,7 @@ pub(super) fn failed_if(fails: bool, record: Record) -> Record {
 
 impl Scene {
     /// `each` makes the records of a second, with times that begin at 0.
-    pub(super) fn of(seconds: i64, mut each: impl FnMut(i64) -> Vec<Record>) -> Scene {
+    pub(super) fn new(seconds: i64, mut each: impl FnMut(i64) -> Vec<Record>) -> Scene {
         let mut all = Vec::new();
         for second in 0..seconds {
             all.extend(each(second).into_iter().map(|mut record| {
@@ -79,11 +79,12 @@ impl Scene {
             }));
         }
         let (spans, lines): (Vec<Record>, Vec<Record>) = all.into_iter().partition(|record| record.span.is_some());
-        Scene::stored(query_testkit::snapshot_of(&lines), stored(&spans), seconds)
+        Scene::stored(query_testkit::build_snapshot(&lines), stored(&spans), seconds)
     }
 
     pub(super) fn stored(logs: Snapshot, spans: Snapshot, seconds: i64) -> Scene {
-        let (disk, budget) = (Arc::new(FaultyDisk::new(1)), MemoryBudget::new(1 << 30));
+        let disk = Arc::new(FaultyDisk::new(1));
+        let budget = MemoryBudget::new(1 << 30);
         let metrics = MetricStore::open(disk, "/metrics".as_ref(), MetricStoreSettings::default(), &budget).unwrap();
         Scene { logs, spans, metrics, seconds }
     }
@@ -106,10 +107,14 @@ impl Scene {
     }
 
     /// The findings of the 15 minutes before a second.
-    pub(super) fn look_at(&self, second: i64, tracked: &[TrackedIncident], watch: Option<Watch>) -> FindingsResult {
+    pub(super) fn detect_at(&self, second: i64, tracked: &[TrackedIncident], watch: Option<Watch>) -> FindingsResult {
         let metrics = self.metrics.snapshot(TENANT);
-        let sources =
-            FindingsSources { metrics: Some(&metrics), tracked, watch, ..FindingsSources::of(&self.logs, &self.spans) };
+        let sources = FindingsSources {
+            metrics: Some(&metrics),
+            tracked,
+            watch,
+            ..FindingsSources::new(&self.logs, &self.spans)
+        };
         let range = TimeRange { start: self.time(second - 15 * 60), end: self.time(second) };
         let result = findings(sources, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None);
@@ -118,8 +123,8 @@ impl Scene {
 
     /// The findings at the end, whose numbers must be those of their searches.
     #[track_caller]
-    pub(super) fn look(&self) -> FindingsResult {
-        let result = self.look_at(self.seconds, &[], None);
+    pub(super) fn detect(&self) -> FindingsResult {
+        let result = self.detect_at(self.seconds, &[], None);
         self.check_numbers(&result);
         result
     }
@@ -127,8 +132,12 @@ impl Scene {
     /// The headlines of each incident at the end.
     #[track_caller]
     pub(super) fn headlines(&self) -> Vec<Vec<String>> {
-        let result = self.look();
-        result.incidents.iter().map(|one| result.findings_of(one).iter().map(Finding::headline).collect()).collect()
+        let result = self.detect();
+        result
+            .incidents
+            .iter()
+            .map(|incident| result.findings(incident).iter().map(Finding::headline).collect())
+            .collect()
     }
 
     /// Checks that there is one finding, and its headline.
@@ -145,13 +154,13 @@ impl Scene {
     #[track_caller]
     pub(super) fn check_numbers(&self, result: &FindingsResult) {
         for fault in &result.faults {
-            for (figures, range) in [(fault.during, fault.counted), (fault.before, fault.baseline)] {
+            for (stats, range) in [(fault.during, fault.counted), (fault.before, fault.baseline)] {
                 let all = matches(&self.spans, &fault.all_query, range);
                 let counts = (all.len() as u64, matches(&self.spans, &fault.query, range).len() as u64);
-                assert_eq!((figures.figures.requests, figures.affected), counts, "{fault:#?}");
+                assert_eq!((stats.stats.requests, stats.affected), counts, "{fault:#?}");
                 let mut durations: Vec<i64> = all.iter().map(|record| record.span.unwrap().duration_nanos).collect();
                 durations.sort_unstable();
-                for (percent, nanos) in [(50, figures.figures.p50_nanos), (95, figures.figures.p95_nanos)] {
+                for (percent, nanos) in [(50, stats.stats.p50_nanos), (95, stats.stats.p95_nanos)] {
                     let exact = durations.get((durations.len() * percent).div_ceil(100).saturating_sub(1));
                     // Percentiles come from a sketch.
                     let is_near = exact
@@ -160,7 +169,7 @@ impl Scene {
                     assert!(is_near, "p{percent} is {exact:?}: {fault:#?}");
                 }
             }
-            if let Some(sent) = fault.detail_of(DetailKind::Sent) {
+            if let Some(sent) = fault.detail(DetailKind::Sent) {
                 assert_eq!(sent.value.to_string(), matches(&self.spans, &sent.query, fault.counted).len().to_string());
             }
         }

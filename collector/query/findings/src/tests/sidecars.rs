@@ -3,7 +3,7 @@
 use super::*;
 use model::ProxyRefusal;
 use model::ProxyRole::{Inbound, Outbound};
-use testkit::spans::of_proxy;
+use testkit::spans::with_proxy_role;
 
 /// What happens to the calls of `stock` in the last half hour.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -24,21 +24,24 @@ struct Setup {
 fn request(at: i64, setup: Setup, incident: Option<Incident>) -> Vec<Record> {
     use SpanKind::{Client, Server};
     let took = if incident == Some(Incident::IsSlow) { 900 } else { 20 } * MILLISECOND;
-    let (is_failed, is_served) =
-        (incident.is_some_and(|it| it != Incident::IsSlow), incident != Some(Incident::IsLimited));
+    let is_failed = incident.is_some_and(|it| it != Incident::IsSlow);
+    let is_served = incident != Some(Incident::IsLimited);
     let mut all = Vec::new();
     let mut add = |service: &str, name: &str, kind, is_failed: bool, change: &dyn Fn(Record) -> Record| {
         let id = u8::try_from(all.len()).unwrap() + 1;
-        let record =
-            change(of_kind(kind, span(service, name, (1, id, id - 1), at + i64::from(id), took - i64::from(id) * 10)));
+        let record = change(with_kind(
+            kind,
+            span(service, name, (1, id, id - 1), at + i64::from(id), took - i64::from(id) * 10),
+        ));
         all.push(if is_failed { failed(record) } else { record });
     };
     let status = if is_served { "500" } else { "429" };
     let outbound = |record| {
-        let record = with(of_proxy(Outbound, record), "upstream_cluster", "outbound|80||stock.shop.svc.cluster.local");
+        let record =
+            with(with_proxy_role(Outbound, record), "upstream_cluster", "outbound|80||stock.shop.svc.cluster.local");
         if is_failed { with(record, "http.status_code", status) } else { record }
     };
-    add("web", "GET /", Server, is_failed, &|record| of_proxy(Inbound, record));
+    add("web", "GET /", Server, is_failed, &|record| with_proxy_role(Inbound, record));
     add("web", "GET /", Server, is_failed, &|record| record);
     add("web", "GET", Client, is_failed, &|record| with(record, "server.address", "stock"));
     let kind = if setup.has_attempt_spans { Server } else { Client };
@@ -52,11 +55,11 @@ fn request(at: i64, setup: Setup, incident: Option<Incident>) -> Vec<Record> {
     }
     let flags = if is_served { "-" } else { "RL" };
     add("stock", "GET /", Server, is_failed && is_served, &|record| {
-        with(of_proxy(Inbound, record), "response_flags", flags)
+        with(with_proxy_role(Inbound, record), "response_flags", flags)
     });
     if setup.has_attempt_spans && is_served {
         add("stock", "router local egress", Client, is_failed, &|record| {
-            with(of_proxy(Inbound, record), "server.address", "localhost")
+            with(with_proxy_role(Inbound, record), "server.address", "localhost")
         });
     }
     if setup.stock_has_sdk && is_served {
@@ -84,7 +87,7 @@ fn check(incident: Incident, kind: FaultKind, refusal: Option<ProxyRefusal>) {
             "{setup:?}"
         );
         assert_eq!((caller, &fault.passed_on_by[..]), (refusal.map(|_| "web"), &["web".into()][..]), "{setup:?}");
-        let bad = if kind == FaultKind::Failure { fault.during.figures.errors } else { fault.during.slow };
+        let bad = if kind == FaultKind::Failure { fault.during.stats.errors } else { fault.during.slow };
         assert_eq!(bad, 150, "{setup:?}: {fault:#?}");
     }
 }

@@ -15,8 +15,8 @@ fn message(wait: Option<i64>) -> Vec<Record> {
 #[test]
 fn a_service_that_falls_silent_is_found_unless_it_only_runs_now_and_then() {
     let scene = |is_running: fn(i64) -> bool| {
-        Scene::of(ENDS, |second| {
-            let search = of_trace(2, is_running(second).then(|| request("search", "GET /", 5)));
+        Scene::new(ENDS, |second| {
+            let search = in_trace(2, is_running(second).then(|| request("search", "GET /", 5)));
             search.chain([request("shop", "GET /", 5)]).collect()
         })
     };
@@ -29,13 +29,13 @@ fn a_service_that_falls_silent_is_found_unless_it_only_runs_now_and_then() {
 #[test]
 fn an_outage_of_the_collector_is_no_silence() {
     let is_heard = |second: i64| !(1_500..1_800).contains(&second);
-    Scene::of(ENDS, |second| is_heard(second).then(|| request("shop", "GET /", 5)).into_iter().collect()).check_calm();
+    Scene::new(ENDS, |second| is_heard(second).then(|| request("shop", "GET /", 5)).into_iter().collect()).check_calm();
 }
 
 #[test]
 fn an_exporter_that_backs_off_after_that_outage_is_not_silent() {
-    let scene = Scene::of(ENDS, |second| {
-        let late = of_trace(2, (!(1_500..1_850).contains(&second)).then(|| request("search", "GET /", 5)));
+    let scene = Scene::new(ENDS, |second| {
+        let late = in_trace(2, (!(1_500..1_850).contains(&second)).then(|| request("search", "GET /", 5)));
         late.chain((!(1_500..1_800).contains(&second)).then(|| request("shop", "GET /", 5))).collect()
     });
     scene.check_calm();
@@ -43,7 +43,7 @@ fn an_exporter_that_backs_off_after_that_outage_is_not_silent() {
 
 #[test]
 fn a_hung_consumer_is_one_incident_with_its_backlog() {
-    let scene = Scene::of(ENDS, |second| message((second < BEGINS).then_some(2))).with_series(
+    let scene = Scene::new(ENDS, |second| message((second < BEGINS).then_some(2))).with_series(
         "rabbitmq_queue_messages_ready",
         &[("queue", "orders")],
         |second| (second - BEGINS).max(0) as f64,
@@ -55,40 +55,42 @@ fn a_hung_consumer_is_one_incident_with_its_backlog() {
 
 #[test]
 fn a_consumer_that_is_sent_nothing_has_not_stopped() {
-    let scene = Scene::of(ENDS, |second| {
-        let others = of_trace(2, [request("shop", "GET /", 5)]);
+    let scene = Scene::new(ENDS, |second| {
+        let others = in_trace(2, [request("shop", "GET /", 5)]);
         message(Some(2)).into_iter().filter(|_| second < BEGINS).chain(others).collect()
     });
-    assert!(scene.look().faults.iter().all(|fault| &*fault.service != "mailer"));
+    assert!(scene.detect().faults.iter().all(|fault| &*fault.service != "mailer"));
 }
 
 #[test]
 fn a_batch_that_is_being_worked_off_is_no_backlog() {
-    let depth = |second: i64| if second < BEGINS { 0.0 } else { 5_000.0 - 20.0 * (second - BEGINS) as f64 };
-    Scene::of(ENDS, |_| message(Some(2)))
-        .with_series("rabbitmq_queue_messages_ready", &[("queue", "orders")], depth)
+    Scene::new(ENDS, |_| message(Some(2)))
+        .with_series("rabbitmq_queue_messages_ready", &[("queue", "orders")], |second: i64| {
+            if second < BEGINS { 0.0 } else { 5_000.0 - 20.0 * (second - BEGINS) as f64 }
+        })
         .check_calm();
 }
 
 #[test]
 fn one_waiting_message_does_not_count_towards_the_length_of_a_backlog() {
-    let depth = |second: i64| f64::from(second >= BEGINS) + 10.0 * f64::from(second >= ENDS - 30);
-    Scene::of(ENDS, |_| Vec::new())
-        .with_series("rabbitmq_queue_messages_ready", &[("queue", "orders")], depth)
+    Scene::new(ENDS, |_| Vec::new())
+        .with_series("rabbitmq_queue_messages_ready", &[("queue", "orders")], |second: i64| {
+            f64::from(second >= BEGINS) + 10.0 * f64::from(second >= ENDS - 30)
+        })
         .check_calm();
 }
 
 #[test]
 fn messages_that_wait_long_are_found() {
-    let scene = Scene::of(ENDS, |second| message(Some(if second < BEGINS { 2 } else { 4_000 })));
+    let scene = Scene::new(ENDS, |second| message(Some(if second < BEGINS { 2 } else { 4_000 })));
     scene.check("mailer: messages in rabbitmq/orders wait long for it");
 }
 
 #[test]
 fn a_sudden_drop_in_traffic_is_found_and_the_end_of_a_peak_is_not() {
     let scene = |count: fn(i64) -> u8| {
-        Scene::of(ENDS, |second| {
-            (1..=count(second)).flat_map(|trace| of_trace(trace, [request("shop", "GET /", 5)])).collect()
+        Scene::new(ENDS, |second| {
+            (1..=count(second)).flat_map(|trace| in_trace(trace, [request("shop", "GET /", 5)])).collect()
         })
     };
     scene(|second| if second < BEGINS { 5 } else { 1 })
@@ -100,19 +102,20 @@ fn a_sudden_drop_in_traffic_is_found_and_the_end_of_a_peak_is_not() {
 fn a_target_that_is_down_is_found_and_one_failed_scrape_is_not() {
     let scene = |is_up: fn(i64) -> bool| {
         let labels = [("job", "node"), ("instance", "db-1:9100")];
-        Scene::of(ENDS, |_| Vec::new()).with_series("up", &labels, |second| f64::from(is_up(second)))
+        Scene::new(ENDS, |_| Vec::new()).with_series("up", &labels, |second| f64::from(is_up(second)))
     };
     scene(|second| second < BEGINS).check("node: db-1:9100 cannot be scraped");
     scene(|second| second != BEGINS).check_calm();
     scene(|_| false).check_calm();
-    let old = |second: i64| if second < 1_500 { f64::from(second < 1_400) } else { f64::NAN };
-    let replaced = scene(|_| true).with_series("up", &[("job", "node"), ("instance", "db-0:9100")], old);
-    assert!(matches!(&replaced.look().incidents[..], [one] if one.until.is_some()));
+    let replaced = scene(|_| true).with_series("up", &[("job", "node"), ("instance", "db-0:9100")], |second: i64| {
+        if second < 1_500 { f64::from(second < 1_400) } else { f64::NAN }
+    });
+    assert!(matches!(&replaced.detect().incidents[..], [one] if one.until.is_some()));
 }
 
 #[test]
 fn a_jump_in_refused_requests_is_found() {
-    let scene = Scene::of(ENDS, |second| {
+    let scene = Scene::new(ENDS, |second| {
         let is_refused = second % if second < BEGINS { 50 } else { 2 } == 0;
         vec![with(request("api", "GET /", 5), "http.response.status_code", if is_refused { "401" } else { "200" })]
     });

@@ -8,7 +8,7 @@ use executor::{CutShort, PatternsRequest, PatternsResult, QueryGuard, patterns};
 use model::{Record, Severity, Signal, Stream, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use query_testkit::{NOW, TENANT, exact, guard_of, new_logs, record, text, unlimited_guard};
+use query_testkit::{NOW, TENANT, build_guard, exact, new_logs, record, text, unlimited_guard};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ const FILTERS: [&str; 7] =
 
 /// One request.
 #[derive(Debug, Clone, Copy)]
-struct Sent {
+struct SentRequest {
     records: usize,
     /// The seconds that its records are spread over, and by how many it overlaps the previous request.
     seconds: i64,
@@ -36,10 +36,10 @@ struct Sent {
     has_deleted: bool,
 }
 
-fn sent() -> impl Strategy<Value = Sent> {
+fn sent() -> impl Strategy<Value = SentRequest> {
     let seconds = prop_oneof![1..30i64, 200..400i64];
     (1..900usize, seconds, prop_oneof![3 => Just(0), 1 => 0..100i64], [0..10u8, 0..10u8, 0..10u8]).prop_map(
-        |(records, seconds, overlap, [broken, sealed, deleted])| Sent {
+        |(records, seconds, overlap, [broken, sealed, deleted])| SentRequest {
             records,
             seconds,
             overlap,
@@ -50,7 +50,7 @@ fn sent() -> impl Strategy<Value = Sent> {
     )
 }
 
-fn records_of(sent: Sent, start: i64, chance: &mut Chance) -> Vec<Record> {
+fn build_records(sent: SentRequest, start: i64, chance: &mut Chance) -> Vec<Record> {
     let stream = |name: &str, namespace: &str, pod: &str| {
         let version = if sent.is_broken { "2" } else { "1" };
         let resource =
@@ -63,7 +63,7 @@ fn records_of(sent: Sent, start: i64, chance: &mut Chance) -> Vec<Record> {
     };
     let streams =
         [stream("cart", "shop", "a"), stream("cart", "shop", "b"), stream("cart", "admin", "a"), stream("", "", "c")];
-    let one = |_| {
+    let build_request = |_| {
         let number = chance.number() % 1_000;
         let (severity, severity_text, body) = match chance.number() % 16 {
             0 => (9, "", Value::Empty),
@@ -88,7 +88,7 @@ fn records_of(sent: Sent, start: i64, chance: &mut Chance) -> Vec<Record> {
             Timestamp(start + (chance.number() >> 1).cast_signed() % (sent.seconds * 2) * SECOND / 2);
         record
     };
-    (0..sent.records).map(one).collect()
+    (0..sent.records).map(build_request).collect()
 }
 
 fn open(disk: &FaultyDisk) -> RecordStore {
@@ -97,11 +97,13 @@ fn open(disk: &FaultyDisk) -> RecordStore {
 }
 
 /// A store with parts, and one that has the remaining records in memory.
-fn stores(disk: &FaultyDisk, requests: &[Sent], seed: u64) -> (RecordStore, Snapshot) {
-    let (store, in_memory, mut chance) = (open(disk), RecordStore::new(Signal::Logs), Chance::new(seed));
+fn stores(disk: &FaultyDisk, requests: &[SentRequest], seed: u64) -> (RecordStore, Snapshot) {
+    let store = open(disk);
+    let in_memory = RecordStore::new(Signal::Logs);
+    let mut chance = Chance::new(seed);
     let mut start = START;
     for (position, sent) in (1..).zip(requests) {
-        let records = records_of(*sent, start - sent.overlap * SECOND, &mut chance);
+        let records = build_records(*sent, start - sent.overlap * SECOND, &mut chance);
         start += sent.seconds * SECOND;
         store.append(vec![new_logs(position, &records, None)]);
         if sent.is_sealed {
@@ -118,16 +120,18 @@ fn stores(disk: &FaultyDisk, requests: &[Sent], seed: u64) -> (RecordStore, Snap
 }
 
 fn merge_all(store: &RecordStore) -> usize {
-    let merge = || store.parts().merge(Timestamp(NOW.0 + 7_200 * SECOND), &|| false).unwrap();
-    std::iter::repeat_with(merge).take_while(|outcome| matches!(outcome, MergeOutcome::Merged(_))).count()
+    std::iter::repeat_with(|| store.parts().merge(Timestamp(NOW.0 + 7_200 * SECOND), &|| false).unwrap())
+        .take_while(|outcome| matches!(outcome, MergeOutcome::Merged(_)))
+        .count()
 }
 
 fn seconds(from: i64, until: i64) -> TimeRange {
     TimeRange { start: Timestamp(START + from * SECOND), end: Timestamp(START + until * SECOND) }
 }
 
-fn patterns_of(snapshot: &Snapshot, query: &str, range: TimeRange, width: u64, guard: &QueryGuard) -> PatternsResult {
-    let (filter, bucket) = (search_lang::parse(query, NOW).unwrap(), TimeStep::utc(Duration::from_secs(width)));
+fn find_patterns(snapshot: &Snapshot, query: &str, range: TimeRange, width: u64, guard: &QueryGuard) -> PatternsResult {
+    let filter = search_lang::parse(query, NOW).unwrap();
+    let bucket = TimeStep::utc(Duration::from_secs(width));
     patterns(snapshot, &PatternsRequest { filter, range, count: 4, bucket, now: NOW }, guard).unwrap()
 }
 
@@ -135,10 +139,10 @@ fn shown(result: &PatternsResult) -> String {
     exact(&(&result.patterns, &result.bucket_starts, result.has_more, result.matched, result.cut_short))
 }
 
-fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::result::FindingsResult {
+fn compute_findings(logs: &Snapshot, range: TimeRange) -> crate::result::FindingsResult {
     let spans = RecordStore::new(Signal::Spans).snapshot(TENANT);
     findings(
-        crate::sources::FindingsSources::of(logs, &spans),
+        crate::sources::FindingsSources::new(logs, &spans),
         &FindingsRequest { range, limit: 3 },
         &unlimited_guard(),
     )
@@ -158,13 +162,13 @@ proptest! {
         width in prop::sample::select(vec![7, 10, 30, 60, 600, 3_600]),
     ) {
         // The oldest record decides the cells of findings, so it is not deleted.
-        let oldest = Sent { records: 1, seconds: 1, overlap: 200, is_broken: false, is_sealed: false, has_deleted: false };
+        let oldest = SentRequest { records: 1, seconds: 1, overlap: 200, is_broken: false, is_sealed: false, has_deleted: false };
         let (store, in_memory) = stores(&FaultyDisk::new(1), &[&[oldest], &requests[..]].concat(), seed);
         let range = seconds(from, from + length);
         let results = |snapshot: &Snapshot| {
-            let found = findings_of(snapshot, range);
+            let found = compute_findings(snapshot, range);
             let mut all = vec![exact(&(found.patterns, found.releases, found.cut_short))];
-            all.extend(FILTERS.map(|query| shown(&patterns_of(snapshot, query, range, width, &unlimited_guard()))));
+            all.extend(FILTERS.map(|query| shown(&find_patterns(snapshot, query, range, width, &unlimited_guard()))));
             all
         };
         let want = results(&in_memory);
@@ -176,7 +180,7 @@ proptest! {
 
 /// An hour in ten parts; a release in the last quarter of it brings errors.
 fn hour(disk: &FaultyDisk) -> (RecordStore, Snapshot) {
-    let sent = |number| Sent {
+    let sent = |number| SentRequest {
         records: 1_024,
         seconds: 360,
         overlap: 0,
@@ -184,7 +188,7 @@ fn hour(disk: &FaultyDisk) -> (RecordStore, Snapshot) {
         is_sealed: true,
         has_deleted: false,
     };
-    stores(disk, &(0..10).map(sent).collect::<Vec<Sent>>(), 1)
+    stores(disk, &(0..10).map(sent).collect::<Vec<SentRequest>>(), 1)
 }
 
 #[test]
@@ -192,7 +196,8 @@ fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_service
     let (store, in_memory) = hour(&FaultyDisk::new(1));
     // Two hours make cells of a minute.
     let range = seconds(0, 7_100);
-    let (found, want) = (findings_of(&store.snapshot(TENANT), range), findings_of(&in_memory, range));
+    let found = compute_findings(&store.snapshot(TENANT), range);
+    let want = compute_findings(&in_memory, range);
     assert_eq!(exact(&(&found.patterns, &found.releases)), exact(&(want.patterns, want.releases)));
     let mut released: Vec<&str> = found.releases.iter().map(|release| &*release.service).collect();
     released.sort_unstable();
@@ -211,11 +216,11 @@ fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     store.append(vec![new_logs(1, &records, None)]);
     store.seal_all().unwrap();
     let snapshot = store.snapshot(TENANT);
-    let result = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &unlimited_guard());
+    let result = find_patterns(&snapshot, "*", seconds(0, 3_601), 60, &unlimited_guard());
     assert_eq!((result.work.groups_counted, result.matched, result.has_more), (0, 4_000, false));
     assert_eq!(result.patterns.len(), 1, "their shapes are joined");
-    let guard = guard_of(1 << 30, 400_000);
-    assert_eq!(patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));
+    let guard = build_guard(1 << 30, 400_000);
+    assert_eq!(find_patterns(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));
     assert!(guard.reserve(400_000).is_ok());
 }
 
@@ -229,13 +234,14 @@ fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
         record.position.time = Timestamp(START + time);
         record
     };
-    let (busy, quiet) = (Record { stream: of("busy"), ..record("ok") }, of("quiet"));
+    let busy = Record { stream: of("busy"), ..record("ok") };
+    let quiet = of("quiet");
     let store = RecordStore::new(Signal::Logs);
     let calm: Vec<Record> = (0..RECORDS).map(|number| at(number * 3_600 * SECOND / RECORDS, busy.clone())).collect();
     let error = Record { stream: quiet, severity: Severity(17), ..record("disk 1 is full") };
     let errors: Vec<Record> = (0..40).map(|number| at((2_400 + number * 30) * SECOND, error.clone())).collect();
     store.append(vec![new_logs(1, &calm, None), new_logs(2, &errors, None)]);
-    let found = findings_of(&store.snapshot(TENANT), seconds(0, 3_600));
+    let found = compute_findings(&store.snapshot(TENANT), seconds(0, 3_600));
     let [pattern] = found.patterns.as_slice() else { panic!("{:#?}", found.patterns) };
     assert_eq!((&*pattern.message, pattern.records), ("disk 1 is full", 40));
     assert_eq!(pattern.record.as_ref().map(|record| record.position.time), Some(errors[39].position.time));
@@ -252,7 +258,7 @@ mod suite_properties {
         let (store, in_memory) = hour(&FaultyDisk::new(1));
         for state in ["sealed", "merged"] {
             for query in &FILTERS[..6] {
-                let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &unlimited_guard());
+                let run_query = |snapshot| find_patterns(snapshot, query, seconds(0, 3_600), 60, &unlimited_guard());
                 let snapshot = store.snapshot(TENANT);
                 let result = run_query(&snapshot);
                 assert_eq!(shown(&result), shown(&run_query(&in_memory)), "{state}: {query}");
@@ -266,13 +272,20 @@ mod suite_properties {
     #[test]
     fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
         let whole = FaultyDisk::new(1);
-        let sent =
-            Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
+        let sent = SentRequest {
+            records: 1_024,
+            seconds: 120,
+            overlap: 0,
+            is_broken: true,
+            is_sealed: true,
+            has_deleted: false,
+        };
         let (_, in_memory) = stores(&whole, &[sent], 1);
-        let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &unlimited_guard());
-        let (want, file) = (shown(&run_query(&in_memory)), index_files(&whole).remove(0));
+        let run_query = |snapshot: &Snapshot| find_patterns(snapshot, "*", seconds(0, 120), 60, &unlimited_guard());
+        let want = shown(&run_query(&in_memory));
+        let file = index_files(&whole).remove(0);
         let mut read_instead = 0;
-        for offset in (0..whole.bytes_of(&file).len() as u64).step_by(97) {
+        for offset in (0..whole.bytes(&file).len() as u64).step_by(97) {
             let disk = whole.copy();
             disk.flip(&file, offset, 3);
             let store = open(&disk);

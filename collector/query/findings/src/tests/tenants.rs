@@ -54,26 +54,26 @@ fn fleet(seed: u64, minutes: i64, scenario: impl Fn(&mut Request)) -> Snapshot {
             lot: below(100),
         };
         scenario(&mut request);
-        all.extend(spans_of(&request, NOW.0 - minutes * MINUTE + request.at, number + 1));
+        all.extend(request_spans(&request, NOW.0 - minutes * MINUTE + request.at, number + 1));
     }
     stored(&all)
 }
 
-fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
+fn request_spans(request: &Request, at: i64, trace: i64) -> Vec<Record> {
     let Request { tenant, took, fails, is_lost, .. } = *request;
     let of_billing = |record: Record| {
         let mut stream = model::Stream::clone(&record.stream);
         stream
             .resource
             .push(("k8s.pod.name".into(), Value::Str(format!("{}-{}", request.version, request.pod).into())));
-        of_version(request.version, Record { stream: Arc::new(stream), ..record })
+        with_version(request.version, Record { stream: Arc::new(stream), ..record })
     };
     let root = with(span("gateway", "GET /invoices", (1, 1, 0), at, took + 3 * MILLISECOND), "tenant.id", tenant);
-    let call = of_kind(SpanKind::Client, span("gateway", "GET", (1, 2, 1), at + 1, took + 2 * MILLISECOND));
-    let result = of_kind(SpanKind::Server, span("billing", "GET /invoices", (1, 3, 2), at + 2, took + MILLISECOND));
+    let call = with_kind(SpanKind::Client, span("gateway", "GET", (1, 2, 1), at + 1, took + 2 * MILLISECOND));
+    let result = with_kind(SpanKind::Server, span("billing", "GET /invoices", (1, 3, 2), at + 2, took + MILLISECOND));
     let result = with(with(result, "tenant.id", tenant), "order.id", &request.order.to_string());
     let result = with(result, "http.response.status_code", if fails { "500" } else { "200" });
-    let query = of_kind(SpanKind::Client, span("billing", "SELECT", (1, 4, 3), at + 3, took));
+    let query = with_kind(SpanKind::Client, span("billing", "SELECT", (1, 4, 3), at + 3, took));
     let spans = [root, with(call, "server.address", "billing"), of_billing(result)];
     let spans = spans.map(|record| if fails || is_lost { failed(record) } else { record });
     let spans = spans.into_iter().chain([of_billing(with(query, "db.system.name", "postgresql"))]);
@@ -84,7 +84,7 @@ fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
 fn faults_in(spans: &Snapshot, start: Timestamp, end: Timestamp) -> Vec<Fault> {
     let request = FindingsRequest { range: TimeRange { start, end }, limit: 10 };
     let result = findings(
-        FindingsSources::of(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans),
+        FindingsSources::new(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans),
         &request,
         &unlimited_guard(),
     )
@@ -93,7 +93,7 @@ fn faults_in(spans: &Snapshot, start: Timestamp, end: Timestamp) -> Vec<Fault> {
     result.faults
 }
 
-fn faults_of(spans: &Snapshot) -> Vec<Fault> {
+fn find_faults(spans: &Snapshot) -> Vec<Fault> {
     faults_in(spans, last_hour().range.start, NOW)
 }
 
@@ -104,7 +104,7 @@ fn ids(faults: &[Fault]) -> Vec<String> {
 /// The first fault, which has this id and goes on. It is found again around its own time, and a day later.
 #[track_caller]
 fn check_first(spans: &Snapshot, id: &str) -> Fault {
-    let faults = faults_of(spans);
+    let faults = find_faults(spans);
     let ongoing: Vec<Fault> = faults.iter().take_while(|fault| fault.until.is_none()).cloned().collect();
     assert_eq!(ids(&ongoing), [id], "{faults:#?}");
     let first = faults[0].clone();
@@ -143,7 +143,7 @@ fn restarts(until: i64) -> impl Fn(&mut Request) {
 
 #[test]
 fn bursts_are_over_when_the_next_one_is_overdue() {
-    let faults = faults_of(&fleet(13, 50, restarts(30)));
+    let faults = find_faults(&fleet(13, 50, restarts(30)));
     let [fault] = faults.as_slice() else { panic!("{faults:#?}") };
     assert!(fault.episodes == 3 && fault.until.is_some(), "{fault:#?}");
 }
@@ -156,7 +156,7 @@ fn a_blip_that_is_over_comes_after_what_goes_on() {
         slow(request);
     };
     assert_eq!(
-        ids(&faults_of(&fleet(14, 40, scenario))),
+        ids(&find_faults(&fleet(14, 40, scenario))),
         ["delay:billing:tenant.id=coral", "failure:billing:from:gateway"]
     );
 }
@@ -173,7 +173,10 @@ mod suite_properties {
                     // A tenant that is always slow, or often fails, gets busier.
                     (1 | 2, 0..3) if is_late => request.tenant = "ember",
                     // A new tenant is slow from its first request.
-                    (3, 0..3) if is_late => (request.tenant, request.took) = ("new", 3 * SECOND),
+                    (3, 0..3) if is_late => {
+                        request.tenant = "new";
+                        request.took = 3 * SECOND;
+                    }
                     // A few requests of all tenants get slow, or fail.
                     (4, 0..3) if is_late => request.took = 3 * SECOND,
                     (5, 0..3) if is_late => request.fails = true,
@@ -185,7 +188,7 @@ mod suite_properties {
                     _ => {}
                 }
             };
-            let faults = faults_of(&fleet(seed, 24, scenario));
+            let faults = find_faults(&fleet(seed, 24, scenario));
             assert!(faults.iter().all(|fault| fault.only.is_none()), "seed {seed}: {faults:#?}");
         }
     }
@@ -196,7 +199,7 @@ mod suite_properties {
             let spans = fleet(seed, minutes, slow_from(minutes / 2, &["coral"]));
             let fault = check_first(&spans, "delay:billing:tenant.id=coral");
             let [during, before, others] = [fault.during, fault.before, fault.only.unwrap().others]
-                .map(|of| of.figures.p50_nanos.unwrap() / MILLISECOND);
+                .map(|of| of.stats.p50_nanos.unwrap() / MILLISECOND);
             assert!(during > 2_900 && before < 30 && others < 30, "{during} {before} {others}");
             assert!((0..2 * MINUTE).contains(&(fault.since.0 - (NOW.0 - minutes / 2 * MINUTE))), "{}", fault.since);
             assert_eq!(fault.passed_on_by, ["gateway".into()]);
@@ -220,7 +223,9 @@ mod suite_properties {
         for (seed, minutes) in [(9, 60), (10, 20)] {
             let scenario = |request: &mut Request| {
                 if request.at > minutes / 2 * MINUTE && request.lot < 7 {
-                    (request.tenant, request.order, request.fails) = ("hanul", 88_421, true);
+                    request.tenant = "hanul";
+                    request.order = 88_421;
+                    request.fails = true;
                 }
             };
             check_first(&fleet(seed, minutes, scenario), "failure:billing");
@@ -238,21 +243,24 @@ mod suite_properties {
     fn a_slow_canary_is_found_by_its_version_and_has_no_past() {
         let scenario = |request: &mut Request| {
             if request.at > 20 * MINUTE && request.lot < 3 {
-                (request.version, request.pod, request.took) = ("2", 0, 2 * SECOND);
+                request.version = "2";
+                request.pod = 0;
+                request.took = 2 * SECOND;
             }
         };
         let fault = check_first(&fleet(8, 30, scenario), "delay:billing:to:postgresql:service.version=2");
-        assert_eq!(
-            (fault.before.figures.requests, fault.release.map(|release| release.version)),
-            (0, Some("2".into()))
-        );
+        assert_eq!((fault.before.stats.requests, fault.release.map(|release| release.version)), (0, Some("2".into())));
     }
 
     #[test]
     fn two_tenants_are_two_findings_and_one_that_was_always_slow_is_none() {
-        let (always, since) = (slow_from(0, &["ember"]), slow_from(30, &["coral", "fjord"]));
-        let mut found =
-            ids(&faults_of(&fleet(6, 60, |request| [&always, &since].iter().for_each(|slow| slow(request)))));
+        let always = slow_from(0, &["ember"]);
+        let since = slow_from(30, &["coral", "fjord"]);
+        let mut found = ids(&find_faults(&fleet(6, 60, |request| {
+            for slow in [&always, &since].iter() {
+                slow(request);
+            }
+        })));
         found.retain(|id| id.contains('='));
         found.sort();
         assert_eq!(found, ["delay:billing:tenant.id=coral", "delay:billing:tenant.id=fjord"]);

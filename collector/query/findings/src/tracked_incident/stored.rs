@@ -1,12 +1,12 @@
 //! The bytes of a tracked incident. docs/formats/tracked-incidents.md draws them.
 
-use crate::fault::{Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Only};
+use crate::fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
 use crate::finding::{Finding, Severity};
 use crate::tracked_incident::TrackedIncident;
 use crate::{NewPattern, Release, SharedValue};
 use basics::Timestamp;
 use engine::{TableReader, TableWriter};
-use insights::{Figures, NodeKind};
+use insights::{NodeKind, Stats};
 use model::{Environment, ProxyRefusal, TimeRange};
 
 const NODE_KINDS: [NodeKind; 5] =
@@ -17,7 +17,9 @@ impl TrackedIncident {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = TableWriter::default();
         self.write(&mut out);
-        self.environment.iter().for_each(|environment| environment.0.write(&mut out));
+        for environment in self.environment.iter() {
+            environment.0.write(&mut out);
+        }
         out.0
     }
 
@@ -26,13 +28,13 @@ impl TrackedIncident {
         let mut input = TableReader(bytes);
         let mut incident = TrackedIncident::read(&mut input)?;
         if !input.0.is_empty() {
-            incident.environment = Some(Environment(Stored::read(&mut input)?));
+            incident.environment = Some(Environment(TableCodec::read(&mut input)?));
         }
         Some(incident).filter(|incident| input.0.is_empty() && !incident.findings.is_empty())
     }
 }
 
-trait Stored: Sized {
+trait TableCodec: Sized {
     fn write(&self, out: &mut TableWriter);
     fn read(input: &mut TableReader<'_>) -> Option<Self>;
 }
@@ -40,7 +42,7 @@ trait Stored: Sized {
 /// Stores a type as one number.
 macro_rules! as_number {
     ($($type:ty: $to:expr, $from:expr;)*) => {$(
-        impl Stored for $type {
+        impl TableCodec for $type {
             fn write(&self, out: &mut TableWriter) {
                 let to: fn(&$type) -> u64 = $to;
                 out.number(to(self));
@@ -57,20 +59,20 @@ macro_rules! as_number {
 /// Stores these fields of a struct, in this order, which is part of the format. Fields after the semicolon get their defaults.
 macro_rules! as_fields {
     ($($type:ident { $($field:ident),* $(; $($other:ident),*)? })*) => {$(
-        impl Stored for $type {
+        impl TableCodec for $type {
             fn write(&self, out: &mut TableWriter) {
                 $(self.$field.write(out);)*
             }
 
             fn read(input: &mut TableReader<'_>) -> Option<Self> {
-                Some($type { $($field: Stored::read(input)?,)* $($($other: Default::default()),*)? })
+                Some($type { $($field: TableCodec::read(input)?,)* $($($other: Default::default()),*)? })
             }
         }
     )*};
 }
 
-fn index_in<T: PartialEq>(all: &[T], one: &T) -> u64 {
-    all.iter().position(|other| other == one).unwrap_or(0) as u64
+fn index_in<T: PartialEq>(all: &[T], value: &T) -> u64 {
+    all.iter().position(|other| other == value).unwrap_or(0) as u64
 }
 
 fn at<T: Copy>(all: &[T], index: u64) -> Option<T> {
@@ -99,18 +101,18 @@ as_fields! {
         baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query
     }
     NewPattern { id, incident, is_error, service, pattern, message, since, until, records, counted, before, baseline, shared, query; record }
-    Called { name, kind }
+    CallTarget { name, kind }
     Caller { name, is_refused }
     Only { field, value, others }
-    FaultFigures { figures, slow, affected }
-    Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos }
+    FaultStats { stats, slow, affected }
+    Stats { requests, errors, p50_nanos, p95_nanos, p99_nanos }
     TimeRange { start, end }
     Release { service, version, time, query }
     SharedValue { field, value, records, of }
     Detail { kind, names, value, before, query }
 }
 
-impl Stored for String {
+impl TableCodec for String {
     fn write(&self, out: &mut TableWriter) {
         out.text(self.as_bytes());
     }
@@ -120,7 +122,7 @@ impl Stored for String {
     }
 }
 
-impl Stored for Box<str> {
+impl TableCodec for Box<str> {
     fn write(&self, out: &mut TableWriter) {
         out.text(self.as_bytes());
     }
@@ -130,10 +132,12 @@ impl Stored for Box<str> {
     }
 }
 
-impl<T: Stored> Stored for Option<T> {
+impl<T: TableCodec> TableCodec for Option<T> {
     fn write(&self, out: &mut TableWriter) {
         self.is_some().write(out);
-        self.iter().for_each(|value| value.write(out));
+        for value in self.iter() {
+            value.write(out);
+        }
     }
 
     fn read(input: &mut TableReader<'_>) -> Option<Self> {
@@ -141,10 +145,12 @@ impl<T: Stored> Stored for Option<T> {
     }
 }
 
-impl<T: Stored> Stored for Vec<T> {
+impl<T: TableCodec> TableCodec for Vec<T> {
     fn write(&self, out: &mut TableWriter) {
         self.len().write(out);
-        self.iter().for_each(|item| item.write(out));
+        for item in self.iter() {
+            item.write(out);
+        }
     }
 
     fn read(input: &mut TableReader<'_>) -> Option<Self> {
@@ -152,7 +158,7 @@ impl<T: Stored> Stored for Vec<T> {
     }
 }
 
-impl Stored for Finding {
+impl TableCodec for Finding {
     fn write(&self, out: &mut TableWriter) {
         self.fault().is_none().write(out);
         match self {

@@ -3,7 +3,7 @@
 //! The classes of duration have round bounds, six to a power of ten, so each bound can be typed in a query.
 
 use crate::limits::{EVIDENCE_MIN, SLOW_OPERATIONS_COUNTED_MAX};
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Filter, TimeRange, UNNAMED_SERVICE};
 use record_store::Snapshot;
@@ -15,7 +15,8 @@ use std::time::Duration;
 const CLASSES: usize = 67;
 const BOUNDS: [i64; CLASSES] = {
     let mut bounds = [0; CLASSES];
-    let (mut class, mut power) = (1, 100);
+    let mut class = 1;
+    let mut power = 100;
     while class < CLASSES {
         bounds[class] = [10, 15, 20, 30, 50, 70][(class - 1) % 6] * power;
         power *= if class % 6 == 0 { 10 } else { 1 };
@@ -33,7 +34,7 @@ pub fn duration_bound(class: usize) -> Option<i64> {
     BOUNDS.get(class).copied()
 }
 
-fn class_of(nanos: i64) -> usize {
+fn duration_class(nanos: i64) -> usize {
     BOUNDS.partition_point(|bound| *bound <= nanos).saturating_sub(1)
 }
 
@@ -84,8 +85,8 @@ pub fn durations(
     guard: &QueryGuard,
 ) -> Result<DurationsResult<BTreeMap<i64, Vec<u64>>>, QueryError> {
     let width = i64::try_from(interval.as_nanos()).unwrap_or(i64::MAX).max(1);
-    let make = || Ok(OverTime { width, counts: BTreeMap::new() });
-    let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
+    let scan =
+        scan_all(snapshot, &request.filter, request.range, guard, || Ok(OverTime { width, counts: BTreeMap::new() }))?;
     let mut found: BTreeMap<i64, Vec<u64>> = BTreeMap::new();
     for (start, counts) in scan.outputs.into_iter().flatten() {
         add_to(found.entry(start).or_insert_with(|| vec![0; CLASSES]), &counts);
@@ -106,7 +107,7 @@ pub fn slow_operations(
     guard: &QueryGuard,
 ) -> Result<DurationsResult<Vec<SlowOperation>>, QueryError> {
     let scan = scan_all(snapshot, &request.filter, request.range, guard, || Ok(ByOperation::default()))?;
-    let mut all: BTreeMap<(Box<str>, Box<str>), Counted> = BTreeMap::new();
+    let mut all: BTreeMap<(Box<str>, Box<str>), DurationCounts> = BTreeMap::new();
     let has_more_operations = scan.outputs.iter().any(|output| output.has_more);
     for (service, names) in scan.outputs.into_iter().flat_map(|output| output.services) {
         for (name, counted) in names {
@@ -115,7 +116,7 @@ pub fn slow_operations(
             sum.roots += counted.roots;
         }
     }
-    let ranked = all.into_iter().filter_map(|((service, name), Counted { counts, roots })| {
+    let ranked = all.into_iter().filter_map(|((service, name), DurationCounts { counts, roots })| {
         let (class, is_unusual) = match unusual_from(&counts) {
             Some(class) => (class, true),
             None => (slowest_tenth_from(&counts)?, false),
@@ -141,11 +142,14 @@ pub fn slow_operations(
 }
 
 fn add_to(sums: &mut [u64], counts: &[u64]) {
-    sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
+    for (sum, count) in sums.iter_mut().zip(counts) {
+        *sum += count;
+    }
 }
 
 fn median_class(counts: &[u64]) -> usize {
-    let (all, mut seen) = (counts.iter().sum::<u64>(), 0);
+    let all = counts.iter().sum::<u64>();
+    let mut seen = 0;
     let is_half = |count: &u64| {
         seen += count;
         seen * 2 >= all
@@ -181,7 +185,7 @@ struct OverTime {
 }
 
 impl Accumulator for OverTime {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let Some(spans) = matches.columns().spans() else { return Ok(()) };
         let durations = spans.durations()?;
         let times = matches.columns().times()?;
@@ -191,7 +195,7 @@ impl Accumulator for OverTime {
             if !self.counts.contains_key(&start) {
                 held.take(ENTRY_BYTES + 2 * size_of::<Counts>() as u64)?;
             }
-            self.counts.entry(start).or_insert_with(|| Box::new([0; CLASSES]))[class_of(durations[row])] += 1;
+            self.counts.entry(start).or_insert_with(|| Box::new([0; CLASSES]))[duration_class(durations[row])] += 1;
         }
         Ok(())
     }
@@ -205,28 +209,28 @@ impl ParallelAccumulator for OverTime {
     }
 }
 
-struct Counted {
+struct DurationCounts {
     counts: Counts,
     /// Spans without a parent.
     roots: u64,
 }
 
-impl Default for Counted {
-    fn default() -> Counted {
-        Counted { counts: [0; CLASSES], roots: 0 }
+impl Default for DurationCounts {
+    fn default() -> DurationCounts {
+        DurationCounts { counts: [0; CLASSES], roots: 0 }
     }
 }
 
 #[derive(Default)]
 struct ByOperation {
     /// By service, then by name.
-    services: HashMap<Box<str>, HashMap<Box<str>, Counted>>,
+    services: HashMap<Box<str>, HashMap<Box<str>, DurationCounts>>,
     /// A service has more names than are counted.
     has_more: bool,
 }
 
 impl Accumulator for ByOperation {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let names = columns.body()?;
@@ -245,14 +249,14 @@ impl Accumulator for ByOperation {
             for row in rows {
                 let name = names.value(*row);
                 if operations.len() < SLOW_OPERATIONS_COUNTED_MAX && !operations.contains_key(name) {
-                    held.take(ENTRY_BYTES + (3 * size_of::<Counted>() + service.len() + name.len()) as u64)?;
-                    operations.insert(name.into(), Counted::default());
+                    held.take(ENTRY_BYTES + (3 * size_of::<DurationCounts>() + service.len() + name.len()) as u64)?;
+                    operations.insert(name.into(), DurationCounts::default());
                 }
                 let Some(counted) = operations.get_mut(name) else {
                     self.has_more = true;
                     continue;
                 };
-                counted.counts[class_of(durations[*row])] += 1;
+                counted.counts[duration_class(durations[*row])] += 1;
                 counted.roots += u64::from(parent_ids[*row] == [0; 8]);
             }
         }

@@ -4,12 +4,12 @@
 //! - A condition counts if a G-test rules out chance, with a Bonferroni correction for all conditions that were tried.
 //! - A difference is explained by the operation if most of it disappears when each operation is compared with itself.
 //!
-//! Start at [`judge`].
+//! Start at [`evaluate`].
 
 use super::table::{Column, Table};
 use super::{Comparison, Difference, Explanation, Relation, Side, Sides, count_sides};
 use crate::limits::{EVIDENCE_MIN, VALUES_PER_FIELD_MAX};
-use insights::query_text::of_shape;
+use insights::query_text::for_shape;
 use model::{Amount, Field, Filter, Literal, RecordField, TextTarget};
 use std::collections::{BTreeMap, HashSet};
 use text_index::PLACEHOLDER;
@@ -37,15 +37,15 @@ const SAYS_FAILED: [&str; 9] = [
 
 /// What the condition that divides the sides already says.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct KnownFacts {
     fields: HashSet<Field>,
     /// In lower case.
     words: Vec<String>,
 }
 
-impl Known {
-    pub(super) fn of(filter: &Filter) -> Known {
-        let mut known = Known::default();
+impl KnownFacts {
+    pub(super) fn new(filter: &Filter) -> KnownFacts {
+        let mut known = KnownFacts::default();
         known.add(filter);
         known
     }
@@ -53,7 +53,12 @@ impl Known {
     fn add(&mut self, filter: &Filter) {
         let field = match filter {
             Filter::All => return,
-            Filter::And(parts) | Filter::Or(parts) => return parts.iter().for_each(|part| self.add(part)),
+            Filter::And(parts) | Filter::Or(parts) => {
+                for part in parts.iter() {
+                    self.add(part);
+                }
+                return;
+            }
             Filter::Not(inner) => return self.add(inner),
             Filter::Text { target: TextTarget::Anywhere, term }
             | Filter::Exact { target: TextTarget::Anywhere, term } => {
@@ -111,9 +116,9 @@ struct Candidate {
     units: Vec<usize>,
 }
 
-struct Judge<'a> {
+struct Evaluator<'a> {
     table: &'a Table,
-    known: &'a Known,
+    known: &'a KnownFacts,
     sizes: Sides<u64>,
     operation_sizes: Vec<Sides<u64>>,
     /// The least G statistic that chance does not explain.
@@ -121,33 +126,33 @@ struct Judge<'a> {
 }
 
 /// Sorts the fields of a table into those that differ, those that are alike, and those whose values hardly repeat.
-pub(super) fn judge(table: &Table, known: &Known) -> Comparison {
+pub(super) fn evaluate(table: &Table, known: &KnownFacts) -> Comparison {
     let sizes = table.sizes();
     let tried: usize = table.columns.values().map(|column| column.values.len() + column.numbers.len() + 1).sum();
     // By the Chernoff bound, G exceeds twice the logarithm of 1/p with a probability of about p at most.
     let evidence_min = 2.0 * (tried as f64 / CHANCE).ln();
-    let judge = Judge { table, known, sizes, operation_sizes: table.operation_sizes(), evidence_min };
+    let evaluator = Evaluator { table, known, sizes, operation_sizes: table.operation_sizes(), evidence_min };
     let all: Vec<usize> = (0..table.units.len()).collect();
-    let traces = super::SIDES.map(|side| judge.traces_among(&all, side));
+    let traces = super::SIDES.map(|side| evaluator.traces_among(&all, side));
     let is_too_few = traces.iter().any(|traces| *traces < EVIDENCE_MIN);
     let independent = Sides { selected: traces[0] as u64, others: traces[1] as u64 };
     let mut comparison = Comparison { compared: sizes, independent, is_too_few, ..Comparison::default() };
     comparison.has_more_fields = table.has_more_fields;
     let mut scored = Vec::new();
     let columns = table.columns.iter().filter(|(field, _)| !known.has(field));
-    let columns: BTreeMap<String, _> = columns.map(|column| (judge.name_of(column.0), column)).collect();
+    let columns: BTreeMap<String, _> = columns.map(|column| (evaluator.name_for(column.0), column)).collect();
     for (name, (field, column)) in columns {
         if is_too_few {
-            comparison.untested.extend(judge.shared_by_selection(field, column));
+            comparison.untested.extend(evaluator.shared_by_selection(field, column));
             continue;
         }
-        let found = judge.differences(field, column);
+        let found = evaluator.differences(field, column);
         if !found.is_empty() {
             scored.extend(found);
         } else if column.values.len() > CODES_MAX && column.values.len() * 2 > column.present.len() {
             comparison.unique.push(name);
         } else {
-            comparison.alike.extend(judge.difference(field, &most_frequent(field, column)));
+            comparison.alike.extend(evaluator.difference(field, &most_frequent(field, column)));
         }
     }
     // The sort is stable, so equal scores stay in the order of their names.
@@ -159,21 +164,21 @@ pub(super) fn judge(table: &Table, known: &Known) -> Comparison {
     comparison
 }
 
-fn of_value(field: &Field, value: &str, units: &[usize]) -> Candidate {
+fn value_candidate(field: &Field, value: &str, units: &[usize]) -> Candidate {
     let relation = if *field == Field::Body { Relation::Pattern } else { Relation::Equals };
     Candidate { relation, value: value.to_owned(), units: units.to_vec() }
 }
 
-fn of_presence(column: &Column) -> Candidate {
+fn presence_candidate(column: &Column) -> Candidate {
     Candidate { relation: Relation::Present, value: String::new(), units: column.present.clone() }
 }
 
 fn most_frequent(field: &Field, column: &Column) -> Candidate {
     let most = column.values.iter().max_by_key(|(value, units)| (units.len(), std::cmp::Reverse(*value)));
-    most.map_or_else(|| of_presence(column), |(value, units)| of_value(field, value, units))
+    most.map_or_else(|| presence_candidate(column), |(value, units)| value_candidate(field, value, units))
 }
 
-impl Judge<'_> {
+impl Evaluator<'_> {
     /// The clearest condition on a field with its score, and further values that are frequent in the selection.
     fn differences(&self, field: &Field, column: &Column) -> Vec<(f64, Difference)> {
         let mut scored: Vec<(f64, Candidate)> = self
@@ -204,7 +209,7 @@ impl Judge<'_> {
     fn shared_by_selection(&self, field: &Field, column: &Column) -> Option<Difference> {
         let is_shared = |units: &[usize]| self.sizes.selected > 0 && self.counts(units).selected == self.sizes.selected;
         let (value, units) = column.values.iter().filter(|(_, units)| is_shared(units)).min()?;
-        self.difference(field, &of_value(field, value, units))
+        self.difference(field, &value_candidate(field, value, units))
     }
 
     fn candidates(&self, field: &Field, column: &Column) -> Vec<Candidate> {
@@ -214,11 +219,11 @@ impl Judge<'_> {
             return Vec::new();
         }
         let mut found: Vec<Candidate> =
-            values.into_iter().map(|(value, units)| of_value(field, value, units)).collect();
+            values.into_iter().map(|(value, units)| value_candidate(field, value, units)).collect();
         if *field == Field::Body {
             return found;
         }
-        let present = of_presence(column);
+        let present = presence_candidate(column);
         if self.gap(&present.units) > 0.0 {
             found.push(present);
         } else {
@@ -236,9 +241,10 @@ impl Judge<'_> {
         let mut numbers = column.numbers.clone();
         numbers.sort_by(|left, right| left.0.total_cmp(&right.0));
         let all = count_sides(numbers.iter().map(|(_, unit)| &self.table.units[*unit]));
-        let (mut below, mut best) = (Sides::<u64>::default(), None::<(f64, Relation, usize)>);
+        let mut below = Sides::<u64>::default();
+        let mut best = None::<(f64, Relation, usize)>;
         for (index, pair) in numbers.windows(2).enumerate() {
-            *below.of_mut(self.table.units[pair[0].1].side) += 1;
+            *below.get_mut(self.table.units[pair[0].1].side) += 1;
             let above = Sides { selected: all.selected - below.selected, others: all.others - below.others };
             for (relation, counts) in [(Relation::AtLeast, above), (Relation::Below, below)] {
                 let (selected, others) = self.shares(counts);
@@ -257,7 +263,8 @@ impl Judge<'_> {
     fn score(&self, field: &Field, candidate: &Candidate) -> Option<f64> {
         let counts = self.counts(&candidate.units);
         let (selected, others) = self.shares(counts);
-        let (gap, higher) = ((selected - others).abs(), if selected > others { Side::Selected } else { Side::Others });
+        let gap = (selected - others).abs();
+        let higher = if selected > others { Side::Selected } else { Side::Others };
         // A few new errors among many records matter; a few records of a new user do not.
         let is_news_when_rare = matches!(field, Field::Body | Field::Level | Field::Record(RecordField::Status));
         if gap < GAP && ((gap < RARE_GAP && !is_news_when_rare) || selected < others * RARE_RATIO) {
@@ -270,7 +277,7 @@ impl Judge<'_> {
         }
         // What sets the sides apart is having the value on one side, and lacking it on the other.
         let traces = self.traces_among(&candidate.units, higher);
-        let mut independence = traces as f64 / *counts.of(higher) as f64;
+        let mut independence = traces as f64 / *counts.get(higher) as f64;
         if higher == Side::Others {
             let all: Vec<usize> = (0..self.table.units.len()).collect();
             let of_selection = self.traces_among(&all, Side::Selected) as f64 / self.sizes.selected as f64;
@@ -298,7 +305,7 @@ impl Judge<'_> {
         }
         let mut meeting = vec![Sides::<u64>::default(); self.operation_sizes.len()];
         for unit in units.iter().map(|unit| &self.table.units[*unit]) {
-            *meeting[unit.operation].of_mut(unit.side) += 1;
+            *meeting[unit.operation].get_mut(unit.side) += 1;
         }
         // The selected units that meet the condition, beyond what the others of the same operation lead one to expect.
         let comparable = meeting.iter().zip(&self.operation_sizes).filter(|(_, size)| size.others > 0);
@@ -317,7 +324,7 @@ impl Judge<'_> {
         let compare = |comparison| {
             let literal = match Literal::number(value)? {
                 Literal::Int(nanos) if *field == Field::Record(RecordField::Duration) => {
-                    Literal::Amount(Amount::of_nanos(nanos))
+                    Literal::Amount(Amount::from_nanos(nanos))
                 }
                 number => number,
             };
@@ -328,18 +335,19 @@ impl Judge<'_> {
             Relation::Equals => {
                 (value.clone(), render(Filter::Equals { field: field.clone(), value: value.as_str().into() })?)
             }
-            Relation::Pattern => (value.replace(PLACEHOLDER, "<_>"), of_shape(value)),
+            Relation::Pattern => (value.replace(PLACEHOLDER, "<_>"), for_shape(value)),
             Relation::AtLeast => compare(model::Comparison::GreaterOrEqual)?,
             Relation::Below => compare(model::Comparison::Less)?,
             Relation::Present | Relation::Absent => (String::new(), render(Filter::Exists(field.clone()))?),
         };
         let negated = if *relation == Relation::Pattern { format!("NOT ({query})") } else { format!("NOT {query}") };
         let (query, opposite_query) = if *relation == Relation::Absent { (negated, query) } else { (query, negated) };
-        let (field, counts) = (self.name_of(field), self.counts(units));
+        let field = self.name_for(field);
+        let counts = self.counts(units);
         Some(Difference { field, relation: *relation, value, counts, query, opposite_query, explained_by: None })
     }
 
-    fn name_of(&self, field: &Field) -> String {
+    fn name_for(&self, field: &Field) -> String {
         search_lang::field_name(field, self.table.signal)
     }
 
@@ -385,15 +393,17 @@ fn is_label(field: &Field) -> bool {
 
 /// The number with the fewest digits that is above `low` and at most `high`.
 fn roundest(low: f64, high: f64) -> f64 {
-    let with_digits = |digits: usize| {
-        let text = format!("{high:.digits$e}");
-        let (mantissa, exponent) = text.split_once('e')?;
-        let (whole, exponent) = (mantissa.replace('.', "").parse::<i64>().ok()?, exponent.parse::<i64>().ok()?);
-        let exponent = exponent - i64::try_from(digits).ok()?;
-        // Formatting rounds to the nearest, which may be one step too high.
-        [whole, whole - 1].into_iter().find_map(|whole| {
-            format!("{whole}e{exponent}").parse::<f64>().ok().filter(|bound| low < *bound && *bound <= high)
+    (0..16)
+        .find_map(|digits| {
+            let text = format!("{high:.digits$e}");
+            let (mantissa, exponent) = text.split_once('e')?;
+            let whole = mantissa.replace('.', "").parse::<i64>().ok()?;
+            let exponent = exponent.parse::<i64>().ok()?;
+            let exponent = exponent - i64::try_from(digits).ok()?;
+            // Formatting rounds to the nearest, which may be one step too high.
+            [whole, whole - 1].into_iter().find_map(|whole| {
+                format!("{whole}e{exponent}").parse::<f64>().ok().filter(|bound| low < *bound && *bound <= high)
+            })
         })
-    };
-    (0..16).find_map(with_digits).unwrap_or(high)
+        .unwrap_or(high)
 }

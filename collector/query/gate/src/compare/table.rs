@@ -82,7 +82,7 @@ impl Table {
     pub(super) fn add_record(&mut self, side: Side, record: &Record, guard: &QueryGuard) -> Result<(), Stop> {
         let service = record.stream.service().unwrap_or(UNNAMED_SERVICE);
         let name = record.span.map(|_| record.message().into());
-        let values = self.values_of(record, guard)?;
+        let values = self.values(record, guard)?;
         self.reserve(ENTRY_BYTES * 3 + (service.len() + name.as_deref().map_or(0, str::len)) as u64, &values, guard)?;
         let next = self.operations.len();
         let operation = *self.operations.entry((service.into(), name)).or_insert(next);
@@ -103,7 +103,7 @@ impl Table {
         self.is_of_traces = true;
         self.units.push(unit);
         for span in spans {
-            let mut values = self.values_of(span, guard)?;
+            let mut values = self.values(span, guard)?;
             // The steps of the traces show durations better.
             values.retain(|(field, _)| !matches!(field, Field::Record(RecordField::Duration | RecordField::Kind)));
             self.reserve(0, &values, guard)?;
@@ -124,11 +124,13 @@ impl Table {
     pub(super) fn operation_sizes(&self) -> Vec<Sides<u64>> {
         let count = self.units.iter().map(|unit| unit.operation + 1).max().unwrap_or(0);
         let mut sizes = vec![Sides::default(); count];
-        self.units.iter().for_each(|unit| *sizes[unit.operation].of_mut(unit.side) += 1);
+        for unit in self.units.iter() {
+            *sizes[unit.operation].get_mut(unit.side) += 1;
+        }
         sizes
     }
 
-    fn values_of(&mut self, record: &Record, guard: &QueryGuard) -> Result<Vec<FieldValue>, Stop> {
+    fn values(&mut self, record: &Record, guard: &QueryGuard) -> Result<Vec<FieldValue>, Stop> {
         let mut values = Vec::new();
         self.fields.for_each(record, guard, &mut |field, value| {
             let is_left_out = match &field {
@@ -139,7 +141,7 @@ impl Table {
                 _ => false,
             };
             if !is_left_out {
-                values.push((field, text_of(value)));
+                values.push((field, value_text(value)));
             }
             Ok(())
         })?;
@@ -211,7 +213,7 @@ impl Table {
     }
 }
 
-fn text_of(value: &Value) -> Option<Box<str>> {
+fn value_text(value: &Value) -> Option<Box<str>> {
     match value {
         Value::Str(text) => (text.len() <= COMPARED_VALUE_BYTES_MAX).then(|| text.clone()),
         Value::Int(number) => Some(number.to_string().into()),

@@ -4,20 +4,20 @@ use executor::scanning::scrambled;
 use executor::{MatchingRequest, matching};
 use model::{Present, Severity, SpanKind, TraceId, Value};
 use proptest::prelude::*;
-use query_testkit::{NOW, TENANT, guard_of, record_with, snapshot_of, standing_guard, text};
+use query_testkit::{NOW, TENANT, build_guard, build_snapshot, record_with, standing_guard, text};
 use record_store::{NewRecords, RecordStore};
 use std::time::Duration;
-use testkit::spans::{failed, of_kind, span, span_batch_of, with};
+use testkit::spans::{failed, span, to_span_batch, with, with_kind};
 
 const MILLISECOND: i64 = 1_000_000;
 
-fn filter_of(snapshot: &Snapshot, query: &str) -> Filter {
+fn parse_filter(snapshot: &Snapshot, query: &str) -> Filter {
     search_lang::parse(query, Present { signal: snapshot.signal(), ..Present::from(NOW) }).unwrap()
 }
 
 fn request(snapshot: &Snapshot, among: &str, selected: &str) -> CompareRequest {
-    let among = RecordSet { filter: filter_of(snapshot, among), range: TimeRange::ALL };
-    CompareRequest::of_selection(&among, filter_of(snapshot, selected))
+    let among = RecordSet { filter: parse_filter(snapshot, among), range: TimeRange::ALL };
+    CompareRequest::from_selection(&among, parse_filter(snapshot, selected))
 }
 
 fn run_query(snapshot: &Snapshot, among: &str, selected: &str) -> CompareResult {
@@ -27,11 +27,13 @@ fn run_query(snapshot: &Snapshot, among: &str, selected: &str) -> CompareResult 
 }
 
 fn lines(differences: &[Difference]) -> Vec<String> {
-    let line = |one: &Difference| {
-        let reason = one.explained_by.map_or(String::new(), |reason| format!(" ({reason:?})"));
-        format!("{} {}/{}{reason}", one.query, one.counts.selected, one.counts.others)
-    };
-    differences.iter().map(line).collect()
+    differences
+        .iter()
+        .map(|difference| {
+            let reason = difference.explained_by.map_or(String::new(), |reason| format!(" ({reason:?})"));
+            format!("{} {}/{}{reason}", difference.query, difference.counts.selected, difference.counts.others)
+        })
+        .collect()
 }
 
 /// A number below `count` that is unrelated to those of other salts.
@@ -41,19 +43,20 @@ fn chance(number: i64, salt: u64, count: u64) -> i64 {
 
 /// Log records; the first `selected` have `in=yes`.
 fn records(selected: i64, all: i64, attributes: impl Fn(i64, bool) -> Vec<(&'static str, Value)>) -> Vec<Record> {
-    let record = |number| {
-        let mut attributes = attributes(number, number < selected);
-        attributes.push(("in", text(if number < selected { "yes" } else { "no" })));
-        let mut record = record_with(&attributes);
-        record.position.time.0 += number;
-        record
-    };
-    (0..all).map(record).collect()
+    (0..all)
+        .map(|number| {
+            let mut attributes = attributes(number, number < selected);
+            attributes.push(("in", text(if number < selected { "yes" } else { "no" })));
+            let mut record = record_with(&attributes);
+            record.position.time.0 += number;
+            record
+        })
+        .collect()
 }
 
 #[track_caller]
 fn check(records: &[Record], want: &[&str]) -> Comparison {
-    let result = run_query(&snapshot_of(records), "", "in=yes");
+    let result = run_query(&build_snapshot(records), "", "in=yes");
     assert_eq!(lines(&result.records.differences), want);
     result.records
 }
@@ -125,9 +128,13 @@ fn many_records_of_few_traces_are_little_evidence() {
     let mut all =
         records(120, 1_200, |number, _| vec![("client", Value::Int(i64::from(number < 120 || number % 2 == 0)))]);
     check(&all, &["client=1 120/540"]);
-    (0u8..).zip(&mut all[..120]).for_each(|(number, record)| record.trace_id = TraceId::new([number % 6 + 1; 16]));
+    for (number, record) in (0u8..).zip(&mut all[..120]) {
+        record.trace_id = TraceId::new([number % 6 + 1; 16]);
+    }
     assert!(!check(&all, &[]).is_too_few);
-    all[..120].iter_mut().for_each(|record| record.trace_id = TraceId::new([1; 16]));
+    for record in all[..120].iter_mut() {
+        record.trace_id = TraceId::new([1; 16]);
+    }
     let found = check(&all, &[]);
     assert_eq!((found.is_too_few, found.independent.selected), (true, 1));
     assert_eq!(lines(&found.untested), ["client=1 120/540", "level=info 120/1080"]);
@@ -140,7 +147,7 @@ fn a_message_is_compared_by_its_pattern_unless_words_select() {
         record.body = text(&if number < 30 { format!("pool {number} is empty") } else { format!("took {number} ms") });
         record.severity = Severity(if number < 30 { 17 } else { 9 });
     }
-    let snapshot = snapshot_of(&all);
+    let snapshot = build_snapshot(&all);
     let first = run_query(&snapshot, "", "level:error").records.differences.remove(0);
     assert_eq!((first.relation, &*first.value), (Relation::Pattern, "pool <_> is empty"));
     assert_eq!(count(&snapshot, &first.query), 30);
@@ -151,14 +158,16 @@ fn a_message_is_compared_by_its_pattern_unless_words_select() {
 fn one_record_in_a_hundred_sets_a_selection_apart_by_its_level_but_not_by_its_user() {
     let is_rare = |number: i64| number < 3_000 && number % 100 == 0;
     let mut all = records(3_000, 7_000, |number, _| vec![("user", text(if is_rare(number) { "new" } else { "old" }))]);
-    all[..3_000].iter_mut().step_by(100).for_each(|record| record.severity = Severity(17));
+    for record in all[..3_000].iter_mut().step_by(100) {
+        record.severity = Severity(17);
+    }
     check(&all, &["level=error 30/0"]);
 }
 
 #[test]
 fn a_large_side_is_counted_exactly_and_sampled_evenly_over_time() {
     let all = records(20, 20_020, |number, is_in| vec![("early", Value::Bool(!is_in && number < 12_020))]);
-    let result = run_query(&snapshot_of(&all), "", "in=yes");
+    let result = run_query(&build_snapshot(&all), "", "in=yes");
     assert_eq!((result.matched.others, result.records.compared.others), (20_000, COMPARED_RECORDS as u64));
     let late = result.records.differences[0].counts.others as f64 / COMPARED_RECORDS as f64;
     assert!((0.38..0.42).contains(&late), "{late}");
@@ -166,14 +175,14 @@ fn a_large_side_is_counted_exactly_and_sampled_evenly_over_time() {
 
 #[test]
 fn a_comparison_without_time_or_memory_says_so() {
-    let snapshot = snapshot_of(&records(100, 2_000, |number, _| vec![("session", text(&format!("s{number}")))]));
+    let snapshot = build_snapshot(&records(100, 2_000, |number, _| vec![("session", text(&format!("s{number}")))]));
     let run_query = |guard| compare(&snapshot, &request(&snapshot, "", "in=yes"), &guard).unwrap().cut_short;
-    assert_eq!(run_query(guard_of(1, 1 << 40)), Some(CutShort::Deadline));
-    assert_eq!(run_query(guard_of(1 << 30, 400_000)), Some(CutShort::Memory));
+    assert_eq!(run_query(build_guard(1, 1 << 40)), Some(CutShort::Deadline));
+    assert_eq!(run_query(build_guard(1 << 30, 400_000)), Some(CutShort::Memory));
 }
 
 fn count(snapshot: &Snapshot, query: &str) -> u64 {
-    let request = MatchingRequest { filter: filter_of(snapshot, query), range: TimeRange::ALL, records_max: None };
+    let request = MatchingRequest { filter: parse_filter(snapshot, query), range: TimeRange::ALL, records_max: None };
     matching(snapshot, &request, &standing_guard()).unwrap().matched
 }
 
@@ -197,14 +206,14 @@ proptest! {
             record.attributes.extend(value.map(|value| (key.as_str().into(), value)));
         }
         prop_assume!(key != "n" && key != "in");
-        let snapshot = snapshot_of(&all);
+        let snapshot = build_snapshot(&all);
         let found = run_query(&snapshot, "", "in=yes").records;
         prop_assert_eq!(found.differences.len(), 1);
         prop_assert_eq!(found.differences[0].counts, Sides { selected: 35, others: 8 });
-        for one in found.differences.iter().chain(&found.alike) {
-            let of = |side: &str| count(&snapshot, &format!("in={side} {}", one.query));
-            prop_assert_eq!(Sides { selected: of("yes"), others: of("no") }, one.counts, "{}", one.query);
-            prop_assert_eq!(count(&snapshot, &one.opposite_query), 200 - of("yes") - of("no"));
+        for difference in found.differences.iter().chain(&found.alike) {
+            let of = |side: &str| count(&snapshot, &format!("in={side} {}", difference.query));
+            prop_assert_eq!(Sides { selected: of("yes"), others: of("no") }, difference.counts, "{}", difference.query);
+            prop_assert_eq!(count(&snapshot, &difference.opposite_query), 200 - of("yes") - of("no"));
         }
     }
 }
@@ -222,17 +231,21 @@ fn shop() -> Snapshot {
         } else {
             let took = if is_coral { 3_000 } else { 15 + chance(number, 2, 10) } * MILLISECOND;
             let tenant = if is_coral { "coral" } else { ["a", "b"][usize::from(number % 2 == 0)] };
-            let select = of_kind(SpanKind::Client, span("gateway", "SELECT", (1, 2, 1), at + 1, took));
+            let select = with_kind(SpanKind::Client, span("gateway", "SELECT", (1, 2, 1), at + 1, took));
             let select = with(select, "db.system.name", "postgresql");
             vec![
                 with(span("gateway", "GET /orders", (1, 1, 0), at, took + MILLISECOND), "tenant.id", tenant),
                 with(select, "db.shard", if is_coral { "old" } else { "new" }),
             ]
         };
-        trace.iter_mut().for_each(|span| span.trace_id = TraceId::new(i128::from(number + 1).to_be_bytes()));
+        for span in trace.iter_mut() {
+            span.trace_id = TraceId::new(i128::from(number + 1).to_be_bytes());
+        }
         all.extend(trace);
     }
-    let (store, batch, received) = (RecordStore::new(Signal::Spans), span_batch_of(&all), Timestamp(0));
+    let store = RecordStore::new(Signal::Spans);
+    let batch = to_span_batch(&all);
+    let received = Timestamp(0);
     store.append(vec![NewRecords { tenant: TENANT, position: 1, received, batch, ordinals: None, reservation: None }]);
     store.snapshot(TENANT)
 }
@@ -241,14 +254,16 @@ fn shop() -> Snapshot {
 fn slow_means_slower_than_the_same_operation() {
     let all = DurationsRequest { filter: Filter::All, range: TimeRange::ALL };
     let found = slow_operations(&shop(), &all, &standing_guard()).unwrap().found;
-    let found: Vec<_> =
-        found.iter().map(|one| (&*one.name, one.slow_from_nanos / MILLISECOND, one.slow, one.spans)).collect();
+    let found: Vec<_> = found
+        .iter()
+        .map(|operation| (&*operation.name, operation.slow_from_nanos / MILLISECOND, operation.slow, operation.spans))
+        .collect();
     assert_eq!(found, [("GET /orders", 3_000, 30, 600), ("SELECT", 3_000, 30, 600)]);
 }
 
 #[test]
 fn spans_are_counted_by_time_and_duration() {
-    let reports = DurationsRequest { filter: filter_of(&shop(), "service=reports"), range: TimeRange::ALL };
+    let reports = DurationsRequest { filter: parse_filter(&shop(), "service=reports"), range: TimeRange::ALL };
     let found = durations(&shop(), &reports, Duration::from_secs(300), &standing_guard()).unwrap().found;
     let cells = found.iter().flat_map(|(start, counts)| {
         let filled = counts.iter().enumerate().filter(|(_, count)| **count > 0);
@@ -294,7 +309,7 @@ fn a_comparison_says_when_there_are_more_fields_than_it_holds() {
         for number in 0..count {
             all[number % 100].attributes.push((format!("key{number}").into(), text("x")));
         }
-        run_query(&snapshot_of(&all), "", "in=yes").records.has_more_fields
+        run_query(&build_snapshot(&all), "", "in=yes").records.has_more_fields
     };
     assert_eq!((with_keys(1_900), with_keys(2_100)), (false, true));
 }

@@ -2,12 +2,12 @@
 //!
 //! The traces of the other side are taken from the operations that the selection has, so that like meets like.
 
-use super::ranking::{self, Known};
+use super::ranking::{self, KnownFacts};
 use super::table::{Table, Unit};
 use super::{CompareResult, Comparison, Relation, SIDES, Side, Sides};
 use crate::limits::{COMPARED_STEPS_MAX, COMPARED_TRACE_SPANS_MAX, COMPARED_TRACES, TRACE_MARGIN};
 use basics::Timestamp;
-use executor::scanning::{of_id, scrambled};
+use executor::scanning::{scrambled, trace_id_filter};
 use executor::{QueryError, QueryGuard, SearchRequest};
 use insights::{RequestStep, StepKind, journey};
 use model::{Filter, Record, Signal, TimeRange, TraceId};
@@ -64,7 +64,7 @@ pub struct ComparedStep {
 struct Visit {
     own_nanos: i64,
     /// Its place in the journey.
-    place: usize,
+    position: usize,
     trace_id: TraceId,
 }
 
@@ -73,7 +73,7 @@ type Steps = BTreeMap<(u32, StepKind, Box<str>, Box<str>), Sides<Vec<Visit>>>;
 pub(super) fn compare(
     snapshot: &Snapshot,
     spans: &Table,
-    known: &Known,
+    known: &KnownFacts,
     result: &mut CompareResult,
     guard: &QueryGuard,
 ) -> Result<ComparedTraces, QueryError> {
@@ -85,7 +85,8 @@ pub(super) fn compare(
     let examples = examples(&by_duration.selected);
     let median_nanos = by_duration.map(|units| median(&units).map(|unit| unit.duration_nanos));
 
-    let (mut table, mut steps) = (Table::new(Signal::Spans)?, Steps::new());
+    let mut table = Table::new(Signal::Spans)?;
+    let mut steps = Steps::new();
     for (side, mut chosen) in SIDES.into_iter().zip(choose(spans)) {
         // Fewer traces are read when they are long.
         while !chosen.is_empty() && result.cut_short.is_none_or(|reason| !reason_ends_query(reason)) {
@@ -96,7 +97,9 @@ pub(super) fn compare(
                 continue;
             }
             let mut traces: HashMap<Option<TraceId>, Vec<Record>> = HashMap::new();
-            found.records.drain(..).rev().for_each(|span| traces.entry(span.trace_id).or_default().push(span));
+            for span in found.records.drain(..).rev() {
+                traces.entry(span.trace_id).or_default().push(span);
+            }
             for (trace_id, unit) in chosen.drain(..) {
                 let Some(trace) = traces.get(&Some(trace_id)) else { continue };
                 if let Err(stop) = table.add_trace(unit, trace, guard) {
@@ -107,10 +110,11 @@ pub(super) fn compare(
             }
         }
     }
-    let mut elsewhere = ranking::judge(&table, known);
+    let mut elsewhere = ranking::evaluate(&table, known);
     elsewhere.differences.retain(|found| {
-        let mut own = result.records.differences.iter().filter(|own| own.field == found.field);
-        let is_repeated = own.any(|own| own.query == found.query || found.relation != Relation::Equals);
+        let mut of_records = result.records.differences.iter().filter(|difference| difference.field == found.field);
+        let is_repeated =
+            of_records.any(|of_records| of_records.query == found.query || found.relation != Relation::Equals);
         found.explained_by.is_none() && !is_repeated
     });
     let (steps, step_count) = compared_steps(steps, elsewhere.compared.selected);
@@ -151,17 +155,18 @@ fn request_for(chosen: &[(TraceId, Unit)]) -> SearchRequest {
     let times = || chosen.iter().map(|(_, unit)| unit.time);
     let start = times().min().unwrap_or(Timestamp::MIN).saturating_sub(TRACE_MARGIN);
     let end = times().max().unwrap_or(Timestamp::MAX).saturating_add(TRACE_MARGIN);
-    let filter = Filter::Or(chosen.iter().map(|(trace_id, _)| of_id(*trace_id)).collect());
-    let (range, limit) = (TimeRange { start, end }, COMPARED_TRACE_SPANS_MAX);
+    let filter = Filter::Or(chosen.iter().map(|(trace_id, _)| trace_id_filter(*trace_id)).collect());
+    let range = TimeRange { start, end };
+    let limit = COMPARED_TRACE_SPANS_MAX;
     SearchRequest { filter, range, limit, before: None, after_sequence: None }
 }
 
 fn add_steps(steps: &mut Steps, side: Side, trace_id: TraceId, journey: Vec<RequestStep>) {
-    for (place, step) in journey.into_iter().enumerate() {
-        let visits = steps.entry((step.depth, step.kind, step.name, step.work)).or_default().of_mut(side);
+    for (position, step) in journey.into_iter().enumerate() {
+        let visits = steps.entry((step.depth, step.kind, step.name, step.work)).or_default().get_mut(side);
         match visits.last_mut().filter(|visit| visit.trace_id == trace_id) {
             Some(visit) => visit.own_nanos = visit.own_nanos.saturating_add(step.own_nanos),
-            None => visits.push(Visit { own_nanos: step.own_nanos, place, trace_id }),
+            None => visits.push(Visit { own_nanos: step.own_nanos, position, trace_id }),
         }
     }
 }
@@ -169,18 +174,20 @@ fn add_steps(steps: &mut Steps, side: Side, trace_id: TraceId, journey: Vec<Requ
 /// The steps that at least a tenth of the selected traces have; of too many, those that take longest. Also the number of all.
 fn compared_steps(steps: Steps, selected_traces: u64) -> (Vec<ComparedStep>, usize) {
     let compared = steps.into_iter().filter_map(|((depth, kind, name, work), mut visits)| {
-        SIDES.into_iter().for_each(|side| visits.of_mut(side).sort_by_key(|visit| visit.own_nanos));
+        for side in SIDES {
+            visits.get_mut(side).sort_by_key(|visit| visit.own_nanos);
+        }
         let visits = Sides { selected: &visits.selected, others: &visits.others };
         let typical = median(visits.selected)?;
         let traces = visits.map(|visits| visits.len() as u64);
         let own_nanos = visits.map(|visits| median(visits).map(|visit| visit.own_nanos));
         let step = ComparedStep { kind, name, work, depth, traces, own_nanos, example: typical.trace_id };
-        (traces.selected * 10 >= selected_traces).then_some((typical.place, step))
+        (traces.selected * 10 >= selected_traces).then_some((typical.position, step))
     });
     let mut compared: Vec<(usize, ComparedStep)> = compared.collect();
     compared.sort_by_key(|(_, step)| Reverse(step.own_nanos.selected));
     let count = compared.len();
     compared.truncate(COMPARED_STEPS_MAX);
-    compared.sort_by_key(|(place, step)| (*place, step.depth));
+    compared.sort_by_key(|(index, step)| (*index, step.depth));
     (compared.into_iter().map(|(_, step)| step).collect(), count)
 }

@@ -3,7 +3,7 @@
 use super::evidence::{Contrast, Count, Pair, Share, clear_from};
 use super::profile::{Histogram, Profile, Step, StepRole, StepTally};
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
-use insights::query_text::{equals, of_shape};
+use insights::query_text::{equals, for_shape};
 use std::time::Duration;
 use text_index::PLACEHOLDER;
 
@@ -89,7 +89,7 @@ struct Subject<'a> {
 }
 
 /// A change for the worse, with its evidence.
-type Found = (Change, f64);
+type ChangeCandidate = (Change, f64);
 
 /// The evidence that a comparison of these profiles needs.
 pub(super) fn threshold(new: &Profile) -> f64 {
@@ -121,16 +121,16 @@ pub(super) fn between(new: &Profile, old: &Profile) -> Vec<Change> {
 pub(super) fn has_enough_traffic(new: &Profile, old: &Profile) -> bool {
     let [all, old_all] = exposures([new, old]);
     let bad = match new.requests().seen > 0 && old.requests().seen > 0 {
-        true => Count::sum(old.of_role(StepRole::Request).map(|(_, tally)| tally.failed)),
+        true => Count::sum(old.for_role(StepRole::Request).map(|(_, tally)| tally.failed)),
         false => Count::default(),
     };
     let usual = bad.weight / old_all.weight.max(1.0);
     let share = (usual + DETECTABLE).max(usual * FAILURE_MARGIN.0).min(1.0);
     let supposed = Count { seen: whole(all.seen as f64 * share), weight: all.weight * share };
-    let evidence = Contrast::of([[Share { bad: supposed, all }, Share { bad, all: old_all }]]).evidence;
+    let evidence = Contrast::from_pairs([[Share { bad: supposed, all }, Share { bad, all: old_all }]]).evidence;
     // An old version that mostly failed leaves no room for a rise, and its fix must be able to pass.
-    let failed = Count::sum(new.of_role(StepRole::Request).map(|(_, tally)| tally.failed));
-    let fix = Contrast::of([[Share { bad, all: old_all }, Share { bad: failed, all }]]);
+    let failed = Count::sum(new.for_role(StepRole::Request).map(|(_, tally)| tally.failed));
+    let fix = Contrast::from_pairs([[Share { bad, all: old_all }, Share { bad: failed, all }]]);
     evidence >= threshold(new)
         || (usual > 0.25 && all.seen.min(old_all.seen) >= 100)
         || (fix.is_above(FAILURE_MARGIN.0, DETECTABLE) && fix.evidence >= threshold(new))
@@ -141,7 +141,7 @@ pub(super) fn has_enough_traffic(new: &Profile, old: &Profile) -> bool {
 pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
     let failures = |side: &Profile, operation: Option<&str>| {
         let tallies = || {
-            side.of_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name))
+            side.for_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name))
         };
         Share {
             bad: Count::sum(tallies().map(|(_, tally)| tally.failed)),
@@ -149,14 +149,15 @@ pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
         }
     };
     let is_fixed = |operation: Option<&str>| {
-        let fix = Contrast::of([[failures(old, operation), failures(new, operation)]]);
+        let fix = Contrast::from_pairs([[failures(old, operation), failures(new, operation)]]);
         let durations = |side: &Profile| {
             let mut all = Histogram::new();
-            let own = side
-                .of_role(StepRole::Request)
+            let side_stats = side
+                .for_role(StepRole::Request)
                 .filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name));
-            own.flat_map(|(_, tally)| &tally.nanos)
-                .for_each(|(nanos, count)| all.entry(*nanos).or_default().add(*count));
+            for (nanos, count) in side_stats.flat_map(|(_, tally)| &tally.nanos) {
+                all.entry(*nanos).or_default().add(*count);
+            }
             all
         };
         // The requests that used to succeed are at best the quickest of the new ones, and these must be as quick as before.
@@ -185,45 +186,47 @@ pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
 /// were never made, so this is only a doubt. `seconds` are the lengths of the sides, unless they share the traffic.
 pub(super) fn missing_work([new, old]: [&Profile; 2], seconds: Option<[f64; 2]>) -> Option<Change> {
     let requests = [new, old].map(Profile::requests);
-    let doubt = |operation: &str, values, text| {
+    let inconclusive_reason = |operation: &str, values, text| {
         let step = Step { role: StepRole::Request, operation: operation.into(), callee: "".into(), name: "".into() };
-        Change { effect: Effect::Unclear, text, ..change_of(&step, ChangeKind::VanishedCall, false, values) }
+        Change { effect: Effect::Unclear, text, ..step_change(&step, ChangeKind::VanishedCall, false, values) }
     };
     // New operations may be the missing ones under other names.
     let share = |side, other, all| Share { bad: unmatched(side, other, StepRole::Request).all, all };
-    let gone = Contrast::of([[share(old, new, requests[1]), share(new, old, requests[0])]]);
+    let gone = Contrast::from_pairs([[share(old, new, requests[1]), share(new, old, requests[0])]]);
     if gone.is_above(2.0, MISSED_SHARE) && gone.evidence >= threshold(new) {
-        let missing = old.of_role(StepRole::Request).filter(|(step, _)| !new.steps.contains_key(step));
+        let missing = old.for_role(StepRole::Request).filter(|(step, _)| !new.steps.contains_key(step));
         let (step, _) = missing.max_by_key(|(_, tally)| tally.all.seen)?;
         let text = format!(
             "operations that served {} of requests have disappeared, such as {}",
             percent(gone.new),
-            title_of(step)
+            step_title(step)
         );
-        return Some(doubt(&step.operation, [0.0, gone.new], text));
+        return Some(inconclusive_reason(&step.operation, [0.0, gone.new], text));
     }
     let rates = seconds.map(|seconds| [0, 1].map(|side| requests[side].weight / seconds[side]))?;
     let text = format!("{:.1} req/min, was {:.1}", rates[0] * 60.0, rates[1] * 60.0);
-    (rates[0] < rates[1] * RATE_PART_MIN).then(|| doubt("", rates, text))
+    (rates[0] < rates[1] * RATE_PART_MIN).then(|| inconclusive_reason("", rates, text))
 }
 
 /// The sum of the steps that `other` lacks.
 fn unmatched(side: &Profile, other: &Profile, role: StepRole) -> StepTally {
     let mut sum = StepTally::default();
-    for (_, tally) in side.of_role(role).filter(|(step, _)| !other.steps.contains_key(step)) {
+    for (_, tally) in side.for_role(role).filter(|(step, _)| !other.steps.contains_key(step)) {
         sum.all.add(tally.all);
         sum.failed.add(tally.failed);
-        tally.nanos.iter().for_each(|(value, count)| sum.nanos.entry(*value).or_default().add(*count));
+        for (value, count) in tally.nanos.iter() {
+            sum.nanos.entry(*value).or_default().add(*count);
+        }
     }
     sum
 }
 
 /// New or renamed operations have no past. Their failures are compared with those of the whole service, and their durations
 /// with those of the operations that are gone.
-fn of_new_operations([new, old]: [&Profile; 2], step: Step) -> Vec<Found> {
+fn in_new_operations([new, old]: [&Profile; 2], step: Step) -> Vec<ChangeCandidate> {
     let usual = StepTally {
         all: old.requests(),
-        failed: Count::sum(old.of_role(step.role).map(|(_, tally)| tally.failed)),
+        failed: Count::sum(old.for_role(step.role).map(|(_, tally)| tally.failed)),
         ..unmatched(old, new, step.role)
     };
     let title = if step.role == StepRole::Own { "new operations (excluding calls)" } else { "new operations" };
@@ -250,21 +253,21 @@ fn exposures(sides: [&Profile; 2]) -> [Count; 2] {
 }
 
 /// Where the first side is worse than the second. With `is_reversed` the first is the old one, and these are improvements.
-fn regressions(sides: [&Profile; 2], is_reversed: bool) -> Vec<Found> {
+fn regressions(sides: [&Profile; 2], is_reversed: bool) -> Vec<ChangeCandidate> {
     let [first, second] = sides;
     let mut found = Vec::new();
     let clear = threshold(first);
     for role in [StepRole::Request, StepRole::Own, StepRole::Call] {
         let mut together = Vec::new();
-        let mut of_role: Vec<Found> = Vec::new();
-        for (step, tally) in first.of_role(role) {
+        let mut of_role: Vec<ChangeCandidate> = Vec::new();
+        for (step, tally) in first.for_role(role) {
             let Some(other) = second.steps.get(step) else {
                 of_role.extend(only_on(sides, step, is_reversed));
                 continue;
             };
             together.push([tally, other]);
             of_role.extend(
-                Subject { step: step.clone(), title: title_of(step), tallies: vec![[tally, other]] }
+                Subject { step: step.clone(), title: step_title(step), tallies: vec![[tally, other]] }
                     .tested(is_reversed),
             );
         }
@@ -276,7 +279,7 @@ fn regressions(sides: [&Profile; 2], is_reversed: bool) -> Vec<Found> {
             found.extend(all.tested(is_reversed).into_iter().filter(|(change, _)| !is_reported(change.kind)));
         }
         if role != StepRole::Call && !is_reversed {
-            found.extend(of_new_operations(sides, step));
+            found.extend(in_new_operations(sides, step));
         }
         found.append(&mut of_role);
     }
@@ -284,7 +287,7 @@ fn regressions(sides: [&Profile; 2], is_reversed: bool) -> Vec<Found> {
     found
 }
 
-fn title_of(step: &Step) -> String {
+fn step_title(step: &Step) -> String {
     let operation = if step.operation.is_empty() { "other operations" } else { &step.operation };
     match step.role {
         StepRole::Call => format!("{operation} → {}", format!("{} {}", step.callee, step.name).trim()),
@@ -293,7 +296,7 @@ fn title_of(step: &Step) -> String {
     }
 }
 
-fn change_of(step: &Step, kind: ChangeKind, is_reversed: bool, [first, second]: [f64; 2]) -> Change {
+fn step_change(step: &Step, kind: ChangeKind, is_reversed: bool, [first, second]: [f64; 2]) -> Change {
     let name = if step.role == StepRole::Call { &step.name } else { &step.operation };
     let (new, old) = if is_reversed { (second, first) } else { (first, second) };
     Change {
@@ -310,14 +313,21 @@ fn change_of(step: &Step, kind: ChangeKind, is_reversed: bool, [first, second]: 
 }
 
 /// A call that only the first side makes, in an operation that both have.
-fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Option<Found> {
+fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Option<ChangeCandidate> {
     let request = Step { role: StepRole::Request, callee: "".into(), name: "".into(), ..step.clone() };
-    let tally = first.steps.get(step).filter(|_| step.role == StepRole::Call)?;
-    let (own, other) = (first.steps.get(&request)?, second.steps.get(&request)?);
-    let contrast = |bad| Contrast::of([[Share { bad, all: own.all }, Share { bad: Count::default(), all: other.all }]]);
-    let (made, calls) = (contrast(tally.all), quantile(&tally.calls, 0.5).unwrap_or(1));
+    let tally = first.steps.get(step)?;
+    if step.role != StepRole::Call {
+        return None;
+    }
+    let own_step = first.steps.get(&request)?;
+    let other = second.steps.get(&request)?;
+    let contrast = |bad| {
+        Contrast::from_pairs([[Share { bad, all: own_step.all }, Share { bad: Count::default(), all: other.all }]])
+    };
+    let made = contrast(tally.all);
+    let calls = quantile(&tally.calls, 0.5).unwrap_or(1);
     let kind = if is_reversed { ChangeKind::VanishedCall } else { ChangeKind::NewCall };
-    let mut change = change_of(step, kind, is_reversed, [calls as f64, 0.0]);
+    let mut change = step_change(step, kind, is_reversed, [calls as f64, 0.0]);
     let fails = tally.failed.weight * 2.0 > tally.all.weight;
     if is_reversed || !(fails || calls >= NEW_CALLS_MAX) {
         change.effect = Effect::Neutral;
@@ -325,23 +335,24 @@ fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Op
     let what = if is_reversed { "no longer called, was" } else { "new call," };
     let failing = if fails { FAILING } else { "" };
     change.text =
-        format!("{}: {what} {calls} per request in {} of requests{failing}", title_of(step), percent(made.new));
+        format!("{}: {what} {calls} per request in {} of requests{failing}", step_title(step), percent(made.new));
     Some((change, made.evidence))
 }
 
 impl Subject<'_> {
-    fn tested(&self, is_reversed: bool) -> Vec<Found> {
+    fn tested(&self, is_reversed: bool) -> Vec<ChangeCandidate> {
         let failures = self.tallies.iter().map(|pair| pair.map(|side| Share { bad: side.failed, all: side.all }));
-        let failures = Some(Contrast::of(failures)).filter(|it| it.is_above(FAILURE_MARGIN.0, FAILURE_MARGIN.1));
+        let failures =
+            Some(Contrast::from_pairs(failures)).filter(|it| it.is_above(FAILURE_MARGIN.0, FAILURE_MARGIN.1));
         let failures = failures.map(|contrast| {
-            let mut change = change_of(&self.step, ChangeKind::Failures, is_reversed, [contrast.new, contrast.old]);
+            let mut change = step_change(&self.step, ChangeKind::Failures, is_reversed, [contrast.new, contrast.old]);
             change.text = format!("{}: {} errors, was {}", self.title, percent(change.new), percent(change.old));
             change.query += " status:error";
             (change, contrast.evidence)
         });
         let slower =
             self.grown(|tally| &tally.nanos, &SLOWER_MARGINS, SLOWER_NANOS_MIN).map(|(share, values, evidence)| {
-                let mut change = change_of(&self.step, ChangeKind::Duration, is_reversed, values);
+                let mut change = step_change(&self.step, ChangeKind::Duration, is_reversed, values);
                 let [new, old] = [change.new, change.old].map(|nanos| Duration::from_nanos(whole(nanos)));
                 change.text = format!("{}: p{:.0} is {new:?}, was {old:?}", self.title, share * 100.0);
                 if !is_reversed {
@@ -350,8 +361,9 @@ impl Subject<'_> {
                 (change, evidence)
             });
         let more = self.grown(|tally| &tally.calls, &[(0.5, 2.0), (0.9, 3.0)], 2).map(|(share, values, evidence)| {
-            let mut change = change_of(&self.step, ChangeKind::CallsPerRequest, is_reversed, values);
-            let (title, share) = (&self.title, share * 100.0);
+            let mut change = step_change(&self.step, ChangeKind::CallsPerRequest, is_reversed, values);
+            let title = &self.title;
+            let share = share * 100.0;
             change.text = format!("{title}: {} calls per request at p{share:.0}, was {}", change.new, change.old);
             (change, evidence)
         });
@@ -377,17 +389,19 @@ impl Subject<'_> {
                     }
                 }))
             });
-            let contrast = Contrast::of(pairs);
+            let contrast = Contrast::from_pairs(pairs);
             (contrast.new > 1.0 - share && contrast.is_above(1.5, 0.005)).then_some((share, contrast.evidence))
         });
         let tested: Vec<(f64, f64)> = tested.collect();
         let evidence = tested.iter().map(|(_, evidence)| *evidence).reduce(f64::max)?;
         // The lowest quantile says most about how many requests are affected.
-        let (share, _) = *tested.iter().find(|(_, own)| *own * 2.0 >= evidence)?;
+        let (share, _) = *tested.iter().find(|(_, candidate)| *candidate * 2.0 >= evidence)?;
         let values = [0, 1].map(|side| {
             let mut all = Histogram::new();
             let counts = self.tallies.iter().flat_map(|pair| of(pair[side]));
-            counts.for_each(|(value, count)| all.entry(*value).or_default().add(*count));
+            for (value, count) in counts {
+                all.entry(*value).or_default().add(*count);
+            }
             quantile(&all, share).unwrap_or(0) as f64
         });
         Some((share, values, evidence))
@@ -403,26 +417,27 @@ fn quantile(histogram: &Histogram, share: f64) -> Option<i64> {
     reached.map(|(value, _)| *value)
 }
 
-fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<Found> {
+fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<ChangeCandidate> {
     let all = exposures(sides);
-    let contrast = |bad: [Count; 2]| Contrast::of([[0, 1].map(|side| Share { bad: bad[side], all: all[side] })]);
+    let contrast =
+        |bad: [Count; 2]| Contrast::from_pairs([[0, 1].map(|side| Share { bad: bad[side], all: all[side] })]);
     // A message that was only reworded leaves the total of its level as it was.
-    let total = contrast(sides.map(|side| Count::sum(side.of_role(role).map(|(_, tally)| tally.all))));
+    let total = contrast(sides.map(|side| Count::sum(side.for_role(role).map(|(_, tally)| tally.all))));
     let (noun, levels) = if role == StepRole::Error { ("error", "level>=error") } else { ("warning", "level>=warn") };
-    let found = sides[0].of_role(role).filter_map(|(step, tally)| {
+    let found = sides[0].for_role(role).filter_map(|(step, tally)| {
         let counts = [tally.all, sides[1].steps.get(step).map(|other| other.all).unwrap_or_default()];
         let rates = contrast(counts);
         if rates.new < rates.old * MESSAGE_MARGIN.0 || rates.new - rates.old < MESSAGE_MARGIN.1 {
             return None;
         }
-        let mut change = change_of(step, ChangeKind::Message, is_reversed, [rates.new, rates.old]);
+        let mut change = step_change(step, ChangeKind::Message, is_reversed, [rates.new, rates.old]);
         if total.new < total.old * 1.5 {
             change.effect = Effect::Neutral;
         }
         let [new, old] = if is_reversed { [counts[1], counts[0]] } else { counts }.map(|count| count.weight);
         let times = if new < 1.5 && new > 0.5 { "once".to_owned() } else { format!("{new} times") };
         change.text = format!("{noun} logged {times}, was {old}: {}", step.name.replace(PLACEHOLDER, "…"));
-        change.query = format!("{levels} {}", of_shape(&step.name));
+        change.query = format!("{levels} {}", for_shape(&step.name));
         Some((change, rates.evidence))
     });
     found.collect()

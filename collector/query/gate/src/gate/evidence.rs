@@ -25,7 +25,9 @@ impl Count {
 
     pub(super) fn sum(counts: impl Iterator<Item = Count>) -> Count {
         let mut sum = Count::default();
-        counts.for_each(|count| sum.add(count));
+        for count in counts {
+            sum.add(count);
+        }
         sum
     }
 
@@ -57,9 +59,13 @@ pub(super) struct Contrast {
 
 impl Contrast {
     /// Compares within each pair and adds up, so that a changed mix of work is no difference.
-    pub(super) fn of(pairs: impl IntoIterator<Item = Pair>) -> Contrast {
-        let (mut work, mut bad, mut usual) = (0.0, 0.0, 0.0);
-        let (mut cases, mut on_new, mut expected) = (0.0, 0.0, 0.0);
+    pub(super) fn from_pairs(pairs: impl IntoIterator<Item = Pair>) -> Contrast {
+        let mut work = 0.0;
+        let mut bad = 0.0;
+        let mut usual = 0.0;
+        let mut cases = 0.0;
+        let mut on_new = 0.0;
+        let mut expected = 0.0;
         for [new, old] in pairs.into_iter().filter(|pair| pair.iter().all(|side| side.all.weight > 0.0)) {
             work += new.all.weight;
             bad += new.bad.weight;

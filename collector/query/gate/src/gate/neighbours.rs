@@ -3,13 +3,13 @@
 
 use super::changes::{Change, ChangeKind, Effect, percent};
 use super::evidence::{Contrast, Count, Share, clear_from};
-use super::profile::weight_of;
+use super::profile::class_weight;
 use super::{Effort, Sources};
 use executor::QueryError;
-use insights::Answering;
+use insights::ServicesByAddress;
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
-use insights::query_text::{is_meant, of_service};
-use insights::traffic::{Selection, Wanted, count};
+use insights::query_text::{for_service, is_meant};
+use insights::traffic::{CountScope, Selection, count};
 use model::{Filter, ProxyRole, TimeRange};
 use record_store::traffic::{Durations, Relation};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,16 +43,17 @@ impl Neighbours {
         sources: Sources<'_>,
         service: &str,
         range: TimeRange,
-        answering: &mut Answering,
+        answering: &mut ServicesByAddress,
         effort: &mut Effort,
     ) -> Result<Neighbours, QueryError> {
         let selection = Selection { snapshot: sources.spans, filter: &Filter::All, range };
-        let traffic = count(selection, Wanted::Calls, sources.guard)?;
+        let traffic = count(selection, CountScope::Calls, sources.guard)?;
         effort.add(traffic.scanned, traffic.cut_short);
-        let (names, classes) = (traffic.names(selection, sources.guard), traffic.counts.classes());
+        let names = traffic.names(selection, sources.guard);
+        let classes = traffic.counts.classes();
         let senders = (0..).take(classes.len()).map(|class| &classes[class].service);
-        let own: BTreeSet<Box<str>> = senders.filter(|id| is_meant(id, service)).map(|id| names.label(id)).collect();
-        let named = |label: Box<str>| if own.contains(&label) { service.into() } else { label };
+        let labels: BTreeSet<Box<str>> = senders.filter(|id| is_meant(id, service)).map(|id| names.label(id)).collect();
+        let named = |label: Box<str>| if labels.contains(&label) { service.into() } else { label };
         let mut all = Neighbours::default();
         *answering = std::mem::take(answering).with(&traffic.counts, &names);
         for (class, total) in traffic.counts.totals.iter() {
@@ -61,18 +62,19 @@ impl Neighbours {
             }
         }
         for (link, durations) in traffic.counts.calls.links() {
-            let (call, result) = (&classes[link.parent], &classes[link.child]);
+            let call = &classes[link.parent];
+            let result = &classes[link.child];
             let is_served = link.relation == Relation::Call;
             let callee = match is_served {
                 true => Some(names.label(&result.service)),
                 false => answering
-                    .target_of(&names, call)
+                    .target(&names, call)
                     .map(|(_, name)| name)
                     .filter(|_| link.relation == Relation::Unanswered),
             };
             let Some(callee) = callee else { continue };
             let calls = all.0.entry((named(callee), named(names.label(&call.service)))).or_default();
-            let count = Count { seen: durations.count(), weight: durations.count() as f64 * weight_of(call) };
+            let count = Count { seen: durations.count(), weight: durations.count() as f64 * class_weight(call) };
             let is_failed = call.is_error && !call.is_not_found;
             // A sidecar responds for a service that is down, so its span alone does not show that the call arrived.
             let is_refused = is_served && result.proxy == Some(ProxyRole::Inbound) && result.facts.refusal.is_some();
@@ -100,7 +102,7 @@ pub(super) struct Surroundings<'a> {
 
 impl Surroundings<'_> {
     /// The callers of `callee` that called it at both times.
-    fn callers_of<'a>(&'a self, callee: &'a str) -> impl Iterator<Item = (&'a str, [&'a Calls; 2])> {
+    fn callers_for<'a>(&'a self, callee: &'a str) -> impl Iterator<Item = (&'a str, [&'a Calls; 2])> {
         let [now, before] = &self.times;
         let calls = now.0.iter().filter(move |((to, _), _)| **to == *callee);
         calls.filter_map(|(key, calls)| Some((&*key.1, [calls, before.0.get(key)?])))
@@ -112,8 +114,8 @@ impl Surroundings<'_> {
             true => calls.unanswered,
             false => Count::sum([calls.unanswered, calls.failed_for_caller].into_iter()),
         };
-        let clear = clear + (self.callers_of(self.service).count().max(1) as f64).ln();
-        let changes = self.callers_of(self.service).filter_map(|(caller, pair)| {
+        let clear = clear + (self.callers_for(self.service).count().max(1) as f64).ln();
+        let changes = self.callers_for(self.service).filter_map(|(caller, pair)| {
             let Contrast { new, old, .. } = risen(pair, lost, clear)?;
             Some(Change {
                 kind: ChangeKind::Callers,
@@ -127,7 +129,7 @@ impl Surroundings<'_> {
                     percent(new),
                     percent(old)
                 ),
-                query: format!("{} status:error", of_service(caller)),
+                query: format!("{} status:error", for_service(caller)),
                 is_own: false,
             })
         });
@@ -137,11 +139,11 @@ impl Surroundings<'_> {
     /// Callers that wait longer by more than the service's own spans explain, as with a full accept queue. While two versions
     /// run, the calls cannot be assigned to one of them.
     pub(super) fn waiting_callers(&self, is_beside: bool, clear: f64) -> Vec<Change> {
-        let clear = clear + (self.callers_of(self.service).count().max(1) as f64).ln();
+        let clear = clear + (self.callers_for(self.service).count().max(1) as f64).ln();
         let percentiles = |durations: &Durations| durations.percentiles([50, 90, 99]).map(Option::unwrap_or_default);
         let [own_now, own_before] = self.times.each_ref().map(|time| percentiles(&time.1));
         let waiting =
-            self.callers_of(self.service).filter(|(_, pair)| is_slower(*pair, clear)).filter_map(|(caller, pair)| {
+            self.callers_for(self.service).filter(|(_, pair)| is_slower(*pair, clear)).filter_map(|(caller, pair)| {
                 let [now, before] = pair.map(|calls| percentiles(&calls.durations));
                 let is_unexplained = |at: &usize| {
                     let more = now[*at] - before[*at];
@@ -167,7 +169,7 @@ impl Surroundings<'_> {
                         "calls from {caller}: p{} is {new:?}, was {old:?}; the service's own spans do not show that",
                         [50, 90, 99][at]
                     ),
-                    query: format!("{} kind=client duration>={}ms", of_service(caller), new.as_millis()),
+                    query: format!("{} kind=client duration>={}ms", for_service(caller), new.as_millis()),
                     is_own: false,
                 })
             });
@@ -177,7 +179,7 @@ impl Surroundings<'_> {
     /// Whether the callee of a change may be its cause, and why.
     pub(super) fn excuse(&self, change: &Change) -> Option<(Effect, String)> {
         let callee = change.peer.as_deref()?;
-        let clear = clear_from(self.callers_of(callee).count());
+        let clear = clear_from(self.callers_for(callee).count());
         let is_failure = match change.kind {
             ChangeKind::Failures => true,
             ChangeKind::Duration => false,
@@ -189,18 +191,18 @@ impl Surroundings<'_> {
         };
         let suffers =
             |pair| if is_failure { risen(pair, |calls| calls.failed, clear).is_some() } else { is_slower(pair, clear) };
-        let own = self.callers_of(callee).find(|(caller, _)| *caller == self.service).map(|(_, pair)| pair);
+        let edge = self.callers_for(callee).find(|(caller, _)| *caller == self.service).map(|(_, pair)| pair);
         let failing = |[now, _]: [&Calls; 2]| now.failed.weight / now.all.weight;
-        let others = self.callers_of(callee).filter(|(caller, pair)| *caller != self.service && suffers(*pair));
+        let others = self.callers_for(callee).filter(|(caller, pair)| *caller != self.service && suffers(*pair));
         if let Some((other, pair)) = others.max_by(|left, right| failing(left.1).total_cmp(&failing(right.1))) {
-            return Some(match is_failure && failing(pair) < own.map_or(change.new, failing) * WITNESS_PART_MIN {
+            return Some(match is_failure && failing(pair) < edge.map_or(change.new, failing) * WITNESS_PART_MIN {
                 true => (Effect::Unclear, format!("only {} of calls from {other} failed", percent(failing(pair)))),
                 false => (Effect::Elsewhere, format!("{callee} has the same problem with calls from {other}")),
             });
         }
-        let own = own?;
+        let edge = edge?;
         let is_inside =
-            if is_failure { risen(own, |calls| calls.failed_at_callee, clear).is_some() } else { own[0].is_served };
+            if is_failure { risen(edge, |calls| calls.failed_at_callee, clear).is_some() } else { edge[0].is_served };
         is_inside.then(|| {
             (Effect::Unclear, format!("the problem is in {callee}, and there is no other caller to compare with"))
         })
@@ -208,7 +210,7 @@ impl Surroundings<'_> {
 }
 
 fn risen(pair: [&Calls; 2], bad: impl Fn(&Calls) -> Count, clear: f64) -> Option<Contrast> {
-    let contrast = Contrast::of([pair.map(|calls| Share { bad: bad(calls), all: calls.all })]);
+    let contrast = Contrast::from_pairs([pair.map(|calls| Share { bad: bad(calls), all: calls.all })]);
     (contrast.is_above(FAILURE_MARGIN.0, FAILURE_MARGIN.1) && contrast.evidence >= clear).then_some(contrast)
 }
 
@@ -219,7 +221,7 @@ fn is_slower(pair: [&Calls; 2], clear: f64) -> bool {
         let stored = |seen: u64| Count { seen, weight: seen as f64 };
         let shares =
             pair.map(|it| Share { bad: stored(it.durations.count_from(bound)), all: stored(it.durations.count()) });
-        let contrast = Contrast::of([shares]);
+        let contrast = Contrast::from_pairs([shares]);
         contrast.new > 1.0 - share && contrast.evidence >= clear
     })
 }

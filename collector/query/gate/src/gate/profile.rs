@@ -7,10 +7,10 @@ use super::evidence::Count;
 use super::{Effort, Side, Sources};
 use crate::limits::{PROFILE_MESSAGES_MAX, PROFILE_NESTING_MAX, PROFILE_SPANS_MAX, PROFILE_STEPS_MAX};
 use executor::scanning::{
-    Accumulator, Held, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all,
+    Accumulator, HeldMemory, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all,
 };
 use executor::{QueryError, QueryGuard};
-use insights::target_of;
+use insights::call_target;
 use insights::traffic::Senders;
 use model::{ProxyRole, Signal, SpanId, TraceId};
 use record_store::traffic::{ClassColumns, Classes, Classifier, Detail, Names, SpanClass, Weight};
@@ -71,7 +71,7 @@ pub struct Profile {
 }
 
 impl Profile {
-    pub(super) fn of_role(&self, role: StepRole) -> impl Iterator<Item = (&Step, &StepTally)> {
+    pub(super) fn for_role(&self, role: StepRole) -> impl Iterator<Item = (&Step, &StepTally)> {
         self.steps.iter().filter(move |(step, _)| step.role == role)
     }
 
@@ -81,14 +81,14 @@ impl Profile {
     }
 
     pub(super) fn requests(&self) -> Count {
-        Count::sum(self.of_role(StepRole::Request).map(|(_, tally)| tally.all))
+        Count::sum(self.for_role(StepRole::Request).map(|(_, tally)| tally.all))
     }
 }
 
 impl StepTally {
-    fn observe(&mut self, one: Count, is_failed: bool, nanos: i64) {
-        self.all.add(one);
-        if is_failed { &mut self.failed } else { self.nanos.entry(rounded(nanos)).or_default() }.add(one);
+    fn observe(&mut self, count: Count, is_failed: bool, nanos: i64) {
+        self.all.add(count);
+        if is_failed { &mut self.failed } else { self.nanos.entry(rounded(nanos)).or_default() }.add(count);
     }
 }
 
@@ -97,7 +97,7 @@ fn rounded(value: i64) -> i64 {
     value.max(0) / unit * unit
 }
 
-pub(super) fn weight_of(class: &SpanClass) -> f64 {
+pub(super) fn class_weight(class: &SpanClass) -> f64 {
     class.weight.times(1).0 as f64 / Weight::ONE.times(1).0 as f64
 }
 
@@ -109,14 +109,15 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     let mut all = Reader::new();
     for mut reader in scan.outputs {
         let numbers = all.classifier.classes.absorb(&reader.classifier.classes);
-        reader.spans.iter_mut().for_each(|span| span.class = numbers[span.class as usize]);
+        for span in reader.spans.iter_mut() {
+            span.class = numbers[span.class as usize];
+        }
         all.spans.append(&mut reader.spans);
         all.halvings = all.halvings.max(reader.halvings);
     }
     all.thin_out();
-    add_requests(&mut profile, &all, &Senders::of(sources.spans, side.range, sources.guard).names);
+    add_requests(&mut profile, &all, &Senders::new(sources.spans, side.range, sources.guard).names);
 
-    let second_of = |time: i64| usize::try_from(time.saturating_sub(side.range.start.0) / 1_000_000_000).ok();
     let mut patterns =
         |levels: &str, cell_of: &(dyn Fn(i64) -> Option<usize> + Sync), slots: &record_store::TimeSlots| {
             let grouping = PatternGrouping { is_by_service: false, cell_of, slots, only: None };
@@ -128,7 +129,7 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     for (role, levels) in [(StepRole::Warning, "level>=warn level<error"), (StepRole::Error, "level>=error")] {
         let mut found = patterns(
             levels,
-            &second_of,
+            &|time: i64| usize::try_from(time.saturating_sub(side.range.start.0) / 1_000_000_000).ok(),
             &record_store::TimeSlots::Even { origin: side.range.start.0, width: 1_000_000_000 },
         )?;
         found.sort_by(|left, right| (right.cells.len(), &left.shape).cmp(&(left.cells.len(), &right.shape)));
@@ -141,7 +142,7 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     if profile.requests().seen == 0 {
         profile.records = patterns("", &|_| Some(0), &record_store::TimeSlots::ONE)?
             .iter()
-            .flat_map(|one| &one.cells)
+            .flat_map(|operation| &operation.cells)
             .map(|cell| cell.count)
             .sum();
     }
@@ -150,7 +151,7 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
 
 /// The calls of one name that one request made.
 #[derive(Default)]
-struct Made {
+struct RequestCalls {
     count: i64,
     nanos: i64,
     is_failed: bool,
@@ -168,10 +169,10 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
     };
     let targets: Vec<Box<str>> = (0..)
         .take(classes.len())
-        .map(|class| target_of(names, &classes[class]).map(|(_, name)| name).unwrap_or_default())
+        .map(|class| call_target(names, &classes[class]).map(|(_, name)| name).unwrap_or_default())
         .collect();
     let by_key: HashMap<u64, &ReadSpan> = read.spans.iter().map(|span| (span.key, span)).collect();
-    let mut calls: HashMap<u64, BTreeMap<(&str, &str), Made>> = HashMap::new();
+    let mut calls: HashMap<u64, BTreeMap<(&str, &str), RequestCalls>> = HashMap::new();
     for span in read.spans.iter().filter(|span| is_call(&classes[span.class])) {
         let ancestors = std::iter::successors(by_key.get(&span.parent), |above| by_key.get(&above.parent));
         // A call within a call is an attempt of it.
@@ -187,28 +188,29 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
     }
     for span in read.spans.iter().filter(|span| is_request(&classes[span.class])) {
         let class = &classes[span.class];
-        let one = Count { seen: 1, weight: weight_of(class) * 2f64.powi(read.halvings.cast_signed()) };
+        let single = Count { seen: 1, weight: class_weight(class) * 2f64.powi(read.halvings.cast_signed()) };
         let step = |role, (callee, name): (&str, &str)| Step {
             role,
             operation: class.name.as_deref().unwrap_or("").into(),
             callee: callee.into(),
             name: name.into(),
         };
-        let (mut own_nanos, mut is_own_failure) = (span.nanos, class.is_error);
+        let mut own_nanos = span.nanos;
+        let mut is_own_failure = class.is_error;
         for (key, made) in calls.remove(&span.key).unwrap_or_default() {
             own_nanos = own_nanos.saturating_sub(made.nanos);
             is_own_failure &= !made.is_failed;
             let step = step(StepRole::Call, key);
             if profile.steps.len() < PROFILE_STEPS_MAX || profile.steps.contains_key(&step) {
                 let tally = profile.steps.entry(step).or_default();
-                tally.observe(one, made.is_failed, made.nanos / made.count);
+                tally.observe(single, made.is_failed, made.nanos / made.count);
                 if !made.is_failed {
-                    tally.calls.entry(rounded(made.count)).or_default().add(one);
+                    tally.calls.entry(rounded(made.count)).or_default().add(single);
                 }
             }
         }
-        profile.steps.entry(step(StepRole::Request, ("", ""))).or_default().observe(one, class.is_error, span.nanos);
-        profile.steps.entry(step(StepRole::Own, ("", ""))).or_default().observe(one, is_own_failure, own_nanos);
+        profile.steps.entry(step(StepRole::Request, ("", ""))).or_default().observe(single, class.is_error, span.nanos);
+        profile.steps.entry(step(StepRole::Own, ("", ""))).or_default().observe(single, is_own_failure, own_nanos);
     }
 }
 
@@ -250,7 +252,7 @@ impl Reader {
     }
 }
 
-fn hash_of(ids: (Option<TraceId>, Option<SpanId>)) -> u64 {
+fn hash_ids(ids: (Option<TraceId>, Option<SpanId>)) -> u64 {
     let mut hasher = DefaultHasher::new();
     ids.hash(&mut hasher);
     hasher.finish()
@@ -265,19 +267,20 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 64)?;
         let columns = matches.columns();
         let Some(class_columns) = columns.read(|columns| self.classifier.read_columns(columns))? else { return Ok(()) };
         let ClassColumns { durations, parent_ids, .. } = class_columns;
         let trace_ids = columns.trace_ids()?;
         let span_ids = columns.span_ids()?;
-        let trace_of = |row: usize| hash_of((TraceId::new(trace_ids[row]), None));
+        let trace_of = |row: usize| hash_ids((TraceId::new(trace_ids[row]), None));
         let halvings = self.halvings;
         let kept = matches.rows().filter(|row| trace_of(*row).leading_zeros() >= halvings);
         for (row, class) in self.classifier.classify(&class_columns, kept) {
-            let [key, parent] =
-                [span_ids[row], parent_ids[row]].map(SpanId::new).map(|id| hash_of((TraceId::new(trace_ids[row]), id)));
+            let [key, parent] = [span_ids[row], parent_ids[row]]
+                .map(SpanId::new)
+                .map(|id| hash_ids((TraceId::new(trace_ids[row]), id)));
             self.spans.push(ReadSpan { trace: trace_of(row), key, parent, nanos: durations[row], class });
         }
         if self.spans.len() > PROFILE_SPANS_MAX {

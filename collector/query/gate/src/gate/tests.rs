@@ -1,10 +1,10 @@
 use super::evidence::{Contrast, Share, clear_from};
 use super::*;
 use model::{ProxyRole, Severity, SpanKind, TraceId};
-use query_testkit::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
+use query_testkit::{NOW, TENANT, build_guard, new_logs, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
-use testkit::spans::{failed, of_kind, of_proxy, span, span_batch_of, with};
+use testkit::spans::{failed, span, to_span_batch, with, with_kind, with_proxy_role};
 
 const SECOND: i64 = 1_000_000_000;
 const MILLISECOND: i64 = 1_000_000;
@@ -40,7 +40,8 @@ struct Visit {
 
 /// Two requests a second, after `change` has had its say.
 fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
-    let (mut spans, mut logs) = (Vec::new(), Vec::new());
+    let mut spans = Vec::new();
+    let mut logs = Vec::new();
     for number in -2 * WATCHED..2 * WATCHED {
         let second = number.div_euclid(2);
         let mut visit = Visit {
@@ -61,7 +62,8 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             message: None,
         };
         change(&mut visit);
-        let (at, trace_id) = (time(second).0, TraceId::new(i128::from(number + 10_000).to_be_bytes()));
+        let at = time(second).0;
+        let trace_id = TraceId::new(i128::from(number + 10_000).to_be_bytes());
         let of_pay = |record: Record| {
             let mut stream = model::Stream::clone(&record.stream);
             stream.resource.push((VERSION_FIELD.into(), Value::Str(visit.version.into())));
@@ -69,17 +71,17 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             Record { stream: Arc::new(stream), ..record }
         };
         let query = |service, ids| {
-            let call = of_kind(SpanKind::Client, span(service, "SELECT", ids, at, visit.query_ms * MILLISECOND));
+            let call = with_kind(SpanKind::Client, span(service, "SELECT", ids, at, visit.query_ms * MILLISECOND));
             let call = with(call, "db.system.name", "postgresql");
             if visit.queries_fail[usize::from(service == "report")] { failed(call) } else { call }
         };
         let took = (visit.own_ms + i64::from(visit.queries) * visit.query_ms) * MILLISECOND;
         let ended = |record| if visit.fails || !visit.is_served { failed(record) } else { record };
-        let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took + visit.wait_ms * MILLISECOND));
+        let call = with_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took + visit.wait_ms * MILLISECOND));
         let mut made = vec![ended(with(call, "server.address", "pay"))];
-        let result = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
+        let result = ended(with_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
         if visit.is_of_sidecar {
-            made.push(of_proxy(ProxyRole::Inbound, result));
+            made.push(with_proxy_role(ProxyRole::Inbound, result));
         } else if visit.is_served {
             made.push(of_pay(result));
             made.extend((0..visit.queries).map(|index| of_pay(query("pay", (1, 10 + index, 2)))));
@@ -92,7 +94,8 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
     }
     let stores = [Signal::Logs, Signal::Spans].map(RecordStore::new);
     stores[0].append(vec![new_logs(1, &logs, None)]);
-    let (batch, received) = (span_batch_of(&spans), Timestamp(0));
+    let batch = to_span_batch(&spans);
+    let received = Timestamp(0);
     stores[1].append(vec![NewRecords {
         tenant: TENANT,
         position: 1,
@@ -137,7 +140,10 @@ fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateR
 fn failures_delays_queries_and_messages_of_a_new_version_are_reported() {
     check(|it| it.fails = it.second >= 0 && it.number % 20 == 0, Verdict::Worse, &["GET /: 5.0% errors, was 0.0%"]);
     check(|it| it.own_ms = if it.second < 0 { 20 } else { 60 }, Verdict::Worse, &["GET /: p50 is 65ms, was 25ms"]);
-    let one_by_one = |it: &mut Visit| (it.queries, it.query_ms) = (if it.second < 0 { 1 } else { 8 }, 1);
+    let one_by_one = |it: &mut Visit| {
+        it.queries = if it.second < 0 { 1 } else { 8 };
+        it.query_ms = 1;
+    };
     check(one_by_one, Verdict::Worse, &["GET / → postgresql SELECT: 8 calls per request at p50, was 1"]);
     let logs = |it: &mut Visit| it.message = (it.second >= 0 && it.number % 20 == 0).then_some("no rule for KRW");
     check(logs, Verdict::Worse, &["error logged 54 times, was 0: no rule for KRW"]);
@@ -152,7 +158,9 @@ fn a_wait_that_only_callers_see_is_reported() {
 fn a_release_that_fixes_a_fault_passes_although_it_does_more_work() {
     let fixed = |it: &mut Visit| {
         if it.second < 0 && it.number % 5 != 0 {
-            (it.fails, it.own_ms, it.queries) = (true, 1, 0);
+            it.fails = true;
+            it.own_ms = 1;
+            it.queries = 0;
         }
     };
     let result = run_query(&fleet(fixed), &request());
@@ -185,7 +193,10 @@ fn failures_that_are_spread_over_small_or_renamed_operations_are_reported() {
 fn a_changed_mix_a_warm_up_a_small_difference_and_a_reworded_message_are_no_regressions() {
     let mix = |it: &mut Visit| {
         if (it.number % 10 == 0) == (it.second < 0) {
-            (it.name, it.own_ms, it.queries, it.fails) = ("POST /export", 900, 12, it.number % 3 == 0);
+            it.name = "POST /export";
+            it.own_ms = 900;
+            it.queries = 12;
+            it.fails = it.number % 3 == 0;
         }
     };
     check(mix, Verdict::NoWorse, &[]);
@@ -210,7 +221,8 @@ fn a_canary_is_compared_with_the_old_version_at_the_same_time() {
         move |it: &mut Visit| {
             canary(it);
             if it.second > 100 && (hits_all || it.version == "2") {
-                (it.query_ms, it.fails) = (700, it.number % 3 == 0);
+                it.query_ms = 700;
+                it.fails = it.number % 3 == 0;
             }
         }
     };
@@ -222,10 +234,10 @@ fn a_canary_is_compared_with_the_old_version_at_the_same_time() {
 fn without_a_version_only_a_running_canary_is_judged() {
     let unnamed = |at| GateRequest { version: None, length: Some(Duration::from_secs(400)), at: time(at), ..request() };
     assert_eq!(run_query(&fleet(canary), &unnamed(600)).verdict, Verdict::NoWorse);
-    assert_eq!(run_query(&fleet(|_| {}), &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+    assert_eq!(run_query(&fleet(|_| {}), &unnamed(600)).verdict, Verdict::Inconclusive(InconclusiveReason::NoCanary));
     // The verdict on an earlier canary must not be taken for that on the next one, which has sent nothing yet.
     let withdrawn = fleet(|it| if it.second < 420 { canary(it) } else { it.version = "1" });
-    assert_eq!(run_query(&withdrawn, &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+    assert_eq!(run_query(&withdrawn, &unnamed(600)).verdict, Verdict::Inconclusive(InconclusiveReason::NoCanary));
 }
 
 #[test]
@@ -251,9 +263,10 @@ fn a_service_named_with_its_namespace_is_not_its_own_witness() {
 
 #[test]
 fn a_few_failures_of_another_caller_do_not_excuse_many() {
-    for (one_in, verdict) in [(1, Verdict::NoWorse), (25, Verdict::Inconclusive(Doubt::Unclear))] {
+    for (one_in, verdict) in [(1, Verdict::NoWorse), (25, Verdict::Inconclusive(InconclusiveReason::Unclear))] {
         let broken = |it: &mut Visit| {
-            (it.has_witness, it.fails) = (true, it.second >= 0);
+            it.has_witness = true;
+            it.fails = it.second >= 0;
             it.queries_fail = [it.fails, it.fails && it.number % one_in == 0];
         };
         check(broken, verdict, &["GET /: 100.0% errors"]);
@@ -263,9 +276,11 @@ fn a_few_failures_of_another_caller_do_not_excuse_many() {
 #[test]
 fn trouble_elsewhere_does_not_excuse_a_new_operation_that_fails_by_itself() {
     let broken = |it: &mut Visit| {
-        (it.has_witness, it.query_ms) = (true, if it.second < 0 { 5 } else { 700 });
+        it.has_witness = true;
+        it.query_ms = if it.second < 0 { 5 } else { 700 };
         if it.second >= 0 && it.number % 4 == 0 {
-            (it.name, it.fails) = ("POST /refunds", true);
+            it.name = "POST /refunds";
+            it.fails = true;
         }
     };
     check(broken, Verdict::Worse, &["new operations (excluding calls): 100.0% errors"]);
@@ -276,23 +291,27 @@ fn renamed_operations_pass_unless_they_are_slower() {
     let renamed =
         |own_ms| move |it: &mut Visit| (it.name, it.own_ms) = if it.second < 0 { ("a", 20) } else { ("b", own_ms) };
     check(renamed(20), Verdict::NoWorse, &[]);
-    check(renamed(1_995), Verdict::Inconclusive(Doubt::Unclear), &["new operations: p50 is 2s, was 25ms"]);
+    check(renamed(1_995), Verdict::Inconclusive(InconclusiveReason::Unclear), &["new operations: p50 is 2s, was 25ms"]);
 }
 
 #[test]
 fn a_version_that_stops_working_without_failing_never_passes() {
-    let doubt = Verdict::Inconclusive;
-    check(|it| it.has_spans = it.second < 350, doubt(Doubt::Silent), &[]);
+    let inconclusive_reason = Verdict::Inconclusive;
+    check(|it| it.has_spans = it.second < 350, inconclusive_reason(InconclusiveReason::Silent), &[]);
     let only_probes = |it: &mut Visit| match it.number % 2 {
         0 => it.name = "GET /healthz",
         _ => it.has_spans = it.second < 0,
     };
     check(
         only_probes,
-        doubt(Doubt::Unclear),
+        inconclusive_reason(InconclusiveReason::Unclear),
         &["operations that served 50.0% of requests have disappeared, such as GET /"],
     );
-    check(|it| it.has_spans = it.second < 0 || it.number % 6 == 0, doubt(Doubt::Unclear), &["20.0 req/min"]);
+    check(
+        |it| it.has_spans = it.second < 0 || it.number % 6 == 0,
+        inconclusive_reason(InconclusiveReason::Unclear),
+        &["20.0 req/min"],
+    );
 }
 
 #[test]
@@ -310,7 +329,8 @@ fn a_version_that_ran_before_warms_up_from_its_return() {
 fn a_service_that_only_logs_is_judged_by_its_messages() {
     check(|it| it.has_spans = false, Verdict::NoWorse, &[]);
     let logs = |it: &mut Visit| {
-        (it.has_spans, it.message) = (false, (it.second >= 0 && it.number % 20 == 0).then_some("lost"))
+        it.has_spans = false;
+        it.message = (it.second >= 0 && it.number % 20 == 0).then_some("lost");
     };
     check(logs, Verdict::Worse, &["error logged 54 times"]);
 }
@@ -318,10 +338,13 @@ fn a_service_that_only_logs_is_judged_by_its_messages() {
 #[test]
 fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
     for (fails, verdict) in [(false, Verdict::NoWorse), (true, Verdict::Worse)] {
-        let stored = fleet(|it| (it.is_of_sidecar, it.fails) = (true, fails && it.second >= 0 && it.number % 10 == 0));
-        assert_eq!(run_query(&stored, &request()).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        let stored = fleet(|it| {
+            it.is_of_sidecar = true;
+            it.fails = fails && it.second >= 0 && it.number % 10 == 0;
+        });
+        assert_eq!(run_query(&stored, &request()).verdict, Verdict::Inconclusive(InconclusiveReason::NoVersion));
         let named = GateRequest { since: Some(time(0)), ..request() };
-        assert_eq!(run_query(&stored, &named).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        assert_eq!(run_query(&stored, &named).verdict, Verdict::Inconclusive(InconclusiveReason::NoVersion));
         assert_eq!(run_query(&stored, &GateRequest { version: None, ..named }).verdict, verdict);
     }
 }
@@ -329,7 +352,7 @@ fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
 #[test]
 fn a_diff_names_new_and_vanished_calls_and_what_got_better() {
     let [logs, spans] = &fleet(|it| (it.queries, it.own_ms) = if it.second < 0 { (0, 200) } else { (2, 20) });
-    let [one, two] = ["1", "2"].map(|version| {
+    let [first, two] = ["1", "2"].map(|version| {
         let side = Side::new("pay", VERSION_FIELD, Some(version), TimeRange { start: time(-WATCHED), end: NOW });
         profile(Sources { logs, spans, guard: &unlimited_guard() }, &side).unwrap().0
     });
@@ -338,15 +361,15 @@ fn a_diff_names_new_and_vanished_calls_and_what_got_better() {
     };
     let call = |kind, query: &str| (Effect::Neutral, kind, query.to_owned());
     let faster = (Effect::Better, ChangeKind::Duration, "old name=\"GET /\"".to_owned());
-    assert_eq!(told(&two, &one), [call(ChangeKind::NewCall, "new name=SELECT"), faster]);
-    assert_eq!(told(&one, &two)[1], call(ChangeKind::VanishedCall, "old name=SELECT"));
+    assert_eq!(told(&two, &first), [call(ChangeKind::NewCall, "new name=SELECT"), faster]);
+    assert_eq!(told(&first, &two)[1], call(ChangeKind::VanishedCall, "old name=SELECT"));
 }
 
 #[test]
 fn the_weight_of_a_sampled_span_is_no_evidence() {
     let evidence = |weight: f64| {
         let count = |seen: u64| Count { seen, weight: seen as f64 * weight };
-        Contrast::of([[3, 0].map(|bad| Share { bad: count(bad), all: count(100) })]).evidence
+        Contrast::from_pairs([[3, 0].map(|bad| Share { bad: count(bad), all: count(100) })]).evidence
     };
     assert!((evidence(1_000.0) - evidence(1.0)).abs() < 1e-9 && evidence(1.0) < clear_from(1));
 }
@@ -358,14 +381,14 @@ fn looking_after_every_request_raises_no_more_alarms_than_promised() {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (state >> 33).is_multiple_of(20)
     };
-    let one = Count { seen: 1, weight: 1.0 };
+    let single = Count { seen: 1, weight: 1.0 };
     let alarms = (0..1_000).filter(|_| {
         let mut pair = [Share::default(); 2];
         (0..2_000).any(|number| {
             let side = &mut pair[usize::from(number % 4 != 0)];
-            side.all.add(one);
-            side.bad.add(if is_bad() { one } else { Count::default() });
-            Contrast::of([pair]).evidence >= clear_from(1)
+            side.all.add(single);
+            side.bad.add(if is_bad() { single } else { Count::default() });
+            Contrast::from_pairs([pair]).evidence >= clear_from(1)
         })
     });
     assert!(alarms.count() <= 10);
@@ -376,22 +399,34 @@ mod suite_properties {
 
     #[test]
     fn little_traffic_silence_an_early_look_and_an_incomplete_result_never_pass() {
-        let doubt = Verdict::Inconclusive;
-        check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
-        check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
+        let inconclusive_reason = Verdict::Inconclusive;
+        check(
+            |it| it.has_spans = it.second < 0 || it.number % 30 == 0,
+            inconclusive_reason(InconclusiveReason::TooLittleTraffic),
+            &[],
+        );
+        check(
+            |it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" },
+            inconclusive_reason(InconclusiveReason::Silent),
+            &[],
+        );
         let healthy = fleet(|_| {});
         let early = run_query(&healthy, &GateRequest { at: time(500), ..request() });
-        assert_eq!((early.verdict, early.is_final), (doubt(Doubt::TooEarly), false));
+        assert_eq!((early.verdict, early.is_final), (inconclusive_reason(InconclusiveReason::TooEarly), false));
         assert_eq!(
             run_query(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict,
-            doubt(Doubt::NotSeen)
+            inconclusive_reason(InconclusiveReason::NotSeen)
         );
         let [logs, spans] = &healthy;
         let mut cut = 0;
-        for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {
+        for guard in (0..12).flat_map(|power| [build_guard(1 << power, 1 << 30), build_guard(u64::MAX, 1_024 << power)])
+        {
             let Ok(result) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
             cut += usize::from(result.effort.cut_short.is_some());
-            assert_eq!(result.verdict, result.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
+            assert_eq!(
+                result.verdict,
+                result.effort.cut_short.map_or(Verdict::NoWorse, |_| inconclusive_reason(InconclusiveReason::CutShort))
+            );
         }
         assert!(cut > 5, "{cut}");
     }

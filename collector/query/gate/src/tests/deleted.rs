@@ -12,16 +12,16 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
-fn request_of(filter: Filter) -> SearchRequest {
+fn search_request(filter: Filter) -> SearchRequest {
     SearchRequest { filter, range: TimeRange::ALL, limit: 10_000, before: None, after_sequence: None }
 }
 
-fn filter_of(query: &str) -> Filter {
+fn parse_filter(query: &str) -> Filter {
     search_lang::parse(query, NOW).unwrap()
 }
 
 fn request(query: &str, records_max: Option<usize>) -> MatchingRequest {
-    MatchingRequest { filter: filter_of(query), range: TimeRange::ALL, records_max }
+    MatchingRequest { filter: parse_filter(query), range: TimeRange::ALL, records_max }
 }
 
 const REQUEST_RECORDS: usize = 40;
@@ -41,7 +41,8 @@ fn records_of_all_kinds() -> Vec<Record> {
     let gone = stream("secret", "z", "app.secret", "none");
     (0..3 * i64::try_from(REQUEST_RECORDS).unwrap())
         .map(|number| {
-            let (is_deleted, has_twin) = (is_deleted(number), number % 2 == 0);
+            let is_deleted = is_deleted(number);
+            let has_twin = number % 2 == 0;
             let body = match (is_deleted, has_twin) {
                 (true, false) => format!("secret {number} of nobody"),
                 (_, true) => format!("order {number} took {} ms", number * 7),
@@ -70,7 +71,7 @@ fn records_of_all_kinds() -> Vec<Record> {
 
 /// Three requests, the first of which are stored in parts. With `is_kept`, only some of the records were sent, with the sequences that they
 /// have in the full set.
-fn store_of(records: &[Record], sealed: usize, is_kept: impl Fn(i64) -> bool) -> RecordStore {
+fn build_store(records: &[Record], sealed: usize, is_kept: impl Fn(i64) -> bool) -> RecordStore {
     let store = store_with_parts();
     let mut numbers = 0..;
     for (position, (number, sent)) in (1..).zip(records.chunks(REQUEST_RECORDS).enumerate()) {
@@ -93,7 +94,8 @@ fn store_of(records: &[Record], sealed: usize, is_kept: impl Fn(i64) -> bool) ->
 /// Every kind of query, with its result.
 fn all_results(snapshot: &Snapshot) -> Vec<(String, String)> {
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 100) };
-    let (bucket, guard) = (Duration::from_nanos(10), standing_guard());
+    let bucket = Duration::from_nanos(10);
+    let guard = standing_guard();
     let mut results = Vec::new();
     let mut note = |request: &str, result: String| results.push((request.to_owned(), result));
 
@@ -135,10 +137,11 @@ fn all_results(snapshot: &Snapshot) -> Vec<(String, String)> {
     )
     .unwrap();
     note("histogram", exact(&(&bars.buckets, bars.matched)));
-    let request = CompareRequest::of_selection(&RecordSet { filter: Filter::All, range }, filter_of("service=shop"));
+    let request =
+        CompareRequest::from_selection(&RecordSet { filter: Filter::All, range }, parse_filter("service=shop"));
     let result = compare(snapshot, &request, &guard).unwrap();
     note("compare", exact(&(result.matched, result.records)));
-    let found = search(snapshot, &request_of(Filter::All), &guard).unwrap();
+    let found = search(snapshot, &search_request(Filter::All), &guard).unwrap();
     note("search", exact(&(&found.records, found.matched, found.scanned)));
     let mut rows = Vec::new();
     let request = ExportRequest { filter: Filter::All, range: TimeRange::ALL, before: None, columns: None };
@@ -151,7 +154,7 @@ fn all_results(snapshot: &Snapshot) -> Vec<(String, String)> {
         TailRequest { filter: Filter::All, after: Default::default(), records_max: 1_000, backlog_max: 1_000 };
     note("tail", exact(&tail(snapshot, &request, &guard).unwrap().records));
     for query in ["del:yes", "user:gone", "secret"] {
-        let request = NoResultsRequest { filter: filter_of(query), range: TimeRange::ALL };
+        let request = NoResultsRequest { filter: parse_filter(query), range: TimeRange::ALL };
         let result = nothing(snapshot, &request, &guard).unwrap();
         note(query, exact(&(&result.conditions, &result.near)));
     }
@@ -165,21 +168,21 @@ mod suite_properties {
     fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
         let records = records_of_all_kinds();
         for sealed in 0..=3 {
-            let store = store_of(&records, sealed, |_| true);
+            let store = build_store(&records, sealed, |_| true);
             let before = all_results(&store.snapshot(TENANT));
             let deleted =
                 matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &unlimited_guard()).unwrap();
-            assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
-            let sequences = deleted.sequences_of(model::CollectorId(0));
-            store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
+            assert_eq!(deleted.sequences(model::CollectorId(0)).len(), REQUEST_RECORDS);
+            let sequences = deleted.sequences(model::CollectorId(0));
+            store.hide(TENANT, deleted.sequences(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
             let snapshot = store.snapshot(TENANT);
-            let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
+            let never_came = build_store(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
             let results = all_results(&snapshot).into_iter().zip(all_results(&never_came)).zip(before);
             for (((request, got), (_, want)), (_, before)) in results {
                 assert_eq!(got, want, "{request}, with {sealed} parts");
                 assert_ne!(before, want, "{request} would not tell, with {sealed} parts");
             }
-            for record in search(&snapshot, &request_of(Filter::All), &unlimited_guard()).unwrap().records {
+            for record in search(&snapshot, &search_request(Filter::All), &unlimited_guard()).unwrap().records {
                 for is_of_stream in [false, true] {
                     let request = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
                     let around = |snapshot| {
@@ -190,8 +193,8 @@ mod suite_properties {
                 }
             }
             for sequence in sequences {
-                let place = |number: u64| usize::try_from(number).unwrap();
-                let number = place((sequence >> 20) - 1) * REQUEST_RECORDS + place(sequence & 0xf_ffff);
+                let index = |number: u64| usize::try_from(number).unwrap();
+                let number = index((sequence >> 20) - 1) * REQUEST_RECORDS + index(sequence & 0xf_ffff);
                 let position =
                     RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
                 let request = ContextRequest { position, before: 1, after: 1, is_of_stream: false };

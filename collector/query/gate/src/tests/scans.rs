@@ -40,7 +40,9 @@ impl WorkerPool for CountingWorkers {
 
     fn run<'a>(&self, pieces: Vec<Job<'a>>) {
         self.scans.fetch_add(1, Ordering::Relaxed);
-        pieces.into_iter().for_each(|piece| piece());
+        for piece in pieces {
+            piece();
+        }
     }
 
     fn pause(&self, _now: Duration) {}
@@ -73,7 +75,7 @@ fn disk_with_part() -> FaultyDisk {
     disk
 }
 
-fn filter_of(query: &str) -> Filter {
+fn parse_filter(query: &str) -> Filter {
     search_lang::parse(query, NOW).unwrap()
 }
 
@@ -86,7 +88,9 @@ fn run_pipes(query: &str, snapshot: &Snapshot, guard: &QueryGuard) -> PipelineRe
 fn run_query(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option<CutShort>) {
     let store = open(disk.copy());
     let snapshot = &store.snapshot(TENANT);
-    let (filter, range, bucket) = (filter_of("took>3"), RANGE, TimeStep::utc(Duration::from_nanos(10)));
+    let filter = parse_filter("took>3");
+    let range = RANGE;
+    let bucket = TimeStep::utc(Duration::from_nanos(10));
     match compiled {
         "histogram" => {
             let result = histogram(snapshot, &HistogramRequest { filter, range, bucket }, guard).unwrap();
@@ -95,7 +99,9 @@ fn run_query(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, 
         "matching" => {
             let mut result =
                 matching(snapshot, &MatchingRequest { filter, range, records_max: Some(99) }, guard).unwrap();
-            result.sequences.values_mut().for_each(|sequences| sequences.sort_unstable());
+            for sequences in result.sequences.values_mut() {
+                sequences.sort_unstable();
+            }
             (exact(&(result.sequences, result.times)), result.cut_short)
         }
         "tail" => {
@@ -114,22 +120,21 @@ fn run_query(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, 
         }
         "nothing" => {
             let result =
-                nothing(snapshot, &NoResultsRequest { filter: filter_of("took>3 fialed"), range }, guard).unwrap();
+                nothing(snapshot, &NoResultsRequest { filter: parse_filter("took>3 fialed"), range }, guard).unwrap();
             (exact(&(result.conditions, result.near)), result.cut_short)
         }
         "compare" => {
-            let request = CompareRequest::of_selection(&RecordSet { filter, range }, filter_of("user=\"user 1\""));
+            let request = CompareRequest::from_selection(&RecordSet { filter, range }, parse_filter("user=\"user 1\""));
             let result = compare(snapshot, &request, guard).unwrap();
             (exact(&(result.matched, result.records)), result.cut_short)
         }
         "export" => {
             let mut rows = Vec::new();
-            let mut take = |row| {
-                rows.push(row);
-                ControlFlow::Continue(())
-            };
             let result =
-                export(snapshot, &ExportRequest { filter, range, before: None, columns: None }, guard, &mut take);
+                export(snapshot, &ExportRequest { filter, range, before: None, columns: None }, guard, &mut |row| {
+                    rows.push(row);
+                    ControlFlow::Continue(())
+                });
             (exact(&rows), result.unwrap().cut_short)
         }
         "fields" => {
@@ -168,7 +173,7 @@ fn workers_together_name_no_more_records_than_the_limit() {
         let request = MatchingRequest { filter: Filter::All, range: RANGE, records_max: Some(records_max) };
         let result = matching(&store.snapshot(TENANT), &request, &standing_guard()).unwrap();
         assert_eq!(
-            (result.sequences_of(model::CollectorId(0)).len(), result.matched, result.has_more),
+            (result.sequences(model::CollectorId(0)).len(), result.matched, result.has_more),
             (records_max, records_max as u64, has_more)
         );
     }
@@ -181,7 +186,7 @@ mod suite_properties {
     fn every_query_gives_the_right_result_or_reports_damage() {
         let whole = disk_with_part();
         let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
-        let length = whole.bytes_of(&file).len();
+        let length = whole.bytes(&file).len();
         for compiled in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
             let want = run_query(compiled, &whole, &standing_guard());
             assert_eq!(want.1, None, "{compiled}");

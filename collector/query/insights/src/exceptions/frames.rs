@@ -79,15 +79,15 @@ impl<Text: AsRef<str>> Frame<Text> {
     }
 
     /// What is equal for one place in all versions. Lines move, so they only stand in for a function without a name.
-    pub(super) fn place(&self) -> (&str, &str, Option<u32>) {
+    pub(super) fn location(&self) -> (&str, &str, Option<u32>) {
         let function = self.function.as_ref();
         (function, self.file_name(), if function.is_empty() { self.line } else { None })
     }
 
-    /// A hash of its [`Frame::place`].
+    /// A hash of its [`Frame::location`].
     pub(super) fn key(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        self.place().hash(&mut hasher);
+        self.location().hash(&mut hasher);
         hasher.finish()
     }
 }
@@ -97,35 +97,45 @@ impl<Text: AsRef<str>> Frame<Text> {
 /// Python prints the innermost frame last, and all others first. On the JVM the last cause that has such a frame counts, since
 /// frameworks wrap what the application throws.
 pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
-    let (mut own, mut any, mut is_replaced, mut is_suppressed, mut before) = (None, None, true, false, "");
+    let mut application_frame = None;
+    let mut any = None;
+    let mut is_replaced = true;
+    let mut is_suppressed = false;
+    let mut before = "";
     for (stack_line, whole) in stack.lines().take(LINES_MAX).enumerate() {
-        let (line, previous) = (whole.trim(), std::mem::replace(&mut before, whole));
+        let line = whole.trim();
+        let previous = std::mem::replace(&mut before, whole);
         // A recovered panic of Go begins with the frames of its handler.
         if whole.starts_with("Caused by: ") || whole.starts_with("panic(") {
-            (is_replaced, is_suppressed) = (true, false);
+            is_replaced = true;
+            is_suppressed = false;
         }
         is_suppressed |= line.starts_with("Suppressed: ");
         let of_python = python(line);
-        if own.is_some() && !is_replaced && of_python.is_none() {
+        if application_frame.is_some() && !is_replaced && of_python.is_none() {
             continue;
         }
-        let Some((place, _)) = place_in(whole, previous).filter(|_| !is_suppressed) else { continue };
-        let (function, file, line) = place;
+        let Some((location, _)) = position_in(whole, previous) else { continue };
+        if is_suppressed {
+            continue;
+        }
+        let (function, file, line) = location;
         let frame = Frame { function, file, line, is_application: !is_library(function, file), stack_line };
         if frame.is_application && (is_replaced || of_python.is_some()) {
-            (own, is_replaced) = (Some(frame), false);
+            application_frame = Some(frame);
+            is_replaced = false;
         } else if any.is_none() || of_python.is_some() {
             any = Some(frame);
         }
     }
-    own.or(any)
+    application_frame.or(any)
 }
 
 /// The [`Frame::key`] of each frame of a stack trace.
 pub(super) fn frame_keys(stack: &str) -> impl Iterator<Item = u64> {
     let lines = stack.lines().zip([""].into_iter().chain(stack.lines())).take(LINES_MAX);
     lines.filter_map(|(whole, previous)| {
-        let ((function, file, line), _) = place_in(whole, previous)?;
+        let ((function, file, line), _) = position_in(whole, previous)?;
         Some(Frame { function, file, line, is_application: false, stack_line: 0 }.key())
     })
 }
@@ -145,17 +155,17 @@ pub(super) enum Layout {
 }
 
 /// The layout of a frame that was found in this stack trace.
-pub(super) fn layout_of(frame: &Frame, stack: &str) -> Layout {
+pub(super) fn frame_layout(frame: &Frame, stack: &str) -> Layout {
     let mut lines = [""].into_iter().chain(stack.lines()).skip(frame.stack_line);
     let previous = lines.next().unwrap_or_default();
-    place_in(lines.next().unwrap_or_default(), previous).map_or(Layout::FunctionFirst, |(_, layout)| layout)
+    position_in(lines.next().unwrap_or_default(), previous).map_or(Layout::FunctionFirst, |(_, layout)| layout)
 }
 
 /// The frame in a line of any language.
-fn place_in<'a>(whole: &'a str, previous: &'a str) -> Option<(Place<'a>, Layout)> {
+fn position_in<'a>(whole: &'a str, previous: &'a str) -> Option<(CodeLocation<'a>, Layout)> {
     let line = whole.trim();
     python(line)
-        .map(|place| (place, Layout::FileFirst))
+        .map(|location| (location, Layout::FileFirst))
         .or_else(|| Some((rust(line, previous)?, Layout::FunctionAbove)))
         .or_else(|| Some((at(line)?, Layout::FunctionFirst)))
         .or_else(|| Some((go(whole, previous)?, Layout::FunctionAbove)))
@@ -163,17 +173,17 @@ fn place_in<'a>(whole: &'a str, previous: &'a str) -> Option<(Place<'a>, Layout)
 }
 
 /// A function, a file and a line.
-type Place<'a> = (&'a str, &'a str, Option<u32>);
+type CodeLocation<'a> = (&'a str, &'a str, Option<u32>);
 
 /// `File "shop.py", line 7, in pay`, in an exception group after `|`.
-fn python(line: &str) -> Option<Place<'_>> {
+fn python(line: &str) -> Option<CodeLocation<'_>> {
     let (file, rest) = line.trim_start_matches(['|', ' ']).strip_prefix("File \"")?.split_once("\", line ")?;
     let (number, function) = rest.split_once(", in ").unwrap_or((rest, ""));
     Some((function, file, number.parse().ok()))
 }
 
 /// `thread 'main' panicked at src/main.rs:4:5:`, or `at ./src/main.rs:4:5` below `2: shop::pay`.
-fn rust<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
+fn rust<'a>(line: &'a str, previous: &'a str) -> Option<CodeLocation<'a>> {
     if let Some((_, location)) = line.strip_prefix("thread ").and_then(|rest| rest.split_once(" panicked at ")) {
         let (file, number) = file_and_line(location.trim_end_matches(':'));
         return number.map(|_| ("", file, number));
@@ -191,7 +201,7 @@ fn rust<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
 }
 
 /// `at shop.Cart.pay(Cart.java:7)`, `at pay (/app/cart.js:7:3)`, `at /app/cart.js:7:3`, `at Shop.Cart.Pay() in Cart.cs:line 7`.
-fn at(line: &str) -> Option<Place<'_>> {
+fn at(line: &str) -> Option<CodeLocation<'_>> {
     let rest = line.strip_prefix("at ")?.trim_end_matches(" {");
     let rest = rest.strip_prefix("async ").unwrap_or(rest);
     if let Some((call, location)) = rest.split_once(") in ") {
@@ -217,7 +227,7 @@ fn at(line: &str) -> Option<Place<'_>> {
 }
 
 /// `\t/app/cart.go:7 +0x1d` below `main.pay(0x1)`.
-fn go<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
+fn go<'a>(line: &'a str, previous: &'a str) -> Option<CodeLocation<'a>> {
     let location = line.strip_prefix(['\t', ' '])?.trim_start();
     let (file, number) = file_and_line(location.split(" +0x").next().unwrap_or(location));
     let function = previous.strip_suffix(')').and_then(|call| call.rsplit_once('(')).map_or(previous, |(name, _)| name);
@@ -226,7 +236,7 @@ fn go<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
 }
 
 /// `from app/cart.rb:7:in 'Cart#pay'`.
-fn ruby(line: &str) -> Option<Place<'_>> {
+fn ruby(line: &str) -> Option<CodeLocation<'_>> {
     let (location, rest) = line.strip_prefix("from ").unwrap_or(line).split_once(":in ")?;
     let (file, number) = file_and_line(location);
     number.map(|_| (rest.split(['`', '\'']).nth(1).unwrap_or(""), file, number))
@@ -244,7 +254,7 @@ fn file_and_line(location: &str) -> (&str, Option<u32>) {
 fn is_library(function: &str, file: &str) -> bool {
     if file.ends_with(".go") {
         let package = function.split(['/', '.']).next().unwrap_or_default();
-        if function == "panic" || GO_PACKAGES.split_whitespace().any(|own| own == package) {
+        if function == "panic" || GO_PACKAGES.split_whitespace().any(|candidate| candidate == package) {
             return true;
         }
     }

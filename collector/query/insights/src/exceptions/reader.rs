@@ -7,7 +7,7 @@ use crate::trace_key::trace_key;
 use crate::versions::VERSION_FIELD;
 use basics::{TextHash, Timestamp};
 use executor::QueryGuard;
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop};
 use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, TraceId, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -62,9 +62,12 @@ pub(super) struct Tally {
 impl Tally {
     pub(super) fn absorb(&mut self, other: Tally) {
         if other.example.rank() > self.example.rank() {
-            (self.example, self.frame) = (other.example, other.frame);
+            self.example = other.example;
+            self.frame = other.frame;
         }
-        self.types.iter_mut().zip(other.types).for_each(|(own, other)| *own = own.take().or(other));
+        for (total, other) in self.types.iter_mut().zip(other.types) {
+            *total = total.take().or(other);
+        }
         self.reports.extend(other.reports);
         for (version, time) in other.versions {
             self.versions.entry(version).and_modify(|first| *first = time.min(*first)).or_insert(time);
@@ -85,7 +88,7 @@ impl Tally {
         self.frame_keys.contains(&frame.key())
     }
 
-    fn add_frames(&mut self, stack: &str, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add_frames(&mut self, stack: &str, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let mut hasher = self.known_stacks.hasher().build_hasher();
         for line in frame_lines(stack) {
             line.hash(&mut hasher);
@@ -111,7 +114,7 @@ type Alike<'a> = HashMap<(u32, [&'a str; 3]), Vec<(i64, usize)>, TextHash>;
 
 /// What is noted about each group besides its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Noted {
+pub enum GroupNotes {
     /// Only the reports.
     Nothing,
     /// The names of its failed spans, which takes a fifth longer.
@@ -122,7 +125,7 @@ pub enum Noted {
 pub(super) struct Reader {
     groups: HashMap<u64, Tally, TextHash>,
     splitter: Splitter,
-    noted: Noted,
+    noted: GroupNotes,
 }
 
 impl ParallelAccumulator for Reader {
@@ -134,13 +137,15 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events)).transpose()?;
-        let has_exception = |row: &usize| {
-            events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")))
-        };
-        let rows: Vec<usize> = matches.rows().filter(has_exception).collect();
+        let rows: Vec<usize> = matches
+            .rows()
+            .filter(|row| {
+                events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")))
+            })
+            .collect();
         guard.spend(matches.count())?;
         if rows.is_empty() {
             return Ok(());
@@ -150,8 +155,10 @@ impl Accumulator for Reader {
         let streams = columns.stream_indexes()?;
         // A sender repeats its exceptions, and each distinct one is parsed once.
         let mut alike = Alike::default();
-        let (mut memory, mut count) = (guard.reserve(0)?, 0);
-        let attributes = columns.read(|columns| events.is_none().then(|| TextAttributes::of(columns.batch(), KEYS)))?;
+        let mut memory = guard.reserve(0)?;
+        let mut count = 0;
+        let attributes =
+            columns.read(|columns| events.is_none().then(|| TextAttributes::new(columns.batch(), KEYS)))?;
         for row in rows {
             let logged = attributes.as_ref().map(|attributes| (None, attributes.texts(row)));
             let recorded = events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in);
@@ -177,7 +184,7 @@ impl Accumulator for Reader {
 }
 
 impl Reader {
-    pub(super) fn new(noted: Noted) -> Reader {
+    pub(super) fn new(noted: GroupNotes) -> Reader {
         Reader { groups: HashMap::default(), splitter: Splitter::default(), noted }
     }
 
@@ -187,23 +194,27 @@ impl Reader {
         matches: &Matches<'_>,
         reports: &[(i64, usize)],
         [kind, message, stack]: [&str; 3],
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let columns = matches.columns();
         let trace_ids = columns.trace_ids()?;
         let severities = columns.severity()?;
         let operations = match columns.spans() {
-            Some(spans) if self.noted == Noted::FailedOperations => Some((spans.statuses()?, columns.body()?)),
+            Some(spans) if self.noted == GroupNotes::FailedOperations => Some((spans.statuses()?, columns.body()?)),
             Some(_) | None => None,
         };
         let best = reports.iter().max_by_key(|(time, row)| (TraceId::new(trace_ids[*row]).is_some(), *time));
         let Some(&(time, row)) = best.filter(|_| !kind.is_empty() || !stack.is_empty()) else { return Ok(()) };
         let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
-        let (kind, message, stack) = (cut(kind, NAME_BYTES_MAX), cut(message, MESSAGE_BYTES_MAX), cut_stack(stack));
-        let (service, frame, trace_id) = (stream.service_id(), innermost(stack), TraceId::new(trace_ids[row]));
+        let kind = cut(kind, NAME_BYTES_MAX);
+        let message = cut(message, MESSAGE_BYTES_MAX);
+        let stack = cut_stack(stack);
+        let service = stream.service_id();
+        let frame = innermost(stack);
+        let trace_id = TraceId::new(trace_ids[row]);
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
         let shape =
-            if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |one| one.shape) };
+            if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |split| split.shape) };
         let example = || ExceptionExample {
             time: Timestamp(time),
             signal: columns.signal(),
@@ -214,7 +225,7 @@ impl Reader {
             // If it is unreadable, the example lacks the id, and the scan reports the damage.
             span_id: columns.read(|columns| columns.span_id(row)).unwrap_or_default(),
         };
-        let id = id_of(&service, kind, frame.as_ref(), shape);
+        let id = group_id(&service, kind, frame.as_ref(), shape);
         if !self.groups.contains_key(&id) {
             held.take(4 * ENTRY_BYTES + 2 * (stack.len() + message.len()) as u64)?;
         }
@@ -234,7 +245,8 @@ impl Reader {
         if (trace_id.is_some(), Timestamp(time)) > tally.example.rank() {
             let known = tally.example.stack_trace.len() + tally.example.message.len();
             held.take(2 * (stack.len() + message.len()).saturating_sub(known) as u64)?;
-            (tally.example, tally.frame) = (example(), frame.as_ref().map(Frame::owned));
+            tally.example = example();
+            tally.frame = frame.as_ref().map(Frame::owned);
         }
         tally.add_frames(stack, held)?;
         tally.types[usize::from(columns.signal() == Signal::Spans)].get_or_insert_with(|| kind.into());
@@ -264,9 +276,9 @@ impl Reader {
 }
 
 /// Loggers write a type without its module, and tracers with it.
-fn id_of(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
+fn group_id(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (service, super::short_type(kind), frame.map(Frame::place), shape).hash(&mut hasher);
+    (service, super::short_type(kind), frame.map(Frame::location), shape).hash(&mut hasher);
     hasher.finish()
 }
 
@@ -274,7 +286,8 @@ fn id_of(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &s
 fn exceptions_in(events: &str) -> Vec<(Option<i64>, [&str; 3])> {
     let mut found = Vec::new();
     json::elements(events, &mut |event| {
-        let (mut time, mut texts) = (None, [""; 3]);
+        let mut time = None;
+        let mut texts = [""; 3];
         json::members(event, &mut |key, value| match key {
             "time" => time = json::string(value).and_then(Timestamp::parse_rfc3339).map(|time| time.0),
             "attributes" => {

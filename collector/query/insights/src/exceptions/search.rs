@@ -5,10 +5,10 @@
 //!
 //! Start at [`searches`].
 
-use super::frames::{Frame, Layout, layout_of};
+use super::frames::{Frame, Layout, frame_layout};
 use super::reader::{KEYS, Tally};
 use super::short_type;
-use crate::query_text::{equals, of_texts, phrase, push_literally, texts_of};
+use crate::query_text::{equals, for_texts, phrase, push_literally, shape_texts};
 use basics::TextHash;
 use model::limits::REGEX_BYTES_MAX;
 use std::cmp::Reverse;
@@ -41,47 +41,47 @@ pub(super) fn searches(tallies: &HashMap<u64, Tally, TextHash>) -> HashMap<u64, 
     for (id, tally) in tallies {
         let kind = tally.types.iter().flatten().next().map(|kind| short_type(kind));
         let frame_regex = tally.frame.as_ref().and_then(|frame| frame_regex(frame, &tally.example.stack_trace));
-        let sibling = Sibling { id: *id, tally, texts: texts_of(&tally.shape), frame_regex };
+        let sibling = Sibling { id: *id, tally, texts: shape_texts(&tally.shape), frame_regex };
         by_type.entry((&tally.service, kind)).or_default().push(sibling);
     }
     let mut searches = HashMap::default();
     for siblings in by_type.values_mut() {
-        siblings.sort_by_key(|one| (Reverse(one.tally.reports.len()), one.id));
+        siblings.sort_by_key(|sibling| (Reverse(sibling.tally.reports.len()), sibling.id));
         let compared = &siblings[..siblings.len().min(COMPARED_MAX)];
-        for own in siblings.iter() {
-            searches.insert(own.id, [0, 1].map(|signal| conditions(own, compared, signal)));
+        for sibling in siblings.iter() {
+            searches.insert(sibling.id, [0, 1].map(|signal| conditions(sibling, compared, signal)));
         }
     }
     searches
 }
 
 /// `signal` is an index into [`Tally::types`].
-fn conditions(own: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> Option<Vec<String>> {
-    let kind = own.tally.types[signal].as_deref()?;
+fn conditions(group: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> Option<Vec<String>> {
+    let kind = group.tally.types[signal].as_deref()?;
     let [type_field, message_field, stack_field] = KEYS.map(|key| format!("{}{key}", PREFIXES[signal]));
     let others: Vec<&Sibling<'_>> =
-        siblings.iter().filter(|other| other.id != own.id && other.tally.types[signal].is_some()).collect();
+        siblings.iter().filter(|other| other.id != group.id && other.tally.types[signal].is_some()).collect();
     let has_other_frames = others.iter().any(|other| other.tally.frame.is_some());
 
     let mut conditions =
         vec![if kind.is_empty() { format!("NOT {type_field}:/./") } else { equals(&type_field, kind) }];
-    if let Some(frame) = &own.tally.frame {
+    if let Some(frame) = &group.tally.frame {
         let texts = [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
         conditions.extend(texts.map(|text| phrase(&stack_field, text)));
     }
-    if !own.texts.is_empty() {
-        conditions.push(of_texts(&message_field, &own.texts));
+    if !group.texts.is_empty() {
+        conditions.push(for_texts(&message_field, &group.texts));
     }
     if has_other_frames {
         // The name of the function may also be in a message or in a line of source code.
-        conditions.extend(own.frame_regex.iter().map(|regex| format!("{stack_field}:/{regex}/")));
-        if !own.tally.has_stack() {
+        conditions.extend(group.frame_regex.iter().map(|regex| format!("{stack_field}:/{regex}/")));
+        if !group.tally.has_stack() {
             conditions.push(format!("NOT {stack_field}:/./"));
         }
     }
     let exclusions = others.iter().filter_map(|other| match &other.frame_regex {
-        Some(regex) if is_further_in(other.tally, own.tally) => Some(format!("NOT {stack_field}:/{regex}/")),
-        None if has_longer_message(other, own) => Some(format!("NOT ({})", of_texts(&message_field, &other.texts))),
+        Some(regex) if is_further_in(other.tally, group.tally) => Some(format!("NOT {stack_field}:/{regex}/")),
+        None if has_longer_message(other, group) => Some(format!("NOT ({})", for_texts(&message_field, &other.texts))),
         Some(_) | None => None,
     });
     conditions.extend(exclusions.take(EXCLUDED_MAX));
@@ -89,14 +89,14 @@ fn conditions(own: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> Opt
 }
 
 /// Whether the search for `own` would find stack traces of `other`, and no stack trace of `own` has the frame of `other`.
-fn is_further_in(other: &Tally, own: &Tally) -> bool {
-    let is_found = own.frame.as_ref().map_or(own.has_stack(), |frame| other.passes_through(frame));
-    is_found && other.frame.as_ref().is_some_and(|frame| !own.passes_through(frame))
+fn is_further_in(other: &Tally, group: &Tally) -> bool {
+    let is_found = group.frame.as_ref().map_or(group.has_stack(), |frame| other.passes_through(frame));
+    is_found && other.frame.as_ref().is_some_and(|frame| !group.passes_through(frame))
 }
 
 /// Whether the message of `other` has all words of `own`, and more.
-fn has_longer_message(other: &Sibling<'_>, own: &Sibling<'_>) -> bool {
-    own.tally.frame.is_none() && has_all(&other.texts, &own.texts) && !has_all(&own.texts, &other.texts)
+fn has_longer_message(other: &Sibling<'_>, group: &Sibling<'_>) -> bool {
+    group.tally.frame.is_none() && has_all(&other.texts, &group.texts) && !has_all(&group.texts, &other.texts)
 }
 
 /// A search ignores case, so this does too.
@@ -116,7 +116,7 @@ fn frame_regex(frame: &Frame, stack: &str) -> Option<String> {
     push_literally(&mut function, &frame.function);
     // Node.js prints `Object.` before some calls of a function.
     let start = format!(r"(?:^|{NAME_END}|Object\.)");
-    let regex = match layout_of(frame, stack) {
+    let regex = match frame_layout(frame, stack) {
         _ if function.is_empty() => format!(r"{file}[^0-9\n]+{}(?:$|[^0-9])", frame.line?),
         Layout::FileFirst => format!(r"{file}.*{NAME_END}{function}(?:$|{NAME_END})"),
         Layout::FunctionFirst => format!(r"{start}{function} ?[(<].*{file}"),

@@ -61,9 +61,10 @@ fn an_order_is_followed_from_the_gateway_to_the_consumer_of_its_message() {
     let told: Vec<String> = steps
         .iter()
         .map(|step| {
-            let (took, own) = (step.duration_nanos / MILLI, step.own_nanos / MILLI);
+            let took = step.duration_nanos / MILLI;
+            let own_millis = step.own_nanos / MILLI;
             format!(
-                "{}{} {} {}x {took} {own}",
+                "{}{} {} {}x {took} {own_millis}",
                 "  ".repeat(step.depth as usize),
                 step.kind.name(),
                 step.name,
@@ -87,10 +88,10 @@ fn an_order_is_followed_from_the_gateway_to_the_consumer_of_its_message() {
 #[test]
 fn a_span_that_is_its_own_ancestor_and_an_empty_trace_are_no_trouble() {
     assert!(journey(&[], &[]).is_empty());
-    let own = span(1, 1, ("a", "x", SpanKind::Server), (0, 1), &[]);
+    let root = span(1, 1, ("a", "x", SpanKind::Server), (0, 1), &[]);
     let circle =
         [span(2, 3, ("a", "x", SpanKind::Server), (0, 1), &[]), span(3, 2, ("b", "y", SpanKind::Server), (0, 1), &[])];
-    assert_eq!(journey(&[own], &[]).len(), 1);
+    assert_eq!(journey(&[root], &[]).len(), 1);
     assert!(journey(&circle, &[]).is_empty());
 }
 
@@ -98,20 +99,20 @@ fn a_span_that_is_its_own_ancestor_and_an_empty_trace_are_no_trouble() {
 fn a_sidecar_is_part_of_the_step_of_its_service() {
     use ProxyRole::{Gateway, Inbound, Outbound};
     use SpanKind::{Client, Server};
-    use testkit::spans::of_proxy;
+    use testkit::spans::with_proxy_role;
     let refused = [("response_flags", "UO"), ("upstream_cluster", "outbound|80||bank.shop")];
     let spans = [
-        of_proxy(Gateway, span(1, 0, ("edge", "ingress", Client), (0, 100), &[])),
-        of_proxy(Inbound, span(2, 1, ("cart", "cart:80/*", Server), (2, 98), &[])),
+        with_proxy_role(Gateway, span(1, 0, ("edge", "ingress", Client), (0, 100), &[])),
+        with_proxy_role(Inbound, span(2, 1, ("cart", "cart:80/*", Server), (2, 98), &[])),
         span(3, 2, ("cart", "GET /cart", Server), (5, 95), &[]),
         span(4, 3, ("cart", "GET", Client), (10, 50), &[("server.address", "stock")]),
-        of_proxy(Outbound, span(5, 4, ("cart", "stock:80/*", Server), (11, 49), &[])),
-        of_proxy(Outbound, span(6, 5, ("cart", "router stock egress!", Client), (12, 20), &[])),
-        of_proxy(Inbound, span(7, 6, ("stock", "stock:80/*!", Server), (13, 19), &[])),
-        of_proxy(Outbound, span(8, 5, ("cart", "router stock egress", Client), (40, 48), &[])),
-        of_proxy(Inbound, span(9, 8, ("stock", "stock:80/*", Server), (41, 47), &[])),
+        with_proxy_role(Outbound, span(5, 4, ("cart", "stock:80/*", Server), (11, 49), &[])),
+        with_proxy_role(Outbound, span(6, 5, ("cart", "router stock egress!", Client), (12, 20), &[])),
+        with_proxy_role(Inbound, span(7, 6, ("stock", "stock:80/*!", Server), (13, 19), &[])),
+        with_proxy_role(Outbound, span(8, 5, ("cart", "router stock egress", Client), (40, 48), &[])),
+        with_proxy_role(Inbound, span(9, 8, ("stock", "stock:80/*", Server), (41, 47), &[])),
         span(10, 3, ("cart", "POST!", Client), (60, 64), &[("server.address", "10.0.0.7")]),
-        of_proxy(Outbound, span(11, 10, ("cart", "egress!", Server), (61, 63), &refused)),
+        with_proxy_role(Outbound, span(11, 10, ("cart", "egress!", Server), (61, 63), &refused)),
     ];
     let tell = |step: &RequestStep| {
         let RequestStep { depth, name, work, times, errors, .. } = step;
@@ -136,7 +137,7 @@ fn services_of_one_name_in_two_namespaces_are_two_steps() {
         record
     };
     let served = |id: u8| span(id, id - 1, ("cart", "GET", SpanKind::Server), (id.into(), 9), &[]);
-    let sidecar = testkit::spans::of_proxy(ProxyRole::Inbound, of("admin", served(2)));
+    let sidecar = testkit::spans::with_proxy_role(ProxyRole::Inbound, of("admin", served(2)));
     let steps = journey(&[of("shop", served(1)), sidecar, served(3)], &[]);
     assert_eq!(steps.iter().map(|step| &*step.name).collect::<Vec<_>>(), ["cart.shop", "cart.admin"]);
 }

@@ -18,22 +18,22 @@ fn values_are_quoted_where_the_language_would_read_them_otherwise() {
     check(&equals("name", "결제"), r#"name="결제""#);
     check(&one_of("name", ["a", "b c"].into_iter()), r#"name in (a, "b c")"#);
     check(&one_of("name", ["a"].into_iter()), "name=a");
-    check(&of_service(UNNAMED_SERVICE), "(NOT service:* OR service=unknown_service)");
+    check(&for_service(UNNAMED_SERVICE), "(NOT service:* OR service=unknown_service)");
 }
 
 #[test]
 fn a_message_is_queried_by_its_fixed_words() {
     check(
-        &of_shape("charge of \u{1a},\u{1a} KRW failed: \u{1a} (x)"),
+        &for_shape("charge of \u{1a},\u{1a} KRW failed: \u{1a} (x)"),
         r#"body:"charge of" body:"KRW failed:" body:"(x)""#,
     );
-    check(&of_shape("first\n  second\t\u{1a}"), r#"body:"first" body:"second""#);
-    check(&of_shape("\u{1a}"), "body:*");
+    check(&for_shape("first\n  second\t\u{1a}"), r#"body:"first" body:"second""#);
+    check(&for_shape("\u{1a}"), "body:*");
 }
 
 #[test]
 fn a_long_message_is_queried_by_its_prefix() {
-    let query_text = of_shape(&"word ".repeat(1_000));
+    let query_text = for_shape(&"word ".repeat(1_000));
     assert!(query_text.len() < 200 && query_text.ends_with("word\""), "{query_text}");
-    assert_eq!(of_shape(&"x".repeat(1_000)), "body:*");
+    assert_eq!(for_shape(&"x".repeat(1_000)), "body:*");
 }

@@ -6,11 +6,11 @@
 //! producer as its parent or as a link. Calls within a service are not edges, so a service and
 //! its sidecar are one node.
 //!
-//! Spans are paired by [`record_store::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::of`].
+//! Spans are paired by [`record_store::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::new`].
 
-use super::{Figures, ProxyFigures, Requests, ServicesRequest};
+use super::{ProxyStats, Requests, ServicesRequest, Stats};
 use crate::limits::ANSWERING_LOOKBACK;
-use crate::traffic::{Counts, Selection, Wanted, count};
+use crate::traffic::{CountScope, Counts, Selection, count};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Filter, PeerKind, ProxyRefusal, ProxyRole, ServiceNames, TimeRange};
@@ -65,9 +65,9 @@ pub struct Node {
     /// What it is.
     pub kind: NodeKind,
     /// The figures of its requests: all of them for a service, otherwise those that its callers recorded.
-    pub figures: Figures,
+    pub stats: Stats,
     /// What its proxy did, if it has one.
-    pub proxy: Option<ProxyFigures>,
+    pub proxy: Option<ProxyStats>,
 }
 
 /// Calls from one node to another.
@@ -78,9 +78,9 @@ pub struct Edge {
     /// The name of the callee.
     pub to: Box<str>,
     /// How the calls went, as the caller saw them. A call counts once, however often a proxy retried it.
-    pub figures: Figures,
+    pub stats: Stats,
     /// What the proxies on the way did, if there are any.
-    pub proxy: Option<ProxyFigures>,
+    pub proxy: Option<ProxyStats>,
 }
 
 /// Calls and messages from one service to another, without the queues between them.
@@ -117,19 +117,19 @@ pub fn service_graph(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<GraphResult, QueryError> {
-    let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
-    let names = traffic.names(request.of(snapshot), guard);
-    let mut graph = Graph::of(&traffic.counts, &names, Answering::default());
+    let traffic = count(request.for_snapshot(snapshot), CountScope::Calls, guard)?;
+    let names = traffic.names(request.for_snapshot(snapshot), guard);
+    let mut graph = Graph::new(&traffic.counts, &names, ServicesByAddress::default());
     // A service that has been down for the whole range looks like an outside server that fails.
     let is_down = |((kind, _), tally): (&NodeKey, &Tally)| {
-        let figures = tally.requests.figures();
-        *kind == NodeKind::External && figures.errors * 2 > figures.requests
+        let stats = tally.requests.stats();
+        *kind == NodeKind::External && stats.errors * 2 > stats.requests
     };
     if request.range.start > Timestamp::MIN && graph.nodes.iter().any(is_down) {
         let range =
             TimeRange { start: request.range.start.saturating_sub(ANSWERING_LOOKBACK), end: request.range.start };
-        let earlier = count(Selection { snapshot, filter: &Filter::All, range }, Wanted::Calls, guard)?;
-        graph = Graph::of(&traffic.counts, &names, Answering::default().with(&earlier.counts, &names));
+        let earlier = count(Selection { snapshot, filter: &Filter::All, range }, CountScope::Calls, guard)?;
+        graph = Graph::new(&traffic.counts, &names, ServicesByAddress::default().with(&earlier.counts, &names));
     }
     let Graph { nodes, edges, queued: mut calls, .. } = graph;
     let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
@@ -139,14 +139,16 @@ pub fn service_graph(
     let dependencies =
         calls.into_iter().map(|((from, to), calls)| Dependency { from, to, calls: calls.rounded() }).collect();
     let nodes = nodes.into_iter().map(|((kind, name), tally)| {
-        let (figures, proxy) = tally.figures();
-        Node { name, kind, figures, proxy }
+        let (stats, proxy) = tally.stats();
+        Node { name, kind, stats, proxy }
     });
     let edges = edges.into_iter().map(|((from, to), tally)| {
-        let (figures, proxy) = tally.figures();
-        Edge { from, to, figures, proxy }
+        let (stats, proxy) = tally.stats();
+        Edge { from, to, stats, proxy }
     });
-    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    let scanned = traffic.scanned;
+    let cut_short = traffic.cut_short;
+    let work = traffic.work;
     Ok(GraphResult { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
 }
 
@@ -154,14 +156,17 @@ type NodeKey = (NodeKind, Box<str>);
 
 /// The service that answers at each address; `None` where several do, as behind a gateway.
 #[derive(Debug, Default)]
-pub struct Answering(BTreeMap<Box<str>, Option<Box<str>>>);
+pub struct ServicesByAddress(BTreeMap<Box<str>, Option<Box<str>>>);
 
-impl Answering {
+impl ServicesByAddress {
     /// Learns from the calls that were answered.
-    pub fn with(mut self, counts: &Counts, names: &ServiceNames) -> Answering {
+    pub fn with(mut self, counts: &Counts, names: &ServiceNames) -> ServicesByAddress {
         for (link, _) in counts.calls.links().filter(|(link, _)| link.relation == Relation::Call) {
-            let (call, result) = (&counts.classes()[link.parent], &counts.classes()[link.child]);
-            if let Some((NodeKind::External, address)) = target_of(names, call).filter(|_| call.kind.is_call()) {
+            let call = &counts.classes()[link.parent];
+            let result = &counts.classes()[link.child];
+            if let Some((NodeKind::External, address)) = call_target(names, call)
+                && call.kind.is_call()
+            {
                 let service = names.label(&result.service);
                 self.0.entry(address).or_insert_with(|| Some(service.clone())).take_if(|known| *known != service);
             }
@@ -169,9 +174,9 @@ impl Answering {
         self
     }
 
-    /// Like [`target_of`], with the services that were learned.
-    pub fn target_of(&self, names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
-        let (kind, name) = target_of(names, call)?;
+    /// Like [`call_target`], with the services that were learned.
+    pub fn target(&self, names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+        let (kind, name) = call_target(names, call)?;
         let service = self
             .0
             .get(&name)
@@ -185,7 +190,7 @@ impl Answering {
 /// The counts of nodes and edges.
 pub(super) struct Graph<'a> {
     names: &'a ServiceNames,
-    answering: Answering,
+    answering: ServicesByAddress,
     /// Services whose SDK states no namespace although its name needs one. Only their sidecars tell their requests apart.
     counted_by_sidecar: BTreeSet<Box<str>>,
     pub(super) nodes: BTreeMap<NodeKey, Tally>,
@@ -196,12 +201,12 @@ pub(super) struct Graph<'a> {
 
 /// The durations of some spans, and how many spans each stands for.
 #[derive(Clone, Copy)]
-struct Sampled<'a> {
+struct SampledDurations<'a> {
     durations: &'a Durations,
     weight: Weight,
 }
 
-impl Sampled<'_> {
+impl SampledDurations<'_> {
     fn count(self) -> AdjustedCount {
         self.weight.times(self.durations.count())
     }
@@ -212,7 +217,7 @@ impl Sampled<'_> {
 }
 
 /// A pair is seen as often as its rarer span is. But a call that names its target is counted without its result too.
-fn weight_of(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Weight {
+fn call_weight(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Weight {
     let names_target = parent.peer.is_some() || parent.proxy.is_some();
     if relation == Relation::Call && names_target { parent.weight } else { parent.weight.max(child.weight) }
 }
@@ -241,7 +246,7 @@ struct ProxyTally {
 
 impl<'a> Graph<'a> {
     /// `answering` is what is known from another time.
-    pub(super) fn of(counts: &Counts, names: &'a ServiceNames, answering: Answering) -> Graph<'a> {
+    pub(super) fn new(counts: &Counts, names: &'a ServiceNames, answering: ServicesByAddress) -> Graph<'a> {
         let classes = counts.classes();
         let passed_on = counts.calls.links().filter(|(link, _)| link.relation == Relation::Proxy);
         let passed_on = passed_on.map(|(link, _)| (&classes[link.parent], &classes[link.child]));
@@ -261,8 +266,9 @@ impl<'a> Graph<'a> {
             graph.add_spans(&classes[class], total);
         }
         for (link, durations) in counts.calls.links() {
-            let (parent, child) = (&classes[link.parent], &classes[link.child]);
-            let durations = Sampled { durations, weight: weight_of(link.relation, parent, child) };
+            let parent = &classes[link.parent];
+            let child = &classes[link.child];
+            let durations = SampledDurations { durations, weight: call_weight(link.relation, parent, child) };
             match link.relation {
                 Relation::Unanswered => graph.add_unanswered(parent, durations),
                 Relation::Call => graph.add_call(parent, child, durations),
@@ -279,7 +285,8 @@ impl<'a> Graph<'a> {
 
     fn add_spans(&mut self, class: &SpanClass, total: &Total) {
         let is_counted = class.is_inbound_request() && self.counted_by_sidecar.contains(&self.label(class));
-        let (node, spans) = (self.service(class), class.weight.times(total.spans));
+        let node = self.service(class);
+        let spans = class.weight.times(total.spans);
         node.spans += spans;
         node.last = node.last.max(Some(total.last));
         node.has_own_spans |= is_counted || matches!(class.proxy, None | Some(ProxyRole::Gateway));
@@ -294,25 +301,25 @@ impl<'a> Graph<'a> {
         proxy.retries += if class.facts.is_retry { spans } else { AdjustedCount(0) };
         proxy.refuse(class, spans);
         if class.facts.refusal.is_some()
-            && let Some(target) = self.answering.target_of(self.names, class)
+            && let Some(target) = self.answering.target(self.names, class)
         {
             self.edge(self.label(class), target).proxy().refuse(class, spans);
         }
     }
 
-    fn add_unanswered(&mut self, call: &SpanClass, durations: Sampled<'_>) {
+    fn add_unanswered(&mut self, call: &SpanClass, durations: SampledDurations<'_>) {
         if call.proxy == Some(ProxyRole::Inbound) {
             return self.add_request_of_proxy(call, durations);
         }
         self.add_outbound(call, durations.count());
-        let Some(target) = self.answering.target_of(self.names, call) else { return };
+        let Some(target) = self.answering.target(self.names, call) else { return };
         if target.0 != NodeKind::Service {
             self.nodes.entry(target.clone()).or_default().add_call(call, durations);
         }
         self.edge(self.label(call), target).add_call(call, durations);
     }
 
-    fn add_call(&mut self, call: &SpanClass, result: &SpanClass, durations: Sampled<'_>) {
+    fn add_call(&mut self, call: &SpanClass, result: &SpanClass, durations: SampledDurations<'_>) {
         self.add_outbound(call, durations.count());
         let Some(edge) = self.edge_between(call, result) else { return };
         // Without a span for the call, the result tells how it went.
@@ -329,7 +336,9 @@ impl<'a> Graph<'a> {
             self.service(call).proxy().retries += count;
         }
         let has_proxy = call.proxy.is_some() || result.proxy.is_some();
-        if let Some(edge) = self.edge_between(call, result).filter(|_| has_proxy) {
+        if let Some(edge) = self.edge_between(call, result)
+            && has_proxy
+        {
             edge.proxy().retries += count;
             if result.proxy == Some(ProxyRole::Inbound) {
                 edge.proxy().refuse(result, count);
@@ -337,7 +346,7 @@ impl<'a> Graph<'a> {
         }
     }
 
-    fn add_message(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+    fn add_message(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: SampledDurations<'_>) {
         let names_queue = [producer, consumer].into_iter().find(|span| span.has_peer(PeerKind::Queue));
         let edge = match names_queue.and_then(|span| span.peer.as_ref()) {
             Some(queue) => {
@@ -347,10 +356,12 @@ impl<'a> Graph<'a> {
             }
             None => self.edge_between(producer, consumer),
         };
-        edge.into_iter().for_each(|edge| durations.add_to(&mut edge.requests, consumer.is_error));
+        for edge in edge {
+            durations.add_to(&mut edge.requests, consumer.is_error);
+        }
     }
 
-    fn add_published(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+    fn add_published(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: SampledDurations<'_>) {
         let Some(queue) = &consumer.peer else { return };
         let queue = (NodeKind::Queue, queue.name.clone());
         self.nodes.entry(queue.clone()).or_default().add_call(producer, durations);
@@ -364,7 +375,7 @@ impl<'a> Graph<'a> {
     }
 
     /// Counts requests that only a proxy reported.
-    fn add_request_of_proxy(&mut self, span: &SpanClass, durations: Sampled<'_>) {
+    fn add_request_of_proxy(&mut self, span: &SpanClass, durations: SampledDurations<'_>) {
         if !span.facts.is_retry {
             let is_counted = self.counted_by_sidecar.contains(&self.label(span));
             let node = self.service(span);
@@ -381,14 +392,14 @@ impl<'a> Graph<'a> {
         }
     }
 
-    fn add_time_in_proxy(&mut self, proxy: &SpanClass, result: &SpanClass, durations: Sampled<'_>) {
+    fn add_time_in_proxy(&mut self, proxy: &SpanClass, result: &SpanClass, durations: SampledDurations<'_>) {
         let of_node = self.service(proxy).proxy();
-        of_node.time.of_weight(durations.weight).absorb(durations.durations);
+        of_node.time.for_weight(durations.weight).absorb(durations.durations);
         if proxy.proxy == Some(ProxyRole::Inbound) && !proxy.facts.is_retry {
             of_node.requests += durations.count();
         }
         if let Some(edge) = self.edge_between(proxy, result) {
-            edge.proxy().time.of_weight(durations.weight).absorb(durations.durations);
+            edge.proxy().time.for_weight(durations.weight).absorb(durations.durations);
         }
     }
 
@@ -412,13 +423,15 @@ impl<'a> Graph<'a> {
 
     /// `None` within a service.
     fn labels_across(&self, from: &SpanClass, to: &SpanClass) -> Option<(Box<str>, Box<str>)> {
-        let (is_within, from, to) = (from.service.may_be(&to.service), self.label(from), self.label(to));
+        let is_within = from.service.may_be(&to.service);
+        let from = self.label(from);
+        let to = self.label(to);
         (!is_within && from != to).then_some((from, to))
     }
 }
 
 /// The node that a call names as its target, unless that is the caller itself.
-pub fn target_of(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+pub fn call_target(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
     let (kind, name) = match (call.proxy, &call.peer) {
         (Some(ProxyRole::Inbound), _) | (None, None) => return None,
         (Some(ProxyRole::Outbound | ProxyRole::Gateway), peer) => {
@@ -439,8 +452,9 @@ impl Tally {
         self.proxy.get_or_insert_default()
     }
 
-    fn add_call(&mut self, call: &SpanClass, durations: Sampled<'_>) {
-        let (count, is_error) = (durations.count(), call.is_error && !call.is_not_found);
+    fn add_call(&mut self, call: &SpanClass, durations: SampledDurations<'_>) {
+        let count = durations.count();
+        let is_error = call.is_error && !call.is_not_found;
         if call.facts.is_retry {
             self.repeated_attempts += count;
             self.requests.errors += if is_error { count } else { AdjustedCount(0) };
@@ -453,14 +467,14 @@ impl Tally {
         }
     }
 
-    pub(super) fn figures(&self) -> (Figures, Option<ProxyFigures>) {
-        let figures = self.requests.figures();
-        let errors = figures.errors.saturating_sub(self.repeated_attempts.rounded()).min(figures.requests);
+    pub(super) fn stats(&self) -> (Stats, Option<ProxyStats>) {
+        let stats = self.requests.stats();
+        let errors = stats.errors.saturating_sub(self.repeated_attempts.rounded()).min(stats.requests);
         let proxy = self.proxy.as_ref().map(|proxy| {
             let [p50_nanos, p95_nanos] = proxy.time.percentiles([50, 95]);
-            ProxyFigures {
+            ProxyStats {
                 // Where only the callee has a sidecar, the caller's spans count the calls that pass it.
-                requests: if proxy.requests.0 == 0 { figures.requests } else { proxy.requests.rounded() },
+                requests: if proxy.requests.0 == 0 { stats.requests } else { proxy.requests.rounded() },
                 retries: proxy.retries.rounded(),
                 refused: proxy.refused.iter().map(|(reason, count)| (*reason, count.rounded())).collect(),
                 p50_nanos,
@@ -468,7 +482,7 @@ impl Tally {
                 is_only_source: self.spans.0 > 0 && !self.has_own_spans,
             }
         });
-        (Figures { errors, ..figures }, proxy)
+        (Stats { errors, ..stats }, proxy)
     }
 }
 

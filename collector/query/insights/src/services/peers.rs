@@ -10,7 +10,7 @@ const UPSTREAM_KEYS: [&str; 4] = ["upstream_cluster", "server.address", "http.au
 pub(crate) type NamedBy = Vec<(&'static str, Box<str>)>;
 
 /// The peer of a record. As in the graph, the attributes of its resource do not count.
-pub(crate) fn peer_of(record: &Record) -> Option<Peer> {
+pub(crate) fn record_peer(record: &Record) -> Option<Peer> {
     let text_of = |number: usize| match record.attributes.iter().find(|(name, _)| **name == *PEER_KEYS[number])? {
         (_, Value::Str(text)) if !text.is_empty() => Some(text.clone()),
         (_, Value::Int(port)) if Peer::is_numeric(number) => Some(port.to_string().into()),
@@ -43,10 +43,10 @@ pub fn peer_of_class(class: &SpanClass) -> Option<(Peer, NamedBy)> {
 }
 
 /// What a record says about its request, if it is the span of a proxy.
-pub(crate) fn proxy_facts_of(record: &Record) -> ProxyFacts {
+pub(crate) fn read_proxy_facts(record: &Record) -> ProxyFacts {
     let mut texts = PROXY_KEYS.map(|_| String::new());
     for (key, text) in PROXY_KEYS.into_iter().zip(&mut texts) {
         record.attributes.iter().find(|(name, _)| **name == *key).inspect(|(_, value)| value.plain_text(text));
     }
-    ProxyFacts::of(&texts.each_ref().map(String::as_str))
+    ProxyFacts::from_values(&texts.each_ref().map(String::as_str))
 }

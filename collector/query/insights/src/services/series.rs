@@ -4,12 +4,12 @@
 //! the proxy when it refused requests or the service was down, else the service.
 
 use super::ServicesRequest;
-use crate::traffic::{Wanted, count};
+use crate::traffic::{CountScope, count};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::ProxyRole;
 use record_store::Snapshot;
-use record_store::traffic::{AdjustedCount, Slot, SpanClass, Weight, nanos_of_step, step_of};
+use record_store::traffic::{AdjustedCount, Slot, SpanClass, Weight, duration_step, nanos_of_step};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -69,7 +69,7 @@ const ATTEMPTS: usize = 2;
 
 /// The requests that one layer of a service saw in a bucket.
 #[derive(Debug, Default)]
-struct Seen {
+struct LayerRequests {
     all: AdjustedCount,
     errors: AdjustedCount,
     slow: AdjustedCount,
@@ -78,7 +78,7 @@ struct Seen {
 }
 
 /// The buckets of each name, by their start.
-type Counted = BTreeMap<Box<str>, BTreeMap<i64, [Seen; 3]>>;
+type BucketsByName = BTreeMap<Box<str>, BTreeMap<i64, [LayerRequests; 3]>>;
 
 /// Counts requests in buckets of time.
 pub fn service_series(
@@ -88,9 +88,10 @@ pub fn service_series(
     guard: &QueryGuard,
 ) -> Result<SeriesResult, QueryError> {
     let width = i64::try_from(shape.width.as_nanos()).unwrap_or(i64::MAX).max(1);
-    let traffic = count(request.of(snapshot), Wanted::Courses(width), guard)?;
-    let (names, classes) = (traffic.names(request.of(snapshot), guard), traffic.counts.classes());
-    let slots: Vec<(u32, i64, &Slot)> = traffic.counts.courses.iter().collect();
+    let traffic = count(request.for_snapshot(snapshot), CountScope::TimeSeriesSet(width), guard)?;
+    let names = traffic.names(request.for_snapshot(snapshot), guard);
+    let classes = traffic.counts.classes();
+    let slots: Vec<(u32, i64, &Slot)> = traffic.counts.time_series.iter().collect();
     let mut by_operation = BTreeMap::<_, Vec<(i64, &Slot)>>::new();
     let operation_of = |class: &SpanClass| (names.label(&class.service), class.name.clone(), class.proxy.is_some());
     for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
@@ -100,7 +101,8 @@ pub fn service_series(
         }
     }
     let slow_steps: BTreeMap<_, _> = by_operation.into_iter().map(|(key, slots)| (key, slow_step(slots))).collect();
-    let (mut services, mut operations) = (Counted::new(), Counted::new());
+    let mut services = BucketsByName::new();
+    let mut operations = BucketsByName::new();
     for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
         let class = &classes[of_class[0].0];
         let layer = match (class.proxy, class.kind.is_call()) {
@@ -130,10 +132,12 @@ pub fn service_series(
             }
         }
     }
-    let finished = |counted: Counted| {
+    let finished = |counted: BucketsByName| {
         counted.into_iter().map(|(name, buckets)| (name, buckets.into_iter().map(bucket).collect())).collect()
     };
-    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    let scanned = traffic.scanned;
+    let cut_short = traffic.cut_short;
+    let work = traffic.work;
     Ok(SeriesResult { services: finished(services), operations: finished(operations), scanned, cut_short, work })
 }
 
@@ -149,7 +153,9 @@ const SLOW_NANOS_MIN: i64 = 10_000_000;
 fn slow_step(mut slots: Vec<(i64, &Slot)>) -> Option<u8> {
     slots.sort_by_key(|(start, _)| *start);
     let wanted = (slots.iter().map(|(_, slot)| slot.spans).sum::<u64>() / STRETCHES_MAX).max(STRETCH_REQUESTS_MIN);
-    let (mut steps, mut requests, mut calmest) = (BTreeMap::<u8, AdjustedCount>::new(), 0, None::<i64>);
+    let mut steps = BTreeMap::<u8, AdjustedCount>::new();
+    let mut requests = 0;
+    let mut calmest = None::<i64>;
     for of_bucket in slots.chunk_by(|left, right| left.0 == right.0) {
         for (step, count) in of_bucket.iter().flat_map(|(_, slot)| &slot.steps) {
             *steps.entry(*step).or_default() += Weight::ONE.times(*count);
@@ -157,16 +163,17 @@ fn slow_step(mut slots: Vec<(i64, &Slot)>) -> Option<u8> {
         }
         if requests >= wanted {
             calmest = calmest.into_iter().chain([percentile(&steps, 99)]).min();
-            (steps, requests) = (BTreeMap::new(), 0);
+            steps = BTreeMap::new();
+            requests = 0;
         }
     }
-    calmest.map(|nanos| step_of(nanos).saturating_add(SLOWER_BY_STEPS).max(step_of(SLOW_NANOS_MIN)))
+    calmest.map(|nanos| duration_step(nanos).saturating_add(SLOWER_BY_STEPS).max(duration_step(SLOW_NANOS_MIN)))
 }
 
-fn bucket((start, [own, of_sidecar, attempts]): (i64, [Seen; 3])) -> ServiceBucket {
+fn bucket((start, [direct, of_sidecar, attempts]): (i64, [LayerRequests; 3])) -> ServiceBucket {
     // A gateway may make several attempts for a request, so they count only if it reports nothing else.
-    let own = if own.steps.is_empty() { attempts } else { own };
-    let Seen { all, errors, slow, steps } = if of_sidecar.all > own.all { of_sidecar } else { own };
+    let direct = if direct.steps.is_empty() { attempts } else { direct };
+    let LayerRequests { all, errors, slow, steps } = if of_sidecar.all > direct.all { of_sidecar } else { direct };
     ServiceBucket {
         start: Timestamp(start),
         requests: all.rounded(),
@@ -182,7 +189,8 @@ fn percentile(steps: &BTreeMap<u8, AdjustedCount>, percent: u64) -> i64 {
     let mut rank = all.saturating_mul(percent).div_ceil(100);
     for (step, count) in steps.iter().map(|(step, count)| (*step, count.rounded())) {
         if rank <= count {
-            let (from, until) = (nanos_of_step(step), nanos_of_step(step.saturating_add(1)));
+            let from = nanos_of_step(step);
+            let until = nanos_of_step(step.saturating_add(1));
             let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(count).max(1));
             return from.saturating_add(i64::try_from(within).unwrap_or(0));
         }

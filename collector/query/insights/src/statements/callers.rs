@@ -6,11 +6,11 @@
 use super::catalog::{Catalog, StatementColumns};
 use super::{Statement, StatementCaller};
 use basics::{TextHash, Timestamp};
-use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, of_id, scan_all};
+use executor::scanning::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all, trace_id_filter};
 use executor::{QueryError, QueryGuard};
 use model::{Filter, ServiceNames, TimeRange};
 use record_store::Snapshot;
-use record_store::traffic::{ClassColumns, Classes, Classifier, Detail, Names, key_of};
+use record_store::traffic::{ClassColumns, Classes, Classifier, Detail, Names, pairing_key};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
@@ -45,14 +45,21 @@ pub(super) fn add_callers(
     (range, spans): (TimeRange, u64),
     guard: &QueryGuard,
 ) -> Result<bool, QueryError> {
-    let (is_whole, mut counts) = (spans <= WHOLE_SPANS_MAX, Counts::default());
+    let is_whole = spans <= WHOLE_SPANS_MAX;
+    let mut counts = Counts::default();
     let length = range.end.since(range.start);
-    let slice_of = |number: u32| {
-        let width = length.mul_f64(SLICE_SPANS / spans.max(1) as f64).max(SLICE_MIN).min(length / SLICES);
-        let start = range.start.saturating_add(length / (2 * SLICES) * (2 * number + 1)).saturating_sub(width / 2);
-        TimeRange { start, end: start.saturating_add(width) }
+    let slices: Vec<TimeRange> = if is_whole {
+        vec![range]
+    } else {
+        (0..SLICES)
+            .map(|number| {
+                let width = length.mul_f64(SLICE_SPANS / spans.max(1) as f64).max(SLICE_MIN).min(length / SLICES);
+                let start =
+                    range.start.saturating_add(length / (2 * SLICES) * (2 * number + 1)).saturating_sub(width / 2);
+                TimeRange { start, end: start.saturating_add(width) }
+            })
+            .collect()
     };
-    let slices: Vec<TimeRange> = if is_whole { vec![range] } else { (0..SLICES).map(slice_of).collect() };
     let mut is_complete = is_whole;
     for slice in slices {
         let until = if is_whole { Timestamp::MAX } else { slice.end };
@@ -63,12 +70,13 @@ pub(super) fn add_callers(
         let Some((time, trace_id)) = statement.example else { continue };
         let around = TimeRange { start: time.saturating_sub(AROUND_EXAMPLE), end: time.saturating_add(AROUND_EXAMPLE) };
         let mut of_trace = Counts::default();
-        count(&mut of_trace, (snapshot, names), &of_id(trace_id), (around, Timestamp::MAX), guard)?;
+        count(&mut of_trace, (snapshot, names), &trace_id_filter(trace_id), (around, Timestamp::MAX), guard)?;
         counts.extend(of_trace.remove_entry(&statement.id));
     }
     for statement in statements {
         let callers = counts.remove(&statement.id).into_iter().flatten();
-        statement.callers = callers.map(|((service, operation), calls)| caller_of(service, operation, calls)).collect();
+        statement.callers =
+            callers.map(|((service, operation), calls)| build_caller(service, operation, calls)).collect();
         statement.callers.sort_by_key(|caller| std::cmp::Reverse((caller.is_n_plus_one(), caller.calls)));
         statement.has_more_callers = statement.callers.len() > CALLERS_MAX;
         statement.callers.truncate(CALLERS_MAX);
@@ -76,7 +84,7 @@ pub(super) fn add_callers(
     Ok(is_complete)
 }
 
-fn caller_of(service: Box<str>, operation: Box<str>, mut calls: Vec<u64>) -> StatementCaller {
+fn build_caller(service: Box<str>, operation: Box<str>, mut calls: Vec<u64>) -> StatementCaller {
     calls.sort_unstable();
     let [calls_p50, calls_p90] = [50, 90].map(|percent| calls[(calls.len() * percent).div_ceil(100) - 1]);
     StatementCaller {
@@ -101,7 +109,8 @@ fn count(
     if scan.cut_short.is_some() {
         return Ok(false);
     }
-    let (mut classes, mut spans) = (Classes::default(), HashMap::<u64, SampledSpan, TextHash>::default());
+    let mut classes = Classes::default();
+    let mut spans = HashMap::<u64, SampledSpan, TextHash>::default();
     for (classifier, read) in scan.outputs {
         let numbers = classes.absorb(&classifier.classes);
         spans.extend(
@@ -112,8 +121,9 @@ fn count(
     for (span, statement) in spans.values().filter_map(|span| Some((span, span.statement?))) {
         let parent_of = |span: &SampledSpan| spans.get_key_value(&span.parent?);
         let mut above = std::iter::successors(parent_of(span), |(_, span)| parent_of(span)).take(DEPTH_MAX);
-        if let Some((key, _)) =
-            above.find(|(_, one)| classes[one.class].is_request()).filter(|(_, one)| one.end <= until.0)
+        if let Some((key, _)) = above
+            .find(|(_, ancestor)| classes[ancestor.class].is_request())
+            .filter(|(_, ancestor)| ancestor.end <= until.0)
         {
             *by_request.entry((statement, *key)).or_default() += 1;
         }
@@ -148,13 +158,14 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, known_bytes) = (matches.columns(), self.classifier.memory_bytes());
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let known_bytes = self.classifier.memory_bytes();
         let Some(class_columns) = columns.read(|columns| self.classifier.read_columns(columns))? else { return Ok(()) };
         let ClassColumns { times, durations, parent_ids, .. } = class_columns;
         let trace_ids = columns.trace_ids()?;
         let span_ids = columns.span_ids()?;
-        let statements = columns.read(StatementColumns::of)?;
+        let statements = columns.read(StatementColumns::new)?;
         guard.spend(matches.count() * 128)?;
         let rows = self.classifier.classify(&class_columns, matches.rows());
         held.take(
@@ -162,11 +173,11 @@ impl Accumulator for Reader {
                 + 2 * (self.classifier.memory_bytes() - known_bytes),
         )?;
         for (row, class) in rows {
-            let Some(key) = key_of(&trace_ids[row], &span_ids[row]) else { continue };
+            let Some(key) = pairing_key(&trace_ids[row], &span_ids[row]) else { continue };
             let statement =
-                self.catalog.number_of(&statements, row, held, guard)?.map(|number| self.catalog.entries[number].id);
+                self.catalog.number(&statements, row, held, guard)?.map(|number| self.catalog.entries[number].id);
             let end = times[row].saturating_add(durations[row]);
-            let parent = key_of(&trace_ids[row], &parent_ids[row]);
+            let parent = pairing_key(&trace_ids[row], &parent_ids[row]);
             self.spans.push((key, SampledSpan { parent, class, end, statement }));
         }
         Ok(())

@@ -5,7 +5,7 @@ use super::quoting::Dialect;
 use crate::text_attributes::TextAttributes;
 use basics::TextHash;
 use executor::QueryGuard;
-use executor::scanning::{ENTRY_BYTES, Held, Stop};
+use executor::scanning::{ENTRY_BYTES, HeldMemory, Stop};
 use model::{AddedAttribute, PEER_KEYS, Peer, PeerKind};
 use record_store::{AddedColumn, RecordColumns};
 use std::collections::{HashMap, VecDeque};
@@ -55,7 +55,7 @@ pub(super) struct Catalog {
     key: Vec<u8>,
 }
 
-/// The columns that [`Catalog::number_of`] reads.
+/// The columns that [`Catalog::number`] reads.
 pub(super) struct StatementColumns<'a> {
     texts: TextAttributes<'a, { TEXT_KEYS.len() }>,
     databases: TextAttributes<'a, { DATABASE_KEYS.len() }>,
@@ -63,12 +63,12 @@ pub(super) struct StatementColumns<'a> {
 }
 
 impl<'a> StatementColumns<'a> {
-    pub(super) fn of(columns: RecordColumns<'a>) -> StatementColumns<'a> {
+    pub(super) fn new(columns: RecordColumns<'a>) -> StatementColumns<'a> {
         let uncounted = columns.spans().map(|spans| spans.added(AddedAttribute::Uncounted));
         let batch = columns.batch();
         StatementColumns {
-            texts: TextAttributes::of(batch, TEXT_KEYS),
-            databases: TextAttributes::of(batch, DATABASE_KEYS),
+            texts: TextAttributes::new(batch, TEXT_KEYS),
+            databases: TextAttributes::new(batch, DATABASE_KEYS),
             uncounted,
         }
     }
@@ -76,11 +76,11 @@ impl<'a> StatementColumns<'a> {
 
 impl Catalog {
     /// `None` for a span without a statement, and for one that repeats what another span reports.
-    pub(super) fn number_of(
+    pub(super) fn number(
         &mut self,
         columns: &StatementColumns<'_>,
         row: usize,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<Option<usize>, Stop> {
         let texts = columns.texts.texts(row);
@@ -88,7 +88,8 @@ impl Catalog {
         if columns.uncounted.as_ref().is_some_and(|uncounted| uncounted.text(row).is_some()) {
             return Ok(None);
         }
-        let (text, database) = (cut(texts[text_key]), columns.databases.texts(row).map(cut));
+        let text = cut(texts[text_key]);
+        let database = columns.databases.texts(row).map(cut);
         self.key.clear();
         self.key.push(is_cut(text).into());
         push_without_numbers(&mut self.key, text);
@@ -123,14 +124,15 @@ impl Catalog {
         &mut self,
         sent: &str,
         names: [&str; DATABASE_KEYS.len()],
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<Option<usize>, Stop> {
-        let Some(database) = self.database_of(&names) else { return Ok(None) };
-        let dialect = Dialect::of_system(if names[0].is_empty() { names[1] } else { names[0] });
+        let Some(database) = self.database(&names) else { return Ok(None) };
+        let dialect = Dialect::from_system(if names[0].is_empty() { names[1] } else { names[0] });
         let form = if is_cut(sent) { normal_form_of_start(sent, dialect) } else { normal_form(sent, dialect) };
         let mut hasher = DefaultHasher::new();
         (&database, &form.text).hash(&mut hasher);
-        let (id, next) = (hasher.finish(), self.entries.len());
+        let id = hasher.finish();
+        let next = self.entries.len();
         let number = *self.by_id.entry(id).or_insert(next);
         if number == next {
             held.take(8 * ENTRY_BYTES + 3 * (self.key.len() + sent.len()) as u64)?;
@@ -150,7 +152,7 @@ impl Catalog {
     }
 
     /// `None` for a cache.
-    fn database_of(&mut self, sent: &[&str]) -> Option<Arc<str>> {
+    fn database(&mut self, sent: &[&str]) -> Option<Arc<str>> {
         let is_same = |(known, _): &&KnownDatabase| known.iter().map(|text| &**text).eq(sent.iter().copied());
         if let Some((_, database)) = self.databases.iter().find(is_same) {
             return database.clone();

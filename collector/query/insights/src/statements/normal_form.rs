@@ -230,7 +230,8 @@ fn starts_with_uuid(text: &str) -> bool {
 
 /// The runs of digits that do not continue a word. A normal form without any does not depend on those of its statement.
 pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = Range<usize>> {
-    let (bytes, mut end) = (text.as_bytes(), 0);
+    let bytes = text.as_bytes();
+    let mut end = 0;
     let runs = std::iter::from_fn(move || {
         let start = end + bytes[end..].iter().position(u8::is_ascii_digit)?;
         end = start + bytes[start..].iter().take_while(|byte| byte.is_ascii_digit()).count();

@@ -27,7 +27,7 @@ const WORDS_AFTER_QUOTE: &str = "AND OR XOR NOT IS IN LIKE ILIKE BETWEEN ESCAPE 
 pub(super) struct Unclear;
 
 impl Dialect {
-    pub(super) fn of_system(system: &str) -> Dialect {
+    pub(super) fn from_system(system: &str) -> Dialect {
         if is_one_of(system, STANDARD_SYSTEMS) { Dialect::Standard } else { Dialect::Other }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
-use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
+use executor::scanning::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
 use model::{
     AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, Signal,
     TimeRange,
@@ -27,7 +27,7 @@ impl OperationTables {
     }
 
     /// Whether summaries can answer the filter at all.
-    pub fn can_answer(&self) -> bool {
+    pub fn can_respond(&self) -> bool {
         is_about_classes(&self.filter)
     }
 
@@ -40,7 +40,7 @@ impl OperationTables {
         classes: &mut Classes,
         guard: &QueryGuard,
     ) -> Result<Option<Vec<(u32, Total)>>, Stop> {
-        if !self.can_answer() || service.len() >= KEY_TEXT_BYTES_MAX - 3 {
+        if !self.can_respond() || service.len() >= KEY_TEXT_BYTES_MAX - 3 {
             return Ok(None);
         }
         // A label is a name, which may have dots itself, followed by namespaces.
@@ -56,13 +56,13 @@ impl OperationTables {
         if lacks_names || (piece.is_mixed() && totals.iter().any(|(class, _)| classes[class].environment.is_none())) {
             return Ok(None);
         }
-        self.judge(classes, guard)?;
+        self.evaluate(classes, guard)?;
         let is_wanted = |class: u32| self.verdicts[class as usize] && classes[class].is_in(self.environment.as_ref());
         Ok(Some(totals.into_totals().filter(|(class, _)| is_wanted(*class)).collect()))
     }
 
     /// Applies the filter to the classes that are new.
-    fn judge(&mut self, classes: &Classes, guard: &QueryGuard) -> Result<(), Stop> {
+    fn evaluate(&mut self, classes: &Classes, guard: &QueryGuard) -> Result<(), Stop> {
         if self.verdicts.len() == classes.len() {
             return Ok(());
         }
@@ -84,7 +84,9 @@ impl OperationTables {
 fn is_about_classes(filter: &Filter) -> bool {
     let conditions = if let Filter::And(all) = filter { &all[..] } else { std::slice::from_ref(filter) };
     let demands = |wanted: Field, is_it: fn(&str) -> bool| {
-        conditions.iter().any(|one| matches!(one, Filter::Equals { field, value } if *field == wanted && is_it(value)))
+        conditions
+            .iter()
+            .any(|condition| matches!(condition, Filter::Equals { field, value } if *field == wanted && is_it(value)))
     };
     let is_call = demands(Field::Record(RecordField::Kind), |kind| matches!(kind, "client" | "producer"));
     let is_proxy = demands(Field::Attribute(PROXY_ROLE_KEY.into()), |_| true);
@@ -119,7 +121,7 @@ impl ParallelAccumulator for MatchingTimes {
 }
 
 impl Accumulator for MatchingTimes {
-    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut HeldMemory<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
         let times = matches.columns().times()?;
         self.0.extend(matches.rows().map(|row| times[row]));
         Ok(())

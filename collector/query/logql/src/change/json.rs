@@ -25,7 +25,7 @@ pub(super) fn extract<E>(
     for (name, path) in chosen {
         spend(line.len() * path.len())?;
         if let Some(value) = path.iter().try_fold(line, |value, key| inside(value, key)) {
-            entry.extract(name, &text_of(value));
+            entry.extract(name, &value_text(value));
         }
     }
     Ok(())
@@ -37,7 +37,9 @@ pub(super) fn unpack(line: &str, entry: &mut Entry<'_>) -> Option<String> {
     const LINE_KEY: &str = "_entry";
     let packed = check_object(line, entry).then(|| json::string(inside(line, LINE_KEY)?))??;
     members(line, &mut |key, value| {
-        if let Some(value) = json::string(value).filter(|_| key != LINE_KEY) {
+        if let Some(value) = json::string(value)
+            && key != LINE_KEY
+        {
             entry.extract(&unescaped(key), &unescaped(value));
         }
     });
@@ -60,14 +62,14 @@ fn flatten(object: &str, name: &mut String, entry: &mut Entry<'_>) {
         name.truncate(before);
         name.push_str(&unescaped(key));
         // Charged even if it makes no label: a long prefix is copied for each key below it.
-        if !entry.take_room(name.len()) {
+        if !entry.reserve_capacity(name.len()) {
             return;
         }
         if value.starts_with('{') {
             name.push('_');
             flatten(value, name, entry);
         } else if !value.starts_with('[') {
-            entry.extract(name, &text_of(value));
+            entry.extract(name, &value_text(value));
         }
     });
 }
@@ -76,7 +78,8 @@ fn flatten(object: &str, name: &mut String, entry: &mut Entry<'_>) {
 fn inside<'t>(value: &'t str, wanted: &str) -> Option<&'t str> {
     let mut found = None;
     if value.starts_with('[') {
-        let (wanted, mut index) = (wanted.parse::<usize>().ok()?, 0);
+        let wanted = wanted.parse::<usize>().ok()?;
+        let mut index = 0;
         elements(value, &mut |element| {
             found = found.or((index == wanted).then_some(element));
             index += 1;
@@ -87,14 +90,15 @@ fn inside<'t>(value: &'t str, wanted: &str) -> Option<&'t str> {
     found
 }
 
-fn text_of(value: &str) -> Cow<'_, str> {
+fn value_text(value: &str) -> Cow<'_, str> {
     json::string(value).map_or(if value == "null" { "" } else { value }.into(), unescaped)
 }
 
 /// The keys and indexes of a path such as `request.headers["User-Agent"]` or `servers[0]`.
 pub(crate) fn json_path(text: &str) -> Result<Vec<Box<str>>, String> {
     let wrong = || format!("expected a path of at most {BODY_PATH_NAMES_MAX} names, such as a.b[0] or a[\"b c\"]");
-    let (mut path, mut rest) = (Vec::new(), text.trim());
+    let mut path = Vec::new();
+    let mut rest = text.trim();
     while !rest.is_empty() || path.is_empty() {
         let (key, behind) = match rest.strip_prefix('[') {
             Some(quoted) if quoted.starts_with('"') => {

@@ -34,7 +34,7 @@ pub(crate) const LOKI: Dialect = Dialect {
 };
 
 /// The result of a group of functions; `None` if it has none of that name with so many arguments.
-type Called = Result<Option<Value>, RunError>;
+type CallResult = Result<Option<Value>, RunError>;
 
 /// The source of a new line or label.
 #[derive(Debug, Clone)]
@@ -74,13 +74,14 @@ impl Template {
             Template::Program(shared) => {
                 let (program, regexes) = &**shared;
                 let settings = Settings {
-                    text_bytes_max: entry.text_bytes_max.min(entry.room),
+                    text_bytes_max: entry.text_bytes_max.min(entry.capacity),
                     // A piped value counts twice: as a result, and as an argument.
-                    total_bytes_max: 2 * entry.room,
+                    total_bytes_max: 2 * entry.capacity,
                     is_json: false,
                 };
                 let mut runtime = {
-                    let (times, text_bytes_max) = ((entry.time.0, entry.now.0), settings.text_bytes_max);
+                    let times = (entry.time.0, entry.now.0);
+                    let text_bytes_max = settings.text_bytes_max;
                     LineRuntime { line, times, regexes, text_bytes_max, spend, stop: None }
                 };
                 let result = go_template::run(program, &labels(program, entry, spend)?, &mut runtime, settings);
@@ -88,7 +89,7 @@ impl Template {
             }
         };
         match result {
-            Ok(text) => Ok(entry.take_room(text.len()).then_some(text)),
+            Ok(text) => Ok(entry.reserve_capacity(text.len()).then_some(text)),
             Err(error) => {
                 let reason = error.to_string();
                 entry.fail("TemplateFormatErr", format!("{reason:.ERROR_DETAILS_CHARS_MAX$}"));
@@ -110,7 +111,8 @@ fn labels<E>(program: &Program, entry: &Entry<'_>, spend: Spend<'_, E>) -> Resul
 
 impl<E> Runtime for LineRuntime<'_, E> {
     fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, RunError> {
-        let (regexes, bytes_max) = (self.regexes, self.text_bytes_max);
+        let regexes = self.regexes;
+        let bytes_max = self.text_bytes_max;
         let value = match (name, arguments) {
             ("__line__", []) => Some(Value::text(self.line)),
             ("__timestamp__", []) => Some(Value::Time(self.times.0)),
@@ -135,7 +137,7 @@ impl<E> Runtime for LineRuntime<'_, E> {
 }
 
 /// Labels are always texts, so functions take numbers and booleans as texts too. Go would refuse `eq .status 500`.
-fn text_of(value: &Value) -> Result<Cow<'_, str>, RunError> {
+fn value_text(value: &Value) -> Result<Cow<'_, str>, RunError> {
     match value {
         Value::Nil => Ok("".into()),
         Value::Bool(truth) => Ok(truth.to_string().into()),

@@ -1,7 +1,7 @@
 //! Matchers, line filters and label filters.
 
 use super::Parser;
-use crate::change::{Pattern, bytes_of};
+use crate::change::{Pattern, parse_bytes};
 use crate::error::LogqlError;
 use crate::limits::{LITERAL_BYTES_PER_BYTE, REGEX_CACHE_BYTES, REGEX_USUAL_BYTES, REGEXES_BYTES_MAX, REGEXES_MAX};
 use crate::query::{Condition, Test};
@@ -127,7 +127,7 @@ impl Parser<'_> {
         let written = self.peek().written;
         let text = format!("{sign}{}{written}", if written.starts_with('.') { "0" } else { "" });
         let duration = Amount::parse(&text).filter(|amount| amount.kind == AmountKind::Duration);
-        let literals = match (Literal::number(&text), duration, bytes_of(&text)) {
+        let literals = match (Literal::number(&text), duration, parse_bytes(&text)) {
             (Some(number), ..) => vec![number],
             (_, Some(duration), _) => vec![Literal::Amount(duration)],
             (.., Some(quantity)) => {
@@ -158,7 +158,8 @@ impl Parser<'_> {
     /// Counts an expression against the limits of filters.
     fn count_regex(&mut self, expression: &str) -> Result<(), String> {
         let cost = &mut self.regexes;
-        (cost.count, cost.in_log_query) = (cost.count + 1, cost.in_log_query + 1);
+        cost.count = cost.count + 1;
+        cost.in_log_query = cost.in_log_query + 1;
         if cost.count > REGEXES_MAX || cost.in_log_query > model::limits::REGEXES_MAX {
             return Err(format!(
                 "a selector can have at most {} regular expressions, and a query at most {REGEXES_MAX}; combine some as |~ \"a|b\"",

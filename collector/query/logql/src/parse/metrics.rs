@@ -71,7 +71,8 @@ impl Parser<'_> {
             return Err(self.expected("a selector such as {service_name=\"cart\"}"));
         }
         while self.peek().kind != Kind::End {
-            let (token, first) = (self.peek().clone(), self.at);
+            let token = self.peek().clone();
+            let first = self.at;
             let padding = token.offset.saturating_sub(query.promql.len());
             query.promql.extend(std::iter::repeat_n(' ', padding));
             let word = token.written.to_ascii_lowercase();
@@ -102,7 +103,8 @@ impl Parser<'_> {
                 let names: Vec<String> = labels.iter().map(|name| quoted(name)).collect();
                 query.promql.push_str(&format!("{word}({})", names.join(",")));
                 if let Some((at, grouping)) = sum.as_mut().filter(|(at, _)| *at == first) {
-                    (*at, *grouping) = (self.at, Some(grouping_of(&word, labels)));
+                    *at = self.at;
+                    *grouping = Some(build_grouping(&word, labels));
                 }
             } else {
                 // The exact result is the best approximation.
@@ -205,7 +207,7 @@ impl Parser<'_> {
         if !self.take("by") && !self.take("without") {
             return Ok(None);
         }
-        Ok(Some(grouping_of(&word, self.labels()?)))
+        Ok(Some(build_grouping(&word, self.labels()?)))
     }
 
     /// Labels in parentheses, or none.
@@ -239,6 +241,6 @@ fn quoted(name: &str) -> String {
     if name.is_ascii() { name.to_owned() } else { format!("\"{name}\"") }
 }
 
-fn grouping_of(keyword: &str, labels: Vec<Box<str>>) -> Grouping {
+fn build_grouping(keyword: &str, labels: Vec<Box<str>>) -> Grouping {
     if keyword == "by" { Grouping::By(labels) } else { Grouping::Without(labels) }
 }

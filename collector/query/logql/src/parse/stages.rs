@@ -17,7 +17,8 @@ impl Parser<'_> {
     pub(super) fn selector(&mut self) -> Result<LogQuery, LogqlError> {
         self.regexes.in_log_query = 0;
         self.expect("{")?;
-        let (mut matchers, mut selected_labels) = (Vec::new(), Vec::new());
+        let mut matchers = Vec::new();
+        let mut selected_labels = Vec::new();
         while !self.take("}") {
             let name = self.label()?;
             let (test, is_negated) = self.text_test()?;
@@ -90,12 +91,15 @@ impl Parser<'_> {
             is_strict |= self.peek().is("--strict");
             self.at += 1;
         }
-        let choice = |parser: &mut Self| {
-            let name = parser.label()?;
-            let key = if parser.take("=") { parser.string(|_, text| Ok(text.into()))? } else { name.clone() };
-            Ok((name, key))
+        let chosen = if self.peek().kind == Kind::Name {
+            self.list(|parser: &mut Self| {
+                let name = parser.label()?;
+                let key = if parser.take("=") { parser.string(|_, text| Ok(text.into()))? } else { name.clone() };
+                Ok((name, key))
+            })?
+        } else {
+            Vec::new()
         };
-        let chosen = if self.peek().kind == Kind::Name { self.list(choice)? } else { Vec::new() };
         Ok(Action::Logfmt { is_strict, chosen })
     }
 
@@ -112,7 +116,9 @@ impl Parser<'_> {
     fn template(&mut self) -> Result<Template, LogqlError> {
         self.string(|parser, text| {
             let regexes = text.matches("regexReplaceAll").count() + text.matches("count ").count();
-            (0..regexes.min(TEMPLATE_REGEXES_MAX)).try_for_each(|_| parser.hold_regex(TEMPLATE_REGEX_BYTES_MAX, 0))?;
+            for _ in 0..regexes.min(TEMPLATE_REGEXES_MAX) {
+                parser.hold_regex(TEMPLATE_REGEX_BYTES_MAX, 0)?;
+            }
             Template::new(text, parser.re2)
         })
     }

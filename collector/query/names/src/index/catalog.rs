@@ -72,7 +72,7 @@ pub(super) struct Totals {
     records: [u64; 4],
 }
 
-fn slot_of(signal: Option<Telemetry>) -> usize {
+fn signal_slot(signal: Option<Telemetry>) -> usize {
     signal.map_or(Telemetry::ALL.len(), |signal| signal as usize)
 }
 
@@ -86,12 +86,12 @@ impl Totals {
     }
 
     pub(super) fn occurs_in(&self, signal: Telemetry) -> bool {
-        self.sources[slot_of(Some(signal))] > 0
+        self.sources[signal_slot(Some(signal))] > 0
     }
 
     /// In one signal, or in all.
     pub(super) fn records(&self, signal: Option<Telemetry>) -> u64 {
-        signal.map_or_else(|| self.records.iter().sum(), |signal| self.records[slot_of(Some(signal))])
+        signal.map_or_else(|| self.records.iter().sum(), |signal| self.records[signal_slot(Some(signal))])
     }
 }
 
@@ -167,14 +167,18 @@ impl Catalog {
         entries.shrink_to_fit();
         self.remove(&id);
         self.sources.insert(id, (source, entries));
-        NameKind::ALL.into_iter().for_each(|kind| self.enforce_limit(kind));
+        for kind in NameKind::ALL {
+            self.enforce_limit(kind);
+        }
         self.reserve_memory()
     }
 
     /// Drops the sources that `is_kept` rejects.
     pub(super) fn retain(&mut self, is_kept: impl Fn(&SourceId) -> bool) {
         let gone: Vec<SourceId> = self.sources.keys().filter(|id| !is_kept(id)).cloned().collect();
-        gone.iter().for_each(|id| self.remove(id));
+        for id in gone.iter() {
+            self.remove(id);
+        }
         self.reserve_memory();
     }
 
@@ -191,7 +195,9 @@ impl Catalog {
 
     fn remove(&mut self, id: &SourceId) {
         if let Some((source, entries)) = self.sources.remove(id) {
-            entries.iter().for_each(|entry| self.table.subtract(entry, source.signal));
+            for entry in entries.iter() {
+                self.table.subtract(entry, source.signal);
+            }
         }
     }
 
@@ -231,7 +237,8 @@ impl Catalog {
                 memory.shrink_to(bytes);
                 return fits_at_once;
             }
-            (fits_at_once, self.has_evicted) = (false, true);
+            fits_at_once = false;
+            self.has_evicted = true;
             let oldest = self.sources.iter().min_by_key(|(_, (source, _))| source.newest);
             let Some(oldest) = oldest.map(|(id, _)| id.clone()) else { return false };
             self.remove(&oldest);
@@ -245,34 +252,34 @@ impl NameTable {
             Some((known, _)) => known.clone(),
             None => {
                 self.count_by_kind[name.kind as usize] += 1;
-                self.bytes += bytes_of(&name);
+                self.bytes += name_bytes(&name);
                 Arc::new(name)
             }
         };
         let totals = self.totals.entry(name.clone()).or_default();
-        totals.sources[slot_of(signal)] += 1;
-        totals.records[slot_of(signal)] += records;
+        totals.sources[signal_slot(signal)] += 1;
+        totals.records[signal_slot(signal)] += records;
         self.bytes += size_of::<Entry>() as u64;
         (name, records)
     }
 
     fn subtract(&mut self, (name, records): &Entry, signal: Option<Telemetry>) {
         let totals = self.totals.get_mut(name).expect("every entry of a source was added");
-        totals.sources[slot_of(signal)] -= 1;
-        totals.records[slot_of(signal)] -= records;
+        totals.sources[signal_slot(signal)] -= 1;
+        totals.records[signal_slot(signal)] -= records;
         self.bytes -= size_of::<Entry>() as u64;
         if totals.sources == [0; 4] {
             self.totals.remove(name);
             self.count_by_kind[name.kind as usize] -= 1;
-            self.bytes -= bytes_of(name);
+            self.bytes -= name_bytes(name);
         }
     }
 }
 
-fn bytes_of(name: &Name) -> u64 {
-    let own = NAME_ENTRY_BYTES + (name.text.len() + name.parent.len() + name.help.len()) as u64;
+fn name_bytes(name: &Name) -> u64 {
+    let entry_bytes = NAME_ENTRY_BYTES + (name.text.len() + name.parent.len() + name.help.len()) as u64;
     // The index holds a second name with the label of the service.
-    name.service
-        .as_ref()
-        .map_or(own, |id| 2 * (own + (id.name.len() + id.namespace.len() + id.k8s_namespace.len()) as u64))
+    name.service.as_ref().map_or(entry_bytes, |id| {
+        2 * (entry_bytes + (id.name.len() + id.namespace.len() + id.k8s_namespace.len()) as u64)
+    })
 }

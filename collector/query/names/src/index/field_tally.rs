@@ -8,7 +8,7 @@ use crate::limits::{
     FEW_VALUES, FIELD_VALUES_MAX, FREQUENT_VALUE_ONE_IN, NAME_BYTES_MAX, SOURCE_FIELDS_MAX, SOURCE_VALUES_MAX,
     VALUE_BYTES_MAX, VALUE_REPEATS_MIN,
 };
-use executor::scanning::{ENTRY_BYTES, Held, Stop};
+use executor::scanning::{ENTRY_BYTES, HeldMemory, Stop};
 use model::Value;
 use std::collections::HashMap;
 
@@ -63,7 +63,7 @@ impl FieldTallies {
     }
 
     /// Notes that a field exists, outside the sample.
-    pub(super) fn add_key(&mut self, key: &str, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add_key(&mut self, key: &str, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if self.contains(key) { Ok(()) } else { self.add(key, None, Sample::OneOf(1), held) }
     }
 
@@ -73,7 +73,7 @@ impl FieldTallies {
         key: &str,
         value: &Value,
         sample: Sample,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match value {
             Value::Str(text) => self.add(key, Some(text), sample, held),
@@ -90,7 +90,7 @@ impl FieldTallies {
         key: &str,
         value: Option<&str>,
         sample: Sample,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let field = match self.fields.get_mut(key) {
             Some(field) => field,

@@ -72,7 +72,7 @@ impl Name {
     }
 
     /// The name of a service, or of one of its operations.
-    pub(super) fn of_service(id: &ServiceId, operation: Option<&str>) -> Name {
+    pub(super) fn for_service(id: &ServiceId, operation: Option<&str>) -> Name {
         let has_namespace = !id.namespace.is_empty() || !id.k8s_namespace.is_empty();
         let service = has_namespace.then(|| Box::new(id.clone()));
         match operation {

@@ -15,7 +15,9 @@ use crate::limits::{
 };
 use basics::{Reservation, TextHash};
 use engine::AttributeColumn;
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
+use executor::scanning::{
+    Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, RecordFields, Stop, scan_all,
+};
 use executor::{CutShort, QueryError, QueryGuard};
 use model::{
     Field, Filter, Record, RecordField, RecordPosition, ServiceId, Signal, Stream, Telemetry, TimeRange, Value,
@@ -46,7 +48,7 @@ pub(super) struct SourceNames {
 }
 
 /// Lists the batches and parts of a snapshot.
-pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSource> {
+pub(super) fn snapshot_sources(snapshot: &Snapshot) -> impl Iterator<Item = RecordSource> {
     let signal = snapshot.signal();
     let deleted = |collector, sequences: Range<u64>| {
         BuildHasherDefault::<DefaultHasher>::default().hash_one(snapshot.hidden(collector).within(sequences))
@@ -101,12 +103,15 @@ impl RecordSource {
         let groups = self.snapshot.parts().first().and_then(|part| part.part().groups().ok());
         let group_step = groups.map_or(1, |groups| groups.len().div_ceil(SAMPLED_GROUPS).max(1));
         let records_left = if self.snapshot.has_external() { NAMES_EXTERNAL_RECORDS_MAX } else { usize::MAX };
-        let make = || Ok(NameCounter { records_left, ..NameCounter::new(self.snapshot.signal(), group_step)? });
-        let scan = scan_all(&self.snapshot, &Filter::All, TimeRange::ALL, guard, make)?;
+        let scan = scan_all(&self.snapshot, &Filter::All, TimeRange::ALL, guard, || {
+            Ok(NameCounter { records_left, ..NameCounter::new(self.snapshot.signal(), group_step)? })
+        })?;
         let mut names: HashMap<Name, u64> = HashMap::new();
         let mut truncated = Vec::new();
         for (of_worker, truncated_kinds) in scan.outputs {
-            of_worker.into_iter().for_each(|(name, records)| *names.entry(name).or_default() += records);
+            for (name, records) in of_worker {
+                *names.entry(name).or_default() += records;
+            }
             truncated.extend(truncated_kinds);
         }
         let names = names.into_iter().collect();
@@ -148,7 +153,7 @@ impl NameCounter {
         })
     }
 
-    fn count_streams_and_operations(&mut self, matches: &Matches<'_>, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn count_streams_and_operations(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let columns = matches.columns();
         let streams = columns.streams();
         let stream_indexes = columns.stream_indexes()?;
@@ -178,7 +183,7 @@ impl NameCounter {
         service: &ServiceId,
         operation: &str,
         spans: u64,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         if let Some(known) = self.operations.get_mut(service).and_then(|operations| operations.get_mut(operation)) {
             *known += spans;
@@ -197,7 +202,7 @@ impl NameCounter {
         &mut self,
         matches: &Matches<'_>,
         sample: Option<Sample>,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let columns = matches.columns();
@@ -238,7 +243,7 @@ impl NameCounter {
         &mut self,
         record: &Record,
         sample: Sample,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let NameCounter { signal, attributes, others, record_fields, .. } = self;
@@ -280,7 +285,7 @@ fn has_nameable_values(field: &Field) -> bool {
 }
 
 impl Accumulator for NameCounter {
-    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         self.records_left = self.records_left.saturating_sub(matches.count());
         self.count_streams_and_operations(matches, held)?;
         let is_sampled = matches.columns().group().is_none_or(|group| group.number() % self.group_step == 0);
@@ -301,7 +306,7 @@ impl Accumulator for NameCounter {
         Ok(self.records_left > 0)
     }
 
-    fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn flush(&mut self, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         for (stream, records) in self.streams.values() {
             for (key, value) in stream.resource.iter().chain(&stream.scope) {
                 guard.spend(64)?;
@@ -330,10 +335,9 @@ impl ParallelAccumulator for NameCounter {
             }
         }
         let mut names: Vec<_> =
-            services.iter().map(|(service, records)| (Name::of_service(service, None), *records)).collect();
+            services.iter().map(|(service, records)| (Name::for_service(service, None), *records)).collect();
         for (service, operations) in self.operations {
-            let named = |(text, spans): (Box<str>, u64)| (Name::of_service(&service, Some(&text)), spans);
-            names.extend(operations.into_iter().map(named));
+            names.extend(operations.into_iter().map(|(text, spans)| (Name::for_service(&service, Some(&text)), spans)));
         }
         self.attributes.into_names(|key| search_lang::field_name(&Field::Attribute(key), self.signal), &mut names);
         self.others.into_names(String::from, &mut names);

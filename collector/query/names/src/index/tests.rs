@@ -5,12 +5,14 @@ use crate::limits::{SOURCE_OPERATIONS_MAX, names_max};
 use basics::Timestamp;
 use live_series::FamilyView;
 use model::{Record, RecordPosition, Signal, Stream, Value};
-use query_testkit::{NOW, Standing, SteppingClock, TENANT, new_logs, record, store_with_parts, text, unlimited_guard};
+use query_testkit::{
+    NOW, SteppingClock, StoppedClock, TENANT, new_logs, record, store_with_parts, text, unlimited_guard,
+};
 use record_store::{NewRecords, RecordStore, RetentionSettings};
 use std::path::Path;
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
-use testkit::spans::{span, span_batch_of};
+use testkit::spans::{span, to_span_batch};
 
 fn new_names() -> TenantNames {
     TenantNames::new(MemoryBudget::new(1 << 30))
@@ -23,16 +25,19 @@ fn request(text: &str, kinds: &[NameKind]) -> NamesRequest {
 fn search(names: &mut TenantNames, stores: &[&RecordStore], request: &NamesRequest) -> NamesResult {
     let records: Vec<Snapshot> = stores.iter().map(|store| store.snapshot(TENANT)).collect();
     names
-        .search(&NameSources { records: &records, metrics: None, clock: &Standing }, request, &unlimited_guard())
+        .search(&NameSources { records: &records, metrics: None, clock: &StoppedClock }, request, &unlimited_guard())
         .unwrap()
 }
 
 fn shown(result: &NamesResult) -> Vec<String> {
-    let show = |FoundName { name, .. }: &FoundName| match &*name.parent {
-        "" => format!("{:?} {}", name.kind, name.text),
-        parent => format!("{:?} {} of {parent}", name.kind, name.text),
-    };
-    result.names.iter().map(show).collect()
+    result
+        .names
+        .iter()
+        .map(|FoundName { name, .. }| match &*name.parent {
+            "" => format!("{:?} {}", name.kind, name.text),
+            parent => format!("{:?} {} of {parent}", name.kind, name.text),
+        })
+        .collect()
 }
 
 #[track_caller]
@@ -58,12 +63,13 @@ fn seal(store: &RecordStore) {
 }
 
 fn append_spans(store: &RecordStore, position: u64, spans: &[Record]) {
-    store.append(vec![NewRecords { batch: span_batch_of(spans), ..new_logs(position, &[], None) }]);
+    store.append(vec![NewRecords { batch: to_span_batch(spans), ..new_logs(position, &[], None) }]);
 }
 
 #[test]
 fn a_name_is_found_as_soon_as_it_arrives_and_after_its_seal() {
-    let (store, mut names) = (store_with_parts(), new_names());
+    let store = store_with_parts();
+    let mut names = new_names();
     check(&mut names, &store, "checkout", &[]);
     let body = text(r#"{"checkout":{"step":"address"}}"#);
     store.append(vec![new_logs(1, &[Record { body, ..log("checkout", &[("page", "checkout")]) }], None)]);
@@ -76,7 +82,8 @@ fn a_name_is_found_as_soon_as_it_arrives_and_after_its_seal() {
 
 #[test]
 fn services_of_one_name_are_told_apart_across_sources() {
-    let (store, mut names) = (store_with_parts(), new_names());
+    let store = store_with_parts();
+    let mut names = new_names();
     let in_namespace = |namespace: &str| {
         let resource =
             vec![("k8s.deployment.name".into(), text("cart")), ("k8s.namespace.name".into(), text(namespace))];
@@ -134,7 +141,8 @@ fn repeated_and_frequent_values_are_names_and_ids_are_not() {
 #[test]
 fn the_names_of_deleted_records_are_gone_with_the_next_search() {
     for is_sealed in [false, true] {
-        let (store, mut names) = (store_with_parts(), new_names());
+        let store = store_with_parts();
+        let mut names = new_names();
         store.append(vec![new_logs(1, &[log("shop", &[]), log("secret", &[("secret_key", "secret value")])], None)]);
         if is_sealed {
             seal(&store);
@@ -153,7 +161,8 @@ fn the_names_of_deleted_records_are_gone_with_the_next_search() {
 
 #[test]
 fn names_expire_with_their_parts_and_give_their_memory_back() {
-    let (store, budget) = (store_with_parts(), MemoryBudget::new(1 << 30));
+    let store = store_with_parts();
+    let budget = MemoryBudget::new(1 << 30);
     let mut names = TenantNames::new(budget.clone());
     let day = Duration::from_secs(86_400);
     store.append(vec![new_logs(1, &[at(NOW.saturating_sub(3 * day), log("shop-old", &[])), log("shop", &[])], None)]);
@@ -169,7 +178,8 @@ fn names_expire_with_their_parts_and_give_their_memory_back() {
 
 #[test]
 fn a_service_of_two_signals_is_one_name_and_requests_narrow_the_result() {
-    let (logs, spans) = (RecordStore::new(Signal::Logs), RecordStore::new(Signal::Spans));
+    let logs = RecordStore::new(Signal::Logs);
+    let spans = RecordStore::new(Signal::Spans);
     logs.append(vec![new_logs(1, &[log("pay", &[]), log("payroll", &[])], None)]);
     append_spans(&spans, 1, &[span("pay", "pay card", (1, 1, 0), 1, 1), span("web", "pay card", (1, 2, 0), 1, 1)]);
     let mut names = new_names();
@@ -195,7 +205,7 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
         store.append(vec![new_logs(number, &[record], None)]);
         seal(&store);
     }
-    let clock = SteppingClock { looks: 0.into(), at_look: Box::new(|_| ()) };
+    let clock = SteppingClock { checks: 0.into(), at_check: Box::new(|_| ()) };
     let sources = NameSources { records: &[store.snapshot(TENANT)], metrics: None, clock: &clock };
     let mut names = new_names();
     let mut next = || {
@@ -209,7 +219,8 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
 
 #[test]
 fn with_little_memory_the_newest_names_are_kept_and_the_result_says_so() {
-    let (store, budget) = (store_with_parts(), MemoryBudget::new(40_000));
+    let store = store_with_parts();
+    let budget = MemoryBudget::new(40_000);
     for part in 1..=10 {
         let record = |number| at(NOW.saturating_add(Duration::from_secs(part)), log(&format!("p{part}-{number}"), &[]));
         store.append(vec![new_logs(part, &(0..30).map(record).collect::<Vec<_>>(), None)]);
@@ -238,7 +249,8 @@ fn a_damaged_part_is_reported_and_never_yields_wrong_names() {
     assert!(want.contains(&"Value 502 of code".to_owned()), "{want:?}");
     drop(store);
     let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
-    let (length, mut reported) = (whole.bytes_of(&file).len(), 0);
+    let length = whole.bytes(&file).len();
+    let mut reported = 0;
     for offset in (0..length as u64).step_by(length / 100) {
         let disk = Arc::new(whole.copy());
         disk.flip(&file, offset, 3);
@@ -264,7 +276,8 @@ mod suite_properties {
 
     #[test]
     fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_result_says_so() {
-        let (store, mut names) = (store_with_parts(), new_names());
+        let store = store_with_parts();
+        let mut names = new_names();
         let old = |number| at(Timestamp(NOW.0 - 1), log(&format!("old{number}"), &[]));
         let spans = RecordStore::new(Signal::Spans);
         let logs = RecordStore::new(Signal::Logs);

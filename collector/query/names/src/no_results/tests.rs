@@ -1,13 +1,13 @@
 use super::*;
 use proptest::prelude::*;
 use query_testkit::{
-    Dataset, NOW, dataset, guard_of, record, record_with, snapshot_of, standing_guard, text, unlimited_guard,
+    Dataset, NOW, build_guard, build_snapshot, dataset, record, record_with, standing_guard, text, unlimited_guard,
 };
 use testkit::{generate, naive};
 
 fn run_query(query: &str, records: &[Record]) -> NoResultsReport {
     let filter = search_lang::parse(query, NOW).unwrap();
-    nothing(&snapshot_of(records), &NoResultsRequest { filter, range: TimeRange::ALL }, &standing_guard()).unwrap()
+    nothing(&build_snapshot(records), &NoResultsRequest { filter, range: TimeRange::ALL }, &standing_guard()).unwrap()
 }
 
 fn shown(filter: &Filter) -> String {
@@ -30,7 +30,7 @@ fn check_near(query: &str, records: &[Record], want: &[&str]) {
             before: None,
             after_sequence: None,
         };
-        let alone = executor::search(&snapshot_of(records), &request, &unlimited_guard()).unwrap();
+        let alone = executor::search(&build_snapshot(records), &request, &unlimited_guard()).unwrap();
         let is_alone = run_query(query, records).conditions.len() == 1;
         assert!(alone.matched > 0 || !is_alone, "{query}: {near:?}");
     }
@@ -123,7 +123,7 @@ fn what_was_not_reached_is_said_to_be_missing() {
     let filter = search_lang::parse("a missing", NOW).unwrap();
     let request = NoResultsRequest { filter, range: TimeRange::ALL };
     // Each look at this clock takes a second; there are two.
-    let result = nothing(&snapshot_of(&records), &request, &guard_of(1 << 30, 1 << 30)).unwrap();
+    let result = nothing(&build_snapshot(&records), &request, &build_guard(1 << 30, 1 << 30)).unwrap();
     assert_eq!(result.cut_short, Some(CutShort::Deadline));
 }
 

@@ -19,11 +19,11 @@ impl Average {
 }
 
 impl Cell for Average {
-    const EMPTY: Average = Average { sum: Sum::of(0.0), count: 0.0, is_mean: false };
+    const EMPTY: Average = Average { sum: Sum::new(0.0), count: 0.0, is_mean: false };
     const HISTOGRAMS: OfHistograms = OfHistograms::Average;
 
     fn add(&mut self, value: f64) {
-        self.join(&Average { sum: Sum::of(value), count: 1.0, is_mean: false });
+        self.join(&Average { sum: Sum::new(value), count: 1.0, is_mean: false });
     }
 
     fn join(&mut self, later: &Average) {

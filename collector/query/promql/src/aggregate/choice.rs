@@ -24,7 +24,9 @@ pub(super) fn first_rows(
             let count = whole(counts.at(step), members.len());
             let there = members.iter().filter(|&&index| !is_gap(rows[index].values[step]));
             let left_out: Vec<usize> = there.skip(count).copied().collect();
-            left_out.into_iter().for_each(|index| rows[index].values[step] = GAP);
+            for index in left_out {
+                rows[index].values[step] = GAP;
+            }
         }
     }
     without_empty(evaluator, rows)
@@ -46,7 +48,7 @@ pub(super) fn share_of_rows(
         if share.abs() > 1.0 {
             let (share, limit) = (number::short(share), number::short(share.signum()));
             let text = format!("ratio value should be between -1 and 1, got {share}, capping to {limit}");
-            evaluator.notes.warn(parameter.place, text);
+            evaluator.notes.warn(parameter.position, text);
         }
     }
     let mut rows = evaluator.rows(&aggregate.argument, grid)?;

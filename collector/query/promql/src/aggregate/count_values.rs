@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// The memory of a value's entry in a table.
-const PLACE_BYTES: usize = 48;
+const POSITION_BYTES: usize = 48;
 
 /// Equal for values that are known to have the same text.
 #[derive(PartialEq, Eq, Hash)]
@@ -25,7 +25,7 @@ enum Identity {
 }
 
 impl Identity {
-    fn of(value: SampleValue<'_>) -> Identity {
+    fn from_value(value: SampleValue<'_>) -> Identity {
         match value {
             SampleValue::Float(value) => Identity::Float(value.to_bits()),
             SampleValue::Histogram(histogram) => Identity::Histogram(Arc::as_ptr(histogram)),
@@ -36,18 +36,18 @@ impl Identity {
 pub(super) fn rows(
     evaluator: &Evaluator<'_>,
     aggregate: &Aggregate,
-    place: usize,
+    position: usize,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let Kind::Text(label) = &parameter(aggregate)?.kind else {
-        return Err(PromqlError::Evaluation(format!("expected a label name in `count_values` at byte {place}")));
+        return Err(PromqlError::Evaluation(format!("expected a label name in `count_values` at byte {position}")));
     };
     if label.is_empty() || label.len() > LABEL_BYTES_MAX {
         return Err(PromqlError::Evaluation(format!("invalid label name {label:?}")));
     }
     let label: Arc<str> = label.as_str().into();
     let rows = evaluator.rows(&aggregate.argument, grid)?;
-    let mut places: HashMap<LabelSet, usize> = HashMap::new();
+    let mut positions: HashMap<LabelSet, usize> = HashMap::new();
     let mut results: Vec<Row> = Vec::new();
     for row in &rows {
         evaluator.meter.worked(grid.count)?;
@@ -55,8 +55,8 @@ pub(super) fn rows(
         let mut held = evaluator.meter.borrow(Size::default())?;
         let mut known: HashMap<Identity, usize> = HashMap::new();
         for step in (0..grid.count).filter(|&step| !is_gap(row.values[step])) {
-            let place = match known.get(&Identity::of(row.at(step))) {
-                Some(&place) => place,
+            let index = match known.get(&Identity::from_value(row.at(step))) {
+                Some(&index) => index,
                 None => {
                     let text = match row.at(step) {
                         SampleValue::Float(value) => number::plain(value),
@@ -65,18 +65,18 @@ pub(super) fn rows(
                     check_value(&label, text.len())?;
                     let labels = labels_with(&row.labels, &label, &text, &aggregate.grouping);
                     evaluator.meter.worked(size_of_labels(&labels) / 8)?;
-                    held.grow(Size::of_bytes(PLACE_BYTES))?;
-                    let place = places.get(&labels).copied().unwrap_or(results.len());
-                    if place == results.len() {
+                    held.grow(Size::from_bytes(POSITION_BYTES))?;
+                    let index = positions.get(&labels).copied().unwrap_or(results.len());
+                    if index == results.len() {
                         evaluator.meter.hold_size(Size { samples: grid.count, bytes: size_of_labels(&labels) })?;
-                        places.insert(labels.clone(), place);
+                        positions.insert(labels.clone(), index);
                         results.push(Row::new(labels, false, vec![GAP; grid.count]));
                     }
-                    known.insert(Identity::of(row.at(step)), place);
-                    place
+                    known.insert(Identity::from_value(row.at(step)), index);
+                    index
                 }
             };
-            let count = &mut results[place].values[step];
+            let count = &mut results[index].values[step];
             *count = if is_gap(*count) { 1.0 } else { *count + 1.0 };
         }
     }

@@ -56,7 +56,7 @@ impl<C> Group<C> {
 
 struct Groups<'m, C> {
     meter: &'m Meter<'m>,
-    places: HashMap<LabelSet, usize>,
+    positions: HashMap<LabelSet, usize>,
     groups: Vec<Group<C>>,
     /// Holds the memory of the totals.
     tally: Tally<'m>,
@@ -64,31 +64,31 @@ struct Groups<'m, C> {
 
 impl<'m, C: Cell> Groups<'m, C> {
     fn new(meter: &'m Meter<'m>) -> Groups<'m, C> {
-        Groups { meter, places: HashMap::new(), groups: Vec::new(), tally: meter.tally() }
+        Groups { meter, positions: HashMap::new(), groups: Vec::new(), tally: meter.tally() }
     }
 
     fn add(&mut self, evaluator: &Evaluator<'_>, row: &mut Row, aggregate: &Aggregate) -> Result<(), PromqlError> {
         let labels = chosen(&row.labels, &aggregate.grouping);
         let size = size_of_labels(&labels);
         self.meter.worked(size / 8)?;
-        let place = match self.places.get(&labels) {
-            Some(&place) => place,
+        let index = match self.positions.get(&labels) {
+            Some(&index) => index,
             None => {
                 self.meter.hold_size(held::<C>(row.values.len(), size))?;
-                self.places.insert(labels.clone(), self.groups.len());
+                self.positions.insert(labels.clone(), self.groups.len());
                 let cells = vec![C::EMPTY; row.values.len()];
                 self.groups.push(Group { labels, loses_name: false, cells, totals: Vec::new(), example: None });
                 self.groups.len() - 1
             }
         };
-        let group = &mut self.groups[place];
+        let group = &mut self.groups[index];
         group.loses_name |= row.loses_name;
         match C::HISTOGRAMS {
             _ if !row.has_histograms() => {}
             OfHistograms::Count => {}
             OfHistograms::Ignore(name) => {
                 row.take_histograms();
-                evaluator.notes.remarks(aggregate.argument.place, None).add(Remark::IgnoredInGroup(name));
+                evaluator.notes.remarks(aggregate.argument.position, None).add(Remark::IgnoredInGroup(name));
             }
             OfHistograms::Sum | OfHistograms::Average => {
                 if group.totals.is_empty() {
@@ -115,21 +115,26 @@ impl<C: Cell> Piece for Groups<'_, C> {
         for group in later.groups {
             later.tally.resize(group.bytes_of_totals(), 0)?;
             self.tally.resize(0, group.bytes_of_totals())?;
-            let Some(&place) = self.places.get(&group.labels) else {
-                self.places.insert(group.labels.clone(), self.groups.len());
+            let Some(&index) = self.positions.get(&group.labels) else {
+                self.positions.insert(group.labels.clone(), self.groups.len());
                 self.groups.push(group);
                 continue;
             };
-            let known = &mut self.groups[place];
+            let known = &mut self.groups[index];
             known.loses_name |= group.loses_name;
-            known.cells.iter_mut().zip(&group.cells).for_each(|(cell, later)| cell.join(later));
+            for (cell, later) in known.cells.iter_mut().zip(&group.cells) {
+                cell.join(later);
+            }
             self.meter.release_size(held::<C>(group.cells.len(), size_of_labels(&group.labels)))?;
             if known.totals.is_empty() {
-                (known.totals, known.example) = (group.totals, group.example);
+                known.totals = group.totals;
+                known.example = group.example;
                 continue;
             }
             let mut pairs = known.totals.iter_mut().zip(&group.totals);
-            pairs.try_for_each(|(total, later)| total.join(later, &mut self.tally))?;
+            for (total, later) in pairs {
+                total.join(later, &mut self.tally)?;
+            }
             self.tally.resize(group.bytes_of_totals(), 0)?;
         }
         Ok(())
@@ -147,16 +152,18 @@ pub(super) fn rows<C: Cell>(
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let meter = &evaluator.meter;
-    let flow = Flow::of(evaluator, &aggregate.argument, grid)?;
-    let take = |groups: &mut Groups<'_, C>, row: &mut Row| groups.add(evaluator, row, aggregate);
-    let Groups { groups, mut tally, .. } = flow.each_unique_row(evaluator, &|| Groups::new(meter), &take)?;
+    let flow = Flow::new(evaluator, &aggregate.argument, grid)?;
+    let Groups { groups, mut tally, .. } =
+        flow.each_unique_row(evaluator, &|| Groups::new(meter), &|groups: &mut Groups<'_, C>, row: &mut Row| {
+            groups.add(evaluator, row, aggregate)
+        })?;
     let mut rows = Vec::with_capacity(groups.len());
     for group in groups {
         meter.hold(grid.count)?;
         meter.release_size(held::<C>(grid.count, 0))?;
         let values = match group.totals.is_empty() {
             true => Values::from(group.cells.iter().map(C::result).collect::<Vec<f64>>()),
-            false => with_totals(evaluator, &group, aggregate.argument.place)?,
+            false => with_totals(evaluator, &group, aggregate.argument.position)?,
         };
         tally.resize(group.bytes_of_totals(), 0)?;
         let row = Row::new(group.labels, group.loses_name, values);
@@ -171,8 +178,8 @@ pub(super) fn rows<C: Cell>(
     Ok(rows)
 }
 
-fn with_totals<C: Cell>(evaluator: &Evaluator<'_>, group: &Group<C>, place: usize) -> Result<Values, PromqlError> {
-    let mut remarks = evaluator.notes.remarks(place, group.example.as_ref());
+fn with_totals<C: Cell>(evaluator: &Evaluator<'_>, group: &Group<C>, position: usize) -> Result<Values, PromqlError> {
+    let mut remarks = evaluator.notes.remarks(position, group.example.as_ref());
     Values::collect(&evaluator.meter, group.cells.len(), |step, _| {
         Ok(match (group.cells[step].result(), &group.totals[step]) {
             (value, total) if total.is_empty() => Element::Float(value),

@@ -11,14 +11,14 @@ use std::cmp::Ordering;
 pub(super) fn rows(
     evaluator: &Evaluator<'_>,
     aggregate: &Aggregate,
-    place: usize,
+    position: usize,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let Some(counts) = counts(evaluator, aggregate, grid)? else { return Ok(Vec::new()) };
     let is_top = aggregate.operator == AggregateOperator::Topk;
     let (mut rows, had_histograms) = evaluator.float_rows(&aggregate.argument, grid)?;
     if had_histograms {
-        evaluator.notes.remarks(place, None).add(Remark::IgnoredInGroup(if is_top { "topk" } else { "bottomk" }));
+        evaluator.notes.remarks(position, None).add(Remark::IgnoredInGroup(if is_top { "topk" } else { "bottomk" }));
     }
     let mut results = Vec::new();
     for (_, mut members) in grouped(&evaluator.meter, &rows, &aggregate.grouping)?.groups {
@@ -28,7 +28,7 @@ pub(super) fn rows(
         }
         members.retain(|&index| !rows[index].is_empty());
         if grid.count == 1 {
-            members.sort_by(|&one, &other| rank(rows[one].values[0], rows[other].values[0], is_top));
+            members.sort_by(|&left, &right| rank(rows[left].values[0], rows[right].values[0], is_top));
         }
         results.extend(members);
     }
@@ -42,11 +42,11 @@ pub(super) fn rows(
 }
 
 /// The best first; NaN is worst in both directions.
-fn rank(one: f64, other: f64, is_top: bool) -> Ordering {
-    match (one.is_nan(), other.is_nan()) {
-        (false, false) if is_top => other.partial_cmp(&one).unwrap_or(Ordering::Equal),
-        (false, false) => one.partial_cmp(&other).unwrap_or(Ordering::Equal),
-        (one, other) => one.cmp(&other),
+fn rank(left: f64, right: f64, is_top: bool) -> Ordering {
+    match (left.is_nan(), right.is_nan()) {
+        (false, false) if is_top => right.partial_cmp(&left).unwrap_or(Ordering::Equal),
+        (false, false) => left.partial_cmp(&right).unwrap_or(Ordering::Equal),
+        (left, right) => left.cmp(&right),
     }
 }
 
@@ -58,10 +58,9 @@ fn leave_best(rows: &mut [Row], members: &[usize], step: usize, count: usize, is
         return;
     }
     if count > 0 {
-        let order = |one: &(f64, usize), other: &(f64, usize)| {
-            rank(one.0, other.0, is_top).then_with(|| rows[one.1].labels.cmp(&rows[other.1].labels))
-        };
-        there.select_nth_unstable_by(count - 1, order);
+        there.select_nth_unstable_by(count - 1, |left: &(f64, usize), right: &(f64, usize)| {
+            rank(left.0, right.0, is_top).then_with(|| rows[left.1].labels.cmp(&rows[right.1].labels))
+        });
     }
     for (_, index) in &there[count..] {
         rows[*index].values[step] = GAP;

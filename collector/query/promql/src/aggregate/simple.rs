@@ -9,11 +9,11 @@ use crate::sum::Sum;
 pub(super) struct Total(Sum);
 
 impl Cell for Total {
-    const EMPTY: Total = Total(Sum::of(GAP));
+    const EMPTY: Total = Total(Sum::new(GAP));
     const HISTOGRAMS: OfHistograms = OfHistograms::Sum;
 
     fn add(&mut self, value: f64) {
-        self.0 = if is_gap(self.0.total()) { Sum::of(value) } else { self.0.plus(Sum::of(value)) };
+        self.0 = if is_gap(self.0.total()) { Sum::new(value) } else { self.0.plus(Sum::new(value)) };
     }
 
     fn join(&mut self, later: &Total) {
@@ -127,7 +127,7 @@ impl Cell for Variance {
     const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("stdvar");
 
     fn add(&mut self, value: f64) {
-        self.join(&Variance(Some(Moments::of(value))));
+        self.join(&Variance(Some(Moments::from_value(value))));
     }
 
     fn join(&mut self, later: &Variance) {

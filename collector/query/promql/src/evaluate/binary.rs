@@ -4,7 +4,7 @@ use crate::PromqlError;
 use crate::evaluate::change::{Change, each_with};
 use crate::evaluate::{Evaluator, matching, sets};
 use crate::meter::Size;
-use crate::operators::{calculate, holds, of_any, work_of};
+use crate::operators::{apply_to_any, calculate, holds, value_work};
 use crate::plan::{Binary, BinaryOperator, ValueKind};
 use crate::rows::{Element, GAP, Grid, Numbers, Row, Values, is_gap};
 use model::SampleValue;
@@ -17,22 +17,25 @@ pub(crate) fn is_between_vectors(binary: &Binary) -> bool {
 pub(crate) fn with_numbers<'e>(
     evaluator: &'e Evaluator<'_>,
     binary: &'e Binary,
-    place: usize,
+    position: usize,
     numbers: Numbers,
 ) -> (Change<'e>, bool) {
     let is_vector_left = binary.left.value_kind() == ValueKind::Vector;
     let of_floats = for_floats(binary, numbers.clone(), is_vector_left);
     let change: Change<'e> = Box::new(move |row| {
-        if let (Some(of_floats), true) = (&of_floats, row.histograms.is_empty()) {
+        if let Some(of_floats) = &of_floats
+            && row.histograms.is_empty()
+        {
             return of_floats(row);
         }
-        let mut remarks = evaluator.notes.remarks(place, None);
+        let mut remarks = evaluator.notes.remarks(position, None);
         let values = Values::collect(&evaluator.meter, row.values.len(), |step, tally| {
-            let (value, number) = (row.at(step), SampleValue::Float(numbers.at(step)));
+            let value = row.at(step);
+            let number = SampleValue::Float(numbers.at(step));
             let (left, right) = if is_vector_left { (value, number) } else { (number, value) };
-            tally.worked(work_of(value))?;
+            tally.worked(value_work(value))?;
             let is_filter = matches!(binary.operator, BinaryOperator::Comparison(_)) && !binary.is_bool;
-            Ok(match (!is_gap(row.values[step])).then(|| of_any(binary, left, right, &mut remarks)) {
+            Ok(match (!is_gap(row.values[step])).then(|| apply_to_any(binary, left, right, &mut remarks)) {
                 // A comparison keeps the value of the vector, whichever side that is.
                 Some(Element::Float(result)) if is_filter && !is_gap(result) => value.into(),
                 result => result.unwrap_or(Element::Float(GAP)),
@@ -70,7 +73,7 @@ fn for_floats<'e>(binary: &Binary, numbers: Numbers, is_vector_left: bool) -> Op
 pub(crate) fn rows(
     evaluator: &Evaluator<'_>,
     binary: &Binary,
-    place: usize,
+    position: usize,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let left = evaluator.rows(&binary.left, grid)?;
@@ -79,13 +82,15 @@ pub(crate) fn rows(
     evaluator.meter.worked(held.samples)?;
     let labels = &binary.matching.labels;
     let joined = match binary.operator {
-        BinaryOperator::And => return of_set(evaluator, sets::common(evaluator, left, &right, labels, grid)?, held),
-        BinaryOperator::Unless => {
-            return of_set(evaluator, sets::difference(evaluator, left, &right, labels, grid)?, held);
+        BinaryOperator::And => {
+            return set_result(evaluator, sets::common(evaluator, left, &right, labels, grid)?, held);
         }
-        BinaryOperator::Or => return of_set(evaluator, sets::union(evaluator, left, right, labels, grid)?, held),
+        BinaryOperator::Unless => {
+            return set_result(evaluator, sets::difference(evaluator, left, &right, labels, grid)?, held);
+        }
+        BinaryOperator::Or => return set_result(evaluator, sets::union(evaluator, left, right, labels, grid)?, held),
         BinaryOperator::Arithmetic(_) | BinaryOperator::Comparison(_) | BinaryOperator::Trim(_) => {
-            matching::join(evaluator, binary, place, left, right, grid)?
+            matching::join(evaluator, binary, position, left, right, grid)?
         }
     };
     evaluator.meter.release_size(held)?;
@@ -93,7 +98,7 @@ pub(crate) fn rows(
 }
 
 /// The rows of a set operator are some of those that were held before.
-fn of_set(evaluator: &Evaluator<'_>, mut rows: Vec<Row>, held: Size) -> Result<Vec<Row>, PromqlError> {
+fn set_result(evaluator: &Evaluator<'_>, mut rows: Vec<Row>, held: Size) -> Result<Vec<Row>, PromqlError> {
     rows.retain(|row| !row.is_empty());
     evaluator.meter.release_size(held)?;
     evaluator.meter.hold_size(Row::size_of_all(&rows))?;

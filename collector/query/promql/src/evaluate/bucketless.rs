@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub(crate) struct Bucketless<'p>(Vec<&'p Selector>);
 
 impl<'p> Bucketless<'p> {
-    pub(crate) fn of(plan: &'p Node) -> Bucketless<'p> {
+    pub(crate) fn from_plan(plan: &'p Node) -> Bucketless<'p> {
         let mut found = Bucketless(Vec::new());
         found.search(plan, false);
         found
@@ -43,10 +43,14 @@ impl<'p> Bucketless<'p> {
                     Function::OverRange(function) => is_bucketless && *function != OverRange::Changes,
                     _ => false,
                 };
-                arguments.iter().for_each(|argument| self.search(argument, is_bucketless));
+                for argument in arguments.iter() {
+                    self.search(argument, is_bucketless);
+                }
             }
             Kind::Aggregate(aggregate) => {
-                aggregate.parameter.iter().for_each(|parameter| self.search(parameter, false));
+                for parameter in aggregate.parameter.iter() {
+                    self.search(parameter, false);
+                }
                 self.search(&aggregate.argument, is_bucketless && aggregate.operator != AggregateOperator::CountValues);
             }
             Kind::Binary(binary) => {

@@ -30,9 +30,11 @@ pub(crate) fn numbers(
         Function::QueryStep if evaluator.end_ms == whole.first_ms => Ok(Numbers::Same(0.0)),
         Function::QueryStep => Ok(Numbers::Same(seconds(whole.step_ms))),
         Function::MinOf | Function::MaxOf => {
-            let (one, other) = (evaluator.numbers(&arguments[0], grid)?, evaluator.numbers(&arguments[1], grid)?);
-            let wins = move |one: f64, other: f64| if function == Function::MinOf { one < other } else { one > other };
-            Ok(one.combine(other, |one, other| if one.is_nan() || wins(one, other) { one } else { other }))
+            let left = evaluator.numbers(&arguments[0], grid)?;
+            let right = evaluator.numbers(&arguments[1], grid)?;
+            let wins =
+                move |left: f64, right: f64| if function == Function::MinOf { left < right } else { left > right };
+            Ok(left.combine(right, |left, right| if left.is_nan() || wins(left, right) { left } else { right }))
         }
         Function::Scalar => only_value(evaluator, &arguments[0], grid),
         _ => Err(PromqlError::Evaluation("expected a scalar".to_owned())),
@@ -44,7 +46,7 @@ pub(crate) fn rows(
     evaluator: &Evaluator<'_>,
     function: Function,
     arguments: &[Node],
-    place: usize,
+    position: usize,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     match function {
@@ -53,7 +55,7 @@ pub(crate) fn rows(
             let times = numbers(evaluator, Function::Time, &[], grid)?;
             without_labels(evaluator, &times.combine(Numbers::Same(0.0), |time, _| dates::part(part, time)), grid)
         }
-        Function::Absent => absence::rows(evaluator, Flow::of(evaluator, &arguments[0], grid)?, &arguments[0], grid),
+        Function::Absent => absence::rows(evaluator, Flow::new(evaluator, &arguments[0], grid)?, &arguments[0], grid),
         Function::AbsentOverTime => {
             let present = Flow::over_range(evaluator, OverRange::Present, arguments, Vec::new(), grid)?;
             absence::rows(evaluator, present, &arguments[0], grid)
@@ -61,10 +63,10 @@ pub(crate) fn rows(
         Function::LabelReplace => labels::replace(evaluator, arguments, grid),
         Function::LabelJoin => labels::join(evaluator, arguments, grid),
         Function::Info => info::rows(evaluator, arguments, grid),
-        Function::Sort => order::by_value(evaluator, arguments, place, grid, false),
-        Function::SortDesc => order::by_value(evaluator, arguments, place, grid, true),
-        Function::SortByLabel => order::by_label(evaluator, arguments, place, grid, false),
-        Function::SortByLabelDesc => order::by_label(evaluator, arguments, place, grid, true),
+        Function::Sort => order::by_value(evaluator, arguments, position, grid, false),
+        Function::SortDesc => order::by_value(evaluator, arguments, position, grid, true),
+        Function::SortByLabel => order::by_label(evaluator, arguments, position, grid, false),
+        Function::SortByLabelDesc => order::by_label(evaluator, arguments, position, grid, true),
         Function::HistogramQuantile => buckets::quantile(evaluator, arguments, grid),
         Function::HistogramQuantiles => buckets::several_quantiles(evaluator, arguments, grid),
         Function::HistogramFraction => buckets::fraction(evaluator, arguments, grid),

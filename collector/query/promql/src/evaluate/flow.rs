@@ -4,7 +4,7 @@
 //! each. An aggregation takes the rows in as they come, so a sum over thousands of series holds one of them for each thread.
 
 use crate::aggregate::warn_of_shares;
-use crate::engine::samples_of;
+use crate::engine::row_samples;
 use crate::evaluate::Evaluator;
 use crate::evaluate::binary;
 use crate::evaluate::bucketless::stripped;
@@ -17,7 +17,7 @@ use crate::histograms::{resampled, times};
 use crate::meter::{Meter, Size};
 use crate::plan::function::{Function, OverRange};
 use crate::plan::{Edges, Kind, Node, Selector, ValueKind};
-use crate::ranges::{self, Extended, seconds};
+use crate::ranges::{self, ExtendedRanges, seconds};
 use crate::rows::{Element, GAP, Grid, Numbers, Row, Stretch, Values, is_gap, size_of_labels, without_name};
 use crate::{PromqlError, dates};
 use model::{LabelSet, LabelTest, NAME_LABEL, NativeHistogram, SampleValue, is_stale};
@@ -70,30 +70,30 @@ pub(crate) fn is_for_each_series(function: Function, arguments: &[Node]) -> bool
 }
 
 impl<'e> Flow<'e> {
-    pub(crate) fn of(evaluator: &'e Evaluator<'_>, node: &'e Node, grid: Grid) -> Result<Flow<'e>, PromqlError> {
+    pub(crate) fn new(evaluator: &'e Evaluator<'_>, node: &'e Node, grid: Grid) -> Result<Flow<'e>, PromqlError> {
         let from_rows = || Flow::from(Source::Rows { node, grid }, grid);
         if node.is_fixed && grid.count > 1 {
             return Ok(from_rows());
         }
         match &node.kind {
-            Kind::Selector(selector) => Ok(Flow::smoothed(evaluator, selector, node.place, grid)
+            Kind::Selector(selector) => Ok(Flow::smoothed(evaluator, selector, node.position, grid)
                 .unwrap_or_else(|| Flow::newest(evaluator, selector, grid, Newest::Value))),
             Kind::Negated(inner) => {
                 let change = with_histograms(evaluator, each(|value| -value), |histogram, _| {
                     times(histogram.clone(), -1.0).into()
                 });
-                Ok(Flow::of(evaluator, inner, grid)?.then(change, true))
+                Ok(Flow::new(evaluator, inner, grid)?.then(change, true))
             }
             Kind::Call(function, arguments) if is_for_each_series(*function, arguments) => {
-                Flow::of_call(evaluator, *function, arguments, grid)
+                Flow::from_call(evaluator, *function, arguments, grid)
             }
             Kind::Binary(binary) if !binary::is_between_vectors(binary) => {
                 let is_left = binary.left.value_kind() == ValueKind::Vector;
                 let (vector, scalar) =
                     if is_left { (&binary.left, &binary.right) } else { (&binary.right, &binary.left) };
                 let numbers = evaluator.numbers(scalar, grid)?;
-                let (change, loses_name) = binary::with_numbers(evaluator, binary, node.place, numbers);
-                Ok(Flow::of(evaluator, vector, grid)?.then(change, loses_name))
+                let (change, loses_name) = binary::with_numbers(evaluator, binary, node.position, numbers);
+                Ok(Flow::new(evaluator, vector, grid)?.then(change, loses_name))
             }
             _ => Ok(from_rows()),
         }
@@ -114,7 +114,7 @@ impl<'e> Flow<'e> {
         self
     }
 
-    fn of_call(
+    fn from_call(
         evaluator: &'e Evaluator<'_>,
         function: Function,
         arguments: &'e [Node],
@@ -127,26 +127,26 @@ impl<'e> Flow<'e> {
         match function {
             Function::Math(function) => {
                 let change = math::change(function, numbers(arguments)?);
-                Ok(Flow::of(evaluator, &arguments[0], grid)?.then(change, true))
+                Ok(Flow::new(evaluator, &arguments[0], grid)?.then(change, true))
             }
             Function::Statistic(statistic) => {
-                Ok(Flow::of(evaluator, &arguments[0], grid)?.then(statistics::change(evaluator, statistic), true))
+                Ok(Flow::new(evaluator, &arguments[0], grid)?.then(statistics::change(evaluator, statistic), true))
             }
             Function::Date(part) => {
-                Ok(Flow::of(evaluator, &arguments[0], grid)?.then(each(move |value| dates::part(part, value)), true))
+                Ok(Flow::new(evaluator, &arguments[0], grid)?.then(each(move |value| dates::part(part, value)), true))
             }
             Function::OverRange(function) => {
                 let numbers = numbers(arguments)?;
                 ranges::check(function, &numbers, grid)?;
                 if function == OverRange::Quantile {
-                    warn_of_shares(evaluator, &numbers[0], grid, arguments[0].place);
+                    warn_of_shares(evaluator, &numbers[0], grid, arguments[0].position);
                 }
                 Flow::over_range(evaluator, function, arguments, numbers, grid)
             }
             Function::StartTimestamp => match &arguments[0].kind {
                 Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, Newest::StartTime)),
                 // A calculated value has no start time.
-                _ => Ok(Flow::of(evaluator, &arguments[0], grid)?.then(each(|_| GAP), true)),
+                _ => Ok(Flow::new(evaluator, &arguments[0], grid)?.then(each(|_| GAP), true)),
             },
             _ => match &arguments[0].kind {
                 Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, Newest::Time)),
@@ -154,22 +154,30 @@ impl<'e> Flow<'e> {
                     let time = move |step: usize| seconds(grid.time(step));
                     let of_floats = each_step(move |_, step| time(step));
                     let change = with_histograms(evaluator, of_floats, move |_, step| Element::Float(time(step)));
-                    Ok(Flow::of(evaluator, &arguments[0], grid)?.then(change, true))
+                    Ok(Flow::new(evaluator, &arguments[0], grid)?.then(change, true))
                 }
             },
         }
     }
 
     /// `x smoothed`: the value between the samples around each step. `None` for other selectors.
-    fn smoothed(evaluator: &'e Evaluator<'_>, selector: &'e Selector, place: usize, grid: Grid) -> Option<Flow<'e>> {
+    fn smoothed(evaluator: &'e Evaluator<'_>, selector: &'e Selector, position: usize, grid: Grid) -> Option<Flow<'e>> {
         let frame = evaluator.frame(selector.moment, 0, grid);
-        let extended = Extended::of(selector.edges, frame, evaluator.engine.settings.lookback_ms);
-        let extended = extended.filter(|_| selector.edges == Edges::Smoothed)?;
+        let extended = ExtendedRanges::new(selector.edges, frame, evaluator.engine.settings.lookback_ms);
+        let extended = extended?;
+        if selector.edges != Edges::Smoothed {
+            return None;
+        }
         let sampler: Sampler<'e> = Box::new(move |labels, samples| {
             let copied = if samples.has_stale() { samples.size() } else { 0 };
             let _held = evaluator.meter.borrow(Size { samples: copied, bytes: 0 })?;
-            let (cleaned, mut remarks) = (samples.without_stale(), evaluator.notes.remarks(place, Some(labels)));
-            extended.interpolate(cleaned.as_ref().map_or(samples, Stretch::of), &evaluator.meter, &mut remarks)
+            let cleaned = samples.without_stale();
+            let mut remarks = evaluator.notes.remarks(position, Some(labels));
+            extended.interpolate(
+                cleaned.as_ref().map_or(samples, Stretch::from_samples),
+                &evaluator.meter,
+                &mut remarks,
+            )
         });
         Some(Flow::from(Source::Series { selector, frame: extended.reach(), sampler }, grid))
     }
@@ -192,33 +200,34 @@ impl<'e> Flow<'e> {
         let argument = arguments.iter().find(|argument| argument.value_kind() == ValueKind::Range);
         let argument = argument.ok_or_else(|| PromqlError::Evaluation("expected a range vector".to_owned()))?;
         let loses_name = !matches!(function, OverRange::First | OverRange::Last);
-        let evaluate = move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<Extended>| {
-            // A copy shares the histograms.
-            let all = samples.values.len() * 2
-                + samples.starts_ms.len()
-                + samples.delta_times_ms.len()
-                + samples.histograms.len();
-            let copied = if samples.has_stale() { all } else { 0 };
-            let size = copied + samples.values.len() * function.summary_size();
-            let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
-            let cleaned = samples.without_stale();
-            let samples = cleaned.as_ref().map_or(samples, Stretch::of);
-            let mut remarks = evaluator.notes.remarks(arguments[0].place, Some(labels));
-            let values = match extended {
-                Some(extended) => extended.evaluate(function, samples, &evaluator.meter, &mut remarks)?,
-                None => ranges::evaluate(function, samples, frame, &numbers, &evaluator.meter, &mut remarks)?,
+        let evaluate =
+            move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<ExtendedRanges>| {
+                // A copy shares the histograms.
+                let all = samples.values.len() * 2
+                    + samples.starts_ms.len()
+                    + samples.delta_times_ms.len()
+                    + samples.histograms.len();
+                let copied = if samples.has_stale() { all } else { 0 };
+                let size = copied + samples.values.len() * function.summary_size();
+                let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
+                let cleaned = samples.without_stale();
+                let samples = cleaned.as_ref().map_or(samples, Stretch::from_samples);
+                let mut remarks = evaluator.notes.remarks(arguments[0].position, Some(labels));
+                let values = match extended {
+                    Some(extended) => extended.evaluate(function, samples, &evaluator.meter, &mut remarks)?,
+                    None => ranges::evaluate(function, samples, frame, &numbers, &evaluator.meter, &mut remarks)?,
+                };
+                if matches!(function, OverRange::Rate | OverRange::Increase) {
+                    hint_at_counters(evaluator, labels, &values, argument.position);
+                }
+                Ok(values)
             };
-            if matches!(function, OverRange::Rate | OverRange::Increase) {
-                hint_at_counters(evaluator, labels, &values, argument.place);
-            }
-            Ok(values)
-        };
         match &argument.kind {
             Kind::Range(range) => {
                 let frame = evaluator.frame(range.selector.moment, range.range_ms, grid);
-                let extended = Extended::of(range.selector.edges, frame, evaluator.engine.settings.lookback_ms);
+                let extended = ExtendedRanges::new(range.selector.edges, frame, evaluator.engine.settings.lookback_ms);
                 let sampler: Sampler<'e> = Box::new(move |labels, samples| evaluate(labels, samples, &frame, extended));
-                let frame = extended.map_or(frame, Extended::reach);
+                let frame = extended.map_or(frame, ExtendedRanges::reach);
                 let source = Source::Series { selector: &range.selector, frame, sampler };
                 Ok(Flow { loses_name, ..Flow::from(source, grid) })
             }
@@ -227,7 +236,7 @@ impl<'e> Flow<'e> {
                     return Ok(Flow::from(Source::Nothing, grid));
                 };
                 let frame = evaluator.frame(subquery.moment, subquery.range_ms, grid);
-                let mut flow = Flow::of(evaluator, &subquery.inner, inner_grid)?;
+                let mut flow = Flow::new(evaluator, &subquery.inner, inner_grid)?;
                 if flow.may_clash(evaluator) {
                     // Series that take turns must be merged into one before anything reads a range of it.
                     flow = Flow::from(Source::Rows { node: &subquery.inner, grid: inner_grid }, inner_grid);
@@ -239,10 +248,10 @@ impl<'e> Flow<'e> {
                     // A time and a value each, and the results.
                     let size = row.values.len() * 2 + row.histograms_size() + frame.grid.count;
                     let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
-                    let samples = samples_of(row, inner_grid, row.values.len());
+                    let samples = row_samples(row, inner_grid, row.values.len());
                     let labels =
                         if has_name { Cow::Borrowed(&row.labels) } else { Cow::Owned(without_name(&row.labels)) };
-                    let values = evaluate(&labels, Stretch::of(&samples), &frame, None)?;
+                    let values = evaluate(&labels, Stretch::from_samples(&samples), &frame, None)?;
                     row.set_values(values);
                     Ok(())
                 });
@@ -415,13 +424,13 @@ fn resample(row: &mut Row, meter: &Meter<'_>) -> Result<(), PromqlError> {
 /// Names of counters end in one of these.
 const COUNTER_ENDINGS: [&str; 4] = ["_total", "_sum", "_count", "_bucket"];
 
-fn hint_at_counters(evaluator: &Evaluator<'_>, labels: &LabelSet, values: &Values, place: usize) {
+fn hint_at_counters(evaluator: &Evaluator<'_>, labels: &LabelSet, values: &Values, position: usize) {
     let name = labels.get(NAME_LABEL);
     let is_counter = name.is_empty() || COUNTER_ENDINGS.iter().any(|ending| name.ends_with(ending));
     let is_float =
         |step: usize| !is_gap(values.floats[step]) && values.histograms.get(step).is_none_or(Option::is_none);
     if !is_counter && (0..values.floats.len()).any(is_float) {
         let text = "metric might not be a counter, name does not end in _total/_sum/_count/_bucket";
-        evaluator.notes.inform(place, format!("{text}: {name:?}"));
+        evaluator.notes.inform(position, format!("{text}: {name:?}"));
     }
 }

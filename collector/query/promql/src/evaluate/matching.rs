@@ -7,9 +7,9 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::target_info::{self, Candidate, is_target_info};
-use crate::meter::{Borrowed, Meter, Size};
+use crate::meter::{BorrowedMemory, Meter, Size};
 use crate::notes::remarks::Remarks;
-use crate::operators::{of_any, of_floats, work_of};
+use crate::operators::{apply_to_any, apply_to_floats, value_work};
 use crate::plan::{Binary, BinaryOperator, Many, Matching};
 use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, keep, size_of_labels, with_labels, without_name};
 use model::{LabelSet, SampleValue};
@@ -55,7 +55,7 @@ struct Join<'j> {
 pub(crate) fn join(
     evaluator: &Evaluator<'_>,
     binary: &Binary,
-    place: usize,
+    position: usize,
     left: Vec<Row>,
     right: Vec<Row>,
     grid: Grid,
@@ -64,7 +64,8 @@ pub(crate) fn join(
     let is_left_many = matching.many != Many::Right;
     let (many, one) = if is_left_many { (left, right) } else { (right, left) };
     // As in Prometheus, where `group_right` turns the sides around, and with them what `fill_left` and `fill_right` mean.
-    let (fill_many, fill_one) = (matching.fill_left, matching.fill_right);
+    let fill_many = matching.fill_left;
+    let fill_one = matching.fill_right;
     let meter = &evaluator.meter;
     let mut held = meter.borrow(Size::default())?;
     let groups = groups(meter, &mut held, matching, &many, &one)?;
@@ -75,7 +76,7 @@ pub(crate) fn join(
     join.check_results(&pairs)?;
     let late = evaluator.engine.settings.are_names_dropped_late;
     let mut rows = Vec::new();
-    let mut remarks = evaluator.notes.remarks(place, None);
+    let mut remarks = evaluator.notes.remarks(position, None);
     for pair in &pairs {
         meter.worked(grid.count)?;
         let row = join.row(pair, join.values(pair, is_left_many, &mut remarks)?, late);
@@ -90,21 +91,21 @@ pub(crate) fn join(
 
 fn groups(
     meter: &Meter<'_>,
-    held: &mut Borrowed<'_>,
+    held: &mut BorrowedMemory<'_>,
     matching: &Matching,
     many: &[Row],
     one: &[Row],
 ) -> Result<Vec<Group>, PromqlError> {
-    let mut places: HashMap<LabelSet, usize> = HashMap::new();
+    let mut positions: HashMap<LabelSet, usize> = HashMap::new();
     let mut groups: Vec<Group> = Vec::new();
     let mut group_of = |row: &Row, groups: &mut Vec<Group>| -> Result<usize, PromqlError> {
         let labels = chosen(&row.labels, &matching.labels);
         meter.worked(size_of_labels(&labels) / 8)?;
-        if let Some(&group) = places.get(&labels) {
+        if let Some(&group) = positions.get(&labels) {
             return Ok(group);
         }
-        held.grow(Size::of_bytes(size_of_labels(&labels) + PAIR_BYTES))?;
-        places.insert(labels, groups.len());
+        held.grow(Size::from_bytes(size_of_labels(&labels) + PAIR_BYTES))?;
+        positions.insert(labels, groups.len());
         groups.push(Group::default());
         Ok(groups.len() - 1)
     };
@@ -210,18 +211,20 @@ impl Join<'_> {
     }
 
     /// In the order of the many side; what only the one side has comes last.
-    fn pairs(&self, held: &mut Borrowed<'_>) -> Result<Vec<Pair>, PromqlError> {
+    fn pairs(&self, held: &mut BorrowedMemory<'_>) -> Result<Vec<Pair>, PromqlError> {
         let mut pairs = Vec::new();
         let mut add = |pair: Pair| {
             let size = size_of_labels(&pair.labels) + pair.steps.len() + PAIR_BYTES;
             self.meter.worked(size / 8)?;
-            held.grow(Size::of_bytes(size))?;
+            held.grow(Size::from_bytes(size))?;
             pairs.push(pair);
             Ok::<_, PromqlError>(())
         };
         let mut group_of = vec![0; self.many.len()];
         for (group, members) in self.groups.iter().enumerate() {
-            members.many.iter().for_each(|&index| group_of[index] = group);
+            for &index in members.many.iter() {
+                group_of[index] = group;
+            }
         }
         for (many, &group) in group_of.iter().enumerate() {
             if self.groups[group].has_resources {
@@ -237,7 +240,9 @@ impl Join<'_> {
         }
         if self.fill_many.is_some() {
             for (group, members) in self.groups.iter().enumerate() {
-                members.one.iter().try_for_each(|&one| add(self.pair(group, None, Some(one))))?;
+                for &one in members.one.iter() {
+                    add(self.pair(group, None, Some(one)))?;
+                }
             }
         }
         Ok(pairs)
@@ -257,7 +262,7 @@ impl Join<'_> {
         Pair { group, many, one, labels: self.result_labels(&many_labels, &one_labels), steps: Vec::new() }
     }
 
-    fn result_labels(&self, many: &LabelSet, one: &LabelSet) -> LabelSet {
+    fn result_labels(&self, many: &LabelSet, set: &LabelSet) -> LabelSet {
         let matching = &self.binary.matching;
         let is_calculated = matches!(self.binary.operator, BinaryOperator::Arithmetic(_));
         let mut labels = if is_calculated { without_name(many) } else { many.clone() };
@@ -267,7 +272,7 @@ impl Join<'_> {
         if matching.included.is_empty() {
             return labels;
         }
-        let value = |name: &Arc<str>| one.value(name).cloned().unwrap_or_default();
+        let value = |name: &Arc<str>| set.value(name).cloned().unwrap_or_default();
         with_labels(&labels, matching.included.iter().map(|name| (name.clone(), value(name))))
     }
 
@@ -322,7 +327,7 @@ impl Join<'_> {
         };
         let has_histograms = sides.iter().any(|(row, _)| row.is_some_and(|row| !row.histograms.is_empty()));
         if !has_histograms && !matches!(self.binary.operator, BinaryOperator::Trim(_)) {
-            let value = |step| floats_at(step).map_or(GAP, |(left, right)| of_floats(self.binary, left, right));
+            let value = |step| floats_at(step).map_or(GAP, |(left, right)| apply_to_floats(self.binary, left, right));
             return Ok((0..self.grid.count).map(value).collect::<Vec<f64>>().into());
         }
         Values::collect(self.meter, self.grid.count, |step, tally| {
@@ -330,8 +335,8 @@ impl Join<'_> {
                 return Ok(Element::Float(GAP));
             }
             let [left, right] = sides.map(|(row, fill)| row.map_or(SampleValue::Float(fill), |row| row.at(step)));
-            tally.worked(work_of(left) + work_of(right))?;
-            Ok(of_any(self.binary, left, right, remarks))
+            tally.worked(value_work(left) + value_work(right))?;
+            Ok(apply_to_any(self.binary, left, right, remarks))
         })
     }
 

@@ -29,13 +29,13 @@ impl<T: Send> Piece for Vec<T> {
 }
 
 /// Merges pieces in their order as soon as they are done, so that only a few are held at once.
-struct Joined<T> {
+struct PieceMerger<T> {
     whole: Result<Option<T>, PromqlError>,
     next: usize,
     waiting: HashMap<usize, Result<T, PromqlError>>,
 }
 
-impl<T: Piece> Joined<T> {
+impl<T: Piece> PieceMerger<T> {
     fn add(&mut self, index: usize, result: Result<T, PromqlError>) {
         self.waiting.insert(index, result);
         while let Some(later) = self.waiting.remove(&self.next) {
@@ -58,11 +58,11 @@ struct SharedSelector {
     /// How far before a step any use looks, and how near, in milliseconds.
     farthest_ms: i64,
     nearest_ms: i64,
-    kept: Option<Kept>,
+    kept: Option<CachedSelection>,
 }
 
 #[derive(Clone)]
-struct Kept {
+struct CachedSelection {
     first_ms: i64,
     last_ms: i64,
     series: Arc<Vec<(LabelSet, Samples)>>,
@@ -71,7 +71,7 @@ struct Kept {
 }
 
 impl SharedSelectors {
-    pub(crate) fn of(plan: &Node) -> SharedSelectors {
+    pub(crate) fn from_plan(plan: &Node) -> SharedSelectors {
         let mut found = HashMap::new();
         count_uses(plan, &mut found);
         found.retain(|_, selector| selector.uses_left > 1);
@@ -81,7 +81,8 @@ impl SharedSelectors {
 
 fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
     let mut count = |selector: &Selector, range_ms: i64| {
-        let (near, far) = (selector.moment.offset_ms, selector.moment.offset_ms + range_ms);
+        let near = selector.moment.offset_ms;
+        let far = selector.moment.offset_ms + range_ms;
         let new = SharedSelector { uses_left: 0, farthest_ms: far, nearest_ms: near, kept: None };
         let known = found.entry(selector.key.clone()).or_insert(new);
         known.uses_left += 1;
@@ -93,9 +94,15 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
         Kind::Selector(selector) => count(selector, 0),
         Kind::Range(range) => count(&range.selector, range.range_ms),
         Kind::Subquery(subquery) => count_uses(&subquery.inner, found),
-        Kind::Call(_, arguments) => arguments.iter().for_each(|argument| count_uses(argument, found)),
+        Kind::Call(_, arguments) => {
+            for argument in arguments.iter() {
+                count_uses(argument, found);
+            }
+        }
         Kind::Aggregate(aggregate) => {
-            aggregate.parameter.iter().for_each(|parameter| count_uses(parameter, found));
+            for parameter in aggregate.parameter.iter() {
+                count_uses(parameter, found);
+            }
             count_uses(&aggregate.argument, found);
         }
         Kind::Binary(binary) => {
@@ -122,7 +129,7 @@ impl Evaluator<'_> {
             let results = self.in_pieces(&kept.series, &|piece| {
                 let mut result = start();
                 for (labels, samples) in piece {
-                    each(&mut result, labels, Stretch::of(samples).between(first_ms, last_ms))?;
+                    each(&mut result, labels, Stretch::from_samples(samples).between(first_ms, last_ms))?;
                 }
                 Ok(result)
             });
@@ -136,9 +143,9 @@ impl Evaluator<'_> {
             if let Some(slices) = slices {
                 slices.read(self, &selection, piece, &mut result, each)?;
             } else {
-                let mut each =
-                    |index: usize, samples: &Samples| each(&mut result, &piece[index].labels, Stretch::of(samples));
-                self.read(&selection, piece, usize::MAX, &mut each)?;
+                self.read(&selection, piece, usize::MAX, &mut |index: usize, samples: &Samples| {
+                    each(&mut result, &piece[index].labels, Stretch::from_samples(samples))
+                })?;
             }
             Ok(result)
         });
@@ -153,8 +160,9 @@ impl Evaluator<'_> {
     ) -> Result<Option<T>, PromqlError> {
         let length = SERIES_PER_PIECE.max(items.len().div_ceil(PIECES_MAX));
         let pieces: Vec<&[I]> = items.chunks(length).collect();
-        let joined = Mutex::new(Joined { whole: Ok(None), next: 0, waiting: HashMap::new() });
-        let (next, has_failed) = (AtomicUsize::new(0), AtomicBool::new(false));
+        let joined = Mutex::new(PieceMerger { whole: Ok(None), next: 0, waiting: HashMap::new() });
+        let next = AtomicUsize::new(0);
+        let has_failed = AtomicBool::new(false);
         let take_pieces = || {
             while !has_failed.load(Ordering::Relaxed) {
                 let index = next.fetch_add(1, Ordering::Relaxed);
@@ -175,7 +183,12 @@ impl Evaluator<'_> {
     }
 
     /// The series of a selector that the query has more than once: read by its first use, with what the others need around it.
-    fn kept_series(&self, selector: &Selector, first_ms: i64, last_ms: i64) -> Result<Option<Kept>, PromqlError> {
+    fn kept_series(
+        &self,
+        selector: &Selector,
+        first_ms: i64,
+        last_ms: i64,
+    ) -> Result<Option<CachedSelection>, PromqlError> {
         let Some(shared) = self.shared.0.get(&selector.key) else { return Ok(None) };
         let mut shared = shared.lock();
         shared.uses_left = shared.uses_left.saturating_sub(1);
@@ -207,17 +220,18 @@ impl Evaluator<'_> {
 
     /// Reads series into the cache; `None` when they are too large. The size is estimated from a few of them, so that
     /// little is read in vain.
-    fn keep(&self, selection: &SeriesSelection) -> Result<Option<Kept>, PromqlError> {
+    fn keep(&self, selection: &SeriesSelection) -> Result<Option<CachedSelection>, PromqlError> {
         // A time and a value each.
         let most = 2 * SHARED_SAMPLES_MAX.min(self.engine.settings.samples_max / 4);
         let found = self.engine.source.find(selection, self.engine.watch)?;
         let (first, rest) = found.split_at(found.len().min(8));
-        let (total, is_too_much) = (AtomicUsize::new(0), AtomicBool::new(false));
+        let total = AtomicUsize::new(0);
+        let is_too_much = AtomicBool::new(false);
         let read = |piece: &[FoundSeries]| {
             let mut series = Vec::with_capacity(piece.len());
             for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
                 let is_read = self.read(selection, some, SLICE_BYTES, &mut |index, samples| {
-                    let size = Stretch::of(samples).size();
+                    let size = Stretch::from_samples(samples).size();
                     if self.meter.hold(size).is_err() {
                         is_too_much.store(true, Ordering::Relaxed);
                         return Ok(());
@@ -239,8 +253,9 @@ impl Evaluator<'_> {
             self.meter.release(size)?;
             return Ok(None);
         }
-        let (first_ms, last_ms) = (selection.first_ms, selection.last_ms);
-        Ok(Some(Kept { first_ms, last_ms, series: Arc::new(series), size }))
+        let first_ms = selection.first_ms;
+        let last_ms = selection.last_ms;
+        Ok(Some(CachedSelection { first_ms, last_ms, series: Arc::new(series), size }))
     }
 
     /// The last use releases the cached series.

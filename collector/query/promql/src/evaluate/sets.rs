@@ -2,7 +2,7 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::meter::{Borrowed, Meter, Size};
+use crate::meter::{BorrowedMemory, Meter, Size};
 use crate::plan::LabelChoice;
 use crate::rows::{GAP, Grid, Row, chosen, is_gap, size_of_labels};
 use model::LabelSet;
@@ -11,11 +11,11 @@ use std::collections::HashMap;
 /// The steps at which any series with these labels has a value, one bit each.
 struct Presence<'m> {
     steps: HashMap<LabelSet, Vec<u64>>,
-    held: Borrowed<'m>,
+    held: BorrowedMemory<'m>,
 }
 
 impl<'m> Presence<'m> {
-    fn of(meter: &'m Meter<'m>, rows: &[Row], labels: &LabelChoice, grid: Grid) -> Result<Presence<'m>, PromqlError> {
+    fn new(meter: &'m Meter<'m>, rows: &[Row], labels: &LabelChoice, grid: Grid) -> Result<Presence<'m>, PromqlError> {
         let mut presence = Presence { steps: HashMap::new(), held: meter.borrow(Size::default())? };
         for row in rows {
             meter.worked(row.values.len())?;
@@ -67,7 +67,7 @@ pub(crate) fn common(
     labels: &LabelChoice,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
-    Presence::of(&evaluator.meter, right, labels, grid)?.filter(&evaluator.meter, left, labels, true)
+    Presence::new(&evaluator.meter, right, labels, grid)?.filter(&evaluator.meter, left, labels, true)
 }
 
 pub(crate) fn difference(
@@ -77,7 +77,7 @@ pub(crate) fn difference(
     labels: &LabelChoice,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
-    Presence::of(&evaluator.meter, right, labels, grid)?.filter(&evaluator.meter, left, labels, false)
+    Presence::new(&evaluator.meter, right, labels, grid)?.filter(&evaluator.meter, left, labels, false)
 }
 
 pub(crate) fn union(
@@ -87,7 +87,7 @@ pub(crate) fn union(
     labels: &LabelChoice,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
-    let present = Presence::of(&evaluator.meter, &left, labels, grid)?;
+    let present = Presence::new(&evaluator.meter, &left, labels, grid)?;
     left.extend(present.filter(&evaluator.meter, right, labels, false)?);
     Ok(left)
 }

@@ -36,29 +36,31 @@ impl<T> Slices<'_, T> {
         result: &mut T,
         whole: &dyn Fn(&mut T, &LabelSet, Stretch<'_>) -> Result<(), PromqlError>,
     ) -> Result<(), PromqlError> {
-        let (count, mut done) = (self.frame.grid.count, 0);
+        let count = self.frame.grid.count;
+        let mut done = 0;
         evaluator.read(selection, series, self.bytes_max(count), &mut |index, samples| {
             done = index + 1;
-            whole(result, &series[index].labels, Stretch::of(samples))
+            whole(result, &series[index].labels, Stretch::from_samples(samples))
         })?;
         let mut steps = count.div_ceil(2);
-        for group in series[done..].chunk_by(|one, next| are_buckets_of_one(&one.labels, &next.labels)) {
+        for group in series[done..].chunk_by(|current, next| are_buckets_of_one(&current.labels, &next.labels)) {
             let mut held = evaluator.meter.borrow(Size { samples: group.len() * count, bytes: 0 })?;
             let mut all: Vec<Values> = group.iter().map(|_| Values::from(vec![GAP; count])).collect();
             let mut first = 0;
             while first < count {
                 let range = first..count.min(first + steps);
-                let frame = self.frame.of_steps(range.clone());
+                let frame = self.frame.for_steps(range.clone());
                 let slice =
                     SeriesSelection { first_ms: frame.first_ms(), last_ms: frame.last_ms(), ..selection.clone() };
                 let is_read = evaluator.read(&slice, group, self.bytes_max(range.len()), &mut |index, samples| {
-                    let (values, own) = ((self.sample)(&group[index].labels, Stretch::of(samples))?, &mut all[index]);
-                    own.floats[range.clone()].copy_from_slice(&values.floats[range.clone()]);
+                    let values = (self.sample)(&group[index].labels, Stretch::from_samples(samples))?;
+                    let series = &mut all[index];
+                    series.floats[range.clone()].copy_from_slice(&values.floats[range.clone()]);
                     if let Some(histograms) = values.histograms.get(range.clone()) {
-                        let added = count - own.histograms.len() + size_of_histograms(histograms);
+                        let added = count - series.histograms.len() + size_of_histograms(histograms);
                         held.grow(Size { samples: added, bytes: 0 })?;
-                        own.histograms.resize(count, None);
-                        own.histograms[range.clone()].clone_from_slice(histograms);
+                        series.histograms.resize(count, None);
+                        series.histograms[range.clone()].clone_from_slice(histograms);
                     }
                     Ok(())
                 })?;
@@ -67,7 +69,9 @@ impl<T> Slices<'_, T> {
             // `take` charges the histograms of a row itself.
             drop(held);
             let _held = evaluator.meter.borrow(Size { samples: group.len() * count, bytes: 0 })?;
-            group.iter().zip(all).try_for_each(|(series, values)| (self.take)(result, &series.labels, values))?;
+            for (series, values) in group.iter().zip(all) {
+                (self.take)(result, &series.labels, values)?;
+            }
         }
         Ok(())
     }
@@ -80,19 +84,19 @@ impl<T> Slices<'_, T> {
 }
 
 /// A source may compute such series from one native histogram, which it then reads once for all of them.
-fn are_buckets_of_one(one: &LabelSet, other: &LabelSet) -> bool {
-    one.len() == other.len() && one.iter().zip(other.iter()).all(|(one, other)| one == other || &*one.0 == "le")
+fn are_buckets_of_one(set: &LabelSet, other: &LabelSet) -> bool {
+    set.len() == other.len() && set.iter().zip(other.iter()).all(|(left, right)| left == right || &*left.0 == "le")
 }
 
 /// Stops a read that takes more than some bytes.
-struct Capped<'w> {
+struct CappedWatch<'w> {
     watch: &'w dyn QueryWatch,
     bytes_max: isize,
     held: AtomicIsize,
     is_full: AtomicBool,
 }
 
-impl QueryWatch for Capped<'_> {
+impl QueryWatch for CappedWatch<'_> {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         self.watch.worked(samples)
     }
@@ -117,8 +121,9 @@ impl Evaluator<'_> {
         bytes_max: usize,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), PromqlError>,
     ) -> Result<bool, PromqlError> {
-        let (watch, bytes_max) = (self.engine.watch, signed(bytes_max));
-        let capped = Capped { watch, bytes_max, held: AtomicIsize::new(0), is_full: AtomicBool::new(false) };
+        let watch = self.engine.watch;
+        let bytes_max = signed(bytes_max);
+        let capped = CappedWatch { watch, bytes_max, held: AtomicIsize::new(0), is_full: AtomicBool::new(false) };
         let mut failure = None;
         let outcome = self.engine.source.read(selection, series, &capped, &mut |index, samples| {
             self.meter.read(samples.values.len());

@@ -53,20 +53,21 @@ pub(crate) fn best_matches<'r>(candidates: &[Candidate<'r>], step: usize) -> Vec
 /// The candidate whose labels all others have too. It describes the whole of which they are parts, such as the pod of containers.
 pub(crate) fn enclosing<'r>(candidates: &[Candidate<'r>]) -> Option<Candidate<'r>> {
     let smallest = candidates.iter().min_by_key(|candidate| candidate.row.labels.len())?;
-    let is_in =
-        |other: &Candidate<'_>| smallest.row.labels.iter().all(|(name, value)| other.row.labels.get(name) == &**value);
-    candidates.iter().all(is_in).then_some(*smallest)
+    candidates
+        .iter()
+        .all(|other| smallest.row.labels.iter().all(|(name, value)| other.row.labels.get(name) == &**value))
+        .then_some(*smallest)
 }
 
 /// How many labels both have; `None` if one of them differs.
 fn shared_labels(series: &LabelSet, info: &LabelSet) -> Option<usize> {
     let mut shared = 0;
     for (name, value) in info.iter().filter(|(name, _)| **name != *NAME_LABEL) {
-        let Some(own) = series.value(name) else { continue };
+        let Some(series_value) = series.value(name) else { continue };
         // Where a point has a label of that name itself, the resource's value has a prefix.
         let is_moved =
             || series.iter().any(|(other, moved)| moved == value && other.strip_prefix("resource_") == Some(name));
-        if own != value && !is_moved() {
+        if series_value != value && !is_moved() {
             return None;
         }
         shared += 1;

@@ -10,7 +10,7 @@ use std::collections::hash_map::Entry;
 pub(crate) const SAME_LABELS: &str = "vector cannot contain metrics with the same labelset";
 
 /// The memory of a row's entry in the table by labels, and in the list of remaining rows.
-const PLACE_BYTES: usize = 128;
+const POSITION_BYTES: usize = 128;
 
 impl Evaluator<'_> {
     /// Joins rows of the same labels; it is an error when two of them have a value at one step. One that loses its name at the end is
@@ -19,19 +19,19 @@ impl Evaluator<'_> {
         if rows.len() < 2 {
             return Ok(rows);
         }
-        let _places = self.meter.borrow(Size::of_bytes(rows.len() * PLACE_BYTES))?;
-        let mut places = HashMap::with_capacity(rows.len());
+        let _positions = self.meter.borrow(Size::from_bytes(rows.len() * POSITION_BYTES))?;
+        let mut positions = HashMap::with_capacity(rows.len());
         let mut joined: Vec<Row> = Vec::with_capacity(rows.len());
         for row in rows {
             // Long labels take long to compare.
             self.meter.worked(size_of_labels(&row.labels) / 8)?;
-            match places.entry((row.labels.clone(), row.loses_name)) {
-                Entry::Vacant(place) => {
-                    place.insert(joined.len());
+            match positions.entry((row.labels.clone(), row.loses_name)) {
+                Entry::Vacant(index) => {
+                    index.insert(joined.len());
                     joined.push(row);
                 }
-                Entry::Occupied(place) => {
-                    let known = &mut joined[*place.get()];
+                Entry::Occupied(index) => {
+                    let known = &mut joined[*index.get()];
                     self.meter.release_size(row.size())?;
                     self.meter.release(known.histograms_size())?;
                     join(known, &row)?;

@@ -12,11 +12,13 @@ use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL};
 use std::sync::Arc;
 
 /// For each step, whether any series has a value.
-struct Filled(Vec<bool>);
+struct FilledSteps(Vec<bool>);
 
-impl Piece for Filled {
-    fn join(&mut self, later: Filled) -> Result<(), PromqlError> {
-        self.0.iter_mut().zip(later.0).for_each(|(filled, later)| *filled |= later);
+impl Piece for FilledSteps {
+    fn join(&mut self, later: FilledSteps) -> Result<(), PromqlError> {
+        for (filled, later) in self.0.iter_mut().zip(later.0) {
+            *filled |= later;
+        }
         Ok(())
     }
 }
@@ -28,13 +30,16 @@ pub(crate) fn rows(
     argument: &Node,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
-    let _held = evaluator.meter.borrow(Size::of_bytes(grid.count * (PIECES_MAX + 8)))?;
-    let filled = flow.each_row(evaluator, &|| Filled(vec![false; grid.count]), &|filled: &mut Filled, row| {
-        filled.0.iter_mut().zip(&row.values).for_each(|(filled, value)| *filled |= !is_gap(*value));
-        Ok(())
-    })?;
+    let _held = evaluator.meter.borrow(Size::from_bytes(grid.count * (PIECES_MAX + 8)))?;
+    let filled =
+        flow.each_row(evaluator, &|| FilledSteps(vec![false; grid.count]), &|filled: &mut FilledSteps, row| {
+            for (filled, value) in filled.0.iter_mut().zip(&row.values) {
+                *filled |= !is_gap(*value);
+            }
+            Ok(())
+        })?;
     let values: Vec<f64> = filled.0.iter().map(|&is_filled| if is_filled { GAP } else { 1.0 }).collect();
-    let row = Row::new(labels_of(argument), false, values);
+    let row = Row::new(argument_labels(argument), false, values);
     if row.is_empty() {
         return Ok(Vec::new());
     }
@@ -43,7 +48,7 @@ pub(crate) fn rows(
 }
 
 /// The labels that the missing series would have: those that are asked for by `=`, and by nothing else.
-fn labels_of(argument: &Node) -> LabelSet {
+fn argument_labels(argument: &Node) -> LabelSet {
     let matchers: &[LabelMatcher] = match &argument.kind {
         Kind::Selector(selector) => &selector.matchers,
         Kind::Range(range) => &range.selector.matchers,
@@ -52,7 +57,10 @@ fn labels_of(argument: &Node) -> LabelSet {
     let mut labels: Vec<(Arc<str>, Arc<str>)> = Vec::new();
     for matcher in matchers.iter().filter(|matcher| &*matcher.name != NAME_LABEL) {
         let is_alone = matchers.iter().filter(|other| other.name == matcher.name).count() == 1;
-        if let (LabelTest::Equal(value), false, true) = (&matcher.test, matcher.is_negated, is_alone) {
+        if let LabelTest::Equal(value) = &matcher.test
+            && !matcher.is_negated
+            && is_alone
+        {
             labels.push(((&*matcher.name).into(), (&**value).into()));
         }
     }

@@ -12,8 +12,8 @@ use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
 use crate::functions::labels::label_name;
 use crate::histograms::{shares as native, work};
-use crate::meter::{Borrowed, Size};
-use crate::notes::Mended;
+use crate::meter::{BorrowedMemory, Size};
+use crate::notes::RepairedBuckets;
 use crate::notes::remarks::Remarks;
 use crate::number;
 use crate::plan::{Node, ValueKind};
@@ -55,7 +55,7 @@ struct Histogram {
 /// `histogram_quantile(0.9, x)`.
 pub(crate) fn quantile(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let share = evaluator.numbers(&arguments[0], grid)?;
-    warn_of_shares(evaluator, &share, grid, arguments[0].place);
+    warn_of_shares(evaluator, &share, grid, arguments[0].position);
     Call { evaluator, argument: &arguments[1], grid, statistics: &[Statistic::Quantile(share, None)] }.rows()
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn several_quantiles(
     let mut statistics = Vec::new();
     for argument in arguments.iter().filter(|argument| argument.value_kind() == ValueKind::Scalar) {
         let share = evaluator.numbers(argument, grid)?;
-        warn_of_shares(evaluator, &share, grid, argument.place);
+        warn_of_shares(evaluator, &share, grid, argument.position);
         statistics.push(Statistic::Quantile(share, Some(label.clone())));
     }
     Call { evaluator, argument: &arguments[0], grid, statistics: &statistics }.rows()
@@ -83,14 +83,14 @@ pub(crate) fn fraction(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid
 }
 
 impl Statistic {
-    fn of_native(&self, step: usize, histogram: &NativeHistogram, remarks: &mut Remarks<'_>) -> f64 {
+    fn for_native(&self, step: usize, histogram: &NativeHistogram, remarks: &mut Remarks<'_>) -> f64 {
         match self {
             Statistic::Quantile(share, _) => native::quantile(share.at(step), histogram, remarks),
             Statistic::Fraction(lower, upper) => native::fraction(lower.at(step), upper.at(step), histogram, remarks),
         }
     }
 
-    fn of_classic(&self, step: usize, buckets: &mut Vec<Bucket>) -> f64 {
+    fn for_classic(&self, step: usize, buckets: &mut Vec<Bucket>) -> f64 {
         match self {
             Statistic::Quantile(share, _) => shares::quantile(share.at(step), buckets),
             Statistic::Fraction(lower, upper) => shares::fraction(lower.at(step), upper.at(step), buckets),
@@ -122,8 +122,11 @@ struct Call<'c> {
 impl Call<'_> {
     fn rows(&self) -> Result<Vec<Row>, PromqlError> {
         let evaluator = self.evaluator;
-        let take = |inputs: &mut Vec<Input>, row: &mut Row| self.input(row).map(|input| inputs.push(input));
-        let inputs = Flow::of(evaluator, self.argument, self.grid)?.each_unique_row(evaluator, &Vec::new, &take)?;
+        let inputs = Flow::new(evaluator, self.argument, self.grid)?.each_unique_row(
+            evaluator,
+            &Vec::new,
+            &|inputs: &mut Vec<Input>, row: &mut Row| self.input(row).map(|input| inputs.push(input)),
+        )?;
         let mut held = evaluator.meter.borrow(Size::default())?;
         let mut results = Vec::new();
         for histogram in self.histograms(&mut held, &inputs)? {
@@ -144,13 +147,13 @@ impl Call<'_> {
         let histograms = row.take_histograms();
         meter.hold_size(row.size() + Size { samples: statistics.len() * row.values.len(), bytes: 0 })?;
         let mut remarks =
-            self.evaluator.notes.remarks(self.argument.place, Some(&row.labels).filter(|_| self.is_late()));
+            self.evaluator.notes.remarks(self.argument.position, Some(&row.labels).filter(|_| self.is_late()));
         let mut tally = meter.tally();
         let mut native_results = Vec::with_capacity(statistics.len());
         for statistic in statistics {
             let at_step = |(step, histogram): (usize, &Option<Arc<NativeHistogram>>)| match histogram {
                 Some(histogram) => {
-                    tally.worked(work(histogram)).map(|()| statistic.of_native(step, histogram, &mut remarks))
+                    tally.worked(work(histogram)).map(|()| statistic.for_native(step, histogram, &mut remarks))
                 }
                 None => Ok(GAP),
             };
@@ -159,23 +162,23 @@ impl Call<'_> {
         Ok(Input { row: row.take(), native_results })
     }
 
-    fn histograms(&self, held: &mut Borrowed<'_>, inputs: &[Input]) -> Result<Vec<Histogram>, PromqlError> {
-        let mut places = HashMap::new();
+    fn histograms(&self, held: &mut BorrowedMemory<'_>, inputs: &[Input]) -> Result<Vec<Histogram>, PromqlError> {
+        let mut positions = HashMap::new();
         let mut histograms: Vec<Histogram> = Vec::new();
-        let mut place_of = |labels: LabelSet, histograms: &mut Vec<Histogram>| {
+        let mut position_of = |labels: LabelSet, histograms: &mut Vec<Histogram>| {
             let size = size_of_labels(&labels);
             self.evaluator.meter.worked(size / 8)?;
-            held.grow(Size::of_bytes(size))?;
-            Ok::<usize, PromqlError>(*places.entry(labels.clone()).or_insert_with(|| {
+            held.grow(Size::from_bytes(size))?;
+            Ok::<usize, PromqlError>(*positions.entry(labels.clone()).or_insert_with(|| {
                 histograms.push(Histogram { labels, ..Histogram::default() });
                 histograms.len() - 1
             }))
         };
         for (index, Input { row, native_results }) in inputs.iter().enumerate() {
             if !native_results.is_empty() {
-                let place = place_of(row.labels.clone(), &mut histograms)?;
+                let position = position_of(row.labels.clone(), &mut histograms)?;
                 // Two rows have the same labels if only one of them loses its name at the end.
-                if let Some(other) = histograms[place].native.replace(index) {
+                if let Some(other) = histograms[position].native.replace(index) {
                     histograms.push(Histogram { labels: row.labels.clone(), buckets: Vec::new(), native: Some(other) });
                 }
             }
@@ -186,27 +189,30 @@ impl Call<'_> {
             let Ok(number) = bound.parse::<f64>() else {
                 let name = self.for_name(&row.labels);
                 let text = format!("bucket label \"le\" is missing or has a malformed value of {bound:?}{name}");
-                self.evaluator.notes.warn(self.argument.place, text);
+                self.evaluator.notes.warn(self.argument.position, text);
                 continue;
             };
-            let place = place_of(keep(&row.labels, |name| name != BOUND_LABEL), &mut histograms)?;
-            histograms[place].buckets.push((number, index));
+            let position = position_of(keep(&row.labels, |name| name != BOUND_LABEL), &mut histograms)?;
+            histograms[position].buckets.push((number, index));
         }
         for histogram in &mut histograms {
-            histogram.buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+            histogram.buckets.sort_by(|left, right| left.0.total_cmp(&right.0));
         }
         Ok(histograms)
     }
 
     /// Adds the rows of one histogram to `results`.
     fn add_rows(&self, histogram: &Histogram, inputs: &[Input], results: &mut Vec<Row>) -> Result<(), PromqlError> {
-        let (meter, steps, late) = (&self.evaluator.meter, self.grid.count, self.is_late());
+        let meter = &self.evaluator.meter;
+        let steps = self.grid.count;
+        let late = self.is_late();
         let labels = if late { histogram.labels.clone() } else { without_name(&histogram.labels) };
         // Quantiles may differ from step to step, and so may their labels.
-        let mut places: Vec<(Option<u64>, usize)> = Vec::new();
-        let (mut buckets, mut is_mixed) = (Vec::with_capacity(histogram.buckets.len()), false);
+        let mut positions: Vec<(Option<u64>, usize)> = Vec::new();
+        let mut buckets = Vec::with_capacity(histogram.buckets.len());
+        let mut is_mixed = false;
         for step in 0..steps {
-            meter.worked(1 + histogram.buckets.len() + places.len())?;
+            meter.worked(1 + histogram.buckets.len() + positions.len())?;
             buckets.clear();
             let there = histogram.buckets.iter();
             let there = there.map(|&(bound, index)| Bucket { bound, count: inputs[index].row.values[step] });
@@ -218,15 +224,15 @@ impl Call<'_> {
                 continue;
             }
             if native.is_none() && matches!(self.statistics.first(), Some(Statistic::Quantile(_, _))) {
-                self.mend(&histogram.labels, step, &mut buckets);
+                self.repair(&histogram.labels, step, &mut buckets);
             }
             for (index, statistic) in self.statistics.iter().enumerate() {
                 let label = statistic.label(step);
                 let key = label.map(|(_, number)| number.to_bits());
-                let known = places.iter().find(|(known, _)| *known == key).map(|(_, place)| *place);
-                let place = known.unwrap_or(results.len());
+                let known = positions.iter().find(|(known, _)| *known == key).map(|(_, index)| *index);
+                let position = known.unwrap_or(results.len());
                 if known.is_none() {
-                    places.push((key, place));
+                    positions.push((key, position));
                     let labels = match label {
                         Some((label, number)) => with_label(&labels, label, &number::open_metrics(number)),
                         None => labels.clone(),
@@ -234,8 +240,8 @@ impl Call<'_> {
                     meter.hold_size(Size { samples: steps, bytes: size_of_labels(&labels) })?;
                     results.push(Row::new(labels, late, vec![GAP; steps]));
                 }
-                results[place].values[step] = native.map_or_else(
-                    || statistic.of_classic(step, &mut buckets),
+                results[position].values[step] = native.map_or_else(
+                    || statistic.for_classic(step, &mut buckets),
                     |native_results| native_results[index][step],
                 );
             }
@@ -243,19 +249,20 @@ impl Call<'_> {
         if is_mixed {
             let name = self.for_name(&histogram.labels);
             let text = format!("vector contains a mix of classic and native histograms{name}");
-            self.evaluator.notes.warn(self.argument.place, text);
+            self.evaluator.notes.warn(self.argument.position, text);
         }
         Ok(())
     }
 
     /// Makes the counts of classic buckets ascend, with an info if they did not.
-    fn mend(&self, labels: &LabelSet, step: usize, buckets: &mut Vec<Bucket>) {
+    fn repair(&self, labels: &LabelSet, step: usize, buckets: &mut Vec<Bucket>) {
         let Some(shares::Repair { bounds, difference_max }) = shares::make_whole(buckets) else { return };
         let page = "https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile";
-        let (name, time) = (self.for_name(labels), self.grid.time(step));
+        let name = self.for_name(labels);
+        let time = self.grid.time(step);
         let text = format!("input to histogram_quantile needed to be fixed for monotonicity (see {page}){name}");
-        let mended = Mended { bounds, difference_max, times_ms: (time, time), count: 1 };
-        self.evaluator.notes.mended(self.argument.place, text, mended);
+        let repaired = RepairedBuckets { bounds, difference_max, times_ms: (time, time), count: 1 };
+        self.evaluator.notes.repaired(self.argument.position, text, repaired);
     }
 
     /// Prometheus names the metric in its notes only where names are dropped late.

@@ -29,7 +29,7 @@ pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
     let (names, wanted): (Vec<_>, Vec<_>) = requested.iter().cloned().partition(|matcher| &*matcher.name == NAME_LABEL);
     let names = info_names(names)?;
     let is_info = |row: &Row| names.iter().all(|matcher| matcher.matches(row.labels.get(NAME_LABEL)));
-    let moment = moment_of(&arguments[0]).unwrap_or_default();
+    let moment = node_moment(&arguments[0]).unwrap_or_default();
     let matchers = names.iter().chain(&wanted).cloned().collect();
     let selector = Selector { key: String::new(), moment, ..Selector::new(matchers) };
     // Their values do not matter, but the newest one counts: so these are times.
@@ -62,32 +62,32 @@ fn info_names(mut names: Vec<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlE
 }
 
 /// The time that a node's first selector reads; the info series are read at that time too.
-fn moment_of(node: &Node) -> Option<Moment> {
+fn node_moment(node: &Node) -> Option<Moment> {
     match &node.kind {
         Kind::Number(_) | Kind::Text(_) => None,
         Kind::Selector(selector) => Some(selector.moment),
         Kind::Range(range) => Some(range.selector.moment),
-        Kind::Subquery(subquery) => moment_of(&subquery.inner).map(|inner| match inner.at {
+        Kind::Subquery(subquery) => node_moment(&subquery.inner).map(|inner| match inner.at {
             Some(_) => inner,
             None => Moment { at: subquery.moment.at, offset_ms: inner.offset_ms + subquery.moment.offset_ms },
         }),
-        Kind::Call(_, arguments) => arguments.iter().find_map(moment_of),
+        Kind::Call(_, arguments) => arguments.iter().find_map(node_moment),
         Kind::Aggregate(aggregate) => {
-            aggregate.parameter.as_ref().and_then(moment_of).or_else(|| moment_of(&aggregate.argument))
+            aggregate.parameter.as_ref().and_then(node_moment).or_else(|| node_moment(&aggregate.argument))
         }
-        Kind::Binary(binary) => moment_of(&binary.left).or_else(|| moment_of(&binary.right)),
-        Kind::Negated(inner) => moment_of(inner),
+        Kind::Binary(binary) => node_moment(&binary.left).or_else(|| node_moment(&binary.right)),
+        Kind::Negated(inner) => node_moment(inner),
     }
 }
 
-fn source_of(labels: &LabelSet) -> LabelSet {
+fn source_labels(labels: &LabelSet) -> LabelSet {
     keep(labels, |name| SOURCE_LABELS.contains(&name))
 }
 
 fn by_source(infos: &[Row]) -> Sources<'_> {
     let mut sources: Sources<'_> = HashMap::new();
     for info in infos {
-        let metrics = sources.entry(source_of(&info.labels)).or_default();
+        let metrics = sources.entry(source_labels(&info.labels)).or_default();
         let name = info.labels.get(NAME_LABEL);
         match metrics.iter_mut().find(|rows| rows[0].labels.get(NAME_LABEL) == name) {
             Some(rows) => rows.push(info),
@@ -105,38 +105,39 @@ fn add_labels(
     wanted: &[LabelMatcher],
     results: &mut Vec<Row>,
 ) -> Result<(), PromqlError> {
-    let source = source_of(&row.labels);
+    let source = source_labels(&row.labels);
     let metrics = if source.is_empty() { None } else { sources.get(&source) };
     let metrics = metrics.map_or(&[] as &[_], Vec::as_slice);
     let has_to_exist = wanted.iter().any(|matcher| !matcher.matches(""));
     let resources = metrics.iter().find(|rows| rows.len() > 1 && is_target_info(rows[0]));
     let resources = resources.into_iter().flatten().copied().enumerate();
     let candidates = target_info::candidates(&evaluator.meter, &row.labels, resources)?;
-    let mut places: Vec<(Vec<*const Row>, Option<usize>)> = Vec::new();
+    let mut positions: Vec<(Vec<*const Row>, Option<usize>)> = Vec::new();
     for (step, &value) in row.values.iter().enumerate().filter(|(_, value)| !is_gap(**value)) {
-        evaluator.meter.worked(1 + places.len() + metrics.iter().map(Vec::len).sum::<usize>())?;
+        evaluator.meter.worked(1 + positions.len() + metrics.iter().map(Vec::len).sum::<usize>())?;
         let newest =
             metrics.iter().map(|rows| newest_of_resource(rows, &candidates, step)).collect::<Result<Vec<_>, _>>()?;
         let newest: Vec<&Row> = newest.into_iter().flatten().collect();
         let key: Vec<*const Row> = newest.iter().map(|row| std::ptr::from_ref(*row)).collect();
-        let known = places.iter().find(|(known, _)| *known == key).map(|(_, place)| *place);
-        let place = match known {
-            Some(place) => place,
+        let known = positions.iter().find(|(known, _)| *known == key).map(|(_, index)| *index);
+        let index = match known {
+            Some(index) => index,
             None => {
-                let place = (!newest.is_empty() || !has_to_exist).then_some(results.len());
-                if place.is_some() {
+                let index = (!newest.is_empty() || !has_to_exist).then_some(results.len());
+                if index.is_some() {
                     let labels = joined(&row.labels, &newest, wanted)?;
                     let size = Size { bytes: size_of_labels(&labels), ..row.size() };
                     evaluator.meter.hold_size(size)?;
-                    let (values, histograms) = (vec![GAP; row.values.len()], row.histograms.clone());
+                    let values = vec![GAP; row.values.len()];
+                    let histograms = row.histograms.clone();
                     results.push(Row { labels, loses_name: row.loses_name, values, histograms });
                 }
-                places.push((key, place));
-                place
+                positions.push((key, index));
+                index
             }
         };
-        if let Some(place) = place {
-            results[place].values[step] = value;
+        if let Some(index) = index {
+            results[index].values[step] = value;
         }
     }
     Ok(())

@@ -68,7 +68,7 @@ fn changed(
         if let Some(value) = value(&row.labels)? {
             check_value(target, value.len())?;
             let before = row.size();
-            let new = Size::of_bytes(size_of_labels(&row.labels) + target.len() + value.len());
+            let new = Size::from_bytes(size_of_labels(&row.labels) + target.len() + value.len());
             let _while_both_are_there = evaluator.meter.borrow(new)?;
             row.labels = with_label(&row.labels, &name, &value);
             // A name that was just set is kept.

@@ -44,8 +44,9 @@ pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
 
 /// Nothing is left when the minimum exceeds the maximum, and a NaN bound makes every value NaN.
 fn clamp(least: Numbers, most: Numbers) -> Change<'static> {
-    let bounds = move |value: f64, step: usize| {
-        let (least, most) = (least.at(step), most.at(step));
+    crate::evaluate::change::each_step(move |value: f64, step: usize| {
+        let least = least.at(step);
+        let most = most.at(step);
         if most < least {
             GAP
         } else if value.is_nan() || least.is_nan() || most.is_nan() {
@@ -53,8 +54,7 @@ fn clamp(least: Numbers, most: Numbers) -> Change<'static> {
         } else {
             value.max(least).min(most)
         }
-    };
-    crate::evaluate::change::each_step(bounds)
+    })
 }
 
 fn sign(value: f64) -> f64 {

@@ -11,20 +11,21 @@ use std::cmp::Ordering;
 pub(crate) fn by_value(
     evaluator: &Evaluator<'_>,
     arguments: &[Node],
-    place: usize,
+    position: usize,
     grid: Grid,
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
     let (mut rows, _) = evaluator.float_rows(&arguments[0], grid)?;
-    if !has_order(evaluator, place) {
+    if !has_order(evaluator, position) {
         return Ok(rows);
     }
-    rows.sort_by(|one, other| {
-        let (one, other) = (one.values[0], other.values[0]);
-        match (one.is_nan(), other.is_nan()) {
-            (false, false) if is_descending => other.partial_cmp(&one).unwrap_or(Ordering::Equal),
-            (false, false) => one.partial_cmp(&other).unwrap_or(Ordering::Equal),
-            (one, other) => one.cmp(&other),
+    rows.sort_by(|left, right| {
+        let one = left.values[0];
+        let right = right.values[0];
+        match (one.is_nan(), right.is_nan()) {
+            (false, false) if is_descending => right.partial_cmp(&one).unwrap_or(Ordering::Equal),
+            (false, false) => one.partial_cmp(&right).unwrap_or(Ordering::Equal),
+            (left, right) => left.cmp(&right),
         }
     });
     Ok(rows)
@@ -34,49 +35,52 @@ pub(crate) fn by_value(
 pub(crate) fn by_label(
     evaluator: &Evaluator<'_>,
     arguments: &[Node],
-    place: usize,
+    position: usize,
     grid: Grid,
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
     let names: Vec<&str> = (1..arguments.len()).map(|index| text(arguments, index)).collect::<Result<_, _>>()?;
     let mut rows = evaluator.rows(&arguments[0], grid)?;
-    if !has_order(evaluator, place) {
+    if !has_order(evaluator, position) {
         return Ok(rows);
     }
     let directed = |order: Ordering| if is_descending { order.reverse() } else { order };
-    rows.sort_by(|one, other| directed(one.labels.cmp(&other.labels)));
+    rows.sort_by(|left, right| directed(left.labels.cmp(&right.labels)));
     // One stable pass for each name, the last first.
     for name in names.iter().rev() {
-        basics::try_sort_by(&mut rows, |one, other| {
-            let (one, other) = (one.labels.get(name), other.labels.get(name));
-            evaluator.meter.worked(1 + (one.len() + other.len()) / 8).map(|()| directed(natural(one, other)))
+        basics::try_sort_by(&mut rows, |left, right| {
+            let one = left.labels.get(name);
+            let right = right.labels.get(name);
+            evaluator.meter.worked(1 + (one.len() + right.len()) / 8).map(|()| directed(natural(one, right)))
         })?;
     }
     Ok(rows)
 }
 
 /// False, with a warning, in a range query.
-fn has_order(evaluator: &Evaluator<'_>, place: usize) -> bool {
+fn has_order(evaluator: &Evaluator<'_>, position: usize) -> bool {
     if evaluator.whole.count != 1 {
         let text = "sort is ineffective for range queries since results are always ordered by labels";
-        evaluator.notes.warn(place, text);
+        evaluator.notes.warn(position, text);
     }
     evaluator.whole.count == 1
 }
 
 /// Numbers inside of texts count as numbers.
-fn natural(one: &str, other: &str) -> Ordering {
-    let (mut one, mut other) = (one, other);
+fn natural(left: &str, right: &str) -> Ordering {
+    let mut one = left;
+    let mut right = right;
     loop {
         let (first, rest) = part(one);
-        let (second, others) = part(other);
+        let (second, others) = part(right);
         if first.is_empty() || second.is_empty() {
             return first.len().cmp(&second.len());
         }
         let is_number = |text: &str| text.as_bytes()[0].is_ascii_digit();
         let order = match is_number(first) && is_number(second) {
             true => {
-                let (first, second) = (first.trim_start_matches('0'), second.trim_start_matches('0'));
+                let first = first.trim_start_matches('0');
+                let second = second.trim_start_matches('0');
                 first.len().cmp(&second.len()).then(first.cmp(second))
             }
             false => first.cmp(second),
@@ -84,7 +88,8 @@ fn natural(one: &str, other: &str) -> Ordering {
         if order.is_ne() {
             return order;
         }
-        (one, other) = (rest, others);
+        one = rest;
+        right = others;
     }
 }
 

@@ -59,7 +59,7 @@ pub(super) enum Axis {
 }
 
 impl Axis {
-    pub(super) fn of(layout: &BucketLayout, range: BucketRange) -> Axis {
+    pub(super) fn new(layout: &BucketLayout, range: BucketRange) -> Axis {
         let holds_zero = range.lower <= 0.0 && range.upper >= 0.0;
         if holds_zero || is_custom(layout) { Axis::Linear } else { Axis::Logarithmic }
     }
@@ -142,14 +142,16 @@ pub(crate) fn quantile(share: f64, histogram: &NativeHistogram, remarks: &mut Re
         remarks.add(Remark::QuantileIsSkewed);
     }
     let below = if is_upward { rank - (passed - range.count) } else { passed - rank };
-    Axis::of(&histogram.layout, range).value_at(range, below / range.count)
+    Axis::new(&histogram.layout, range).value_at(range, below / range.count)
 }
 
 /// The bucket that reaches a rank, or else the last one, and the observations up to and including it.
 fn reach(slots: impl Iterator<Item = Slot>, rank: f64) -> (Option<Slot>, f64) {
-    let (mut reached, mut passed) = (None, 0.0);
+    let mut reached = None;
+    let mut passed = 0.0;
     for slot in slots {
-        (reached, passed) = (Some(slot), passed + slot.count());
+        reached = Some(slot);
+        passed = passed + slot.count();
         if passed >= rank {
             break;
         }
@@ -169,12 +171,12 @@ pub(crate) fn fraction(lower: f64, upper: f64, histogram: &NativeHistogram, rema
     if counted < histogram.count {
         remarks.add(Remark::FractionExcludesNan);
     }
-    let rank = |value: f64| rank_of(value, histogram).map_or(counted, |rank| rank.min(counted));
+    let rank = |value: f64| rank_in_histogram(value, histogram).map_or(counted, |rank| rank.min(counted));
     (rank(upper) - rank(lower)) / histogram.count
 }
 
 /// The observations below a value; `None` if all buckets are.
-fn rank_of(value: f64, histogram: &NativeHistogram) -> Option<f64> {
+fn rank_in_histogram(value: f64, histogram: &NativeHistogram) -> Option<f64> {
     let mut passed = 0.0;
     for slot in Slot::all(histogram) {
         let mut range = slot.range(histogram);
@@ -188,7 +190,7 @@ fn rank_of(value: f64, histogram: &NativeHistogram) -> Option<f64> {
         if value < range.upper {
             // A bucket without a lower bound cannot be divided, so it counts whole.
             let is_open = range.lower == f64::NEG_INFINITY;
-            let share = if is_open { 1.0 } else { Axis::of(&histogram.layout, range).share_below(range, value) };
+            let share = if is_open { 1.0 } else { Axis::new(&histogram.layout, range).share_below(range, value) };
             return Some(passed + range.count * share);
         }
         passed += range.count;
@@ -204,10 +206,10 @@ pub(crate) fn variance(histogram: &NativeHistogram) -> f64 {
         let middle = match slot {
             Slot::Zero(_) => 0.0,
             Slot::Negative(_) | Slot::Positive(_) => {
-                Axis::of(&histogram.layout, range).middle(range.lower, range.upper)
+                Axis::new(&histogram.layout, range).middle(range.lower, range.upper)
             }
         };
-        Sum::of(range.count * (middle - mean) * (middle - mean))
+        Sum::new(range.count * (middle - mean) * (middle - mean))
     });
     squares.fold(Sum::default(), Sum::plus).value() / histogram.count
 }

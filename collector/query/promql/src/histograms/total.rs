@@ -3,7 +3,7 @@
 //! Each count is a compensated [`Sum`]. A sum of histograms with disjoint buckets grows with each of them, so every
 //! change is charged.
 
-use super::{bounds_of, joined_hint, work};
+use super::{joined_hint, layout_bounds, work};
 use crate::PromqlError;
 use crate::meter::Tally;
 use crate::notes::remarks::{Operation, Remark, Remarks};
@@ -25,16 +25,16 @@ pub(crate) struct Total {
     layout: BucketLayout,
     reset_hint: ResetHint,
     /// Count, sum and zero count.
-    figures: [FineSum; 3],
+    stats: [FineSum; 3],
     /// Positive and negative buckets.
     sides: [Side; 2],
     is_shrunk: bool,
-    seen: Seen,
+    seen: NoteReasons,
 }
 
 /// The reasons for warnings and infos.
 #[derive(Debug, Clone, Copy, Default)]
-struct Seen {
+struct NoteReasons {
     reset: bool,
     not_reset: bool,
     other_bounds: bool,
@@ -48,19 +48,24 @@ impl Total {
 
     /// Its memory outside of the struct.
     pub(crate) fn bytes(&self) -> usize {
-        let own_bounds = if self.seen.other_bounds { size_of_val(bounds_of(&self.layout)) } else { 0 };
+        let own_bounds = if self.seen.other_bounds { size_of_val(layout_bounds(&self.layout)) } else { 0 };
         own_bounds + (self.sides[0].capacity() + self.sides[1].capacity()) * size_of::<(i32, Sum)>()
     }
 
     fn work(&self) -> usize {
-        1 + self.sides[0].len() + self.sides[1].len() + bounds_of(&self.layout).len()
+        1 + self.sides[0].len() + self.sides[1].len() + layout_bounds(&self.layout).len()
     }
 
     /// Adds a histogram, and charges the work and the growth.
     pub(crate) fn add(&mut self, histogram: &NativeHistogram, tally: &mut Tally<'_>) -> Result<(), PromqlError> {
         tally.worked(self.work() + work(histogram))?;
-        let (before, hint) = (self.bytes(), histogram.reset_hint);
-        let seen = Seen { reset: hint == ResetHint::Reset, not_reset: hint == ResetHint::NotReset, ..Seen::default() };
+        let before = self.bytes();
+        let hint = histogram.reset_hint;
+        let seen = NoteReasons {
+            reset: hint == ResetHint::Reset,
+            not_reset: hint == ResetHint::NotReset,
+            ..NoteReasons::default()
+        };
         self.admit(1.0, &histogram.layout, hint, seen);
         if histogram.count.abs().max(histogram.sum.abs()) > HUGE {
             self.shrink();
@@ -83,8 +88,8 @@ impl Total {
         let factor = if self.is_shrunk && !other.is_shrunk { SHRINK } else { 1.0 };
         if self.fits(&other.layout) {
             let sides = [&other.sides[0][..], &other.sides[1][..]];
-            let figures = other.figures.map(|sum| sum.times(factor));
-            self.merge(&other.layout, figures, sides, |&(index, sum)| (index, sum.times(factor)));
+            let stats = other.stats.map(|sum| sum.times(factor));
+            self.merge(&other.layout, stats, sides, |&(index, sum)| (index, sum.times(factor)));
         } else {
             self.merge_histogram(&other.histogram(|number| number), factor);
         }
@@ -118,21 +123,23 @@ impl Total {
     }
 
     fn histogram(&self, of: impl Fn(f64) -> f64) -> NativeHistogram {
-        let [count, sum, zero_count] = self.figures.map(|sum| of(sum.value()));
+        let [count, sum, zero_count] = self.stats.map(|sum| of(sum.value()));
         let [positive, negative] = self.sides.each_ref().map(|side| {
             let mut buckets: Vec<_> =
                 side.iter().map(|&(index, sum)| Bucket { index, count: of(sum.value()) }).collect();
             buckets.retain(|bucket| bucket.count != 0.0);
             buckets
         });
-        let (reset_hint, layout) = (self.reset_hint, self.layout.clone());
+        let reset_hint = self.reset_hint;
+        let layout = self.layout.clone();
         NativeHistogram { reset_hint, layout, count, sum, zero_count, positive, negative }
     }
 
     /// Takes in everything about more histograms except their numbers.
-    fn admit(&mut self, added: f64, layout: &BucketLayout, reset_hint: ResetHint, seen: Seen) {
+    fn admit(&mut self, added: f64, layout: &BucketLayout, reset_hint: ResetHint, seen: NoteReasons) {
         if self.is_empty() {
-            (self.layout, self.reset_hint) = (layout.clone(), reset_hint);
+            self.layout = layout.clone();
+            self.reset_hint = reset_hint;
         }
         self.added += added;
         self.reset_hint = joined_hint(self.reset_hint, reset_hint);
@@ -144,8 +151,10 @@ impl Total {
 
     fn shrink(&mut self) {
         if !std::mem::replace(&mut self.is_shrunk, true) {
-            self.sides.iter_mut().flatten().for_each(|(_, sum)| *sum = sum.times(SHRINK));
-            self.figures = self.figures.map(|sum| sum.times(SHRINK));
+            for (_, sum) in self.sides.iter_mut().flatten() {
+                *sum = sum.times(SHRINK);
+            }
+            self.stats = self.stats.map(|sum| sum.times(SHRINK));
         }
     }
 
@@ -155,7 +164,7 @@ impl Total {
             (BucketLayout::Exponential { .. }, BucketLayout::Exponential { zero_threshold, .. }) => {
                 self.layout.zero_threshold() == *zero_threshold
             }
-            (own, other) => own == other,
+            (left, right) => left == right,
         }
     }
 
@@ -164,71 +173,78 @@ impl Total {
             return self.merge_fitting(histogram, factor);
         }
         // Another zero threshold or other bounds are rare, so the compensation so far is rounded in.
-        let mut own = self.histogram(|number| number);
-        let Ok((aligned, bounds)) = own.align_with(histogram) else {
+        let mut own_histogram = self.histogram(|number| number);
+        let Ok((aligned, bounds)) = own_histogram.align_with(histogram) else {
             self.seen.mixed_layouts = true;
             return;
         };
         self.seen.other_bounds |= bounds == BoundsMatch::Intersected;
-        (self.layout, self.figures, self.sides) = (own.layout.clone(), Default::default(), Default::default());
-        self.merge_fitting(&own, 1.0);
+        self.layout = own_histogram.layout.clone();
+        self.stats = Default::default();
+        self.sides = Default::default();
+        self.merge_fitting(&own_histogram, 1.0);
         self.merge_fitting(&aligned, factor);
     }
 
     fn merge_fitting(&mut self, histogram: &NativeHistogram, factor: f64) {
-        let figures = [histogram.count, histogram.sum, histogram.zero_count].map(|number| FineSum::of(number * factor));
+        let stats =
+            [histogram.count, histogram.sum, histogram.zero_count].map(|number| FineSum::from_value(number * factor));
         let sides = [&histogram.positive[..], &histogram.negative[..]];
-        self.merge(&histogram.layout, figures, sides, |bucket| (bucket.index, Sum::of(bucket.count * factor)));
+        self.merge(&histogram.layout, stats, sides, |bucket| (bucket.index, Sum::new(bucket.count * factor)));
     }
 
     /// Adds numbers whose layout [`Total::fits`].
     fn merge<B>(
         &mut self,
         layout: &BucketLayout,
-        figures: [FineSum; 3],
+        stats: [FineSum; 3],
         sides: [&[B]; 2],
         read: impl Fn(&B) -> (i32, Sum),
     ) {
         let mut steps = 0;
-        if let (BucketLayout::Exponential { scale: own, .. }, BucketLayout::Exponential { scale, .. }) =
-            (&mut self.layout, layout)
+        if let BucketLayout::Exponential { scale: layout_scale, .. } = &mut self.layout
+            && let BucketLayout::Exponential { scale, .. } = layout
         {
-            if scale < own {
+            if scale < layout_scale {
                 for side in &mut self.sides {
                     let finer = std::mem::take(side);
-                    merge_side(side, finer.into_iter(), own.abs_diff(*scale));
+                    merge_side(side, finer.into_iter(), layout_scale.abs_diff(*scale));
                 }
-                *own = *scale;
+                *layout_scale = *scale;
             }
-            steps = scale.abs_diff(*own);
+            steps = scale.abs_diff(*layout_scale);
         }
-        self.figures.iter_mut().zip(figures).for_each(|(own, more)| *own = own.plus(more));
-        self.sides.iter_mut().zip(sides).for_each(|(own, more)| merge_side(own, more.iter().map(&read), steps));
+        for (total, more) in self.stats.iter_mut().zip(stats) {
+            *total = total.plus(more);
+        }
+        for (total, more) in self.sides.iter_mut().zip(sides) {
+            merge_side(total, more.iter().map(&read), steps);
+        }
     }
 }
 
 /// Adds buckets whose scale is higher by `steps`. It allocates only if some of them are new.
-fn merge_side(own: &mut Side, more: impl Iterator<Item = (i32, Sum)>, steps: u8) {
-    if own.is_empty() && steps == 0 {
-        *own = more.collect();
+fn merge_side(side: &mut Side, more: impl Iterator<Item = (i32, Sum)>, steps: u8) {
+    if side.is_empty() && steps == 0 {
+        *side = more.collect();
         return;
     }
     let mut new = Side::new();
-    let mut place = 0;
+    let mut position = 0;
     for (index, sum) in more {
         let index = coarser_index(index, steps);
-        while own.get(place).is_some_and(|known| known.0 < index) {
-            place += 1;
+        while side.get(position).is_some_and(|known| known.0 < index) {
+            position += 1;
         }
-        match own.get_mut(place).filter(|known| known.0 == index).or_else(|| new.last_mut()) {
+        match side.get_mut(position).filter(|known| known.0 == index).or_else(|| new.last_mut()) {
             Some(known) if known.0 == index => known.1 = known.1.plus(sum),
             _ => new.push((index, sum)),
         }
     }
     if !new.is_empty() {
-        own.reserve_exact(new.len());
-        own.append(&mut new);
+        side.reserve_exact(new.len());
+        side.append(&mut new);
         // A stable sort merges two sorted runs in one pass.
-        own.sort_by_key(|bucket| bucket.0);
+        side.sort_by_key(|bucket| bucket.0);
     }
 }

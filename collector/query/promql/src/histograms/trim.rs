@@ -8,19 +8,24 @@ use crate::plan::Trim;
 use model::{Bucket, BucketLayout, BucketRange, NativeHistogram};
 
 pub(crate) fn trimmed(histogram: &NativeHistogram, trim: Trim, limit: f64) -> NativeHistogram {
-    let (mut count, mut sum, mut is_changed) = (0.0, 0.0, false);
+    let mut count = 0.0;
+    let mut sum = 0.0;
+    let mut is_changed = false;
     let mut keep = |slot: Slot| {
         let range = slot.range(histogram);
         let (share, middle) = remainder(&histogram.layout, range, trim, limit);
         let kept = if share == 0.0 { 0.0 } else { range.count * share };
-        (count, sum, is_changed) = (count + kept, sum + kept * middle, is_changed || kept != range.count);
+        count = count + kept;
+        sum = sum + kept * middle;
+        is_changed = is_changed || kept != range.count;
         kept
     };
     let mut side = |buckets: &[Bucket], slot: fn(Bucket) -> Slot| -> Vec<Bucket> {
         let kept = buckets.iter().map(|&bucket| Bucket { count: keep(slot(bucket)), ..bucket });
         kept.filter(|bucket| bucket.count != 0.0).collect()
     };
-    let (positive, negative) = (side(&histogram.positive, Slot::Positive), side(&histogram.negative, Slot::Negative));
+    let positive = side(&histogram.positive, Slot::Positive);
+    let negative = side(&histogram.negative, Slot::Negative);
     let zero_count =
         if histogram.zero_count > 0.0 { keep(Slot::Zero(histogram.zero_count)) } else { histogram.zero_count };
     if !is_changed {
@@ -32,7 +37,7 @@ pub(crate) fn trimmed(histogram: &NativeHistogram, trim: Trim, limit: f64) -> Na
 /// The share of a bucket that remains, and the value that stands for its observations.
 fn remainder(layout: &BucketLayout, mut range: BucketRange, trim: Trim, limit: f64) -> (f64, f64) {
     const NOTHING: (f64, f64) = (0.0, 0.0);
-    let axis = Axis::of(layout, range);
+    let axis = Axis::new(layout, range);
     let (is_whole, is_cut) = match trim {
         Trim::Upper => (range.upper <= limit, range.lower < limit),
         Trim::Lower => (range.lower >= limit, range.upper > limit),

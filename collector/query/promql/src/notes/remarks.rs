@@ -37,15 +37,15 @@ pub(crate) enum Operation {
 /// Takes the remarks about one series at one place of the query. Repeating one at every step costs nothing.
 pub(crate) struct Remarks<'a> {
     notes: &'a Notes,
-    place: usize,
+    position: usize,
     labels: Option<&'a LabelSet>,
     made: Vec<Remark>,
 }
 
 impl Notes {
     /// For remarks that name the metric of these labels, if there are any.
-    pub(crate) fn remarks<'a>(&'a self, place: usize, labels: Option<&'a LabelSet>) -> Remarks<'a> {
-        Remarks { notes: self, place, labels, made: Vec::new() }
+    pub(crate) fn remarks<'a>(&'a self, position: usize, labels: Option<&'a LabelSet>) -> Remarks<'a> {
+        Remarks { notes: self, position, labels, made: Vec::new() }
     }
 }
 
@@ -57,8 +57,8 @@ impl Remarks<'_> {
         self.made.push(remark);
         let name = self.labels.map_or("", |labels| labels.get(NAME_LABEL));
         let for_name = if name.is_empty() { String::new() } else { format!(" for metric name {name:?}") };
-        let warn = |text: String| self.notes.warn(self.place, text);
-        let inform = |text: String| self.notes.inform(self.place, text);
+        let warn = |text: String| self.notes.warn(self.position, text);
+        let inform = |text: String| self.notes.inform(self.position, text);
         let nan =
             |function: &str, effect: &str| format!("input to {function} has NaN observations, {effect}{for_name}");
         match remark {

@@ -134,18 +134,22 @@ impl Parser<'_, '_> {
             let is_info_labels = name.text == "info" && arguments.len() == 1;
             arguments.push(if is_info_labels { self.info_labels()? } else { self.expression(0)? });
         }
-        let (place, name, count) = (name.start, name.text, arguments.len());
+        let position = name.start;
+        let name = name.text;
+        let count = arguments.len();
         if count < least || count > most {
             let (bound, wanted) = if count < least { ("at least ", least) } else { ("at most ", most) };
-            let (bound, plural) = (if least == most { "" } else { bound }, if wanted == 1 { "" } else { "s" });
-            return self.fail(place, format!("`{name}` takes {bound}{wanted} argument{plural}, but got {count}"));
+            let bound = if least == most { "" } else { bound };
+            let plural = if wanted == 1 { "" } else { "s" };
+            return self.fail(position, format!("`{name}` takes {bound}{wanted} argument{plural}, but got {count}"));
         }
         for (index, argument) in arguments.iter().enumerate() {
-            let (wanted, got) = (kind_name(kinds[index.min(kinds.len() - 1)]), kind_name(argument.value_kind()));
+            let wanted = kind_name(kinds[index.min(kinds.len() - 1)]);
+            let got = kind_name(argument.value_kind());
             if wanted != got {
                 let hint = if wanted == kind_name(Range) { "; write a range as `x[5m]`" } else { "" };
                 return self
-                    .fail(place, format!("expected type {wanted} in call to function '{name}', got {got}{hint}"));
+                    .fail(position, format!("expected type {wanted} in call to function '{name}', got {got}{hint}"));
             }
         }
         Ok(arguments)

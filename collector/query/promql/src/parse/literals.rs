@@ -12,8 +12,10 @@ pub(super) fn number(text: &str) -> Result<f64, String> {
     }
     let digits = text.replace('_', "").to_ascii_lowercase();
     let whole = |digits: &str, radix: u32| {
-        let add = |value: f64, digit: char| Some(value * f64::from(radix) + f64::from(digit.to_digit(radix)?));
-        digits.chars().try_fold(0.0, add).filter(|_| !digits.is_empty())
+        digits
+            .chars()
+            .try_fold(0.0, |value: f64, digit: char| Some(value * f64::from(radix) + f64::from(digit.to_digit(radix)?)))
+            .filter(|_| !digits.is_empty())
     };
     let value = match digits.strip_prefix("0x") {
         _ if text.ends_with('_') || text.contains("__") => None,

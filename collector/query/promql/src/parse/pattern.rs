@@ -73,7 +73,8 @@ impl<'w> Patterns<'w> {
         }
         let rewritten = rewrite(pattern, Groups::Ignore)?;
         let for_text = pattern.len() * PATTERN_BYTES_PER_BYTE;
-        let (mut bytes_max, hard_limit) = (PATTERN_BYTES_USUAL.max(for_text), PATTERN_BYTES_MAX + for_text);
+        let mut bytes_max = PATTERN_BYTES_USUAL.max(for_text);
+        let hard_limit = PATTERN_BYTES_MAX + for_text;
         loop {
             self.watch.worked(0)?;
             if bytes_max > self.left {
@@ -145,7 +146,7 @@ fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
 }
 
 /// What an escape stands for.
-enum Escaped {
+enum EscapeMeaning {
     Character(char),
     /// The inside of a class.
     Class(&'static str),
@@ -259,10 +260,10 @@ impl Writer<'_> {
             Some('B') => self.out.push_str(r"\B"),
             _ => {
                 match self.escaped()? {
-                    Escaped::Character(character) => self.character(character),
-                    Escaped::Class(inside) => self.out.push_str(&format!("[{inside}]")),
-                    Escaped::NotClass(inside) => self.out.push_str(&format!("[^{inside}]")),
-                    Escaped::Same(text) => self.out.push_str(&text),
+                    EscapeMeaning::Character(character) => self.character(character),
+                    EscapeMeaning::Class(inside) => self.out.push_str(&format!("[{inside}]")),
+                    EscapeMeaning::NotClass(inside) => self.out.push_str(&format!("[^{inside}]")),
+                    EscapeMeaning::Same(text) => self.out.push_str(&text),
                 }
                 return Ok(());
             }
@@ -285,28 +286,28 @@ impl Writer<'_> {
         self.out.push_str(&regex_syntax::escape(character.encode_utf8(&mut [0; 4])));
     }
 
-    fn escaped(&mut self) -> Result<Escaped, String> {
+    fn escaped(&mut self) -> Result<EscapeMeaning, String> {
         let next = self.rest.next().ok_or("trailing `\\`")?;
         Ok(match next {
-            'd' => Escaped::Class("0-9"),
-            'D' => Escaped::NotClass("0-9"),
-            'w' => Escaped::Class("0-9A-Za-z_"),
-            'W' => Escaped::NotClass("0-9A-Za-z_"),
-            's' => Escaped::Class(r"\t\n\x0C\r "),
-            'S' => Escaped::NotClass(r"\t\n\x0C\r "),
-            'A' | 'z' => Escaped::Same(format!("\\{next}")),
-            'p' | 'P' => Escaped::Same(self.property(next)),
-            'a' => Escaped::Character('\x07'),
-            'f' => Escaped::Character('\x0C'),
-            't' => Escaped::Character('\t'),
-            'n' => Escaped::Character('\n'),
-            'r' => Escaped::Character('\r'),
-            'v' => Escaped::Character('\x0B'),
-            'x' => Escaped::Character(self.hexadecimal().ok_or("invalid `\\x` escape")?),
-            '0'..='7' => {
-                Escaped::Character(self.octal(next).ok_or_else(|| format!("unsupported backreference `\\{next}`"))?)
-            }
-            _ if next.is_ascii() && !next.is_ascii_alphanumeric() => Escaped::Character(next),
+            'd' => EscapeMeaning::Class("0-9"),
+            'D' => EscapeMeaning::NotClass("0-9"),
+            'w' => EscapeMeaning::Class("0-9A-Za-z_"),
+            'W' => EscapeMeaning::NotClass("0-9A-Za-z_"),
+            's' => EscapeMeaning::Class(r"\t\n\x0C\r "),
+            'S' => EscapeMeaning::NotClass(r"\t\n\x0C\r "),
+            'A' | 'z' => EscapeMeaning::Same(format!("\\{next}")),
+            'p' | 'P' => EscapeMeaning::Same(self.property(next)),
+            'a' => EscapeMeaning::Character('\x07'),
+            'f' => EscapeMeaning::Character('\x0C'),
+            't' => EscapeMeaning::Character('\t'),
+            'n' => EscapeMeaning::Character('\n'),
+            'r' => EscapeMeaning::Character('\r'),
+            'v' => EscapeMeaning::Character('\x0B'),
+            'x' => EscapeMeaning::Character(self.hexadecimal().ok_or("invalid `\\x` escape")?),
+            '0'..='7' => EscapeMeaning::Character(
+                self.octal(next).ok_or_else(|| format!("unsupported backreference `\\{next}`"))?,
+            ),
+            _ if next.is_ascii() && !next.is_ascii_alphanumeric() => EscapeMeaning::Character(next),
             _ => return Err(format!("unknown escape `\\{next}`")),
         })
     }
@@ -394,10 +395,10 @@ impl Writer<'_> {
             return Ok(Some(next));
         }
         match self.escaped()? {
-            Escaped::Character(character) => return Ok(Some(character)),
-            Escaped::Class(inside) => self.out.push_str(inside),
-            Escaped::NotClass(inside) => self.out.push_str(&format!("[^{inside}]")),
-            Escaped::Same(text) => self.out.push_str(&text),
+            EscapeMeaning::Character(character) => return Ok(Some(character)),
+            EscapeMeaning::Class(inside) => self.out.push_str(inside),
+            EscapeMeaning::NotClass(inside) => self.out.push_str(&format!("[^{inside}]")),
+            EscapeMeaning::Same(text) => self.out.push_str(&text),
         }
         Ok(None)
     }

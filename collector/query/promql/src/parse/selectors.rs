@@ -35,12 +35,12 @@ impl Parser<'_, '_> {
         Ok(Node::new(open.start, Kind::Selector(Selector::new(self.matchers(open.start, None)?))))
     }
 
-    fn matchers(&mut self, place: usize, name: Option<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlError> {
+    fn matchers(&mut self, position: usize, name: Option<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlError> {
         let mut matchers = Vec::from_iter(name);
         let has_braces = self.takes("{");
         while has_braces && !self.takes("}") {
             if matchers.len() == MATCHERS_MAX {
-                return self.fail(place, format!("a selector can have at most {MATCHERS_MAX} matchers"));
+                return self.fail(position, format!("a selector can have at most {MATCHERS_MAX} matchers"));
             }
             matchers.push(self.matcher()?);
             if self.peek().is("or") {
@@ -63,7 +63,7 @@ impl Parser<'_, '_> {
             "," | "}" if is_quoted => return Ok(named(&name)),
             _ => return self.unexpected("`=`, `!=`, `=~` or `!~`"),
         };
-        let place = self.peek().start;
+        let index = self.peek().start;
         let value = self.quoted()?;
         let test = if !operator.ends_with('~') {
             LabelTest::Equal(value.into())
@@ -72,7 +72,7 @@ impl Parser<'_, '_> {
         } else {
             match self.patterns.compile(&value) {
                 Ok(regex) => LabelTest::Pattern(regex.into()),
-                Err(PatternError::Text(message)) => return self.fail(place, message),
+                Err(PatternError::Text(message)) => return self.fail(index, message),
                 Err(PatternError::Stopped(error)) => return Err(error.into()),
             }
         };

@@ -271,7 +271,7 @@ proptest! {
     #[test]
     fn no_text_makes_the_parser_panic(text in words()) {
         if let Err(error) = Query::parse(&text) {
-            let is_placed = matches!(error, PromqlError::Text { place: Some(place), .. } if place.offset <= text.len());
+            let is_placed = matches!(error, PromqlError::Text { position: Some(position), .. } if position.offset <= text.len());
             prop_assert!(is_placed, "{}: {}", text, error);
         }
     }

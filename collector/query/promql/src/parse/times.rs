@@ -6,7 +6,7 @@ use super::tokens::Kind as TokenKind;
 use super::{Parser, literals};
 use crate::PromqlError;
 use crate::limits::{DURATION_MS_MAX, TIME_MS_MAX};
-use crate::operators::of_scalars;
+use crate::operators::apply_to_scalars;
 use crate::plan::function::Function;
 use crate::plan::{Arithmetic, At, BinaryOperator, Edges, Kind, Moment, Node, Range, Subquery, ValueKind};
 
@@ -26,13 +26,16 @@ impl Parser<'_, '_> {
         let mut node = self.primary()?;
         // What is in parentheses takes a subquery, and nothing else.
         let mut is_enclosed = first.is("(");
-        let (mut has_offset, mut has_at) = (false, false);
+        let mut has_offset = false;
+        let mut has_at = false;
         loop {
             let word = self.peek();
             if self.takes("[") {
                 let is_bare = !(is_enclosed || has_offset || has_at);
                 node = Node::new(first.start, self.range(node, word.start, is_bare)?);
-                (is_enclosed, has_offset, has_at) = (false, false, false);
+                is_enclosed = false;
+                has_offset = false;
+                has_at = false;
                 continue;
             }
             if !["offset", "@", "anchored", "smoothed"].iter().any(|modifier| self.takes(modifier)) {
@@ -64,19 +67,19 @@ impl Parser<'_, '_> {
     }
 
     /// The rest of `[5m]` or `[1h:5m]`, whose bracket is at `place`.
-    fn range(&mut self, inner: Node, place: usize, is_bare: bool) -> Result<Kind, PromqlError> {
+    fn range(&mut self, inner: Node, position: usize, is_bare: bool) -> Result<Kind, PromqlError> {
         let range_ms = self.length()?;
         if !self.takes(":") {
             self.expect("]", "`]` or `:`")?;
             return match inner.kind {
                 Kind::Selector(selector) if is_bare => Ok(Kind::Range(Range { selector, range_ms })),
-                _ => self.fail(place, "a range must directly follow a selector; write a subquery as `[5m:]`"),
+                _ => self.fail(position, "a range must directly follow a selector; write a subquery as `[5m:]`"),
             };
         }
         let step_ms = if self.peek().is("]") { None } else { Some(self.length()?) };
         self.expect("]", "`]`")?;
         if inner.value_kind() != ValueKind::Vector {
-            return self.fail(place, "a subquery must follow an instant vector");
+            return self.fail(position, "a subquery must follow an instant vector");
         }
         Ok(Kind::Subquery(Box::new(Subquery { inner, range_ms, step_ms, moment: Moment::default() })))
     }
@@ -95,11 +98,11 @@ impl Parser<'_, '_> {
     }
 
     /// Operators after an offset apply to the series, so arithmetic in it needs parentheses.
-    fn offset(&mut self, place: usize) -> Result<i64, PromqlError> {
+    fn offset(&mut self, position: usize) -> Result<i64, PromqlError> {
         let is_negative = self.sign() < 0.0;
         let first = self.peek();
         if first.kind == TokenKind::End {
-            return self.fail(place, "expected a duration after `offset`");
+            return self.fail(position, "expected a duration after `offset`");
         }
         if first.kind == TokenKind::Sign && !first.is("(") {
             return self.unexpected(A_DURATION);
@@ -109,7 +112,7 @@ impl Parser<'_, '_> {
         Ok(if is_negative { -offset_ms } else { offset_ms })
     }
 
-    fn pinned(&mut self, place: usize) -> Result<At, PromqlError> {
+    fn pinned(&mut self, position: usize) -> Result<At, PromqlError> {
         for (name, at) in [("start", At::Start), ("end", At::End)] {
             if self.takes(name) {
                 self.expect("(", "`()`")?;
@@ -124,22 +127,22 @@ impl Parser<'_, '_> {
         #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, and is checked")]
         match time as i64 {
             time_ms if !time.is_nan() && (-TIME_MS_MAX..=TIME_MS_MAX).contains(&time_ms) => Ok(At::Time(time_ms)),
-            _ => self.fail(place, "the time after `@` is out of range"),
+            _ => self.fail(position, "the time after `@` is out of range"),
         }
     }
 
     /// The duration that was just read from `place` on; `None` while it depends on an unknown [`Extent`].
-    fn milliseconds(&mut self, node: &Node, place: usize) -> Result<Option<i64>, PromqlError> {
+    fn milliseconds(&mut self, node: &Node, position: usize) -> Result<Option<i64>, PromqlError> {
         self.check_depth(node, self.level)?;
         let Some(seconds) = self.seconds(node)? else { return Ok(None) };
         // Fractions of a millisecond are cut off, but 1.001 seconds must not become 1,000.999 ms first.
         let milliseconds = (seconds * 1e6).round() / 1e3;
-        let written = self.text[place..self.peek().start].trim_end();
+        let written = self.text[position..self.peek().start].trim_end();
         if milliseconds.is_nan() {
-            return self.fail(place, format!("`{written}` is not a number"));
+            return self.fail(position, format!("`{written}` is not a number"));
         }
         if milliseconds.abs() > DURATION_MS_MAX {
-            return self.fail(place, literals::too_long(written));
+            return self.fail(position, literals::too_long(written));
         }
         #[expect(clippy::cast_possible_truncation, reason = "at most a thousand years")]
         Ok(Some(milliseconds as i64))
@@ -159,21 +162,22 @@ impl Parser<'_, '_> {
             Kind::Call(function @ (Function::MinOf | Function::MaxOf), arguments) => {
                 let choose = if *function == Function::MinOf { f64::min } else { f64::max };
                 let both = self.seconds(&arguments[0])?.zip(self.seconds(&arguments[1])?);
-                both.map(|(one, other)| if one.is_nan() || other.is_nan() { f64::NAN } else { choose(one, other) })
+                both.map(|(left, right)| if left.is_nan() || right.is_nan() { f64::NAN } else { choose(left, right) })
             }
             Kind::Binary(binary)
                 if let BinaryOperator::Arithmetic(operator @ (Add | Subtract | Multiply | Divide | Modulo | Power)) =
                     binary.operator =>
             {
-                let (left, right) = (self.seconds(&binary.left)?, self.seconds(&binary.right)?);
+                let left = self.seconds(&binary.left)?;
+                let right = self.seconds(&binary.right)?;
                 if matches!(operator, Divide | Modulo) && right == Some(0.0) {
-                    return self.fail(binary.right.place, "division by zero in a duration");
+                    return self.fail(binary.right.position, "division by zero in a duration");
                 }
-                left.zip(right).map(|(left, right)| of_scalars(binary.operator, left, right))
+                left.zip(right).map(|(left, right)| apply_to_scalars(binary.operator, left, right))
             }
             _ => {
                 let allowed = "with arithmetic, `step()`, `range()`, `min_of` and `max_of` if needed";
-                return self.fail(node.place, format!("expected {A_DURATION}, {allowed}"));
+                return self.fail(node.position, format!("expected {A_DURATION}, {allowed}"));
             }
         })
     }

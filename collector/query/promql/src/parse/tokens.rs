@@ -39,11 +39,13 @@ impl Token<'_> {
 
 /// Returns the tokens, and the innermost bracket that is not closed. Refuses a text with too many brackets or operators.
 pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), PromqlError> {
-    let (mut found, mut brackets) = (Vec::new(), Vec::<Token<'_>>::new());
-    let (mut start, mut operator_count) = (0, 0);
-    let is_digit = |next: char| next.is_ascii_digit();
+    let mut found = Vec::new();
+    let mut brackets = Vec::<Token<'_>>::new();
+    let mut start = 0;
+    let mut operator_count = 0;
     while let Some(next) = text[start..].chars().next() {
-        let (rest, open) = (&text[start..], brackets.last());
+        let rest = &text[start..];
+        let open = brackets.last();
         let is_step_colon = next == ':' && open.is_some_and(|open| open.is("["));
         let (kind, length) = match next {
             _ if next.is_ascii_whitespace() => {
@@ -55,7 +57,9 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
                 continue;
             }
             '"' | '\'' | '`' => (Kind::Quoted, quoted(rest, next).ok_or_else(|| unclosed(text, start))?),
-            _ if rest.strip_prefix('.').unwrap_or(rest).starts_with(is_digit) => (Kind::Number, number(rest)),
+            _ if rest.strip_prefix('.').unwrap_or(rest).starts_with(|next: char| next.is_ascii_digit()) => {
+                (Kind::Number, number(rest))
+            }
             _ if is_word_start(next) && !is_step_colon => (Kind::Word, word(rest)),
             _ if LONG_SIGNS.iter().any(|sign| rest.starts_with(sign)) => (Kind::Sign, 2),
             _ if "+-*/%^=<>(){}[],@:!".contains(next) => (Kind::Sign, 1),
@@ -87,7 +91,7 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
 }
 
 pub(super) fn at(text: &str, offset: usize, message: impl Into<String>) -> PromqlError {
-    PromqlError::Text { place: Some(Location::in_text(text, offset)), message: message.into() }
+    PromqlError::Text { position: Some(Location::in_text(text, offset)), message: message.into() }
 }
 
 pub(super) fn unclosed(text: &str, offset: usize) -> PromqlError {
@@ -137,7 +141,8 @@ fn is_word_start(next: char) -> bool {
 
 /// A name with dots, as OpenTelemetry has them, is one word, so that the parser can say how to write it.
 fn word(rest: &str) -> usize {
-    let goes_on = |place: usize| rest[place..].strip_prefix('.').is_some_and(|after| after.starts_with(is_word_start));
-    let ends = |&(place, next): &(usize, char)| !(is_word_start(next) || next.is_ascii_digit() || goes_on(place));
-    rest.char_indices().find(ends).map_or(rest.len(), |(place, _)| place)
+    let goes_on = |index: usize| rest[index..].strip_prefix('.').is_some_and(|after| after.starts_with(is_word_start));
+    rest.char_indices()
+        .find(|&(index, next)| !(is_word_start(next) || next.is_ascii_digit() || goes_on(index)))
+        .map_or(rest.len(), |(index, _)| index)
 }

@@ -17,7 +17,7 @@ impl Node {
             Kind::Call(function, arguments) => {
                 let is_selector = arguments.first().is_some_and(|argument| matches!(argument.kind, Kind::Selector(_)));
                 // The time of a pinned sample is fixed as well, but not that of anything calculated.
-                let may_be = !function.looks_at_steps() || *function == Function::Timestamp && is_selector;
+                let may_be = !function.depends_on_steps() || *function == Function::Timestamp && is_selector;
                 let are_all = mark_all(arguments.iter_mut());
                 are_all && may_be && !arguments.is_empty()
             }

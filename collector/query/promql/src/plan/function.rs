@@ -48,7 +48,7 @@ impl Function {
     }
 
     /// Its value may differ from step to step although its arguments do not.
-    pub(crate) fn looks_at_steps(self) -> bool {
+    pub(crate) fn depends_on_steps(self) -> bool {
         use Function::{Date, OverRange as Over, Time, Timestamp};
         matches!(self, Time | Timestamp | Date(_) | Over(OverRange::PredictLinear))
     }

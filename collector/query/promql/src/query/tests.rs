@@ -1,17 +1,20 @@
-use super::{Query, Unwatched};
+use super::{NoWatch, Query};
 use crate::PromqlError;
 use model::LabelMatcher;
 
 #[test]
 fn selectors_of_a_query_are_listed_in_order() {
     let query = Query::parse("sum(rate(a{x=\"1\"}[5m])) / on() max_over_time(b[1h:]) > c").unwrap();
-    let names = |matchers: &[LabelMatcher]| matchers.iter().map(|matcher| matcher.name.to_string()).collect::<Vec<_>>();
-    let selectors: Vec<_> = query.selectors().into_iter().map(names).collect();
+    let selectors: Vec<_> = query
+        .selectors()
+        .into_iter()
+        .map(|matchers| matchers.iter().map(|matcher| matcher.name.to_string()).collect::<Vec<_>>())
+        .collect();
     assert_eq!(selectors, [vec!["__name__", "x"], vec!["__name__"], vec!["__name__"]]);
 }
 
 fn matchers(text: &str) -> Result<Vec<LabelMatcher>, PromqlError> {
-    Ok(super::matchers([text].into_iter(), &Unwatched)?.remove(0))
+    Ok(super::matchers([text].into_iter(), &NoWatch)?.remove(0))
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! `avg_over_time`.
 
 use super::size;
-use super::sliding::{Sliding, Summary};
+use super::sliding::{SlidingWindow, Summary};
 use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 use crate::sum::Sum;
@@ -23,15 +23,16 @@ impl Summary for Mean {
 
 /// The sum divided by the number of samples. If the sum overflows, the mean of means, which is less exact.
 pub(super) fn average(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let (mut sums, mut means) = (Sliding::new(), Sliding::new());
+    let mut sums = SlidingWindow::new();
+    let mut means = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
-        let (low, high) = (window.low, window.high);
-        let average = match sums.over(low, high, |index| Sum::of(samples.values[index])) {
-            Some(sum) if sum.is_infinite() => {
-                let one = |index: usize| Mean { count: 1.0, mean: Sum::of(samples.values[index]) };
-                means.over(low, high, one).map(|mean| mean.mean.value())
-            }
+        let low = window.low;
+        let high = window.high;
+        let average = match sums.over(low, high, |index| Sum::new(samples.values[index])) {
+            Some(sum) if sum.is_infinite() => means
+                .over(low, high, |index: usize| Mean { count: 1.0, mean: Sum::new(samples.values[index]) })
+                .map(|mean| mean.mean.value()),
             sum => sum.map(|sum| sum.value() / size(high - low)),
         };
         values.push(average.unwrap_or(GAP));

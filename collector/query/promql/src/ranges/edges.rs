@@ -24,7 +24,7 @@ const SIZE_PER_STEP: usize = 4;
 
 /// The ranges of a selector with a modifier.
 #[derive(Clone, Copy)]
-pub(crate) struct Extended {
+pub(crate) struct ExtendedRanges {
     frame: Frame,
     is_smoothed: bool,
     lookback_ms: i64,
@@ -37,10 +37,10 @@ struct Term {
     weight: f64,
 }
 
-impl Extended {
+impl ExtendedRanges {
     /// `None` without a modifier.
-    pub(crate) fn of(edges: Edges, frame: Frame, lookback_ms: i64) -> Option<Extended> {
-        (edges != Edges::Plain).then_some(Extended { frame, is_smoothed: edges == Edges::Smoothed, lookback_ms })
+    pub(crate) fn new(edges: Edges, frame: Frame, lookback_ms: i64) -> Option<ExtendedRanges> {
+        (edges != Edges::Plain).then_some(ExtendedRanges { frame, is_smoothed: edges == Edges::Smoothed, lookback_ms })
     }
 
     /// The times whose samples are needed.
@@ -59,16 +59,17 @@ impl Extended {
         let _held = meter.borrow(Size { samples: samples.values.len() * SIZE_PER_SAMPLE, bytes: 0 })?;
         let breaks = match function {
             OverRange::Delta => Vec::new(),
-            OverRange::Changes => changes::places(samples, meter, changes::is_change)?,
-            _ => changes::places(samples, meter, changes::is_reset)?,
+            OverRange::Changes => changes::positions(samples, meter, changes::is_change)?,
+            _ => changes::positions(samples, meter, changes::is_reset)?,
         };
-        let is_hinted = |place: usize, hint| samples.histogram(place).is_some_and(|found| found.reset_hint == hint);
+        let is_hinted = |index: usize, hint| samples.histogram(index).is_some_and(|found| found.reset_hint == hint);
         let gauges: Vec<usize> = (0..samples.histograms.len()).filter(|&at| is_hinted(at, ResetHint::Gauge)).collect();
-        let switches = changes::places(samples, meter, is_switch)?;
+        let switches = changes::positions(samples, meter, is_switch)?;
         let per = if function == OverRange::Rate { seconds(self.frame.range_ms) } else { 1.0 };
         self.each_window(samples, meter, |window, tally| {
             let Some(used) = self.used(samples, window) else { return Ok(Element::Float(GAP)) };
-            let (first, last) = (used.start, used.end - 1);
+            let first = used.start;
+            let last = used.end - 1;
             let breaks = &breaks[within(&breaks, first + 1..used.end)];
             if matches!(function, OverRange::Changes | OverRange::Resets) {
                 return Ok(Element::Float(size(breaks.len())));
@@ -86,12 +87,13 @@ impl Extended {
                 remarks.add(Remark::NotGauge);
             }
             // Without an anchor, a delta counts in full, and so does a counter whose start time could be the anchor.
-            let (start_ms, since_ms) = (window.end_ms - self.frame.range_ms, samples.start_ms(first));
+            let start_ms = window.end_ms - self.frame.range_ms;
+            let since_ms = samples.start_ms(first);
             let is_new = since_ms != 0 && since_ms > start_ms - self.lookback_ms && since_ms < samples.times_ms[first];
             let is_from_zero = is_counter && first == window.low && (is_new || samples.is_delta(first));
             // One term for each run between resets.
             let mut minus = (!is_from_zero).then_some(first);
-            let ends = breaks.iter().map(|place| place - 1).chain([last]);
+            let ends = breaks.iter().map(|index| index - 1).chain([last]);
             let mut terms: Vec<Term> = ends.map(|plus| Term { plus, minus: minus.take(), weight: 1.0 / per }).collect();
             // The parts of the first and the last interval that lie outside the range.
             let outside = |plus: usize, share: f64| Term {
@@ -132,11 +134,12 @@ impl Extended {
         meter: &Meter<'_>,
         remarks: &mut Remarks<'_>,
     ) -> Result<Samples, PromqlError> {
-        let (end_ms, mut found) = (self.frame.end_ms(0), None);
+        let end_ms = self.frame.end_ms(0);
+        let mut found = None;
         self.frame.each_window(samples, |window| found = self.used(samples, window).map(|used| (used.start, window)));
         let mut extended = Samples::default();
         let Some((first, window)) = found else { return Ok(extended) };
-        let inner = (window.low..window.high).map(|place| (place, samples.times_ms[place]));
+        let inner = (window.low..window.high).map(|index| (index, samples.times_ms[index]));
         let inner = inner.filter(|(_, time_ms)| *time_ms < end_ms);
         let edges = [(first, end_ms - self.frame.range_ms), (window.high - 1, end_ms)];
         for (before, time_ms) in [edges[0]].into_iter().chain(inner).chain([edges[1]]) {
@@ -170,7 +173,7 @@ impl Extended {
         }
         // Floats do not say whether they are counters, so they are taken for gauges.
         let counts = |of: &NativeHistogram| !matches!(of.reset_hint, ResetHint::Gauge | ResetHint::Delta);
-        let is_counter = [before, after].into_iter().any(|place| samples.histogram(place).is_some_and(counts));
+        let is_counter = [before, after].into_iter().any(|index| samples.histogram(index).is_some_and(counts));
         let kept = if is_counter && changes::is_reset(samples, after) { 0.0 } else { 1.0 };
         let weight = share_before(samples, after, time_ms);
         let rise = Term { plus: after, minus: (kept > 0.0).then_some(before), weight };
@@ -186,9 +189,11 @@ impl Extended {
 
     /// The samples of a range with those that its edges need; `None` if it has no value.
     fn used(self, samples: Stretch<'_>, window: Window) -> Option<Range<usize>> {
-        let is_near =
-            |&anchor: &usize| samples.times_ms[anchor] > window.end_ms - self.frame.range_ms - self.lookback_ms;
-        let first = window.low.checked_sub(1).filter(is_near).unwrap_or(window.low);
+        let first = window
+            .low
+            .checked_sub(1)
+            .filter(|&anchor| samples.times_ms[anchor] > window.end_ms - self.frame.range_ms - self.lookback_ms)
+            .unwrap_or(window.low);
         let has_next = first < window.high && self.is_bridged(samples, window.high, window.end_ms);
         Some(first..window.high + usize::from(has_next)).filter(|used| used.end > window.low)
     }
@@ -207,8 +212,8 @@ impl Extended {
 }
 
 /// Whether a histogram follows a float, or a float a histogram.
-fn is_switch(samples: Stretch<'_>, place: usize) -> bool {
-    samples.histogram(place - 1).is_some() != samples.histogram(place).is_some()
+fn is_switch(samples: Stretch<'_>, position: usize) -> bool {
+    samples.histogram(position - 1).is_some() != samples.histogram(position).is_some()
 }
 
 /// The share of the interval before the sample at `after` that has passed at this time.

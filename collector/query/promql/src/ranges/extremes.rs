@@ -1,7 +1,7 @@
 //! `min_over_time`, `max_over_time`, and when they were.
 
 use super::seconds;
-use super::sliding::{Sliding, Summary};
+use super::sliding::{SlidingWindow, Summary};
 use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 
@@ -9,7 +9,7 @@ use crate::rows::{GAP, Stretch};
 #[derive(Clone, Copy)]
 struct Extreme<const IS_MAX: bool, P> {
     value: f64,
-    place: P,
+    position: P,
 }
 
 impl<const IS_MAX: bool, P: Copy> Summary for Extreme<IS_MAX, P> {
@@ -21,26 +21,26 @@ impl<const IS_MAX: bool, P: Copy> Summary for Extreme<IS_MAX, P> {
 }
 
 pub(super) fn value<const IS_MAX: bool>(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let one = |index: usize| Extreme::<IS_MAX, ()> { value: samples.values[index], place: () };
-    extremes(samples, frame, one, |extreme| extreme.value)
+    let value_at = |index: usize| Extreme::<IS_MAX, ()> { value: samples.values[index], position: () };
+    extremes(samples, frame, value_at, |extreme| extreme.value)
 }
 
 /// In seconds.
 pub(super) fn time<const IS_MAX: bool>(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let one = |index: usize| Extreme::<IS_MAX, usize> { value: samples.values[index], place: index };
-    extremes(samples, frame, one, |extreme| seconds(samples.times_ms[extreme.place]))
+    let value_at = |index: usize| Extreme::<IS_MAX, usize> { value: samples.values[index], position: index };
+    extremes(samples, frame, value_at, |extreme| seconds(samples.times_ms[extreme.position]))
 }
 
 fn extremes<const IS_MAX: bool, P: Copy>(
     samples: Stretch<'_>,
     frame: &Frame,
-    one: impl Fn(usize) -> Extreme<IS_MAX, P>,
+    value_at: impl Fn(usize) -> Extreme<IS_MAX, P>,
     wanted: impl Fn(Extreme<IS_MAX, P>) -> f64,
 ) -> Vec<f64> {
-    let mut sliding = Sliding::new();
+    let mut sliding = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
-        values.push(sliding.over(window.low, window.high, &one).map_or(GAP, &wanted));
+        values.push(sliding.over(window.low, window.high, &value_at).map_or(GAP, &wanted));
     });
     values
 }

@@ -43,11 +43,12 @@ impl<'s, 'm> Increases<'s, 'm> {
     ) -> Result<Increases<'s, 'm>, PromqlError> {
         let is_counter = function != OverRange::Delta;
         let per = if function == OverRange::Rate { seconds(range_ms) } else { 1.0 };
-        let resets = if is_counter { changes::places(samples, meter, changes::is_reset)? } else { Vec::new() };
+        let resets = if is_counter { changes::positions(samples, meter, changes::is_reset)? } else { Vec::new() };
         let gauges =
-            (0..samples.values.len()).filter(|&place| samples.histogram(place).is_some_and(is_gauge)).collect();
+            (0..samples.values.len()).filter(|&index| samples.histogram(index).is_some_and(is_gauge)).collect();
         let lost = windows.iter().map(|window| within(&resets, window.low + 2..window.high)).collect();
-        let (lost, reach) = (SlidingTotals::new(lost, meter), Reach::default());
+        let lost = SlidingTotals::new(lost, meter);
+        let reach = Reach::default();
         Ok(Increases { samples, is_counter, range_ms, per, resets, gauges, lost, reach })
     }
 
@@ -59,12 +60,13 @@ impl<'s, 'm> Increases<'s, 'm> {
         remarks: &mut Remarks<'_>,
     ) -> Result<Option<NativeHistogram>, PromqlError> {
         let samples = self.samples;
-        let (first, last) = (histogram_at(samples, window.low), histogram_at(samples, window.high - 1));
+        let first = histogram_at(samples, window.low);
+        let last = histogram_at(samples, window.high - 1);
         tally.worked(work(first) + work(last))?;
         let from_zero =
             if self.is_counter { self.reach.since_start(samples, window, self.range_ms, self.per) } else { None };
         if window.high - window.low < 2 {
-            return Ok(from_zero.map(|factor| times(gauge_of(last), factor)));
+            return Ok(from_zero.map(|factor| times(to_gauge(last), factor)));
         }
         if self.is_counter && !within(&self.gauges, window.low..window.high).is_empty() {
             remarks.add(Remark::NotCounter);
@@ -77,7 +79,7 @@ impl<'s, 'm> Increases<'s, 'm> {
         self.reach.measure(samples, window, self.range_ms, self.per);
         let factor = match from_zero {
             Some(factor) => factor,
-            None if self.is_counter => self.reach.of_counter(first.count, change.count, self.per),
+            None if self.is_counter => self.reach.for_counter(first.count, change.count, self.per),
             None => self.reach.factor,
         };
         Ok(Some(times(change, factor)))
@@ -92,7 +94,7 @@ impl<'s, 'm> Increases<'s, 'm> {
         remarks: &mut Remarks<'_>,
     ) -> Option<NativeHistogram> {
         let first = histogram_at(self.samples, window.low);
-        let mut change = gauge_of(histogram_at(self.samples, window.high - 1));
+        let mut change = to_gauge(histogram_at(self.samples, window.high - 1));
         // A first sample that would be both subtracted and added is left out, so its layout does not matter.
         match (is_from_zero, self.resets.binary_search(&(window.low + 1)).is_ok()) {
             (false, false) => subtract(&mut change, first, remarks)?,
@@ -113,10 +115,12 @@ pub(super) fn between_last_two(
     window: Window,
     remarks: &mut Remarks<'_>,
 ) -> Option<NativeHistogram> {
-    let (is_rate, place) = (function == OverRange::Irate, window.high - 1);
-    let (before, last) = (histogram_at(samples, window.low), histogram_at(samples, place));
-    if window.low == place {
-        return interval_of_delta(samples, place).filter(|_| is_rate).map(|interval| divided(gauge_of(last), interval));
+    let is_rate = function == OverRange::Irate;
+    let index = window.high - 1;
+    let before = histogram_at(samples, window.low);
+    let last = histogram_at(samples, index);
+    if window.low == index {
+        return interval_of_delta(samples, index).filter(|_| is_rate).map(|interval| divided(to_gauge(last), interval));
     }
     if is_rate && (is_gauge(before) || is_gauge(last)) {
         remarks.add(Remark::NotCounter);
@@ -124,23 +128,23 @@ pub(super) fn between_last_two(
     if !(is_rate || is_gauge(before) && is_gauge(last)) {
         remarks.add(Remark::NotGauge);
     }
-    let mut change = gauge_of(last);
-    if !(is_rate && changes::is_reset(samples, place)) {
+    let mut change = to_gauge(last);
+    if !(is_rate && changes::is_reset(samples, index)) {
         subtract(&mut change, before, remarks)?;
     }
-    let elapsed = seconds(samples.times_ms[place] - samples.times_ms[window.low]);
+    let elapsed = seconds(samples.times_ms[index] - samples.times_ms[window.low]);
     Some(if is_rate { divided(change, elapsed) } else { change })
 }
 
 /// A sample of a range that holds only histograms.
-pub(super) fn histogram_at(samples: Stretch<'_>, place: usize) -> &NativeHistogram {
-    samples.histogram(place).expect("the range holds only histograms")
+pub(super) fn histogram_at(samples: Stretch<'_>, position: usize) -> &NativeHistogram {
+    samples.histogram(position).expect("the range holds only histograms")
 }
 
 fn is_gauge(histogram: &NativeHistogram) -> bool {
     histogram.reset_hint == ResetHint::Gauge
 }
 
-fn gauge_of(histogram: &NativeHistogram) -> NativeHistogram {
+fn to_gauge(histogram: &NativeHistogram) -> NativeHistogram {
     NativeHistogram { reset_hint: ResetHint::Gauge, ..histogram.clone() }
 }

@@ -5,7 +5,7 @@
 
 use super::histogram_rates::{Increases, between_last_two, histogram_at};
 use super::totals::SlidingTotals;
-use super::{changes, of_floats, within};
+use super::{changes, over_floats, within};
 use crate::PromqlError;
 use crate::frame::{Frame, Window};
 use crate::histograms::work;
@@ -41,10 +41,10 @@ pub(super) fn evaluate(
     frame.each_window(samples, |window| windows.push(narrowed(function, window)));
     let mut method = match function {
         OverRange::Count | OverRange::Present | OverRange::TimeOfFirst | OverRange::TimeOfLast => {
-            return of_floats(function, samples, frame, numbers, meter).map(Values::from);
+            return over_floats(function, samples, frame, numbers, meter).map(Values::from);
         }
         OverRange::Resets | OverRange::Changes => {
-            return changes::of_any(function, samples, frame, meter).map(Values::from);
+            return changes::over_any(function, samples, frame, meter).map(Values::from);
         }
         OverRange::Rate | OverRange::Increase | OverRange::Delta => {
             Method::Increase(Box::new(Increases::new(function, samples, &windows, frame.range_ms, meter)?))
@@ -57,12 +57,12 @@ pub(super) fn evaluate(
         OverRange::First | OverRange::Last => Method::One,
         _ => Method::Ignore,
     };
-    let is_float = |place: usize| samples.histogram(place).is_none();
-    let float_places: Vec<usize> = (0..samples.values.len()).filter(|&place| is_float(place)).collect();
-    let floats = of_floats(function, Stretch::of(&samples.filtered(is_float)), frame, numbers, meter)?;
+    let is_float = |index: usize| samples.histogram(index).is_none();
+    let float_positions: Vec<usize> = (0..samples.values.len()).filter(|&index| is_float(index)).collect();
+    let floats = over_floats(function, Stretch::from_samples(&samples.filtered(is_float)), frame, numbers, meter)?;
     Values::collect(meter, windows.len(), |step, tally| {
         let window = windows[step];
-        let float_count = within(&float_places, window.low..window.high).len();
+        let float_count = within(&float_positions, window.low..window.high).len();
         Ok(match &mut method {
             _ if float_count == window.high - window.low => Element::Float(floats[step]),
             Method::Ignore => {
@@ -76,12 +76,12 @@ pub(super) fn evaluate(
                 Element::Float(GAP)
             }
             Method::Increase(increases) => increases.at(window, tally, remarks)?.into(),
-            Method::Total(totals) => match totals.at(step, |place| histogram_at(samples, place))? {
+            Method::Total(totals) => match totals.at(step, |index| histogram_at(samples, index))? {
                 total if function == OverRange::Avg => total.average(remarks).into(),
                 total => total.sum(Operation::Aggregation, remarks).into(),
             },
             Method::LastTwo => {
-                tally.worked((window.low..window.high).map(|place| work(histogram_at(samples, place))).sum())?;
+                tally.worked((window.low..window.high).map(|index| work(histogram_at(samples, index))).sum())?;
                 between_last_two(function, samples, window, remarks).into()
             }
             Method::One => samples.get(window.low).value.into(),

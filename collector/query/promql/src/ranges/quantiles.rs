@@ -3,36 +3,37 @@
 use crate::PromqlError;
 use crate::frame::{Frame, Window};
 use crate::meter::Meter;
-use crate::quantile::{of_sorted, order};
+use crate::quantile::{from_sorted, order};
 use crate::rows::{Numbers, Stretch};
 
 #[derive(Default)]
-struct Sorted {
+struct SortedValues {
     values: Vec<f64>,
     low: usize,
     high: usize,
 }
 
-impl Sorted {
+impl SortedValues {
     fn move_to(&mut self, window: Window, all: &[f64]) {
         if window.low >= self.high {
             self.values.clear();
             self.values.extend_from_slice(&all[window.low..window.high]);
-            self.values.sort_unstable_by(|one, other| order(*one, *other));
+            self.values.sort_unstable_by(|left, right| order(*left, *right));
         } else {
             for &gone in &all[self.low..window.low] {
-                let place = self.place(gone);
-                self.values.remove(place);
+                let index = self.position(gone);
+                self.values.remove(index);
             }
             for &new in &all[self.high..window.high] {
-                let place = self.place(new);
-                self.values.insert(place, new);
+                let index = self.position(new);
+                self.values.insert(index, new);
             }
         }
-        (self.low, self.high) = (window.low, window.high);
+        self.low = window.low;
+        self.high = window.high;
     }
 
-    fn place(&self, value: f64) -> usize {
+    fn position(&self, value: f64) -> usize {
         self.values.partition_point(|known| order(*known, value).is_lt())
     }
 }
@@ -43,10 +44,10 @@ pub(super) fn quantile(
     share: &Numbers,
     meter: &Meter<'_>,
 ) -> Result<Vec<f64>, PromqlError> {
-    let mut sorted = Sorted::default();
-    frame.of_whole_ranges(samples, meter, |window| {
+    let mut sorted = SortedValues::default();
+    frame.for_whole_ranges(samples, meter, |window| {
         sorted.move_to(window, samples.values);
-        of_sorted(share.at(window.step), &sorted.values)
+        from_sorted(share.at(window.step), &sorted.values)
     })
 }
 
@@ -56,16 +57,17 @@ pub(super) fn median_deviation(
     frame: &Frame,
     meter: &Meter<'_>,
 ) -> Result<Vec<f64>, PromqlError> {
-    let (mut sorted, mut distances) = (Sorted::default(), Vec::new());
-    frame.of_whole_ranges(samples, meter, |window| {
+    let mut sorted = SortedValues::default();
+    let mut distances = Vec::new();
+    frame.for_whole_ranges(samples, meter, |window| {
         sorted.move_to(window, samples.values);
         if sorted.values[0].is_nan() {
             return f64::NAN;
         }
-        let median = of_sorted(0.5, &sorted.values);
+        let median = from_sorted(0.5, &sorted.values);
         distances.clear();
         distances.extend(sorted.values.iter().map(|value| (value - median).abs()));
-        distances.sort_unstable_by(|one, other| order(*one, *other));
-        of_sorted(0.5, &distances)
+        distances.sort_unstable_by(|left, right| order(*left, *right));
+        from_sorted(0.5, &distances)
     })
 }

@@ -5,7 +5,7 @@
 //! time instead, and a range that begins with a delta is not extrapolated.
 
 use super::changes::is_float_reset;
-use super::sliding::Sliding;
+use super::sliding::SlidingWindow;
 use super::starts::interval_of_delta;
 use super::{seconds, size};
 use crate::frame::{Frame, Window};
@@ -17,7 +17,7 @@ pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Fram
     let is_counter = function != OverRange::Delta;
     let per = if function == OverRange::Rate { seconds(frame.range_ms) } else { 1.0 };
     let has_starts = is_counter && samples.has_starts();
-    let mut resets = Resets::at(if is_counter { reset_places(samples) } else { Vec::new() }, samples.values);
+    let mut resets = Resets::at(if is_counter { reset_positions(samples) } else { Vec::new() }, samples.values);
     let mut reach = Reach::default();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
@@ -29,10 +29,11 @@ pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Fram
             values.push(GAP);
             return;
         }
-        let (first, last) = (samples.values[window.low], samples.values[window.high - 1]);
+        let first = samples.values[window.low];
+        let last = samples.values[window.high - 1];
         let change = last - first + resets.lost_in(window);
         reach.measure(samples, window, frame.range_ms, per);
-        values.push(change * if is_counter { reach.of_counter(first, change, per) } else { reach.factor });
+        values.push(change * if is_counter { reach.for_counter(first, change, per) } else { reach.factor });
     });
     values
 }
@@ -56,7 +57,8 @@ pub(super) struct Reach {
 impl Reach {
     #[inline]
     pub(super) fn measure(&mut self, samples: Stretch<'_>, window: Window, range_ms: i64, per: f64) {
-        let (first_ms, last_ms) = (samples.times_ms[window.low], samples.times_ms[window.high - 1]);
+        let first_ms = samples.times_ms[window.low];
+        let last_ms = samples.times_ms[window.high - 1];
         let gaps_ms = (first_ms - (window.end_ms - range_ms), window.end_ms - last_ms);
         let count = window.high - window.low;
         if (gaps_ms, count) == (self.gaps_ms, self.count) {
@@ -67,7 +69,8 @@ impl Reach {
         // A larger gap at an end means that the series begins or ends there.
         let near = between_samples * 1.1;
         let added = |gap_ms: i64| if seconds(gap_ms) >= near { between_samples / 2.0 } else { seconds(gap_ms) };
-        let (before, after) = (added(gaps_ms.0), added(gaps_ms.1));
+        let before = added(gaps_ms.0);
+        let after = added(gaps_ms.1);
         *self = Reach { gaps_ms, count, covered, before, after, factor: (covered + before + after) / covered / per };
     }
 
@@ -92,7 +95,7 @@ impl Reach {
 
     /// A counter was never below 0, so it is not extended to before it was 0.
     #[inline]
-    pub(super) fn of_counter(&self, first: f64, change: f64, per: f64) -> f64 {
+    pub(super) fn for_counter(&self, first: f64, change: f64, per: f64) -> f64 {
         // Without a division it is nearly always clear that this was long before.
         if !(change > 0.0 && first >= 0.0) || self.covered * first > self.before * change * 1.000_001 {
             return self.factor;
@@ -104,38 +107,38 @@ impl Reach {
 
 /// Where a counter was reset, and its value before that.
 struct Resets {
-    places: Vec<usize>,
+    positions: Vec<usize>,
     lost: Vec<f64>,
     low: usize,
     high: usize,
-    sums: Sliding<Sum>,
+    sums: SlidingWindow<Sum>,
 }
 
 /// The places of the samples after a reset.
-fn reset_places(samples: Stretch<'_>) -> Vec<usize> {
+fn reset_positions(samples: Stretch<'_>) -> Vec<usize> {
     let values = samples.values;
     // Most series never fall, and that is seen fastest without stopping at the first fall.
     let pairs = values.iter().zip(values.get(1..).unwrap_or_default());
     if !pairs.fold(false, |known, (before, value)| known | (value < before)) && !samples.has_starts() {
         return Vec::new();
     }
-    (1..values.len()).filter(|&place| is_float_reset(samples, place)).collect()
+    (1..values.len()).filter(|&index| is_float_reset(samples, index)).collect()
 }
 
 impl Resets {
-    fn at(places: Vec<usize>, values: &[f64]) -> Resets {
-        let lost = places.iter().map(|place| values[place - 1]).collect();
-        Resets { places, lost, low: 0, high: 0, sums: Sliding::new() }
+    fn at(positions: Vec<usize>, values: &[f64]) -> Resets {
+        let lost = positions.iter().map(|index| values[index - 1]).collect();
+        Resets { positions, lost, low: 0, high: 0, sums: SlidingWindow::new() }
     }
 
     fn lost_in(&mut self, window: Window) -> f64 {
-        if self.places.is_empty() {
+        if self.positions.is_empty() {
             return 0.0;
         }
-        self.high += self.places[self.high..].iter().take_while(|&&place| place < window.high).count();
+        self.high += self.positions[self.high..].iter().take_while(|&&index| index < window.high).count();
         // At the first sample of a range nothing is lost: what was before it does not count.
-        self.low += self.places[self.low..self.high].iter().take_while(|&&place| place <= window.low).count();
-        self.sums.over(self.low, self.high, |index| Sum::of(self.lost[index])).map_or(0.0, Sum::value)
+        self.low += self.positions[self.low..self.high].iter().take_while(|&&index| index <= window.low).count();
+        self.sums.over(self.low, self.high, |index| Sum::new(self.lost[index])).map_or(0.0, Sum::value)
     }
 }
 
@@ -148,7 +151,8 @@ pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: boo
             values.push(interval.flatten().map_or(GAP, |interval| samples.values[window.low] / interval));
             return;
         }
-        let (before, last) = (samples.values[window.high - 2], samples.values[window.high - 1]);
+        let before = samples.values[window.high - 2];
+        let last = samples.values[window.high - 1];
         let change = if is_rate && is_float_reset(samples, window.high - 1) { last } else { last - before };
         let elapsed = seconds(samples.times_ms[window.high - 1] - samples.times_ms[window.high - 2]);
         values.push(if is_rate { change / elapsed } else { change });

@@ -11,7 +11,7 @@ pub(super) trait Summary: Copy {
     fn join(self, later: Self) -> Self;
 }
 
-pub(super) struct Sliding<S> {
+pub(super) struct SlidingWindow<S> {
     /// From each sample of the earlier half to its end, the last sample first.
     earlier: Vec<S>,
     /// Where the later half begins.
@@ -21,22 +21,22 @@ pub(super) struct Sliding<S> {
     high: usize,
 }
 
-impl<S: Summary> Sliding<S> {
-    pub(super) fn new() -> Sliding<S> {
-        Sliding { earlier: Vec::new(), middle: 0, later: None, high: 0 }
+impl<S: Summary> SlidingWindow<S> {
+    pub(super) fn new() -> SlidingWindow<S> {
+        SlidingWindow { earlier: Vec::new(), middle: 0, later: None, high: 0 }
     }
 
     /// Summarizes the samples `low..high`. Neither bound may be less than in the previous call.
-    pub(super) fn over(&mut self, low: usize, high: usize, one: impl Fn(usize) -> S) -> Option<S> {
+    pub(super) fn over(&mut self, low: usize, high: usize, value_at: impl Fn(usize) -> S) -> Option<S> {
         if low >= high {
             return None;
         }
         if low >= self.middle {
-            self.begin_anew(low, high, one);
+            self.begin_anew(low, high, value_at);
             return self.earlier.last().copied();
         }
         for index in self.high..high {
-            let next = one(index);
+            let next = value_at(index);
             self.later = Some(self.later.map_or(next, |later| later.join(next)));
         }
         self.high = high;
@@ -44,14 +44,16 @@ impl<S: Summary> Sliding<S> {
         Some(self.later.map_or(earlier, |later| earlier.join(later)))
     }
 
-    fn begin_anew(&mut self, low: usize, high: usize, one: impl Fn(usize) -> S) {
+    fn begin_anew(&mut self, low: usize, high: usize, value_at: impl Fn(usize) -> S) {
         self.earlier.clear();
-        let mut whole = one(high - 1);
+        let mut whole = value_at(high - 1);
         self.earlier.push(whole);
         for index in (low..high - 1).rev() {
-            whole = one(index).join(whole);
+            whole = value_at(index).join(whole);
             self.earlier.push(whole);
         }
-        (self.middle, self.high, self.later) = (high, high, None);
+        self.middle = high;
+        self.high = high;
+        self.later = None;
     }
 }

@@ -24,20 +24,22 @@ pub(super) fn smoothed(
     trend: &Numbers,
     meter: &Meter<'_>,
 ) -> Result<Vec<f64>, PromqlError> {
-    frame.of_whole_ranges(samples, meter, |window| {
+    frame.for_whole_ranges(samples, meter, |window| {
         let range = &samples.values[window.low..window.high];
         if range.len() < 2 { GAP } else { smooth(range, smoothing.at(window.step), trend.at(window.step)) }
     })
 }
 
 fn smooth(range: &[f64], smoothing: f64, trend: f64) -> f64 {
-    let (mut before, mut level) = (0.0, range[0]);
+    let mut before = 0.0;
+    let mut level = range[0];
     let mut direction = range[1] - range[0];
     for (index, &value) in range.iter().enumerate().skip(1) {
         if index > 1 {
             direction = trend * (level - before) + (1.0 - trend) * direction;
         }
-        (before, level) = (level, smoothing * value + (1.0 - smoothing) * (level + direction));
+        before = level;
+        level = smoothing * value + (1.0 - smoothing) * (level + direction);
     }
     level
 }

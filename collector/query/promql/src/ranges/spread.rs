@@ -1,6 +1,6 @@
 //! `stddev_over_time` and `stdvar_over_time`.
 
-use super::sliding::{Sliding, Summary};
+use super::sliding::{SlidingWindow, Summary};
 use crate::frame::Frame;
 use crate::moments::Moments;
 use crate::rows::{GAP, Stretch};
@@ -12,10 +12,10 @@ impl Summary for Moments {
 }
 
 pub(super) fn variance(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(f64) -> f64) -> Vec<f64> {
-    let mut sliding = Sliding::new();
+    let mut sliding = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
-        let moments = sliding.over(window.low, window.high, |index| Moments::of(samples.values[index]));
+        let moments = sliding.over(window.low, window.high, |index| Moments::from_value(samples.values[index]));
         values.push(moments.map_or(GAP, |moments: Moments| wanted(moments.variance())));
     });
     values

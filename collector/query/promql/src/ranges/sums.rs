@@ -1,6 +1,6 @@
 //! `sum_over_time`.
 
-use super::sliding::{Sliding, Summary};
+use super::sliding::{SlidingWindow, Summary};
 use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 use crate::sum::Sum;
@@ -12,10 +12,10 @@ impl Summary for Sum {
 }
 
 pub(super) fn sum(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let mut sums = Sliding::new();
+    let mut sums = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
-        let sum = sums.over(window.low, window.high, |index| Sum::of(samples.values[index]));
+        let sum = sums.over(window.low, window.high, |index| Sum::new(samples.values[index]));
         values.push(sum.map_or(GAP, Sum::value));
     });
     values

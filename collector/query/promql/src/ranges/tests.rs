@@ -1,10 +1,10 @@
 //! Each function over sliding ranges gives what it gives for one range at a time, calculated in the plainest way.
 
-use super::of_floats;
+use super::over_floats;
 use crate::frame::Frame;
 use crate::meter::Meter;
 use crate::plan::function::OverRange;
-use crate::quantile::{of_sorted, order};
+use crate::quantile::{from_sorted, order};
 use crate::rows::{Grid, Numbers, Stretch, is_gap};
 use crate::tests::memory::Patient;
 use model::Samples;
@@ -60,16 +60,17 @@ impl Plain {
     fn value(&self, function: OverRange) -> Option<f64> {
         let values = self.values();
         let count = values.len() as f64;
-        let (first, last) = (*self.samples.first()?, *self.samples.last()?);
+        let first = *self.samples.first()?;
+        let last = *self.samples.last()?;
         let mean = values.iter().sum::<f64>() / count;
         let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / count;
         let mut sorted = values.clone();
-        sorted.sort_by(|one, other| order(*one, *other));
+        sorted.sort_by(|left, right| order(*left, *right));
         let numbers: Vec<(f64, f64)> = self.samples.iter().copied().filter(|(_, value)| !value.is_nan()).collect();
         let least =
-            numbers.iter().copied().reduce(|one, other| if other.1 <= one.1 { other } else { one }).unwrap_or(last);
+            numbers.iter().copied().reduce(|left, right| if right.1 <= left.1 { right } else { left }).unwrap_or(last);
         let most =
-            numbers.iter().copied().reduce(|one, other| if other.1 >= one.1 { other } else { one }).unwrap_or(last);
+            numbers.iter().copied().reduce(|left, right| if right.1 >= left.1 { right } else { left }).unwrap_or(last);
         Some(match function {
             OverRange::Rate => self.extended(true)? / (self.end - self.begin),
             OverRange::Increase => self.extended(true)?,
@@ -97,13 +98,13 @@ impl Plain {
             OverRange::TimeOfMin => least.0,
             OverRange::TimeOfMax => most.0,
             OverRange::Count => count,
-            OverRange::Quantile => of_sorted(NUMBER, &sorted),
+            OverRange::Quantile => from_sorted(NUMBER, &sorted),
             OverRange::Mad if sorted[0].is_nan() => f64::NAN,
             OverRange::Mad => {
-                let median = of_sorted(0.5, &sorted);
+                let median = from_sorted(0.5, &sorted);
                 let mut distances: Vec<f64> = values.iter().map(|value| (value - median).abs()).collect();
-                distances.sort_by(|one, other| order(*one, *other));
-                of_sorted(0.5, &distances)
+                distances.sort_by(|left, right| order(*left, *right));
+                from_sorted(0.5, &distances)
             }
             OverRange::Stddev => variance.sqrt(),
             OverRange::Stdvar => variance,
@@ -120,7 +121,8 @@ impl Plain {
         if self.samples.len() < 2 {
             return None;
         }
-        let (first, last) = (self.samples[0], self.samples[self.samples.len() - 1]);
+        let first = self.samples[0];
+        let last = self.samples[self.samples.len() - 1];
         let mut change = last.1 - first.1;
         if is_counter {
             change += self.pairs().filter(|(before, value)| value < before).map(|(before, _)| before).sum::<f64>();
@@ -169,8 +171,10 @@ fn samples() -> impl Strategy<Value = Samples> {
     })
 }
 
-fn is_near(one: f64, other: f64) -> bool {
-    one == other || one.is_nan() && other.is_nan() || (one - other).abs() <= 1e-7 * (1.0 + one.abs().max(other.abs()))
+fn is_near(left: f64, right: f64) -> bool {
+    left == right
+        || left.is_nan() && right.is_nan()
+        || (left - right).abs() <= 1e-7 * (1.0 + left.abs().max(right.abs()))
 }
 
 proptest! {
@@ -187,7 +191,7 @@ proptest! {
         let frame = Frame::behind(Grid { first_ms, step_ms, count }, range_ms);
         let meter = Meter::new(&Patient, usize::MAX);
         for function in FUNCTIONS {
-            let got = of_floats(function, Stretch::of(&samples), &frame, &[Numbers::Same(NUMBER)], &meter).unwrap();
+            let got = over_floats(function, Stretch::from_samples(&samples), &frame, &[Numbers::Same(NUMBER)], &meter).unwrap();
             prop_assert_eq!(got.len(), count);
             for (step, got) in got.into_iter().enumerate() {
                 let end_ms = first_ms + step_ms * i64::try_from(step).unwrap();

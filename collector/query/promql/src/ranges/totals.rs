@@ -29,7 +29,7 @@ impl<'m> SlidingTotals<'m> {
     pub(super) fn at<'h>(
         &mut self,
         step: usize,
-        one: impl Fn(usize) -> &'h NativeHistogram,
+        histogram_at: impl Fn(usize) -> &'h NativeHistogram,
     ) -> Result<Total, PromqlError> {
         let range = self.ranges[step].clone();
         let mut total = Total::default();
@@ -40,10 +40,10 @@ impl<'m> SlidingTotals<'m> {
             self.tally.resize(size_of::<Total>() + passed.bytes(), 0)?;
         }
         if self.earlier.is_empty() {
-            self.begin_anew(step, &one)?;
+            self.begin_anew(step, &histogram_at)?;
         }
-        for place in self.later_end..range.end {
-            self.later.add(one(place), &mut self.tally)?;
+        for index in self.later_end..range.end {
+            self.later.add(histogram_at(index), &mut self.tally)?;
         }
         self.later_end = range.end;
         for half in self.earlier.last().map(|(_, earlier)| earlier).into_iter().chain([&self.later]) {
@@ -53,17 +53,24 @@ impl<'m> SlidingTotals<'m> {
         Ok(total)
     }
 
-    fn begin_anew<'h>(&mut self, step: usize, one: &impl Fn(usize) -> &'h NativeHistogram) -> Result<(), PromqlError> {
+    fn begin_anew<'h>(
+        &mut self,
+        step: usize,
+        histogram_at: &impl Fn(usize) -> &'h NativeHistogram,
+    ) -> Result<(), PromqlError> {
         let end = self.ranges[step].end;
         self.tally.resize(std::mem::take(&mut self.later).bytes(), 0)?;
         self.later_end = end;
         let ranges = &self.ranges[step..];
-        let (mut total, mut reached) = (Total::default(), end);
+        let mut total = Total::default();
+        let mut reached = end;
         for range in ranges[..ranges.partition_point(|range| range.start < end)].iter().rev() {
             if range.start == reached {
                 continue;
             }
-            (range.start..reached).rev().try_for_each(|place| total.add(one(place), &mut self.tally))?;
+            for index in (range.start..reached).rev() {
+                total.add(histogram_at(index), &mut self.tally)?;
+            }
             reached = range.start;
             let copy = total.clone();
             self.tally.resize(0, size_of::<Total>() + copy.bytes())?;

@@ -1,7 +1,7 @@
 //! `deriv` and `predict_linear`: the straight line that lies nearest to the samples.
 
 use super::seconds;
-use super::sliding::{Sliding, Summary};
+use super::sliding::{SlidingWindow, Summary};
 use crate::frame::{Frame, Window};
 use crate::rows::{GAP, Numbers, Stretch};
 
@@ -29,7 +29,8 @@ impl Line {
 impl Summary for Line {
     fn join(self, later: Line) -> Line {
         let count = self.count + later.count;
-        let (time, value) = (later.time - self.time, later.value - self.value);
+        let time = later.time - self.time;
+        let value = later.value - self.value;
         let share = later.count / count;
         let weight = self.count * share;
         Line {
@@ -56,9 +57,9 @@ pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -
 }
 
 fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f64) -> Vec<f64> {
-    let mut sliding = Sliding::new();
+    let mut sliding = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
-    let one = |index: usize| Line {
+    let line_at = |index: usize| Line {
         count: 1.0,
         time: seconds(samples.times_ms[index] - samples.times_ms[0]),
         value: samples.values[index],
@@ -67,7 +68,7 @@ fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f
         times_by_values: samples.values[index] * 0.0,
     };
     frame.each_window(samples, |window| {
-        let line = sliding.over(window.low, window.high, one);
+        let line = sliding.over(window.low, window.high, line_at);
         // One point has no direction.
         let line = line.filter(|_| window.high - window.low > 1);
         values.push(line.map_or(GAP, |line| wanted(line, window)));

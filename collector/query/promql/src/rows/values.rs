@@ -5,7 +5,7 @@
 
 use super::GAP;
 use crate::PromqlError;
-use crate::histograms::bounds_of;
+use crate::histograms::layout_bounds;
 use crate::meter::{Meter, Tally};
 use model::{NativeHistogram, SampleValue};
 use std::sync::Arc;
@@ -95,10 +95,10 @@ pub(crate) fn size_of_histograms(histograms: &[Option<Arc<NativeHistogram>>]) ->
 
 /// The memory of a histogram, without what it shares with the one before it.
 fn added_bytes(before: Option<&Arc<NativeHistogram>>, histogram: &Arc<NativeHistogram>) -> usize {
-    let bounds = bounds_of(&histogram.layout);
+    let bounds = layout_bounds(&histogram.layout);
     match before {
         Some(before) if Arc::ptr_eq(before, histogram) => 0,
-        Some(before) if std::ptr::eq(bounds_of(&before.layout), bounds) => histogram.bytes(),
+        Some(before) if std::ptr::eq(layout_bounds(&before.layout), bounds) => histogram.bytes(),
         _ => histogram.bytes() + size_of_val(bounds),
     }
 }

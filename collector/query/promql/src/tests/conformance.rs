@@ -29,15 +29,17 @@ fn anchored_and_smoothed_ranges_are_evaluated_as_documented() {
 /// The number of evaluations in a script, and the line and reason of each that fails.
 fn run(script: &str) -> (usize, Vec<String>) {
     let mut store = Store::default();
-    let (mut cases, mut failures) = (0, Vec::new());
+    let mut cases = 0;
+    let mut failures = Vec::new();
     for command in script::read(script) {
         match command {
             Command::Clear => store = Store::default(),
             Command::Load(series) => load(&mut store.memory, &series),
             Command::Eval(eval) => {
                 cases += 1;
-                failures
-                    .extend(store.judge(&eval).err().map(|reason| format!("{}: {}: {reason}", eval.line, eval.query)));
+                failures.extend(
+                    store.evaluate(&eval).err().map(|reason| format!("{}: {}: {reason}", eval.line, eval.query)),
+                );
             }
         }
     }
@@ -50,7 +52,7 @@ struct Store {
 }
 
 impl Store {
-    fn judge(&self, eval: &Eval) -> Result<(), String> {
+    fn evaluate(&self, eval: &Eval) -> Result<(), String> {
         let settings = settings();
         match Query::parse(&eval.query) {
             Ok(query) => self.check(eval, &query, &settings),
@@ -88,7 +90,7 @@ impl Store {
         let is_series = eval.text.is_none() && eval.raw.is_none();
         let in_range = is_series && !texts.iter().any(|text| eval.query.contains(text));
         let mut variants = vec![(query.clone(), time)];
-        if in_range && !looks_at_steps(query.plan()) {
+        if in_range && !depends_on_steps(query.plan()) {
             let times = if time == 0 { [-1_000, 0, 1_000, 1, 2] } else { [-10 * time, 0, time / 5, time, 10 * time] };
             let mut plan = query.plan().clone();
             pin(&mut plan, time);
@@ -120,7 +122,7 @@ fn message(error: &PromqlError) -> String {
     }
 }
 
-fn check_notes(notes: &[String], wanted: &[script::Wanted], none_wanted: bool) -> Result<(), String> {
+fn check_notes(notes: &[String], wanted: &[script::ExpectedMessage], none_wanted: bool) -> Result<(), String> {
     if none_wanted && !notes.is_empty() {
         return Err(format!("unwanted: {notes:?}"));
     }
@@ -147,9 +149,12 @@ fn check_result(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
         }
         Value::Matrix(series) => {
             let pair = |sample: Sample<'_>| (sample.time_ms, item(sample));
-            let got = series.iter().map(|one| (one.labels.clone(), one.samples.iter().map(pair).collect())).collect();
+            let got = series
+                .iter()
+                .map(|series| (series.labels.clone(), series.samples.iter().map(pair).collect()))
+                .collect();
             let begin = eval.raw.unwrap_or((eval.first_ms, eval.range.map_or(1, |(_, step)| step)));
-            if eval.range.is_some() && !series.is_sorted_by(|one, other| one.labels < other.labels) {
+            if eval.range.is_some() && !series.is_sorted_by(|left, right| left.labels < right.labels) {
                 return Err("the series are not sorted by labels".to_owned());
             }
             compare(got, wanted(eval, begin), false)
@@ -178,40 +183,40 @@ pub(super) fn item(sample: Sample<'_>) -> Item {
 }
 
 type OneSeries = (LabelSet, Vec<(i64, Item)>);
-type Written = Vec<OneSeries>;
+type WrittenSeries = Vec<OneSeries>;
 
-fn is_same(one: &OneSeries, other: &OneSeries) -> bool {
-    let mut pairs = one.1.iter().zip(&other.1);
-    let are_near = pairs.all(|(one, other)| one.0 == other.0 && are_items_near(&one.1, &other.1));
-    one.0 == other.0 && one.1.len() == other.1.len() && are_near
+fn is_same(series: &OneSeries, other: &OneSeries) -> bool {
+    let mut pairs = series.1.iter().zip(&other.1);
+    let are_near = pairs.all(|(left, right)| left.0 == right.0 && are_items_near(&left.1, &right.1));
+    series.0 == other.0 && series.1.len() == other.1.len() && are_near
 }
 
 /// Reset hints are compared only where the script writes one.
-pub(super) fn are_items_near(one: &Item, other: &Item) -> bool {
-    match (one, other) {
-        (Item::Value(one), Item::Value(other)) => is_near(*one, *other),
-        (Item::Histogram(one, has_hint), Item::Histogram(other, other_has_hint)) => {
-            (!(*has_hint && *other_has_hint) || one.reset_hint == other.reset_hint) && are_histograms_near(one, other)
+pub(super) fn are_items_near(item: &Item, other: &Item) -> bool {
+    match (item, other) {
+        (Item::Value(left), Item::Value(right)) => is_near(*left, *right),
+        (Item::Histogram(left, has_hint), Item::Histogram(right, other_has_hint)) => {
+            (!(*has_hint && *other_has_hint) || left.reset_hint == right.reset_hint) && are_histograms_near(left, right)
         }
         _ => false,
     }
 }
 
-fn are_histograms_near(one: &NativeHistogram, other: &NativeHistogram) -> bool {
-    let are_near = |one: &[Bucket], other: &[Bucket]| {
-        let mut pairs = one.iter().zip(other);
-        one.len() == other.len()
-            && pairs.all(|(one, other)| one.index == other.index && is_near(one.count, other.count))
+fn are_histograms_near(histogram: &NativeHistogram, other: &NativeHistogram) -> bool {
+    let are_near = |left: &[Bucket], right: &[Bucket]| {
+        let mut pairs = left.iter().zip(right);
+        left.len() == right.len()
+            && pairs.all(|(left, right)| left.index == right.index && is_near(left.count, right.count))
     };
-    one.layout == other.layout
-        && is_near(one.count, other.count)
-        && is_near(one.sum, other.sum)
-        && is_near(one.zero_count, other.zero_count)
-        && are_near(&one.positive, &other.positive)
-        && are_near(&one.negative, &other.negative)
+    histogram.layout == other.layout
+        && is_near(histogram.count, other.count)
+        && is_near(histogram.sum, other.sum)
+        && is_near(histogram.zero_count, other.zero_count)
+        && are_near(&histogram.positive, &other.positive)
+        && are_near(&histogram.negative, &other.negative)
 }
 
-fn wanted(eval: &Eval, (first_ms, step_ms): (i64, i64)) -> Written {
+fn wanted(eval: &Eval, (first_ms, step_ms): (i64, i64)) -> WrittenSeries {
     let samples = |items: &[Item]| {
         let times = (0..).map(|index| first_ms + step_ms * index);
         times.zip(items.iter().cloned()).filter(|(_, item)| *item != Item::Gap).collect()
@@ -219,45 +224,45 @@ fn wanted(eval: &Eval, (first_ms, step_ms): (i64, i64)) -> Written {
     eval.series.iter().map(|(labels, items)| (labels.clone(), samples(items))).collect()
 }
 
-fn compare(mut got: Written, mut wanted: Written, is_ordered: bool) -> Result<(), String> {
+fn compare(mut got: WrittenSeries, mut wanted: WrittenSeries, is_ordered: bool) -> Result<(), String> {
     if !is_ordered {
-        got.sort_by(|one, other| one.0.cmp(&other.0));
-        wanted.sort_by(|one, other| one.0.cmp(&other.0));
+        got.sort_by(|left, right| left.0.cmp(&right.0));
+        wanted.sort_by(|left, right| left.0.cmp(&right.0));
     }
     wanted.retain(|(_, samples)| !samples.is_empty());
-    if got.len() == wanted.len() && got.iter().zip(&wanted).all(|(one, other)| is_same(one, other)) {
+    if got.len() == wanted.len() && got.iter().zip(&wanted).all(|(left, right)| is_same(left, right)) {
         return Ok(());
     }
     Err(format!("{got:?} instead of {wanted:?}"))
 }
 
-fn is_near(one: f64, other: f64) -> bool {
-    if is_stale(one) != is_stale(other) {
+fn is_near(left: f64, right: f64) -> bool {
+    if is_stale(left) != is_stale(right) {
         return false;
     }
-    if one.is_nan() || other.is_nan() {
-        return one.is_nan() && other.is_nan();
+    if left.is_nan() || right.is_nan() {
+        return left.is_nan() && right.is_nan();
     }
-    if one == other {
+    if left == right {
         return true;
     }
-    if one == 0.0 || other == 0.0 {
-        return (one - other).abs() < 2e-314;
+    if left == 0.0 || right == 0.0 {
+        return (left - right).abs() < 2e-314;
     }
-    (one - other).abs() / (one.abs() + other.abs()).min(f64::MAX) < 1e-6
+    (left - right).abs() / (left.abs() + right.abs()).min(f64::MAX) < 1e-6
 }
 
 /// Whether a query calls anything whose value depends on the step, so that it cannot be pinned.
-fn looks_at_steps(node: &Node) -> bool {
+fn depends_on_steps(node: &Node) -> bool {
     match &node.kind {
         Kind::Number(_) | Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) => false,
-        Kind::Subquery(subquery) => looks_at_steps(&subquery.inner),
-        Kind::Call(function, arguments) => function.looks_at_steps() || arguments.iter().any(looks_at_steps),
+        Kind::Subquery(subquery) => depends_on_steps(&subquery.inner),
+        Kind::Call(function, arguments) => function.depends_on_steps() || arguments.iter().any(depends_on_steps),
         Kind::Aggregate(aggregate) => {
-            aggregate.parameter.iter().any(looks_at_steps) || looks_at_steps(&aggregate.argument)
+            aggregate.parameter.iter().any(depends_on_steps) || depends_on_steps(&aggregate.argument)
         }
-        Kind::Binary(binary) => looks_at_steps(&binary.left) || looks_at_steps(&binary.right),
-        Kind::Negated(inner) => looks_at_steps(inner),
+        Kind::Binary(binary) => depends_on_steps(&binary.left) || depends_on_steps(&binary.right),
+        Kind::Negated(inner) => depends_on_steps(inner),
     }
 }
 
@@ -274,9 +279,15 @@ fn pin(node: &mut Node, time_ms: i64) {
         Kind::Range(range) => drop(pin_moment(&mut range.selector.moment)),
         // What is inside looks from the steps of the subquery.
         Kind::Subquery(subquery) => drop(pin_moment(&mut subquery.moment)),
-        Kind::Call(_, arguments) => arguments.iter_mut().for_each(|argument| pin(argument, time_ms)),
+        Kind::Call(_, arguments) => {
+            for argument in arguments.iter_mut() {
+                pin(argument, time_ms);
+            }
+        }
         Kind::Aggregate(aggregate) => {
-            aggregate.parameter.iter_mut().for_each(|parameter| pin(parameter, time_ms));
+            for parameter in aggregate.parameter.iter_mut() {
+                pin(parameter, time_ms);
+            }
             pin(&mut aggregate.argument, time_ms);
         }
         Kind::Binary(binary) => {
@@ -312,7 +323,8 @@ mod suite_promql {
         assert!(!paths.is_empty(), "{missing}");
         paths.sort();
         let mut table = String::from("| file | cases | pass |\n|---|---|---|\n");
-        let (mut case_count, mut failures) = (0, Vec::new());
+        let mut case_count = 0;
+        let mut failures = Vec::new();
         for path in paths {
             let name = path.file_stem().unwrap().to_str().unwrap().to_owned();
             let (cases, failed) = run(&fs::read_to_string(&path).unwrap());

@@ -5,10 +5,10 @@ use crate::{Alone, Engine, PromqlError, Query, Settings, Steps};
 use model::{BucketLayout, NAME_LABEL, NativeHistogram, QueryWatch, ResetHint, SeriesError};
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::{Duration, Instant};
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 const MIB: usize = 1 << 20;
 /// What a query may hold, and what it may take in fact: what is not worth counting has some room.
@@ -50,13 +50,14 @@ fn dataset() -> Memory {
     let mut memory = Memory::default();
     for number in 0..2_000u32 {
         let name = if number % 2 == 0 { "a_total" } else { "b" };
-        let (pod, job) = (format!("service-{number}-5f7d8c9b4-x2x{number}"), format!("job-{}", number % 7));
+        let pod = format!("service-{number}-5f7d8c9b4-x2x{number}");
+        let job = format!("job-{}", number % 7);
         let values = (0..60).map(|sample| f64::from(number * 7 + sample)).collect::<Vec<f64>>();
         let times_ms = (0..60).map(|sample| sample * 10_000).collect();
         let labels = super::memory::labels(&[(NAME_LABEL, name), ("pod", &pod), ("job", &job), ("zone", "a")]);
         memory.series.push((labels, model::Samples::floats(times_ms, values)));
     }
-    memory.series.sort_by(|one, other| one.0.cmp(&other.0));
+    memory.series.sort_by(|left, right| left.0.cmp(&right.0));
     memory
 }
 
@@ -125,8 +126,12 @@ impl QueryWatch for Reports {
 
 #[test]
 fn a_sort_by_many_labels_can_end_after_each() {
-    let (mut memory, watch, settings) = (Memory::default(), Reports::default(), Settings::default());
-    ["1", "2"].into_iter().for_each(|pod| memory.add(&[(NAME_LABEL, "a"), ("pod", pod)], 1, &[1.0]));
+    let mut memory = Memory::default();
+    let watch = Reports::default();
+    let settings = Settings::default();
+    for pod in ["1", "2"] {
+        memory.add(&[(NAME_LABEL, "a"), ("pod", pod)], 1, &[1.0]);
+    }
     let query = Query::parse(&format!("sort_by_label(a{})", ", 'pod'".repeat(1_000))).unwrap();
     Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings }.instant(&query, 0).unwrap();
     assert!(watch.0.into_inner() >= 1_000);
@@ -232,14 +237,14 @@ mod suite_limits {
             "(#) unless on (pod) (#)",
             "(#) == bool on (pod) (#)",
         ];
-        for (place, one) in around.iter().enumerate() {
+        for (index, outer) in around.iter().enumerate() {
             for inner in ["a_total", "{__name__=~\".+\"}"] {
-                drop(ask(&memory, &one.replace('#', inner)));
+                drop(ask(&memory, &outer.replace('#', inner)));
             }
             // Each around a few others; all pairs take a minute.
             for step in [1, 5, 11] {
-                let other = around[(place * step + step) % around.len()];
-                drop(ask(&memory, &other.replace('#', &one.replace('#', "a_total"))));
+                let other = around[(index * step + step) % around.len()];
+                drop(ask(&memory, &other.replace('#', &outer.replace('#', "a_total"))));
             }
         }
     }

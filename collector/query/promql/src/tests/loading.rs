@@ -12,8 +12,8 @@ pub(super) fn load(memory: &mut Memory, load: &Load) {
     let converted = if load.converts_histograms { converted(&load.series) } else { Vec::new() };
     for (labels, items) in load.series.iter().chain(&converted) {
         let offsets = load.starts.iter().find(|(known, _)| known == labels).map(|(_, offsets)| offsets);
-        let place = memory.series.iter().position(|(known, _)| known == labels);
-        let known = place.map(|place| memory.series.remove(place).1).unwrap_or_default();
+        let index = memory.series.iter().position(|(known, _)| known == labels);
+        let known = index.map(|index| memory.series.remove(index).1).unwrap_or_default();
         let mut all: BTreeMap<i64, Sample<'_>> = known.iter().map(|sample| (sample.time_ms, sample)).collect();
         for (index, item) in items.iter().enumerate() {
             let time_ms = load.interval_ms * i64::try_from(index).unwrap();
@@ -27,7 +27,7 @@ pub(super) fn load(memory: &mut Memory, load: &Load) {
         }
         memory.series.push((labels.clone(), with_hints(all.into_values())));
     }
-    memory.series.sort_by(|one, other| one.0.cmp(&other.0));
+    memory.series.sort_by(|left, right| left.0.cmp(&right.0));
 }
 
 /// Prometheus marks each histogram that continues the one before it in the same chunk, and the scripts expect that.
@@ -90,7 +90,7 @@ fn converted(series: &[(LabelSet, Vec<Item>)]) -> Vec<(LabelSet, Vec<Item>)> {
 }
 
 fn native(Classic { mut buckets, count, sum }: Classic) -> Item {
-    buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+    buckets.sort_by(|left, right| left.0.total_cmp(&right.0));
     buckets.dedup_by_key(|bucket| bucket.0);
     let count = count.or(buckets.last().map(|bucket| bucket.1)).unwrap_or(0.0);
     buckets.retain(|bucket| bucket.0 != f64::INFINITY);

@@ -59,14 +59,14 @@ impl Memory {
             });
         }
         self.series.push((labels(pairs), samples));
-        self.series.sort_by(|one, other| one.0.cmp(&other.0));
+        self.series.sort_by(|left, right| left.0.cmp(&right.0));
     }
 
     /// One series with a value each `interval_ms` from 0 on.
     pub(super) fn add(&mut self, pairs: &[(&str, &str)], interval_ms: i64, values: &[f64]) {
         let times_ms = (0..).map(|index| index * interval_ms).take(values.len()).collect();
         self.series.push((labels(pairs), Samples::floats(times_ms, values.to_vec())));
-        self.series.sort_by(|one, other| one.0.cmp(&other.0));
+        self.series.sort_by(|left, right| left.0.cmp(&right.0));
     }
 
     pub(super) fn engine<'a>(&'a self, settings: &'a Settings) -> Engine<'a> {
@@ -87,7 +87,7 @@ impl SeriesSource for Memory {
         let fits =
             |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
         let found = self.series.iter().enumerate().filter(|(_, (labels, _))| fits(labels));
-        Ok(found.map(|(place, (labels, _))| FoundSeries { labels: labels.clone(), place: place as u64 }).collect())
+        Ok(found.map(|(index, (labels, _))| FoundSeries { labels: labels.clone(), position: index as u64 }).collect())
     }
 
     fn read(
@@ -99,10 +99,12 @@ impl SeriesSource for Memory {
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {
             self.reads.fetch_add(1, Ordering::Relaxed);
-            let (_, all) = &self.series[usize::try_from(found.place).unwrap()];
+            let (_, all) = &self.series[usize::try_from(found.position).unwrap()];
             let mut samples = Samples::default();
             let wanted = all.iter().filter(|sample| (selection.first_ms..=selection.last_ms).contains(&sample.time_ms));
-            wanted.for_each(|sample| samples.push_sample(sample));
+            for sample in wanted {
+                samples.push_sample(sample);
+            }
             each(index, &samples)?;
         }
         Ok(())

@@ -17,19 +17,19 @@ fn memory() -> Memory {
 
 /// `name{a="b"} value`, in the order of the result.
 fn written(result: &QueryOutput) -> String {
-    let one = |labels: &model::LabelSet, value: String| {
+    let render = |labels: &model::LabelSet, value: String| {
         let pairs: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
         format!("{} {value}", pairs.join(","))
     };
     let lines: Vec<String> = match &result.value {
         Value::Scalar { value, .. } => vec![value.to_string()],
         Value::Text { text, .. } => vec![text.clone()],
-        Value::Vector(points) => points.iter().map(|point| one(&point.labels, point.value.to_string())).collect(),
+        Value::Vector(points) => points.iter().map(|point| render(&point.labels, point.value.to_string())).collect(),
         Value::Matrix(series) => {
             let samples = series.iter().map(|series| {
                 let pairs = series.samples.times_ms.iter().zip(&series.samples.values);
                 let samples: Vec<String> = pairs.map(|(time, value)| format!("{value}@{}", time / 1_000)).collect();
-                one(&series.labels, samples.join(" "))
+                render(&series.labels, samples.join(" "))
             });
             samples.collect()
         }

@@ -36,27 +36,27 @@ pub(super) struct Eval {
     /// The times of the samples of a range.
     pub(super) raw: Option<(i64, i64)>,
     pub(super) is_ordered: bool,
-    pub(super) fails: Option<Wanted>,
-    pub(super) warnings: Vec<Wanted>,
-    pub(super) infos: Vec<Wanted>,
+    pub(super) fails: Option<ExpectedMessage>,
+    pub(super) warnings: Vec<ExpectedMessage>,
+    pub(super) infos: Vec<ExpectedMessage>,
     pub(super) has_no_warning: bool,
     pub(super) has_no_info: bool,
 }
 
 /// What a message has to be.
 #[derive(Debug, Clone)]
-pub(super) enum Wanted {
+pub(super) enum ExpectedMessage {
     Any,
     Text(String),
     Pattern(String),
 }
 
-impl Wanted {
+impl ExpectedMessage {
     pub(super) fn fits(&self, message: &str) -> bool {
         match self {
-            Wanted::Any => true,
-            Wanted::Text(text) => message == text,
-            Wanted::Pattern(pattern) => regex::Regex::new(pattern).unwrap().is_match(message),
+            ExpectedMessage::Any => true,
+            ExpectedMessage::Text(text) => message == text,
+            ExpectedMessage::Pattern(pattern) => regex::Regex::new(pattern).unwrap().is_match(message),
         }
     }
 }
@@ -93,7 +93,7 @@ pub(super) fn read(script: &str) -> Vec<Command> {
 }
 
 fn eval(line: usize, word: &str, rest: &str, body: &[&str]) -> Eval {
-    let mut eval = Eval { line, fails: (word == "eval_fail").then_some(Wanted::Any), ..Eval::default() };
+    let mut eval = Eval { line, fails: (word == "eval_fail").then_some(ExpectedMessage::Any), ..Eval::default() };
     let mut words = rest.splitn(4, char::is_whitespace);
     match words.next().unwrap() {
         "instant" => {
@@ -125,9 +125,9 @@ fn expect(eval: &mut Eval, expectation: &str) {
     let (what, rest) = expectation.split_once(' ').unwrap_or((expectation, ""));
     let rest = rest.trim();
     let wanted = match rest.split_once(':') {
-        Some(("msg", text)) => Wanted::Text(text.trim().to_owned()),
-        Some(("regex", pattern)) => Wanted::Pattern(pattern.trim().to_owned()),
-        _ => Wanted::Any,
+        Some(("msg", text)) => ExpectedMessage::Text(text.trim().to_owned()),
+        Some(("regex", pattern)) => ExpectedMessage::Pattern(pattern.trim().to_owned()),
+        _ => ExpectedMessage::Any,
     };
     match what {
         "fail" => eval.fails = Some(wanted),
@@ -152,7 +152,8 @@ pub(super) fn duration(text: &str) -> i64 {
         return -duration(later);
     }
     let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("", 1_000)];
-    let (mut rest, mut total) = (text.trim_start_matches('+'), 0);
+    let mut rest = text.trim_start_matches('+');
+    let mut total = 0;
     while !rest.is_empty() {
         let (digits, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit()).unwrap_or(rest.len()));
         let (unit, unit_ms) = units.into_iter().find(|(unit, _)| after.starts_with(unit)).unwrap();
@@ -171,8 +172,8 @@ fn starts((metric, words): (&str, &str)) -> (LabelSet, Vec<Option<i64>>) {
             offsets.extend((0..count.unwrap_or(1)).map(|_| None));
             continue;
         }
-        let step = first.rfind(['+', '-']).filter(|&place| place > 0);
-        let (first, step) = step.map_or((first, "0"), |place| first.split_at(place));
+        let step = first.rfind(['+', '-']).filter(|&index| index > 0);
+        let (first, step) = step.map_or((first, "0"), |index| first.split_at(index));
         offsets.extend((0..=count.unwrap_or(0)).map(|index: i64| Some(duration(first) + index * duration(step))));
     }
     (series(metric).0, offsets)

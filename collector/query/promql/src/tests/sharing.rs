@@ -25,7 +25,8 @@ fn many_series(count: u32) -> Memory {
 fn many_histograms(count: i32) -> Memory {
     let mut memory = Memory::default();
     for number in 0..count {
-        let (job, instance) = (format!("job-{}", number % 3), number.to_string());
+        let job = format!("job-{}", number % 3);
+        let instance = number.to_string();
         for (name, hint) in [("h", ResetHint::Unknown), ("d", ResetHint::Delta)] {
             let samples = (0..20).map(|sample| {
                 let grown = f64::from(1 + sample % 13) * (0.1 + 1e9 / f64::from(number + 1));
@@ -41,13 +42,18 @@ struct Several(usize);
 
 impl WorkerThreads for Several {
     fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
-        thread::scope(|scope| (0..self.0.min(most)).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            for _ in 0..self.0.min(most) {
+                drop(scope.spawn(work));
+            }
+        });
     }
 }
 
 #[test]
 fn a_result_does_not_depend_on_the_number_of_threads() {
-    let (floats, histograms) = (many_series(500), many_histograms(200));
+    let floats = many_series(500);
+    let histograms = many_histograms(200);
     let settings = Settings::default();
     let of_floats =
         ["sum by (job) (rate(x_total[1m]))", "avg(x_total)", "stddev by (job) (x_total)", "topk(3, x_total)"];
@@ -119,7 +125,9 @@ impl SeriesSource for Heavy {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.0.read(selection, series, watch, &mut |index, samples| {
-            samples.times_ms.iter().try_for_each(|_| watch.holds(1 << 20))?;
+            for _ in samples.times_ms.iter() {
+                watch.holds(1 << 20)?;
+            }
             self.1.fetch_max(samples.times_ms.len(), Ordering::Relaxed);
             each(index, samples)?;
             samples.times_ms.iter().try_for_each(|_| watch.holds(-(1 << 20)))
@@ -134,8 +142,8 @@ fn large_series_are_read_in_slices_with_the_same_results() {
         let values: Vec<f64> = (0..length).map(|sample| f64::from(sample % 7)).collect();
         memory.add(&[(NAME_LABEL, "c_bucket"), ("le", bound)], 30_000, &values);
     }
-    let (heavy, settings) =
-        (Heavy(memory, AtomicUsize::new(0)), Settings { lookback_ms: 40_000, ..Settings::default() });
+    let heavy = Heavy(memory, AtomicUsize::new(0));
+    let settings = Settings { lookback_ms: 40_000, ..Settings::default() };
     for text in [
         "h",
         "resets(h[70s] offset 1m)",
@@ -232,7 +240,8 @@ fn the_work_of_a_rate_of_histograms_does_not_grow_with_its_range() {
             (0..600).map(|sample| histogram(3, hint, (0..100).map(|index| (index, f64::from(1 + sample % 50)))));
         memory.add_histograms(&[(NAME_LABEL, name)], 1_000, samples);
     }
-    let (settings, steps) = (Settings::default(), Steps { step_ms: 1_000, ..STEPS });
+    let settings = Settings::default();
+    let steps = Steps { step_ms: 1_000, ..STEPS };
     for text in ["rate(h[5m])", "rate(d[5m])", "sum_over_time(d[5m])"] {
         // Twenty passes over each sample; a range has up to 300 of them.
         let watch = strict(20 * 600 * 100);

@@ -77,10 +77,10 @@ fn queries() -> impl Strategy<Value = String> {
             "(#) == bool (#)",
             "(#) + fill (1) (#)",
         ];
-        let one = (proptest::sample::select(around.to_vec()), inner.clone());
+        let nested = (proptest::sample::select(around.to_vec()), inner.clone());
         let two = (proptest::sample::select(between.to_vec()), inner.clone(), inner);
         prop_oneof![
-            one.prop_map(|(around, inner)| around.replace('#', &inner)),
+            nested.prop_map(|(around, inner)| around.replace('#', &inner)),
             two.prop_map(|(between, left, right)| between.replacen('#', &left, 1).replacen(
                 "(#)",
                 &format!("({right})"),
@@ -102,7 +102,7 @@ fn memory(series: &[Vec<Option<i8>>]) -> Memory {
     let labels = labels.into_iter().chain([("h", "x", "1"), ("h", "x", "2"), ("h", "y", "1")]);
     let mut memory = Memory::default();
     for ((name, job, i), samples) in labels.zip(series) {
-        let mut one = model::Samples::default();
+        let mut single = model::Samples::default();
         for (time, sample) in samples.iter().enumerate() {
             let value = match sample {
                 None => continue,
@@ -114,19 +114,19 @@ fn memory(series: &[Vec<Option<i8>>]) -> Memory {
                 let hint = if i == "2" { ResetHint::Delta } else { ResetHint::Unknown };
                 let buckets = (1..4).map(|index| (index, 1.0 + (value / f64::from(index)).floor()));
                 let histogram = Arc::new(histogram(i8::from(value != 8.0), hint, buckets));
-                one.push_sample(Sample { time_ms, start_ms: 0, value: SampleValue::Histogram(&histogram) });
+                single.push_sample(Sample { time_ms, start_ms: 0, value: SampleValue::Histogram(&histogram) });
             } else {
-                one.push(time_ms, value);
+                single.push(time_ms, value);
             }
         }
-        memory.series.push((super::memory::labels(&[(NAME_LABEL, name), ("job", job), ("i", i)]), one));
+        memory.series.push((super::memory::labels(&[(NAME_LABEL, name), ("job", job), ("i", i)]), single));
     }
     memory
 }
 
-fn is_near(one: &Item, other: &Item) -> bool {
-    let (&Item::Value(one), &Item::Value(other)) = (one, other) else { return are_items_near(one, other) };
-    one == other || one.is_nan() && other.is_nan() || (one - other).abs() <= 1e-9 * (1.0 + one.abs())
+fn is_near(item: &Item, right: &Item) -> bool {
+    let (&Item::Value(left), &Item::Value(right)) = (item, right) else { return are_items_near(item, right) };
+    left == right || left.is_nan() && right.is_nan() || (left - right).abs() <= 1e-9 * (1.0 + left.abs())
 }
 
 proptest! {
@@ -148,15 +148,15 @@ proptest! {
             let column: BTreeMap<&LabelSet, Item> = whole
                 .iter()
                 .filter_map(|series| {
-                    let place = series.samples.times_ms.iter().position(|at| *at == time)?;
-                    Some((&series.labels, item(series.samples.get(place))))
+                    let index = series.samples.times_ms.iter().position(|at| *at == time)?;
+                    Some((&series.labels, item(series.samples.get(index))))
                 })
                 .collect();
             let result = result.map_err(|error| TestCaseError::fail(format!("only the instant query fails: {text}: {error}")))?;
             let Value::Vector(points) = &result.value else { panic!("no vector") };
             let instant: BTreeMap<&LabelSet, Item> = points.iter().map(|point| (&point.labels, item(point.sample()))).collect();
             let are_same = column.len() == instant.len()
-                && column.iter().zip(&instant).all(|(one, other)| one.0 == other.0 && is_near(one.1, other.1));
+                && column.iter().zip(&instant).all(|(left, right)| left.0 == right.0 && is_near(left.1, right.1));
             prop_assert!(are_same, "{} at {} ms: {:?} in the range, {:?} by itself", text, time, column, instant);
         }
     }

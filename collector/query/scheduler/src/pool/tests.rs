@@ -43,7 +43,8 @@ fn work(guard: &QueryGuard, length: Duration) {
 fn a_query_stands_back_and_no_worker_does() {
     let before = nice();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let (pool, tenant) = (pool(2), tenant("a"));
+    let pool = pool(2);
+    let tenant = tenant("a");
     runtime.block_on(async {
         for _ in 0..8 {
             assert_eq!(pool.run(pool.job_spec(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), before.max(5));
@@ -82,35 +83,41 @@ async fn a_short_query_is_answered_beside_long_ones_of_its_tenant_and_of_others(
     }
     // Their callers go, and with them all that they asked.
     long.shutdown().await;
-    let is_free = async || pool.memory.whole.used_bytes() == 0 && pool.text_memory.whole.used_bytes() == 0;
-    eventually_async("their memory is free", is_free).await;
+    eventually_async("their memory is free", async || {
+        pool.memory.whole.used_bytes() == 0 && pool.text_memory.whole.used_bytes() == 0
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn equal_queries_that_wait_are_answered_once_and_later_ones_anew() {
     let pool = pool(1);
-    let (begun, ends) = (Arc::new(Barrier::new(2)), Arc::new(Barrier::new(2)));
+    let begun = Arc::new(Barrier::new(2));
+    let ends = Arc::new(Barrier::new(2));
     let ask = |name: &'static str, job: &'static str, results: Arc<AtomicUsize>| {
         let pool = pool.clone();
         async move {
             let tenant = tenant(name);
-            let work = move |_: &QueryGuard| {
+            pool.run_shared(&tenant, job.to_owned(), move |_: &QueryGuard| {
                 let text = results.fetch_add(1, Ordering::SeqCst).to_string();
                 Ok(vec![text.to_string()])
-            };
-            pool.run_shared(&tenant, job.to_owned(), work).await.unwrap().concat()
+            })
+            .await
+            .unwrap()
+            .concat()
         }
     };
-    let (first, second) = (begun.clone(), ends.clone());
+    let first = begun.clone();
+    let second = ends.clone();
     let busy = tokio::spawn({
         let pool = pool.clone();
         async move {
-            let work = move |_: &QueryGuard| {
+            pool.run(pool.job_spec(&tenant("a")), move |_: &QueryGuard| {
                 first.wait();
                 second.wait();
                 Ok::<_, ApiError>(())
-            };
-            pool.run(pool.job_spec(&tenant("a")), work).await
+            })
+            .await
         }
     });
     tokio::task::spawn_blocking(move || begun.wait()).await.unwrap();
@@ -137,7 +144,8 @@ async fn equal_queries_that_wait_are_answered_once_and_later_ones_anew() {
 #[tokio::test]
 async fn one_that_goes_takes_no_result_from_the_others() {
     let pool = pool(1);
-    let (tenant, ends) = (tenant("a"), Arc::new(Barrier::new(2)));
+    let tenant = tenant("a");
+    let ends = Arc::new(Barrier::new(2));
     let second = ends.clone();
     let busy = pool.run(pool.job_spec(&tenant), move |_| {
         second.wait();
@@ -146,13 +154,17 @@ async fn one_that_goes_takes_no_result_from_the_others() {
     tokio::pin!(busy);
     assert!(tokio::time::timeout(Duration::from_millis(5), &mut busy).await.is_err());
     let ask = || {
-        let (pool, tenant) = (pool.clone(), tenant.clone());
+        let pool = pool.clone();
+        let tenant = tenant.clone();
         tokio::spawn(async move {
-            let work = |_: &QueryGuard| Err(ApiError::new(ErrorClass::NotFound, "nothing"));
-            pool.run_shared(&tenant, "up".to_owned(), work).await
+            pool.run_shared(&tenant, "up".to_owned(), |_: &QueryGuard| {
+                Err(ApiError::new(ErrorClass::NotFound, "nothing"))
+            })
+            .await
         })
     };
-    let (first, other) = (ask(), ask());
+    let first = ask();
+    let other = ask();
     tokio::time::sleep(Duration::from_millis(5)).await;
     first.abort();
     assert!(first.await.is_err());
@@ -165,9 +177,11 @@ async fn one_that_goes_takes_no_result_from_the_others() {
 async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
     let settings = QuerySettings { query_threads: 1, query_memory_bytes: 1 << 20, ..QuerySettings::default() };
     let pool = Arc::new(QueryPool::<()>::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 20), settings));
-    let (greedy, modest, ends) = (tenant("greedy"), tenant("modest"), Arc::new(Barrier::new(2)));
+    let greedy = tenant("greedy");
+    let modest = tenant("modest");
+    let ends = Arc::new(Barrier::new(2));
     let second = ends.clone();
-    let busy = move |_: &Begun| {
+    let busy = move |_: &StartedQuery| {
         second.wait();
     };
     pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(busy)).unwrap();
@@ -180,7 +194,9 @@ async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
 
 #[tokio::test]
 async fn a_query_that_lacks_memory_only_beside_others_starts_over_behind_them() {
-    let (pool, tenant, refusals) = (pool(1), tenant("a"), Arc::new(AtomicUsize::new(0)));
+    let pool = pool(1);
+    let tenant = tenant("a");
+    let refusals = Arc::new(AtomicUsize::new(0));
     let ask = |name: &str, mebibytes: isize| {
         let refusals = refusals.clone();
         pool.run_shared(&tenant, name.to_owned(), move |guard| {
@@ -202,8 +218,9 @@ async fn a_query_that_lacks_memory_only_beside_others_starts_over_behind_them() 
 
 #[tokio::test]
 async fn a_query_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
-    let (pool, tenant) = (pool(2), tenant("a"));
-    let memory = pool.memory.of(&tenant);
+    let pool = pool(2);
+    let tenant = tenant("a");
+    let memory = pool.memory.for_tenant(&tenant);
     let held = memory.try_reserve(memory.free_bytes()).unwrap();
     let small = pool.run_shared(&tenant, "small".to_owned(), |guard| {
         model::QueryWatch::holds(&guard.for_series(), 1).map_err(|_| no_turn())?;
@@ -218,7 +235,8 @@ async fn a_query_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
 
 #[tokio::test]
 async fn work_ends_when_its_last_caller_has_gone() {
-    let (pool, tenant) = (pool(1), tenant("a"));
+    let pool = pool(1);
+    let tenant = tenant("a");
     let (tx, mut rx) = tokio::sync::mpsc::channel(1);
     let pending = pool.run_shared(&tenant, "endless".to_owned(), move |guard| {
         tx.try_send(()).unwrap();

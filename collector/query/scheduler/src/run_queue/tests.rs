@@ -15,7 +15,7 @@ impl Game {
 
     fn asks(&mut self, who: &str, what: &'static str) -> u64 {
         self.submitted += 1;
-        let waiting = Waiting {
+        let waiting = WaitingQuery {
             number: self.submitted,
             rank: self.submitted,
             worked: Duration::ZERO,
@@ -26,7 +26,7 @@ impl Game {
         self.submitted
     }
 
-    fn next(&mut self) -> Option<Waiting<&'static str>> {
+    fn next(&mut self) -> Option<WaitingQuery<&'static str>> {
         self.scheduler.next()
     }
 
@@ -35,8 +35,8 @@ impl Game {
     }
 
     /// It has worked for a slice and wants another one; who is next?
-    fn goes_on(&mut self, who: &str, job: Waiting<&'static str>) -> Waiting<&'static str> {
-        let again = Waiting { worked: job.worked + 25 * MILLISECOND, has_begun: true, ..job };
+    fn goes_on(&mut self, who: &str, job: WaitingQuery<&'static str>) -> WaitingQuery<&'static str> {
+        let again = WaitingQuery { worked: job.worked + 25 * MILLISECOND, has_begun: true, ..job };
         self.scheduler.wait_again(&tenant(who), again);
         self.next().expect("somebody waits, and a turn is free")
     }
@@ -95,7 +95,7 @@ fn a_short_query_goes_before_long_ones_of_its_own_tenant() {
     let mut slices = 1;
     while game.goes_on("a", running).wake != "short" {
         slices += 1;
-        running = Waiting { number: 1, rank: 1, worked: LONG, has_begun: true, wake: "long" };
+        running = WaitingQuery { number: 1, rank: 1, worked: LONG, has_begun: true, wake: "long" };
     }
     assert!(slices <= 2, "{slices} slices");
 }
@@ -129,7 +129,7 @@ fn an_old_query_goes_on_beside_an_endless_row_of_new_ones() {
     let mut game = Game::new(1);
     game.asks("a", "old");
     let running = game.next().unwrap();
-    let old = Waiting { worked: LONG, has_begun: true, ..running };
+    let old = WaitingQuery { worked: LONG, has_begun: true, ..running };
     game.scheduler.wait_again(&tenant("a"), old);
     let turns_of_old = (0..100).filter(|_| {
         game.asks("a", "new");
@@ -169,7 +169,7 @@ fn what_nobody_waits_for_leaves_the_line_or_goes_next_to_end() {
     assert_eq!(game.scheduler.leave(gone).map(|left| left.wake), Some("gone"));
     assert_eq!(game.scheduler.len(), 0);
     let number = running.number;
-    game.scheduler.wait(&tenant("a"), Waiting { worked: LONG, has_begun: true, ..running });
+    game.scheduler.wait(&tenant("a"), WaitingQuery { worked: LONG, has_begun: true, ..running });
     game.asks("a", "other");
     assert!(game.scheduler.leave(number).is_none());
     game.scheduler.give_back(&tenant("a"));

@@ -48,7 +48,8 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
     let turns = turns(2);
     let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
     let (begun, seen) = mpsc::sync_channel(MESSAGES_MAX);
-    let (answered, is_answered) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+    let answered = Arc::new(AtomicUsize::new(0));
+    let is_answered = Arc::new(AtomicUsize::new(0));
     let until = answered.clone();
     turns.submit(&tenant(), Duration::ZERO, move |job| {
         let helpers = Helpers(job);

@@ -10,10 +10,9 @@ fn search_lang() {
 /// A seed that says nothing new is no seed.
 #[test]
 fn seeds_are_queries_and_errors() {
-    let is_query = |seed: &testkit::fuzz_corpus::Seed| {
-        std::str::from_utf8(&seed.bytes).is_ok_and(|text| crate::parse(text, super::NOW).is_ok())
-    };
-    let (queries, errors): (Vec<_>, Vec<_>) = seeds("search_lang").into_iter().partition(is_query);
+    let (queries, errors): (Vec<_>, Vec<_>) = seeds("search_lang")
+        .into_iter()
+        .partition(|seed| std::str::from_utf8(&seed.bytes).is_ok_and(|text| crate::parse(text, super::NOW).is_ok()));
     let names = |seeds: &[testkit::fuzz_corpus::Seed]| seeds.iter().map(|seed| seed.name.clone()).collect::<Vec<_>>();
     assert!(queries.len() >= 12, "queries: {:?}, mistakes: {:?}", names(&queries), names(&errors));
     assert!(errors.len() >= 8, "queries: {:?}, mistakes: {:?}", names(&queries), names(&errors));

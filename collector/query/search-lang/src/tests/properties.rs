@@ -141,8 +141,8 @@ proptest! {
         let again = render_pipeline(&parsed.0, &parsed.1).map(|query| crate::parse_pipeline(&query, NOW));
         // A filter has several forms that mean the same; all else of a pipe has one.
         prop_assert_eq!(parsed.1.len(), pipes.len());
-        for (parsed, own) in parsed.1.iter().zip(&pipes) {
-            prop_assert!(parsed == own || matches!((parsed, own), (Pipe::Where(_), Pipe::Where(_))), "{} {:?}", query, parsed);
+        for (parsed, original) in parsed.1.iter().zip(&pipes) {
+            prop_assert!(parsed == original || matches!((parsed, original), (Pipe::Where(_), Pipe::Where(_))), "{} {:?}", query, parsed);
         }
         prop_assert_eq!(again, Some(Ok(parsed)), "{}", query);
     }

@@ -9,7 +9,7 @@ pub(super) use crate::render::render;
 fn name(field: &Field) -> String {
     match field {
         Field::Attribute(key) => quote(key),
-        known => crate::field::name_of(known, model::Signal::Logs),
+        known => crate::field::spell_field(known, model::Signal::Logs),
     }
 }
 

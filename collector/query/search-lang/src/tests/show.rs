@@ -8,15 +8,16 @@ pub(super) fn show(filter: &Filter) -> String {
         Filter::And(parts) => format!("({})", joined(parts, " & ")),
         Filter::Or(parts) => format!("({})", joined(parts, " | ")),
         Filter::Not(inner) => format!("not {}", show(inner)),
-        Filter::Text { target, term } => format!("{}{}", place(target), show_term(term)),
-        Filter::Exact { target, term } => format!("{}exactly {}", place(target), show_term(term)),
+        Filter::Text { target, term } => format!("{}{}", location(target), show_term(term)),
+        Filter::Exact { target, term } => format!("{}exactly {}", location(target), show_term(term)),
         Filter::Wildcard { target, wildcard } => {
             let pieces: Vec<String> = wildcard.pieces.iter().map(|piece| format!("{piece:?}")).collect();
             let star = |is_open: bool| if is_open { "*" } else { "" };
-            let (start, end) = (star(wildcard.is_open_start), star(wildcard.is_open_end));
-            format!("{}{start}{}{end}", place(target), pieces.join("*"))
+            let start = star(wildcard.is_open_start);
+            let end = star(wildcard.is_open_end);
+            format!("{}{start}{}{end}", location(target), pieces.join("*"))
         }
-        Filter::Regex { target, regex } => format!("{}/{regex}/", place(target)),
+        Filter::Regex { target, regex } => format!("{}/{regex}/", location(target)),
         Filter::OneOf { field, values } => format!("{} in {values:?}", name(field)),
         Filter::InIpRange { field, range } => format!("{} in {} to {}", name(field), range.first(), range.last()),
         Filter::Equals { field, value } => format!("{} is {value:?}", name(field)),
@@ -31,7 +32,7 @@ fn joined(parts: &[Filter], between: &str) -> String {
     parts.iter().map(show).collect::<Vec<_>>().join(between)
 }
 
-fn place(target: &TextTarget) -> String {
+fn location(target: &TextTarget) -> String {
     match target {
         TextTarget::Anywhere => String::new(),
         TextTarget::Field(field) | TextTarget::Printed(field) => format!("{} has ", name(field)),

@@ -8,7 +8,7 @@ use super::token::Token;
 use super::unsupported;
 use crate::error::SearchLangError;
 use crate::regex::{self, Cost};
-use crate::scanner::Slashed;
+use crate::scanner::SlashedRegex;
 use model::{
     Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, SpanExpr, SpanKind, SpanStatus, TextTarget,
 };
@@ -24,7 +24,7 @@ pub(super) enum Operator {
 }
 
 impl Operator {
-    pub(super) fn of(token: &Token<'_>) -> Option<Operator> {
+    pub(super) fn from_token(token: &Token<'_>) -> Option<Operator> {
         Some(match token {
             Token::Sign("=") => Operator::Equal,
             Token::Sign("!=") => Operator::NotEqual,
@@ -143,7 +143,7 @@ fn on_field(
         }
         (Operator::Matches | Operator::MatchesNot, Token::Text(_), _) => {
             // Checked alone, so that it cannot close the group that anchors it.
-            let slashed = Slashed { text: text.into(), span: span.clone(), bared: Vec::new() };
+            let slashed = SlashedRegex { text: text.into(), span: span.clone(), bared: Vec::new() };
             regex::check(&slashed, cost)
                 .map_err(|error| invalid(error.message.trim_end_matches("; quote it to search for the text")))?;
             let regex =

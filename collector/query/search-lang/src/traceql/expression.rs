@@ -5,7 +5,7 @@
 use super::attribute::Subject;
 use super::comparison::{NESTED_SETS, Operator, compare};
 use super::token::{Token, with_leading_zero};
-use super::{Parsed, Parser, unsupported};
+use super::{ParseResult, Parser, unsupported};
 use crate::error::SearchLangError;
 use model::{Aggregate, Amount, AmountKind, BinaryOperator, Field, Filter, Literal, RecordField, SpanExpr, Value};
 use std::ops::Range;
@@ -40,13 +40,13 @@ enum Part {
 
 impl Parser<'_> {
     /// What is inside a selector.
-    pub(super) fn condition(&mut self) -> Parsed<SpanExpr> {
+    pub(super) fn condition(&mut self) -> ParseResult<SpanExpr> {
         let operand = self.operand()?;
         self.truth(operand)
     }
 
     /// A stage such as `count() > 5`.
-    pub(super) fn test_of_set(&mut self) -> Parsed<SpanExpr> {
+    pub(super) fn test_of_set(&mut self) -> ParseResult<SpanExpr> {
         self.is_of_set = true;
         let (part, span) = self.comparison()?;
         self.is_of_set = false;
@@ -57,24 +57,30 @@ impl Parser<'_> {
     }
 
     /// An expression of any type.
-    pub(super) fn value(&mut self) -> Parsed<SpanExpr> {
-        self.operand().and_then(value_of)
+    pub(super) fn value(&mut self) -> ParseResult<SpanExpr> {
+        self.operand().and_then(operand_value)
     }
 
     /// Expressions in parentheses, each with its text.
-    pub(super) fn labels(&mut self) -> Parsed<Vec<(Box<str>, SpanExpr)>> {
+    pub(super) fn labels(&mut self) -> ParseResult<Vec<(Box<str>, SpanExpr)>> {
         self.expect("(")?;
         let mut labels = Vec::new();
         while labels.is_empty() || self.take(",") {
             self.count_operator()?;
-            let (start, value) = (self.span().start, self.value()?);
+            let start = self.span().start;
+            let value = self.value()?;
             labels.push((self.text[start..self.end].into(), value));
         }
         self.expect(")").map(|()| labels)
     }
 
     /// Joins two conditions. Filters become one filter, whose lists are flat.
-    pub(super) fn logical(&mut self, left: SpanExpr, operator: BinaryOperator, right: SpanExpr) -> Parsed<SpanExpr> {
+    pub(super) fn logical(
+        &mut self,
+        left: SpanExpr,
+        operator: BinaryOperator,
+        right: SpanExpr,
+    ) -> ParseResult<SpanExpr> {
         let join = if operator == BinaryOperator::And { Filter::And } else { Filter::Or };
         Ok(match (left, operator, right) {
             (SpanExpr::Matches(Filter::And(mut parts)), BinaryOperator::And, SpanExpr::Matches(next))
@@ -92,10 +98,12 @@ impl Parser<'_> {
         })
     }
 
-    fn operand(&mut self) -> Parsed<Operand> {
+    fn operand(&mut self) -> ParseResult<Operand> {
         let mut left = self.comparison()?;
         while let Some(operator) = self.take_of(&[("&&", BinaryOperator::And), ("||", BinaryOperator::Or)]) {
-            let (start, first, next) = (left.1.start, self.truth(left)?, self.comparison()?);
+            let start = left.1.start;
+            let first = self.truth(left)?;
+            let next = self.comparison()?;
             let next = self.truth(next)?;
             left = (Part::Condition(self.logical(first, operator, next)?), start..self.end);
         }
@@ -106,15 +114,18 @@ impl Parser<'_> {
         operators.iter().find(|(sign, _)| self.take(sign)).map(|(_, operator)| *operator)
     }
 
-    fn comparison(&mut self) -> Parsed<Operand> {
+    fn comparison(&mut self) -> ParseResult<Operand> {
         let left = self.arithmetic(0)?;
-        let Some(operator) = self.tokens.last().and_then(|(token, _)| Operator::of(token)) else { return Ok(left) };
+        let Some(operator) = self.tokens.last().and_then(|(token, _)| Operator::from_token(token)) else {
+            return Ok(left);
+        };
         self.advance();
-        let (start, right) = (left.1.start, self.arithmetic(0)?);
+        let start = left.1.start;
+        let right = self.arithmetic(0)?;
         Ok((Part::Condition(self.compared(left, operator, right)?), start..self.end))
     }
 
-    fn compared(&mut self, left: Operand, operator: Operator, right: Operand) -> Parsed<SpanExpr> {
+    fn compared(&mut self, left: Operand, operator: Operator, right: Operand) -> ParseResult<SpanExpr> {
         let is_constant = |(part, _): &Operand| matches!(part, Part::Word(_) | Part::Text(_));
         let is_mirrored =
             is_constant(&left) && !is_constant(&right) && !matches!(operator, Operator::Matches | Operator::MatchesNot);
@@ -125,7 +136,8 @@ impl Parser<'_> {
             Part::Text(text) => Some(Token::Text(text.clone())),
             Part::Attribute(_) | Part::Condition(_) | Part::Number(_) => None,
         };
-        if let (Part::Attribute(subject), Some(constant)) = (&left.0, &constant)
+        if let Part::Attribute(subject) = &left.0
+            && let Some(constant) = &constant
             && let Some(condition) = compare(subject, operator, (constant.clone(), right.1.clone()), &mut self.cost)?
         {
             return Ok(condition);
@@ -147,19 +159,21 @@ impl Parser<'_> {
             return Err(SearchLangError::new(left.1, "this is true or false; to negate a comparison, write !(…)"));
         }
         self.count_operator()?;
-        Ok(SpanExpr::binary(value_of(left)?, operator, value_of(right)?))
+        Ok(SpanExpr::binary(operand_value(left)?, operator, operand_value(right)?))
     }
 
-    fn arithmetic(&mut self, level: usize) -> Parsed<Operand> {
+    fn arithmetic(&mut self, level: usize) -> ParseResult<Operand> {
         let Some(operators) = ARITHMETIC.get(level) else { return self.unary() };
         let mut left = self.arithmetic(level + 1)?;
         loop {
             // In `.a -1` the sign is part of the next word.
             let mut minus = None;
-            if let (0, Some((Token::Word(word), _))) = (level, self.tokens.last_mut())
+            if level == 0
+                && let Some((Token::Word(word), _)) = self.tokens.last_mut()
                 && let Some(rest) = word.strip_prefix('-')
             {
-                (*word, minus) = (rest, Some(BinaryOperator::Subtract));
+                *word = rest;
+                minus = Some(BinaryOperator::Subtract);
             }
             let Some(operator) = minus.or_else(|| self.take_of(operators)) else {
                 return Ok(left);
@@ -171,9 +185,11 @@ impl Parser<'_> {
         }
     }
 
-    fn calculated(&mut self, left: Operand, operator: BinaryOperator, right: Operand) -> Parsed<Operand> {
+    fn calculated(&mut self, left: Operand, operator: BinaryOperator, right: Operand) -> ParseResult<Operand> {
         let span = left.1.start..self.end;
-        if let (Part::Word(first), Part::Word(second)) = (&left.0, &right.0) {
+        if let Part::Word(first) = &left.0
+            && let Part::Word(second) = &right.0
+        {
             let result = folded(first, operator, second)
                 .ok_or_else(|| SearchLangError::new(span.clone(), "this has no numeric result"));
             return Ok((Part::Word(result?), span));
@@ -182,13 +198,13 @@ impl Parser<'_> {
             Part::Text(_) | Part::Condition(_) => {
                 Err(SearchLangError::new(operand.1, "expected a number or a duration"))
             }
-            Part::Word(_) | Part::Attribute(_) | Part::Number(_) => value_of(operand),
+            Part::Word(_) | Part::Attribute(_) | Part::Number(_) => operand_value(operand),
         };
         self.count_operator()?;
         Ok((Part::Number(SpanExpr::binary(number(left)?, operator, number(right)?)), span))
     }
 
-    fn unary(&mut self) -> Parsed<Operand> {
+    fn unary(&mut self) -> ParseResult<Operand> {
         let span = self.span();
         if self.take("!") {
             let inner = self.nested(|parser| parser.arithmetic(1))?;
@@ -219,7 +235,7 @@ impl Parser<'_> {
         Ok((part, span.start..self.end))
     }
 
-    fn aggregate(&mut self, name: &str, span: Range<usize>) -> Parsed<Part> {
+    fn aggregate(&mut self, name: &str, span: Range<usize>) -> ParseResult<Part> {
         let Some((_, aggregate)) = AGGREGATES.into_iter().find(|(known, _)| *known == name) else {
             return Err(match self.take("(") {
                 true => unsupported(span, &format!("`{name}` at this place")),
@@ -238,7 +254,7 @@ impl Parser<'_> {
     }
 
     /// An attribute alone is compared with `false`, so a span without it does not match.
-    fn negated(&mut self, operand: Operand) -> Parsed<SpanExpr> {
+    fn negated(&mut self, operand: Operand) -> ParseResult<SpanExpr> {
         if let Part::Attribute(Subject::Span(Field::Attribute(_) | Field::Scoped(..))) = operand.0 {
             let constant = (Part::Word("false".into()), operand.1.clone());
             return self.compared(operand, Operator::Equal, constant);
@@ -250,7 +266,7 @@ impl Parser<'_> {
     }
 
     /// An attribute alone is compared with `true`.
-    fn truth(&mut self, (part, span): Operand) -> Parsed<SpanExpr> {
+    fn truth(&mut self, (part, span): Operand) -> ParseResult<SpanExpr> {
         match part {
             Part::Condition(condition) => Ok(condition),
             Part::Word(word) if word == "true" => Ok(SpanExpr::Matches(Filter::All)),
@@ -270,9 +286,9 @@ pub(super) fn is_duration(expr: &SpanExpr) -> bool {
     matches!(expr, SpanExpr::TraceDuration | SpanExpr::Field(Field::Record(RecordField::Duration)))
 }
 
-fn value_of((part, span): Operand) -> Parsed<SpanExpr> {
+fn operand_value((part, span): Operand) -> ParseResult<SpanExpr> {
     Ok(match part {
-        Part::Word(word) => SpanExpr::Constant(match (&*word, number_of(&word)) {
+        Part::Word(word) => SpanExpr::Constant(match (&*word, parse_number(&word)) {
             (_, Some((number, _))) => number,
             ("true" | "false", _) => Value::Bool(word == "true"),
             ("nil", _) => return Err(SearchLangError::new(span, "only an attribute can be compared with nil")),
@@ -290,7 +306,7 @@ fn value_of((part, span): Operand) -> Parsed<SpanExpr> {
 }
 
 /// A number, and whether it was written as a duration. That is in nanoseconds.
-pub(super) fn number_of(word: &str) -> Option<(Value, bool)> {
+pub(super) fn parse_number(word: &str) -> Option<(Value, bool)> {
     match Literal::number(word) {
         Some(Literal::Int(number)) => Some((Value::Int(number), false)),
         Some(Literal::Number(number)) => Some((Value::Double(number), false)),
@@ -303,7 +319,8 @@ pub(super) fn number_of(word: &str) -> Option<(Value, bool)> {
 
 /// The result of two constants, as a query would write it.
 fn folded(left: &str, operator: BinaryOperator, right: &str) -> Option<String> {
-    let ((left, is_left_duration), (right, is_right_duration)) = (number_of(left)?, number_of(right)?);
+    let (left, is_left_duration) = parse_number(left)?;
+    let (right, is_right_duration) = parse_number(right)?;
     let is_ratio = operator == BinaryOperator::Divide && is_right_duration;
     let unit = if (is_left_duration || is_right_duration) && !is_ratio { "ns" } else { "" };
     match left.calculate(operator, &right) {

@@ -1,9 +1,9 @@
 //! The functions that make series of spans, such as `| rate() by (name)`, and the stages after them.
 
 use super::comparison::Operator;
-use super::expression::{AGGREGATES, is_duration, number_of};
+use super::expression::{AGGREGATES, is_duration, parse_number};
 use super::token::{Token, with_leading_zero};
-use super::{Parsed, Parser, unsupported};
+use super::{ParseResult, Parser, unsupported};
 use crate::error::SearchLangError;
 use model::{Aggregate, BinaryOperator, MetricFunction, MetricStage, SpanExpr, TraceMetric, Value};
 
@@ -30,7 +30,7 @@ impl Parser<'_> {
     }
 
     /// The end of a query, from the `|` of its function on.
-    pub(super) fn metric(&mut self) -> Parsed<Option<TraceMetric>> {
+    pub(super) fn metric(&mut self) -> ParseResult<Option<TraceMetric>> {
         let Some(mut function) = self.next_function() else { return Ok(None) };
         self.advance();
         self.advance();
@@ -60,8 +60,8 @@ impl Parser<'_> {
     }
 
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number above 0")]
-    fn metric_stage(&mut self, unit_nanos: f64) -> Parsed<Option<MetricStage>> {
-        let operator = match self.tokens.last().and_then(|(token, _)| Operator::of(token)) {
+    fn metric_stage(&mut self, unit_nanos: f64) -> ParseResult<Option<MetricStage>> {
+        let operator = match self.tokens.last().and_then(|(token, _)| Operator::from_token(token)) {
             Some(Operator::Equal) => Some(BinaryOperator::Equal),
             Some(Operator::NotEqual) => Some(BinaryOperator::NotEqual),
             Some(Operator::Compare(comparison)) => Some(BinaryOperator::Compare(comparison)),
@@ -89,12 +89,12 @@ impl Parser<'_> {
     }
 
     /// A constant. A duration is in units of `unit_nanos`.
-    fn number(&mut self, expected: &str, unit_nanos: f64, is_valid: fn(f64) -> bool) -> Parsed<f64> {
+    fn number(&mut self, expected: &str, unit_nanos: f64, is_valid: fn(f64) -> bool) -> ParseResult<f64> {
         let Some((Token::Word(word), span)) = self.tokens.last().cloned() else {
             return Err(self.unexpected(expected));
         };
         self.advance();
-        let number = number_of(with_leading_zero(word).as_deref().unwrap_or(word))
+        let number = parse_number(with_leading_zero(word).as_deref().unwrap_or(word))
             .and_then(|(number, is_duration)| Some(number.as_number()? / if is_duration { unit_nanos } else { 1.0 }));
         number
             .filter(|number| is_valid(*number))

@@ -13,9 +13,9 @@ fn check(selector: &str, query: &str) {
 }
 
 #[track_caller]
-fn check_refused(query: &str, place: &str, part: &str) {
+fn check_refused(query: &str, location: &str, part: &str) {
     let error = parse(query).unwrap_err();
-    assert_eq!(&query[error.span.clone()], place, "{error}");
+    assert_eq!(&query[error.span.clone()], location, "{error}");
     assert!(error.message.contains(part), "{error}");
 }
 
@@ -55,7 +55,7 @@ fn compared_and_selected_attributes_are_listed_once() {
 
 #[test]
 fn what_is_not_understood_leads_to_our_own_search() {
-    for (query, place) in [
+    for (query, location) in [
         ("{} | compare({ status = error })", "compare"),
         ("{} | rate() | sum()", "sum"),
         ("{ parent.a = 1 }", "parent.a"),
@@ -63,7 +63,7 @@ fn what_is_not_understood_leads_to_our_own_search() {
         ("{ nestedSetLeft > 1 }", "nestedSetLeft"),
         ("{} | by(nestedSetParent)", "nestedSetParent"),
     ] {
-        check_refused(query, place, "outrigger traces");
+        check_refused(query, location, "outrigger traces");
     }
 }
 

@@ -61,7 +61,8 @@ pub(super) fn with_leading_zero(word: &str) -> Option<String> {
 }
 
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, SearchLangError> {
-    let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
+    let mut tokens = Vec::new();
+    let mut rest = text.trim_start();
     while !rest.is_empty() {
         let start = text.len() - rest.len();
         let unclosed = || SearchLangError::new(start..text.len(), "unclosed quote or comment");
@@ -110,7 +111,8 @@ fn behind_word(mut rest: &str) -> Option<&str> {
 /// Reads a text that begins with a double quote, and returns what follows it. Only the most common of Go's escapes are
 /// resolved. Others, such as `\b`, keep their backslash for regular expressions.
 pub(super) fn quoted(text: &str) -> Option<(String, &str)> {
-    let (mut bytes, mut rest) = (Vec::new(), text.strip_prefix('"')?);
+    let mut bytes = Vec::new();
+    let mut rest = text.strip_prefix('"')?;
     loop {
         let (plain, special) = rest.split_at(rest.find(['"', '\\'])?);
         bytes.extend(plain.bytes());

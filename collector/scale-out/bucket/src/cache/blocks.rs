@@ -73,7 +73,8 @@ impl<T: Clone> Blocks<T> {
 
     /// Adds a block, and returns the one that it replaces.
     pub(super) fn insert(&mut self, id: BlockId, bytes: u64, value: T) -> Option<T> {
-        let (replaced, bytes) = (self.remove(id), bytes.next_multiple_of(PAGE_BYTES));
+        let replaced = self.remove(id);
+        let bytes = bytes.next_multiple_of(PAGE_BYTES);
         self.bytes += bytes;
         self.by_use.put(id, ());
         self.entries.insert(id, Entry { value, bytes });

@@ -21,14 +21,19 @@ struct Fixture {
 impl Fixture {
     /// The objects `a`, `b` and `c`, of one length.
     fn new(length: u64, cache_bytes: u64) -> Fixture {
-        let (store, disk, bytes) = (LyingBucket::start(), FaultyDisk::new(1), content(length));
-        ["fleet/a", "fleet/b", "fleet/c"].iter().for_each(|name| store.put(name, &bytes));
+        let store = LyingBucket::start();
+        let disk = FaultyDisk::new(1);
+        let bytes = content(length);
+        for name in ["fleet/a", "fleet/b", "fleet/c"].iter() {
+            store.put(name, &bytes);
+        }
         let cache = FileCache::open(Path::new("cache"), cache_bytes, client(&store, "a"), Arc::new(disk.clone()));
         Fixture { store, disk, cache: cache.unwrap(), bytes }
     }
 
     fn restart(&mut self, cache_bytes: u64) {
-        let (bucket, disk) = (client(&self.store, "a"), Arc::new(self.disk.clone()));
+        let bucket = client(&self.store, "a");
+        let disk = Arc::new(self.disk.clone());
         self.cache = FileCache::open(Path::new("cache"), cache_bytes, bucket, disk).unwrap();
     }
 
@@ -60,7 +65,11 @@ impl Fixture {
 fn readers_at_the_same_time_and_later_ones_share_one_fetch() {
     let fixture = Fixture::new(2 * BLOCK_BYTES + 4096, 64 * MIB);
     fixture.store.lie(Lie::Delay(Duration::from_millis(20)));
-    std::thread::scope(|threads| (0..6).for_each(|_| drop(threads.spawn(|| fixture.read_all("a").unwrap()))));
+    std::thread::scope(|threads| {
+        for _ in 0..6 {
+            drop(threads.spawn(|| fixture.read_all("a").unwrap()));
+        }
+    });
     fixture.wait_for_disk(fixture.bytes.len() as u64);
     fixture.read_all("a").unwrap();
     assert_eq!(fixture.fetches(), 3);
@@ -98,7 +107,7 @@ fn the_cache_survives_a_restart_and_serves_no_torn_or_damaged_block() {
     let files = fixture.disk.paths().into_iter().filter(|path| path.parent() == Some(Path::new("cache")));
     let files: Vec<_> = files.collect();
     fixture.disk.flip(&files[0], 77, 1);
-    fixture.disk.put(&files[1], &fixture.disk.bytes_of(&files[1])[..100]);
+    fixture.disk.put(&files[1], &fixture.disk.bytes(&files[1])[..100]);
     fixture.restart(64 * MIB);
     fixture.disk.take_away(&files[2]);
     fixture.read_all("a").unwrap();

@@ -9,12 +9,11 @@ const ROLE: &str = r#"{"AccessKeyId":"role","SecretAccessKey":"s","Token":"t","E
 /// The access key that a client with this environment signs with, or its error.
 fn access_key(variables: &[(&str, &str)]) -> Result<String, BucketError> {
     let store = LyingBucket::start();
-    let variable = |name: &str| match name {
+    let settings = BucketSettings { url: store.url().parse()?, endpoint: None, region: None, ca_file: None };
+    let bucket = Bucket::open(&settings, &|name: &str| match name {
         "AWS_ENDPOINT_URL" => Some(store.endpoint()),
         _ => variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned()),
-    };
-    let settings = BucketSettings { url: store.url().parse()?, endpoint: None, region: None, ca_file: None };
-    let bucket = Bucket::open(&settings, &variable)?;
+    })?;
     bucket.wait(bucket.get(&key("x"), 1))?;
     assert!(!format!("{bucket:?}").contains("hunter2"));
     Ok(store.seen(&Requests::all()).remove(0).client)
@@ -80,7 +79,8 @@ fn a_pod_and_an_instance_get_the_keys_of_their_role() {
 
 #[test]
 fn a_web_identity_is_never_sent_without_tls() {
-    let (token, service) = (tempfile::NamedTempFile::new().unwrap(), LyingBucket::start());
+    let token = tempfile::NamedTempFile::new().unwrap();
+    let service = LyingBucket::start();
     std::fs::write(token.path(), "hunter2").unwrap();
     let error = access_key(&[
         ("AWS_WEB_IDENTITY_TOKEN_FILE", token.path().to_str().unwrap()),

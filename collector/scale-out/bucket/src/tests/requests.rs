@@ -1,6 +1,6 @@
 use super::{client, content, key};
 use crate::limits::{ATTEMPTS_MAX, UPLOAD_PIECE_BYTES, UPLOADS_AT_ONCE};
-use crate::{Bucket, BucketError, BucketSettings, BucketUrl, Created, Key, Operation};
+use crate::{Bucket, BucketError, BucketSettings, BucketUrl, CreateOutcome, Key, Operation};
 use basics::{Disk, ErrorClass, OsDisk};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ fn names(bucket: &Bucket, folder: &str) -> Vec<String> {
     bucket.wait(bucket.list(&key(folder))).unwrap().into_iter().map(|found| found.name).collect()
 }
 
-fn file_of(bytes: &[u8]) -> (Arc<dyn Disk>, tempfile::NamedTempFile) {
+fn file_from_bytes(bytes: &[u8]) -> (Arc<dyn Disk>, tempfile::NamedTempFile) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), bytes).unwrap();
     (Arc::new(OsDisk), file)
@@ -34,16 +34,18 @@ fn file_of(bytes: &[u8]) -> (Arc<dyn Disk>, tempfile::NamedTempFile) {
 fn every_request_gives_the_true_response_after_each_lie() {
     let check = |lie: Lie| {
         let store = LyingBucket::start();
-        let (bucket, mine, other) = (client(&store, "a"), content(5000), Bytes::from("other"));
+        let bucket = client(&store, "a");
+        let mine = content(5000);
+        let other = Bytes::from("other");
         let lie_twice = || {
             store.stop_lying();
             store.lie_to(Requests::all().next(2), lie);
         };
         lie_twice();
-        assert_eq!(bucket.wait(bucket.create(&key("d/e/1"), mine.clone())).unwrap(), Created::Yes, "{lie:?}");
+        assert_eq!(bucket.wait(bucket.create(&key("d/e/1"), mine.clone())).unwrap(), CreateOutcome::Yes, "{lie:?}");
         lie_twice();
         let taken = bucket.wait(bucket.create(&key("d/e/1"), other.clone())).unwrap();
-        assert_eq!(taken, Created::Taken(mine.clone()), "{lie:?}");
+        assert_eq!(taken, CreateOutcome::Taken(mine.clone()), "{lie:?}");
         lie_twice();
         bucket.wait(bucket.put(&key("d/2"), other.clone())).unwrap();
         store.apply_late();
@@ -63,13 +65,18 @@ fn every_request_gives_the_true_response_after_each_lie() {
         bucket.wait(bucket.probe()).unwrap();
         assert_eq!(store.keys(""), ["fleet/d/e/1"], "{lie:?}");
     };
-    std::thread::scope(|threads| PASSING_LIES.into_iter().for_each(|lie| drop(threads.spawn(move || check(lie)))));
+    std::thread::scope(|threads| {
+        for lie in PASSING_LIES {
+            drop(threads.spawn(move || check(lie)));
+        }
+    });
 }
 
 #[test]
 fn a_large_file_arrives_whole_after_each_lie() {
     let bytes = content(UPLOAD_PIECE_BYTES + 77);
-    let ((disk, file), store) = (file_of(&bytes), LyingBucket::start());
+    let (disk, file) = file_from_bytes(&bytes);
+    let store = LyingBucket::start();
     let bucket = client(&store, "a");
     for lie in PASSING_LIES {
         store.stop_lying();
@@ -88,7 +95,8 @@ fn a_large_file_arrives_whole_after_each_lie() {
 
 #[test]
 fn an_upload_that_fails_leaves_nothing_behind() {
-    let ((disk, file), store) = (file_of(&content(UPLOAD_PIECE_BYTES + 1)), LyingBucket::start());
+    let (disk, file) = file_from_bytes(&content(UPLOAD_PIECE_BYTES + 1));
+    let store = LyingBucket::start();
     let bucket = client(&store, "a");
     store.lie_to(Requests::all().method("PUT"), Lie::ReadOnly);
     assert_eq!(
@@ -100,15 +108,17 @@ fn an_upload_that_fails_leaves_nothing_behind() {
 
 #[test]
 fn stalled_uploads_do_not_delay_a_create() {
-    let ((disk, file), store) = (file_of(b"part"), LyingBucket::start());
-    let (bucket, files) = (client(&store, "a"), Requests::all().about("files/"));
+    let (disk, file) = file_from_bytes(b"part");
+    let store = LyingBucket::start();
+    let bucket = client(&store, "a");
+    let files = Requests::all().about("files/");
     store.lie_to(files.clone(), Lie::Silent);
     std::thread::scope(|threads| {
         for _ in 0..2 * UPLOADS_AT_ONCE {
             threads.spawn(|| bucket.wait(bucket.put_file(&key("files/1"), &disk, file.path())).unwrap());
         }
         eventually("uploads arrive", || store.seen(&files).len() >= UPLOADS_AT_ONCE);
-        assert_eq!(bucket.wait(bucket.create(&key("log/1"), content(1 << 20))).unwrap(), Created::Yes);
+        assert_eq!(bucket.wait(bucket.create(&key("log/1"), content(1 << 20))).unwrap(), CreateOutcome::Yes);
         assert_eq!(store.keys(""), ["fleet/log/1"]);
         store.stop_lying();
     });
@@ -122,7 +132,7 @@ fn a_create_that_failed_and_arrived_late_is_recognised_as_ours() {
     let error = bucket.wait(bucket.create(&key("log/1"), content(9))).unwrap_err();
     assert_eq!((error.class(), store.apply_late()), (ErrorClass::Unavailable, ATTEMPTS_MAX as usize));
     store.stop_lying();
-    assert_eq!(bucket.wait(bucket.create(&key("log/1"), content(9))).unwrap(), Created::Yes);
+    assert_eq!(bucket.wait(bucket.create(&key("log/1"), content(9))).unwrap(), CreateOutcome::Yes);
 }
 
 #[test]
@@ -131,12 +141,12 @@ fn a_store_that_is_down_is_an_error_and_never_an_absent_object() {
     let bucket = client(&store, "a");
     store.lie(Lie::Down);
     assert_eq!(bucket.wait(bucket.get(&key("x"), 9)).unwrap_err().class(), ErrorClass::Unavailable);
-    assert!(bucket.is_away());
+    assert!(bucket.is_unreachable());
     let stats = bucket.stats(Operation::Read);
     assert_eq!([stats.requests, stats.failures], [u64::from(ATTEMPTS_MAX); 2]);
     store.stop_lying();
     assert_eq!(bucket.wait(bucket.get(&key("x"), 9)).unwrap(), None);
-    assert!(!bucket.is_away());
+    assert!(!bucket.is_unreachable());
 }
 
 #[test]

@@ -52,7 +52,8 @@ pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> 
     if input.array() != Some(magic) {
         return Err(damaged("it has the wrong magic bytes"));
     }
-    let (found, expected) = (crc32c::crc32c(covered), u32::from_le_bytes(*checksum));
+    let found = crc32c::crc32c(covered);
+    let expected = u32::from_le_bytes(*checksum);
     if found != expected {
         return Err(damaged(format!("it has checksum {found:08x}, expected {expected:08x}")));
     }

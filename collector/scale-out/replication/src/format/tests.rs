@@ -15,7 +15,7 @@ fn log_object() -> LogObject {
 }
 
 fn state() -> State {
-    let side_files = vec![SideFile::of("tombstones/0000000000000001".to_owned(), b"content")];
+    let side_files = vec![SideFile::new("tombstones/0000000000000001".to_owned(), b"content")];
     State {
         collector: CollectorId(9),
         tenants: vec![(TenantName::self_tenant(), TenantId::SELF), ("shop".parse().unwrap(), TenantId(16))],
@@ -93,7 +93,9 @@ fn a_state_cannot_name_a_file_outside_its_store_or_give_two_tenants_one_id() {
 fn entries_outside_the_positions_or_out_of_order_are_refused() {
     for positions in [[10, 11, 14], [9, 11, 13], [11, 11, 13]] {
         let mut object = log_object();
-        object.entries.iter_mut().zip(positions).for_each(|(entry, position)| entry.position = position);
+        for (entry, position) in object.entries.iter_mut().zip(positions) {
+            entry.position = position;
+        }
         assert!(LogObject::decode(&object.encode()).is_err(), "{positions:?}");
     }
 }

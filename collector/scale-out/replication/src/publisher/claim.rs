@@ -4,13 +4,13 @@
 //! there however long it has slept.
 
 use super::files::put_side_files;
-use super::{PublishError, Shared, Starts, Work};
+use super::{PublishError, SharedState, Starts, Work};
 use crate::format::{LogObject, State, StateName, StoreState};
 use crate::keys::Folder;
 use crate::limits::FENCES_MAX;
 use crate::published::{LogEnd, find_end};
 use basics::ignore_error;
-use bucket::{Bucket, BucketError, Created};
+use bucket::{Bucket, BucketError, CreateOutcome};
 use bytes::Bytes;
 use engine::PartId;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(crate) fn begin_run(object: LogObject, mut state: State) -> FirstObject {
 
 impl FirstObject {
     /// Writes the state, then tries to create the object.
-    pub(crate) async fn create(&self, bucket: &Bucket, folder: &Folder) -> Result<Created, BucketError> {
+    pub(crate) async fn create(&self, bucket: &Bucket, folder: &Folder) -> Result<CreateOutcome, BucketError> {
         let [state, object] = self.bytes.clone();
         bucket.put(&folder.state(self.end.last.state), state).await?;
         bucket.create(&folder.log(self.end.number), object).await
@@ -40,18 +40,18 @@ impl FirstObject {
 }
 
 /// Creates the first log object of this run, and returns it with its state.
-pub(super) async fn claim(shared: &Shared) -> Result<LogEnd, PublishError> {
-    let Shared { bucket, folder, data, .. } = shared;
+pub(super) async fn claim(shared: &SharedState) -> Result<LogEnd, PublishError> {
+    let SharedState { bucket, folder, data, .. } = shared;
     let mut taken = 0;
     loop {
         let first = shared.retry(Work::Log, async || prepare(shared, taken).await).await?;
         match shared.retry(Work::Log, async || Ok(first.create(bucket, folder).await?)).await? {
             // The last request of the previous run may have arrived late.
-            Created::Taken(_) => taken = first.end.number,
-            Created::Yes => {
-                let own = Starts(shared.starts.0.last().copied().into_iter().collect());
+            CreateOutcome::Taken(_) => taken = first.end.number,
+            CreateOutcome::Yes => {
+                let latest = Starts(shared.starts.0.last().copied().into_iter().collect());
                 ignore_error(
-                    own.write_as(folder.name(), &*data.disk, &data.dir),
+                    latest.write_as(folder.name(), &*data.disk, &data.dir),
                     "the longer list holds this start too",
                 );
                 return Ok(first.end);
@@ -61,7 +61,7 @@ pub(super) async fn claim(shared: &Shared) -> Result<LogEnd, PublishError> {
 }
 
 /// Checks that this data directory is the one that published up to `end`, and has lost nothing since.
-pub(super) fn check(shared: &Shared, end: Option<&LogEnd>) -> Result<(), PublishError> {
+pub(super) fn check(shared: &SharedState, end: Option<&LogEnd>) -> Result<(), PublishError> {
     let name = shared.name();
     let Some(LogEnd { last, state, .. }) = end else {
         let parts = if shared.starts.0.len() > 1 { shared.data.evicted_parts()? } else { 0 };
@@ -78,8 +78,8 @@ pub(super) fn check(shared: &Shared, end: Option<&LogEnd>) -> Result<(), Publish
     }
 }
 
-async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishError> {
-    let Shared { bucket, folder, data, settings, .. } = shared;
+async fn prepare(shared: &SharedState, taken: u64) -> Result<FirstObject, PublishError> {
+    let SharedState { bucket, folder, data, settings, .. } = shared;
     let end = find_end(bucket, folder).await?;
     check(shared, end.as_ref())?;
     let number = end.as_ref().map_or(0, |end| end.number) + 1;
@@ -93,7 +93,8 @@ async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishErro
         // The entries in between are only in parts: the directory is new to the bucket, or has run without it.
         end => (state_of_backlog(shared, number, end.map(|end| end.state)).await?, kept.start),
     };
-    (state.tenants, state.adopter) = (data.ingest.tenants().all(), None);
+    state.tenants = data.ingest.tenants().all();
+    state.adopter = None;
     let object = LogObject {
         run: shared.run,
         collector: data.collector,
@@ -108,8 +109,9 @@ async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishErro
 }
 
 /// The present manifests without the parts that `earlier` does not name. Those are uploaded in the background.
-async fn state_of_backlog(shared: &Shared, number: u64, earlier: Option<State>) -> Result<State, PublishError> {
-    let (mut stores, mut is_partial) = (<[StoreState; 3]>::default(), false);
+async fn state_of_backlog(shared: &SharedState, number: u64, earlier: Option<State>) -> Result<State, PublishError> {
+    let mut stores = <[StoreState; 3]>::default();
+    let mut is_partial = false;
     for ((signal, store), published) in shared.data.stores().into_iter().zip(&mut stores) {
         let held = store.hold()?;
         let known = earlier.as_ref().map(|state| &state.store(signal).manifest);

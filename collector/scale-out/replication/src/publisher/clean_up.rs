@@ -3,7 +3,7 @@
 //! Lists only suggest what to delete, so they also find what a crash has left. An object is deleted when this run has seen it
 //! unnamed for `delete_after`, and has created a log object since it first saw it: it cannot belong to a successor then.
 
-use super::{PublishError, Shared};
+use super::{PublishError, SharedState};
 use crate::format::{State, StateName};
 use crate::keys::{self, Section, part_file_name, side_file_name};
 use crate::limits::{CLEAN_UP_INTERVAL_MAX, SILENT_AFTER};
@@ -20,25 +20,27 @@ pub(super) struct CleanUp {
 }
 
 impl CleanUp {
-    pub(super) fn is_due(&self, shared: &Shared) -> bool {
+    pub(super) fn is_due(&self, shared: &SharedState) -> bool {
         shared.data.clock.monotonic() >= self.due_at
     }
 
     /// Lists the folder and notes what is unnamed. Returns the names of all files.
     pub(super) async fn list(
         &mut self,
-        shared: &Shared,
+        shared: &SharedState,
         name: StateName,
         state: &State,
     ) -> Result<BTreeSet<String>, PublishError> {
-        let (named_files, mut files, mut unnamed) = (named_files(shared, state), BTreeSet::new(), BTreeMap::new());
+        let named_files = named_files(shared, state);
+        let mut files = BTreeSet::new();
+        let mut unnamed = BTreeMap::new();
         for section in Section::ALL {
             let listed = shared.bucket.list(&shared.folder.section(section)).await?;
             let now = shared.data.clock.monotonic();
             for object in listed {
-                let number = keys::number_of(&object.name);
+                let number = keys::number_from_name(&object.name);
                 let is_unnamed = match section {
-                    Section::State => keys::state_name_of(&object.name)
+                    Section::State => keys::parse_state_name(&object.name)
                         .is_some_and(|other| other != name && other.number <= name.number),
                     Section::Log => number.is_some_and(|log| log < state.first_log && !state.fences.contains(&log)),
                     // The last one stays, so that a list shows where the numbers continue.
@@ -63,11 +65,12 @@ impl CleanUp {
     /// Deletes what the last list found unnamed for long enough, and removes those files from `uploaded`.
     pub(super) async fn delete(
         &mut self,
-        shared: &Shared,
+        shared: &SharedState,
         uploaded: &mut BTreeSet<String>,
     ) -> Result<(), PublishError> {
         for section in Section::ALL {
-            let (now, owned_at) = (shared.data.clock.monotonic(), shared.progress().owned_at);
+            let now = shared.data.clock.monotonic();
+            let owned_at = shared.progress().owned_at;
             if now.saturating_sub(owned_at) >= SILENT_AFTER {
                 break;
             }
@@ -76,7 +79,9 @@ impl CleanUp {
             let due = self.unnamed.iter().filter(|((of, _), since)| *of == section && is_due(**since));
             let names: Vec<&String> = due.map(|((_, name), _)| name).collect();
             // Before the requests, whose outcome may stay unknown.
-            names.iter().for_each(|name| _ = uploaded.remove(*name));
+            for name in names.iter() {
+                uploaded.remove(*name);
+            }
             let keys: Vec<Key> = names.iter().filter_map(|name| shared.folder.object(section, name)).collect();
             shared.bucket.delete(&keys).await?;
         }
@@ -85,10 +90,12 @@ impl CleanUp {
 }
 
 /// The files of `state`, and those of the parts that the next state will name.
-fn named_files(shared: &Shared, state: &State) -> BTreeSet<String> {
+fn named_files(shared: &SharedState, state: &State) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for (signal, store) in shared.data.stores() {
-        let (published, local, format) = (state.store(signal), store.manifest(), keys::part_format(signal));
+        let published = state.store(signal);
+        let local = store.manifest();
+        let format = keys::part_format(signal);
         let files = published.manifest.parts().chain(local.parts()).flat_map(|part| format.remote_files(part));
         names.extend(files.map(|file| part_file_name(signal, &file)));
         names.extend(published.side_files.iter().map(|file| side_file_name(signal, file)));

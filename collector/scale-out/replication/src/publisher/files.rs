@@ -8,12 +8,12 @@
 //! Start at [`run`].
 
 use super::clean_up::CleanUp;
-use super::{Offer, PublishError, Shared, Work};
+use super::{Offer, PublishError, SharedState, Work};
 use crate::format::{SideFile, State, StoreState};
 use crate::keys::{part_file_name, side_file_name};
 use crate::limits::{BACKLOG_TIME, FILES_INTERVAL, IDLE_SEAL_AFTER, PARTS_AT_ONCE};
 use engine::manifest::ManifestState;
-use engine::{PartReadError, HeldPart, HeldStore, Lifecycle, PartId};
+use engine::{HeldPart, HeldStore, Lifecycle, PartId, PartReadError};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use model::Telemetry;
 use std::cell::RefCell;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 struct Uploader<'a> {
-    shared: &'a Shared,
+    shared: &'a SharedState,
     /// The names of the files that the bucket has.
     uploaded: RefCell<BTreeSet<String>>,
     clean_up: CleanUp,
@@ -35,7 +35,7 @@ struct Uploader<'a> {
 }
 
 /// Works until the publisher finishes.
-pub(super) async fn run(shared: &Shared) {
+pub(super) async fn run(shared: &SharedState) {
     let mut uploader = Uploader {
         shared,
         uploaded: RefCell::default(),
@@ -61,7 +61,7 @@ pub(super) async fn run(shared: &Shared) {
 
 /// Uploads those side files that `is_uploaded` does not know by their name, and describes all.
 pub(super) async fn put_side_files(
-    shared: &Shared,
+    shared: &SharedState,
     signal: Telemetry,
     files: Vec<(PathBuf, Vec<u8>)>,
     is_uploaded: &dyn Fn(&str) -> bool,
@@ -69,7 +69,7 @@ pub(super) async fn put_side_files(
     let _memory = shared.data.budget.try_reserve(files.iter().map(|(_, content)| content.len() as u64).sum());
     let mut described = Vec::new();
     for (path, content) in files {
-        let file = SideFile::of(path.to_string_lossy().into_owned(), &content);
+        let file = SideFile::new(path.to_string_lossy().into_owned(), &content);
         if !is_uploaded(&side_file_name(signal, &file)) {
             shared.bucket.put(&shared.folder.side_file(signal, &file), content.into()).await?;
         }
@@ -100,7 +100,7 @@ impl Uploader<'_> {
     }
 
     fn has_changed(&self, in_force: &State) -> bool {
-        let Shared { data, outbox, .. } = self.shared;
+        let SharedState { data, outbox, .. } = self.shared;
         let is_newer = |(signal, store): &(Telemetry, &dyn Lifecycle)| {
             store.manifest().commit_number() != in_force.store(*signal).manifest.commit_number()
         };
@@ -109,7 +109,7 @@ impl Uploader<'_> {
 
     /// Uploads what the stores have at this moment. `None` when a part was quarantined, which changes that.
     async fn upload(&self, in_force: &State, is_last: bool) -> Result<Option<Offer>, PublishError> {
-        let Shared { data, outbox, .. } = self.shared;
+        let SharedState { data, outbox, .. } = self.shared;
         // Both before the manifests, which then hold all that these two promise.
         let first_position = outbox.released().max(in_force.first_position);
         let mut held = Vec::new();
@@ -122,7 +122,8 @@ impl Uploader<'_> {
         }
         self.shared.progress().part_bytes = waiting.iter().map(|(_, part)| part.entry().file_bytes()).sum();
         let is_backlog = |(signal, part): &(Telemetry, &dyn HeldPart)| {
-            let (known, id) = (&in_force.store(*signal).manifest, part.entry().id);
+            let known = &in_force.store(*signal).manifest;
+            let id = part.entry().id;
             in_force.is_partial && known.has_spent(id) && known.part(id).is_none()
         };
         waiting.sort_by_key(|waiting| (is_backlog(waiting), Reverse(waiting.1.entry().time_max)));
@@ -138,8 +139,10 @@ impl Uploader<'_> {
         let left: Vec<(Telemetry, PartId)> = left.iter().map(|(signal, part)| (*signal, part.entry().id)).collect();
         let mut stores = <[StoreState; 3]>::default();
         for ((signal, held), store) in Telemetry::ALL.into_iter().zip(held).zip(&mut stores) {
-            let is_uploaded = |name: &str| self.uploaded.borrow().contains(name);
-            let side_files = put_side_files(self.shared, signal, held.side_files, &is_uploaded).await?;
+            let side_files = put_side_files(self.shared, signal, held.side_files, &|name: &str| {
+                self.uploaded.borrow().contains(name)
+            })
+            .await?;
             self.uploaded.borrow_mut().extend(side_files.iter().map(|file| side_file_name(signal, file)));
             let left: Vec<PartId> = left.iter().filter(|(of, _)| *of == signal).map(|(_, id)| *id).collect();
             let manifest = if left.is_empty() { held.state } else { Arc::new(held.state.without(&left)) };
@@ -165,7 +168,8 @@ impl Uploader<'_> {
         part: &dyn HeldPart,
         in_force: &ManifestState,
     ) -> Result<bool, PublishError> {
-        let (Shared { bucket, folder, data, .. }, id) = (self.shared, part.entry().id);
+        let SharedState { bucket, folder, data, .. } = self.shared;
+        let id = part.entry().id;
         match part.verify() {
             Ok(()) => {
                 for (file, path) in part.files() {
@@ -175,8 +179,8 @@ impl Uploader<'_> {
                 part.note_copied();
             }
             // It was uploaded earlier, and only the list lacks it.
-            Err(PartReadError::Damaged( _)) if in_force.is_live(id) => {}
-            Err(PartReadError::Damaged( reason)) => {
+            Err(PartReadError::Damaged(_)) if in_force.is_live(id) => {}
+            Err(PartReadError::Damaged(reason)) => {
                 for (_, store) in data.stores().into_iter().filter(|(of, _)| *of == signal) {
                     store.quarantine(id, &reason)?;
                 }
@@ -208,7 +212,7 @@ impl Uploader<'_> {
 
     /// Evicts the oldest parts that `in_force` names, until the local ones fit their limit.
     fn evict(&self, in_force: &State) -> Result<(), PublishError> {
-        let Shared { data, settings, .. } = self.shared;
+        let SharedState { data, settings, .. } = self.shared;
         let Some(bytes_max) = settings.local_bytes_max else { return Ok(()) };
         let mut local = Vec::new();
         for (signal, store) in data.stores() {
@@ -233,7 +237,8 @@ impl Uploader<'_> {
     /// since the last seal in the bucket.
     fn end_idle_head(&mut self) {
         let data = &self.shared.data;
-        let (sealed, now) = (data.metrics.sealed(), data.clock.monotonic());
+        let sealed = data.metrics.sealed();
+        let now = data.clock.monotonic();
         if sealed != self.metrics_sealed.0 {
             self.metrics_sealed = (sealed, now);
         } else if now.saturating_sub(self.metrics_sealed.1) >= IDLE_SEAL_AFTER {

@@ -3,12 +3,12 @@
 //! Start at [`run`].
 
 use super::claim::claim;
-use super::{Offer, PublishError, Shared, Work};
+use super::{Offer, PublishError, SharedState, Work};
 use crate::format::{LogObject, State, StateName};
 use crate::limits::{HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, WAITERS_INTERVAL};
 use crate::published::{LogEnd, read_log, read_state};
 use basics::{Reservation, Timestamp};
-use bucket::Created;
+use bucket::CreateOutcome;
 use bytes::Bytes;
 use pipeline::OutboxEntries;
 use std::collections::VecDeque;
@@ -19,7 +19,7 @@ use std::time::Duration;
 const COPIES: u64 = 2;
 
 struct LogWriter<'a> {
-    shared: &'a Shared,
+    shared: &'a SharedState,
     /// The first log object of this run.
     first: u64,
     /// The last one.
@@ -41,7 +41,7 @@ struct KeptObject {
 }
 
 /// Publishes until the last object of the run exists.
-pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
+pub(super) async fn run(shared: &SharedState) -> Result<(), PublishError> {
     let LogEnd { number, last, state } = claim(shared).await?;
     shared.outbox.confirm(last.positions.end);
     tracing::info!(collector = &**shared.folder.name(), number, "publishing to the bucket");
@@ -68,14 +68,15 @@ pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
 
 impl LogWriter<'_> {
     async fn wait_until_due(&mut self) {
-        let Shared { outbox, settings, data, wake, files_ended, .. } = self.shared;
-        let (interval, waiters_interval) = (settings.log_interval, settings.log_interval.min(WAITERS_INTERVAL));
+        let SharedState { outbox, settings, data, wake, files_ended, .. } = self.shared;
+        let interval = settings.log_interval;
+        let waiters_interval = settings.log_interval.min(WAITERS_INTERVAL);
         while !self.has_more && !files_ended.is_requested() {
             let since = data.clock.monotonic().saturating_sub(self.begun);
             let is_awaited = outbox.has_waiters() && !outbox.ready().is_empty();
             if since >= HEARTBEAT_INTERVAL
                 || (since >= waiters_interval && is_awaited)
-                || (since >= interval && self.has_news())
+                || (since >= interval && self.has_updates())
             {
                 return;
             }
@@ -90,8 +91,9 @@ impl LogWriter<'_> {
     }
 
     /// True when more than the process's own telemetry is unpublished.
-    fn has_news(&self) -> bool {
-        let (outbox, ready) = (&self.shared.outbox, self.shared.outbox.ready());
+    fn has_updates(&self) -> bool {
+        let outbox = &self.shared.outbox;
+        let ready = self.shared.outbox.ready();
         (outbox.has_sent_data() && !ready.is_empty()) || self.offer_within(ready.end).is_some()
     }
 
@@ -104,8 +106,9 @@ impl LogWriter<'_> {
     /// Creates the next object. True when it was the last of the run.
     async fn publish(&mut self) -> Result<bool, PublishError> {
         let shared = self.shared;
-        let Shared { outbox, data, settings, .. } = shared;
-        let (number, is_ending) = (self.number + 1, shared.files_ended.is_requested());
+        let SharedState { outbox, data, settings, .. } = shared;
+        let number = self.number + 1;
+        let is_ending = shared.files_ended.is_requested();
         self.begun = data.clock.monotonic();
         let ready_end = outbox.ready().end;
         let (bytes_max, _memory) = self.reserve();
@@ -119,7 +122,8 @@ impl LogWriter<'_> {
         if let Some(state) = new_state {
             self.in_force = (StateName { number, run: shared.run }, Arc::new(state));
         }
-        let (is_last, next) = (is_ending && !self.has_more, positions.end);
+        let is_last = is_ending && !self.has_more;
+        let next = positions.end;
         let acknowledged_end = match (is_last, settings.senders_wait) {
             (true, _) => Some(data.ingest.log().kept().end),
             (false, true) => Some(outbox.opened_with().end),
@@ -135,13 +139,16 @@ impl LogWriter<'_> {
             positions,
             entries: Vec::new(),
         };
-        let (written_at, bytes) = (object.written_at, object.encode_with(&entries));
+        let written_at = object.written_at;
+        let bytes = object.encode_with(&entries);
         drop((object, entries));
         shared.retry(Work::Log, async || self.create(number, state_bytes.clone(), bytes.clone()).await).await?;
-        (self.number, self.written_at) = (number, written_at);
+        self.number = number;
+        self.written_at = written_at;
         outbox.confirm(next);
         let mut progress = shared.progress();
-        (progress.in_force, progress.owned_at) = (Some(self.in_force.clone()), self.begun);
+        progress.in_force = Some(self.in_force.clone());
+        progress.owned_at = self.begun;
         if offer.is_some() {
             progress.offer = None;
         }
@@ -153,7 +160,7 @@ impl LogWriter<'_> {
 
     /// How many bytes of entries the next object may hold, and their memory. It never waits for memory: publishing frees some.
     fn reserve(&self) -> (u64, Option<Reservation>) {
-        let Shared { outbox, data, .. } = self.shared;
+        let SharedState { outbox, data, .. } = self.shared;
         let bytes = outbox.ready_bytes().min(LOG_BYTES).min(data.budget.free_bytes() / (2 * COPIES)).max(LOG_BYTES_MIN);
         (bytes, data.budget.try_reserve(bytes * COPIES))
     }
@@ -182,11 +189,11 @@ impl LogWriter<'_> {
     }
 
     async fn create(&self, number: u64, state: Option<Bytes>, object: Bytes) -> Result<(), PublishError> {
-        let Shared { bucket, folder, data, run, .. } = self.shared;
+        let SharedState { bucket, folder, data, run, .. } = self.shared;
         if let Some(state) = state {
             bucket.put(&folder.state(self.in_force.0), state).await?;
         }
-        if let Created::Taken(other) = bucket.create(&folder.log(number), object).await? {
+        if let CreateOutcome::Taken(other) = bucket.create(&folder.log(number), object).await? {
             return Err(self.why_taken(&other).await);
         }
         // The whole folder, with the object that would have stopped this run, may have been removed meanwhile.
@@ -198,7 +205,8 @@ impl LogWriter<'_> {
     }
 
     async fn why_taken(&self, other: &[u8]) -> PublishError {
-        let (Shared { bucket, folder, .. }, name) = (self.shared, self.shared.name());
+        let SharedState { bucket, folder, .. } = self.shared;
+        let name = self.shared.name();
         let state = match LogObject::decode(other) {
             Ok(other) => read_state(bucket, folder, other.state).await.ok(),
             Err(_) => None,

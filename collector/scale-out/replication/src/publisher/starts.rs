@@ -54,13 +54,13 @@ pub fn note_start_without_bucket(data: &PublishedData) -> Result<(), PublishErro
     let Some(starts) = Starts::read(&*data.disk, &data.dir)? else { return Ok(()) };
     match data.evicted_parts()? {
         0 if starts.0.last().is_some_and(|last| last.run == 0) => Ok(()),
-        0 => Ok(starts.and(Start::of(0, data)).write(&*data.disk, &data.dir)?),
+        0 => Ok(starts.and(Start::new(0, data)).write(&*data.disk, &data.dir)?),
         parts => Err(PublishError::Evicted { parts }),
     }
 }
 
 impl Start {
-    pub(super) fn of(run: u64, data: &PublishedData) -> Start {
+    pub(super) fn new(run: u64, data: &PublishedData) -> Start {
         let commits =
             data.stores().iter().map(|(_, store)| store.manifest().commit_number()).fold(0, u64::saturating_add);
         Start { run, next: data.ingest.log().kept().end, commits }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// What a fetch did.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Fetched {
+pub struct FetchStats {
     /// The files that were downloaded.
     pub files: u64,
     /// Their bytes.
@@ -36,17 +36,22 @@ pub async fn fetch(
     folder: &Folder,
     disk: &Arc<dyn Disk>,
     dir: &Path,
-) -> Result<Fetched, PublishError> {
-    let mut fetched = Fetched::default();
+) -> Result<FetchStats, PublishError> {
+    let mut fetched = FetchStats::default();
     for signal in Telemetry::ALL {
-        let download = |(file, path): (RemoteFile, PathBuf)| async move {
-            download(bucket, &folder.part_file(signal, &file), file.bytes, &**disk, &path).await.map(|()| file.bytes)
-        };
-        let mut downloads =
-            stream::iter(evicted_files(disk, dir, signal)?).map(download).buffer_unordered(PARTS_AT_ONCE);
+        let mut downloads = stream::iter(evicted_files(disk, dir, signal)?)
+            .map(|(file, path)| async move {
+                download(bucket, &folder.part_file(signal, &file), file.bytes, &**disk, &path)
+                    .await
+                    .map(|()| file.bytes)
+            })
+            .buffer_unordered(PARTS_AT_ONCE);
         while let Some(downloaded) = downloads.next().await {
             match downloaded {
-                Ok(bytes) => (fetched.files, fetched.bytes) = (fetched.files + 1, fetched.bytes + bytes),
+                Ok(bytes) => {
+                    fetched.files = fetched.files + 1;
+                    fetched.bytes = fetched.bytes + bytes;
+                }
                 Err(PublishError::Bucket(BucketError::Missing { url })) => fetched.missing.push(url),
                 Err(error) => return Err(error),
             }
@@ -65,7 +70,8 @@ fn evicted_files(
 
 /// The file gets its name only when it is whole.
 async fn download(bucket: &Bucket, key: &Key, bytes: u64, disk: &dyn Disk, path: &Path) -> Result<(), PublishError> {
-    let (part_dir, temporary) = (path.parent().unwrap_or(path), path.with_added_extension("new"));
+    let part_dir = path.parent().unwrap_or(path);
+    let temporary = path.with_added_extension("new");
     disk.create_dir_all(part_dir).map_err(PublishError::disk(part_dir))?;
     ignore_error(disk.remove_file(&temporary), "usually there is none; if one stays, creating it fails below");
     let file = disk.open(&temporary, OpenMode::CreateNew).map_err(PublishError::disk(&temporary))?;

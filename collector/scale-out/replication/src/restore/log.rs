@@ -21,10 +21,12 @@ struct NewLog {
 
 /// Returns the number of entries that were restored, and of log objects that could not be read.
 pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u64, u64), PublishError> {
-    let (folder, state) = (adoption.folder, &end.state);
+    let folder = adoption.folder;
+    let state = &end.state;
     let reached = state.stores.iter().map(|store| store.manifest.reached()).fold(end.last.positions.end, u64::max);
     let mut log = NewLog::begin(adoption, state.first_position.clamp(1, reached.max(1)))?;
-    let (blank, mut blanks_left) = (blank_entry(end.last.written_at), BLANK_ENTRIES_MAX);
+    let blank = blank_entry(end.last.written_at);
+    let mut blanks_left = BLANK_ENTRIES_MAX;
     let mut fill_to = |log: &mut NewLog, position: u64| {
         blanks_left = blanks_left.checked_sub(position.saturating_sub(log.next)).ok_or_else(|| {
             let source = FormatError::Damaged("its positions are far beyond those of the log objects".to_owned());
@@ -33,7 +35,8 @@ pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u6
         (log.next..position).try_for_each(|_| log.append(blank.clone())).map_err(PublishError::from)
     };
     let mut objects = objects(adoption, end);
-    let (mut restored, mut lost) = (0, 0);
+    let mut restored = 0;
+    let mut lost = 0;
     while let Some(object) = objects.next().await {
         let entries = match object {
             Err(ReadError::Format { .. } | ReadError::Missing { .. }) if adoption.is_forced => {
@@ -68,11 +71,13 @@ pub(super) async fn check(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(), P
 
 /// The log objects that the state in force needs, without the last.
 fn objects<'a>(adoption: &Adoption<'a>, end: &LogEnd) -> impl Stream<Item = Result<LogObject, ReadError>> + use<'a> {
-    let (bucket, folder) = (adoption.bucket, adoption.folder);
-    let read = move |number| async move {
-        read_log(bucket, folder, number).await?.ok_or_else(|| ReadError::Missing { key: folder.log(number) })
-    };
-    stream::iter(end.state.first_log..end.number).map(read).buffered(LOG_OBJECTS_AT_ONCE)
+    let bucket = adoption.bucket;
+    let folder = adoption.folder;
+    stream::iter(end.state.first_log..end.number)
+        .map(move |number| async move {
+            read_log(bucket, folder, number).await?.ok_or_else(|| ReadError::Missing { key: folder.log(number) })
+        })
+        .buffered(LOG_OBJECTS_AT_ONCE)
 }
 
 fn refusal(adoption: &Adoption<'_>, error: ReadError) -> PublishError {
@@ -90,7 +95,8 @@ impl NewLog {
         wal::begin_at(adoption.disk, &dir, Position(next))?;
         // All of it was acknowledged, so no budget applies.
         let settings = WalSettings { budget_bytes: u64::MAX / 2, ..WalSettings::new(dir) };
-        let wal::Opened { wal, writer, .. } = wal::open(adoption.disk.clone(), settings, service::clock::random_u64())?;
+        let wal::OpenedLog { wal, writer, .. } =
+            wal::open(adoption.disk.clone(), settings, service::clock::random_u64())?;
         Ok(NewLog { wal, writer, next, failure: Arc::default() })
     }
 

@@ -47,14 +47,19 @@ fn append(document: &mut Document, byte: u8) {
 
 #[test]
 fn concurrent_changes_are_each_made_once_while_the_bucket_lies() {
-    let (store, clock) = (LyingBucket::start(), Arc::default());
+    let store = LyingBucket::start();
+    let clock = Arc::default();
     store.lie(Lie::StaleLists);
-    store.lie_to(Requests::of("a").method("PUT"), Lie::LoseReply);
-    store.lie_to(Requests::of("b").method("PUT"), Lie::Twice);
+    store.lie_to(Requests::from_client("a").method("PUT"), Lie::LoseReply);
+    store.lie_to(Requests::from_client("b").method("PUT"), Lie::Twice);
     std::thread::scope(|threads| {
         for (client, first) in [("a", 0), ("b", 10), ("c", 20)] {
             let mut document = document(&store, client, &clock);
-            threads.spawn(move || (first..first + 10).for_each(|byte| append(&mut document, byte)));
+            threads.spawn(move || {
+                for byte in first..first + 10 {
+                    append(&mut document, byte);
+                }
+            });
         }
     });
     let mut found = read(&mut document(&store, "reader", &clock)).to_vec();
@@ -64,8 +69,11 @@ fn concurrent_changes_are_each_made_once_while_the_bucket_lies() {
 
 #[test]
 fn a_writer_that_slept_does_not_trust_a_number_that_was_deleted() {
-    let (store, clock, stopped) = (LyingBucket::start(), Arc::<Seconds>::default(), Arc::default());
-    let (mut busy, mut sleeper) = (document(&store, "a", &clock), document(&store, "b", &stopped));
+    let store = LyingBucket::start();
+    let clock = Arc::<Seconds>::default();
+    let stopped = Arc::default();
+    let mut busy = document(&store, "a", &clock);
+    let mut sleeper = document(&store, "b", &stopped);
     let mut reader = document(&store, "c", &clock);
     append(&mut sleeper, 0);
     read(&mut reader);
@@ -81,13 +89,18 @@ fn a_writer_that_slept_does_not_trust_a_number_that_was_deleted() {
 
 #[test]
 fn a_damaged_version_costs_its_change_and_an_emptied_bucket_starts_over() {
-    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
+    let store = LyingBucket::start();
+    let clock = Arc::<Seconds>::default();
     let mut writer = document(&store, "a", &clock);
-    [1, 2].into_iter().for_each(|byte| append(&mut writer, byte));
+    for byte in [1, 2] {
+        append(&mut writer, byte);
+    }
     store.put("shared/d/0000000000000002", b"rot");
     append(&mut document(&store, "b", &clock), 3);
     assert_eq!(read(&mut writer), [1, 3][..]);
-    store.keys("").iter().for_each(|key| assert!(store.remove(key)));
+    for key in store.keys("").iter() {
+        assert!(store.remove(key));
+    }
     clock.pass(LIST_INTERVAL);
     assert_eq!((read(&mut writer).len(), writer.number()), (0, 0));
 }

@@ -10,18 +10,18 @@
 use super::families::{GroupClasses, families};
 use super::records::Pages;
 use crate::client::Shards;
-use crate::condition::{Bound, NONE, Translator, all_of, any_of, fields_of, not};
+use crate::condition::{Bound, NONE, Translator, all_of, any_of, filter_fields, not};
 use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, NUMBERS_PER_PARAMETER_MAX, PATTERNS_MAX, SPANS_PER_SLOW_TRACE};
 use crate::row_binary::RowReader;
-use crate::rows::{Row, batches_of};
+use crate::rows::{Row, build_batches};
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::Timestamp;
 use model::{AttributeScope, CollectorId, Field, Filter, RecordField, Signal, SpanStatus, TimeRange, ValueKind};
 use record_store::traffic::EXAMPLE_NANOS_MIN;
 use record_store::{
-    CountedBatch, CountedGroup, Counts, ExternalPages, FetchError, FetchWatch, Grouping, Judge, Longest, SlotCounts,
-    SpanCounts, TakeCounts, TimeSlots,
+    CountedBatch, CountedGroup, Counts, ExternalPages, FetchError, FetchWatch, Grouping, Longest, RecordPredicate,
+    SlotCounts, SpanCounts, TakeCounts, TimeSlots,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,7 @@ struct Plan {
     /// The SQL for the attributes that do.
     attributes: Option<String>,
     /// What the record of a group must match.
-    judged: Vec<Filter>,
+    evaluated: Vec<Filter>,
     /// The conditions for a record to be counted: those that are exact, and those that leave a rest.
     exact: String,
     surely: Option<String>,
@@ -46,17 +46,18 @@ struct Plan {
 pub(super) fn count(
     pages: &Pages,
     grouping: Grouping<'_>,
-    judge: Judge<'_>,
+    evaluate: RecordPredicate<'_>,
     watch: &dyn FetchWatch,
     take: TakeCounts<'_>,
 ) -> Result<(), FetchError> {
-    let (view, signal) = (&pages.records.view, pages.records.signal);
+    let view = &pages.records.view;
+    let signal = pages.records.signal;
     let (plan, mut parameters) =
-        pages.translating(judge, watch, |translator| Plan::of(&pages.filter, grouping, signal, translator));
+        pages.translating(evaluate, watch, |translator| Plan::new(&pages.filter, grouping, signal, translator));
     // Give up, so that the caller scans the records, if ClickHouse could count nothing or cannot take the statement.
     // Calls also need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
     let is_whole =
-        |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.judged.is_empty() && plan.surely.is_none());
+        |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.evaluated.is_empty() && plan.surely.is_none());
     let plan = plan.ok_or(FetchError::Unsupported)?;
     if !is_whole(&plan) || plan.surely.as_deref() == Some(NONE) {
         return Err(FetchError::Unsupported);
@@ -67,31 +68,34 @@ pub(super) fn count(
     let counted = pages.and(all_of([plan.exact.clone()].into_iter().chain(plan.surely.clone())), parameters.clone());
     let statement = plan.statement(&counted, grouping);
     let groups_max = if grouping.spans == SpanCounts::Patterns { PATTERNS_MAX } else { GROUPS_MAX };
-    let (judged, mut classes, mut newest, mut total) =
-        (Filter::And(plan.judged), GroupClasses::default(), Newest::new(), 0);
+    let evaluated = Filter::And(plan.evaluated);
+    let mut classes = GroupClasses::default();
+    let mut newest = Newest::new();
+    let mut total = 0;
     // Each group arrives with one record that represents it, and the scan's filter tests that record. The records are
     // renumbered so that their batches keep the order of the groups. A group that fails the filter loses its counts but
     // keeps its index, so groups and records stay aligned.
     view.fetch_portions(&statement, grouping.bytes_max, watch, |input| {
         let read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_group(row)?)));
         let (rows, mut groups): (Vec<_>, Vec<_>) = read.into_iter().unzip();
-        let (first, count) = (total, rows.len());
+        let first = total;
+        let count = rows.len();
         total += count;
         if total > groups_max {
             return Err(FetchError::TooLarge);
         }
         let rows = Vec::from_iter((first as u64..).zip(rows).map(|(number, row): (u64, Row<'_>)| row.numbered(number)));
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
-        let batches = batches_of(signal, rows.iter(), &|id| streams.get(&id).cloned());
+        let batches = build_batches(signal, rows.iter(), &|id| streams.get(&id).cloned());
         let batches = batches.ok_or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
-        for ((place, group), passes) in (first..).zip(&mut groups).zip(judge(&judged, &batches)?) {
+        for ((index, group), passes) in (first..).zip(&mut groups).zip(evaluate(&evaluated, &batches)?) {
             if !passes {
                 group.slots.clear();
             }
             match grouping.spans {
-                SpanCounts::Calls => classes.add(place, group),
+                SpanCounts::Calls => classes.add(index, group),
                 SpanCounts::Patterns => note_newest(group, &mut newest).ok_or(FetchError::Unsupported)?,
-                SpanCounts::Plain | SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Courses => {}
+                SpanCounts::Plain | SpanCounts::Durations | SpanCounts::Classes | SpanCounts::TimeSeriesSet => {}
             }
         }
         let mut groups = groups.into_iter();
@@ -119,8 +123,8 @@ fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
     // the sequence in its upper half and the collector in its lower half.
     let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
     if let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() {
-        let (collector, sequence) =
-            (CollectorId(u32::try_from(id & u128::from(u64::MAX)).ok()?), u64::try_from(id >> 64).ok()?);
+        let collector = CollectorId(u32::try_from(id & u128::from(u64::MAX)).ok()?);
+        let sequence = u64::try_from(id >> 64).ok()?;
         group.newest = Some((collector, sequence));
         all.entry(collector).or_default().push(sequence);
     }
@@ -145,13 +149,13 @@ fn selecting(newest: &Newest, parameters: &mut Parameters) -> Result<Vec<String>
 pub(super) fn keep_longest(
     pages: &Pages,
     longest: Longest,
-    judge: Judge<'_>,
+    evaluate: RecordPredicate<'_>,
     watch: &dyn FetchWatch,
 ) -> Result<(Box<dyn ExternalPages>, u64), FetchError> {
     // The threshold may come only from spans that surely match. A long span that the scan later rejects would raise it,
     // and real results would be left out.
     let (surely, mut parameters) =
-        pages.translating(judge, watch, |translator| translator.translate(&pages.filter, Bound::Surely).sql);
+        pages.translating(evaluate, watch, |translator| translator.translate(&pages.filter, Bound::Surely).sql);
     if pages.records.signal != Signal::Spans || surely == NONE {
         return Err(FetchError::Unsupported);
     }
@@ -191,27 +195,34 @@ pub(super) fn keep_longest(
 
 impl Plan {
     /// `None` if a field of the grouping cannot tell groups apart.
-    fn of(filter: &Filter, grouping: Grouping<'_>, signal: Signal, translator: &mut Translator<'_>) -> Option<Plan> {
-        let (mut fields, mut judged, mut exact, mut surely) =
-            (Vec::from_iter(grouping.fields), Vec::new(), Vec::new(), Vec::new());
+    fn new(filter: &Filter, grouping: Grouping<'_>, signal: Signal, translator: &mut Translator<'_>) -> Option<Plan> {
+        let mut fields = Vec::from_iter(grouping.fields);
+        let mut evaluated = Vec::new();
+        let mut exact = Vec::new();
+        let mut surely = Vec::new();
         for condition in conjuncts(filter) {
-            let (before, own) = (translator.parameters.clone(), fields_of(condition));
+            let before = translator.parameters.clone();
+            let condition_fields = filter_fields(condition);
             let translated = translator.translate(condition, Bound::Surely);
             if translated.is_exact {
                 exact.push(translated.sql);
-            } else if own.iter().all(|field| **field != Field::Body && columns_of(field, signal).is_some()) {
+            } else if condition_fields
+                .iter()
+                .all(|field| **field != Field::Body && field_columns(field, signal).is_some())
+            {
                 // The groups are split by the fields of this condition, so one record decides for its whole group. The
                 // SQL is not used, and its parameters are taken back.
                 translator.parameters = before;
-                fields.extend(own);
-                judged.push(condition.clone());
+                fields.extend(condition_fields);
+                evaluated.push(condition.clone());
             } else {
                 surely.push(translated.sql);
             }
         }
-        let (mut columns, mut keys) = (BTreeSet::new(), Vec::new());
+        let mut columns = BTreeSet::new();
+        let mut keys = Vec::new();
         for field in fields {
-            columns.extend(columns_of(field, signal)?);
+            columns.extend(field_columns(field, signal)?);
             if let Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) = field {
                 keys.push(&**key);
                 columns.extend(
@@ -221,7 +232,7 @@ impl Plan {
         }
         columns.extend(match grouping.spans {
             SpanCounts::Plain | SpanCounts::Durations => &[][..],
-            SpanCounts::Classes | SpanCounts::Courses => &["class"],
+            SpanCounts::Classes | SpanCounts::TimeSeriesSet => &["class"],
             SpanCounts::Calls => &["class", "roles"],
             SpanCounts::Patterns => &["pattern"],
         });
@@ -229,7 +240,7 @@ impl Plan {
         Some(Plan {
             columns,
             attributes,
-            judged,
+            evaluated,
             exact: all_of(exact),
             surely: (!surely.is_empty()).then(|| all_of(surely)),
         })
@@ -258,7 +269,7 @@ impl Plan {
             SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => {
                 (bucket_start("duration"), none.to_owned())
             }
-            SpanCounts::Courses => (
+            SpanCounts::TimeSeriesSet => (
                 "greatest(duration, 4) - greatest(duration, 4) % intDiv(roundToExp2(greatest(duration, 4)), 4)"
                     .to_owned(),
                 format!(
@@ -291,7 +302,7 @@ impl Plan {
         );
         let marks = [("class", "String", ""), ("roles", "UInt8", "")];
         let record = Vec::from_iter(
-            read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| self.value_of(name, kind)),
+            read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| self.value(name, kind)),
         );
         // The limit allows one group more than the maximum, so that the caller can tell a truncated result.
         let sql = format!(
@@ -303,7 +314,7 @@ impl Plan {
     }
 
     /// The SQL for a column of a group's record.
-    fn value_of(&self, column: &str, kind: &str) -> String {
+    fn value(&self, column: &str, kind: &str) -> String {
         match (column, self.attributes.is_some()) {
             ("stream", _) => "any(slot_stream)".to_owned(),
             ("attributes", true) => "arrayMap(entry -> (entry.1, entry.2), entries)".to_owned(),
@@ -320,7 +331,8 @@ pub(super) fn bucket_start(nanos: &str) -> String {
     // A duration is rounded down to a multiple of 1, 2 or 5 hundredths of its power of ten, for a leading digit of 1, 2
     // to 4, or 5 to 9. These are the buckets of the embedded store, so both give the same percentiles.
     let decades = Vec::from_iter((3..=18).map(|exponent| 10_i64.pow(exponent).to_string())).join(", ");
-    let (nanos, unit) = (format!("greatest({nanos}, 0)"), "unit");
+    let nanos = format!("greatest({nanos}, 0)");
+    let unit = "unit";
     format!(
         "{nanos} - {nanos} % ((intDiv(roundDown({nanos}, CAST([100, {decades}], 'Array(Int64)')), 100) AS {unit}) \
          * multiIf({nanos} < 200 * {unit}, 1, {nanos} < 500 * {unit}, 2, 5))"
@@ -336,7 +348,7 @@ fn conjuncts(filter: &Filter) -> Vec<&Filter> {
 }
 
 /// The columns that a field is made of, besides attributes. `None` for a field that hardly two records share.
-fn columns_of(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
+fn field_columns(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
     let is_span = signal == Signal::Spans;
     Some(match field {
         Field::Service => &["sender"],

@@ -10,7 +10,7 @@ use crate::error::ClickHouseError;
 use crate::insert::insert_copies;
 use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
 use crate::row_binary::RowWriter;
-use crate::sample_insert::id_of;
+use crate::sample_insert::series_id;
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, error_chain};
 use engine::ExternalDeleteError;
@@ -40,11 +40,11 @@ impl ClickHouseStore {
         let of_tenants =
             committed.runs.iter().filter(|((_, subject), _)| *subject == Subject::Deleted(Telemetry::Metrics));
         let deletes = of_tenants.flat_map(|((tenant, _), (_, runs))| {
-            runs.iter().map(|one| CommittedDelete {
+            runs.iter().map(|run| CommittedDelete {
                 tenant: *tenant,
-                range_ms: one.times.start.0..one.times.end.0,
-                written_before_ms: one.next_sequence.cast_signed(),
-                run: one.run,
+                range_ms: run.times.start.0..run.times.end.0,
+                written_before_ms: run.next_sequence.cast_signed(),
+                run: run.run,
             })
         });
         deletes.collect()
@@ -55,12 +55,14 @@ impl ClickHouseStore {
         &self,
         delete: &CommittedDelete,
     ) -> Result<impl Fn(&LabelSet) -> bool, ClickHouseError> {
-        let (client, mut parameters) = (&self.0.client, Parameters::default());
+        let client = &self.0.client;
+        let mut parameters = Parameters::default();
         // Every shard has a copy of the list, and one copy is enough.
-        let (table, run) = (client.table("deleted"), parameters.number("UInt64", delete.run));
+        let table = client.table("deleted");
+        let run = parameters.number("UInt64", delete.run);
         let statement = Statement { sql: format!("SELECT id FROM {table} WHERE run = {run} AND copy = 0"), parameters };
         let ids: HashSet<u64> = client.look_up(&statement, Shards::All, |row| row.u64()).await?.into_iter().collect();
-        Ok(move |labels: &LabelSet| ids.contains(&id_of(labels)))
+        Ok(move |labels: &LabelSet| ids.contains(&series_id(labels)))
     }
 }
 
@@ -101,7 +103,9 @@ impl View {
         if self.deletes.len() >= DELETES_MAX {
             return Err(ExternalDeleteError::TooManyDeletes { limit: DELETES_MAX });
         }
-        let (Run(run), mut rows, mut commit) = (Run::random(), Vec::new(), Commit::default());
+        let Run(run) = Run::random();
+        let mut rows = Vec::new();
+        let mut commit = Commit::default();
         // A read may have to hold the lists of all deletes in memory. So the limit applies to their sum, and is checked
         // before anything is written. A list that is too long would make the tenant's searches fail.
         let mut listed = self.listed_ids().map_err(unwritten)?;
@@ -136,7 +140,8 @@ impl View {
     }
 
     fn listed_ids(&self) -> Result<u64, ClickHouseError> {
-        let (table, mut parameters) = (self.client().table("deleted"), Parameters::default());
+        let table = self.client().table("deleted");
+        let mut parameters = Parameters::default();
         let runs = parameters.long_list(self.deletes.iter().map(|delete| delete.run));
         let statement =
             Statement { sql: format!("SELECT count() FROM {table} WHERE run IN {runs} AND copy = 0"), parameters };
@@ -156,10 +161,11 @@ impl View {
                 ("samples", format!("{within} AND (tenant, series) IN (SELECT tenant, id {listed})"))
             }
         };
-        let statement =
-            |place: &str| format!("ALTER TABLE {}{place} DELETE WHERE {condition}", self.client().local_table(table));
-        let place = self.client().cluster().map_or_else(String::new, |cluster| format!(" ON CLUSTER `{cluster}`"));
-        if let Err(error) = self.wait(self.client().execute_with(REWRITE_SETTINGS, &statement(&place), None)) {
+        let statement = |location: &str| {
+            format!("ALTER TABLE {}{location} DELETE WHERE {condition}", self.client().local_table(table))
+        };
+        let location = self.client().cluster().map_or_else(String::new, |cluster| format!(" ON CLUSTER `{cluster}`"));
+        if let Err(error) = self.wait(self.client().execute_with(REWRITE_SETTINGS, &statement(&location), None)) {
             tracing::warn!(
                 error = error_chain(&error),
                 sql = statement(""),

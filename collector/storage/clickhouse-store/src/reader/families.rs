@@ -8,25 +8,26 @@ use super::records::Pages;
 use crate::client::Shards;
 use crate::row_binary::RowReader;
 use crate::statement::Statement;
-use record_store::traffic::{FAMILY_KEY_FACTOR, Family, Place, role};
+use record_store::traffic::{FAMILY_KEY_FACTOR, Family, Membership, role};
 use record_store::{CountedGroup, FetchError, FetchWatch};
 use std::collections::HashMap;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// In SQL, a member is the hash of its class, with the index of its place here in the lowest two bits.
-const PLACES: [Place; 4] = [Place::Parent, Place::Child, Place::Linked, Place::ChildBesideLinks];
+const POSITIONS: [Membership; 4] =
+    [Membership::Parent, Membership::Child, Membership::Linked, Membership::ChildBesideLinks];
 
 /// The classes of the counted groups.
 #[derive(Default)]
 pub(super) struct GroupClasses {
     /// The place of a group among all, by the hash of its class.
-    places: HashMap<u64, usize>,
+    positions: HashMap<u64, usize>,
     has_links: bool,
 }
 
 impl GroupClasses {
-    pub(super) fn add(&mut self, place: usize, group: &CountedGroup) {
-        self.places.insert(xxh3_64(&group.class) >> 2, place);
+    pub(super) fn add(&mut self, index: usize, group: &CountedGroup) {
+        self.positions.insert(xxh3_64(&group.class) >> 2, index);
         self.has_links |= group.roles & role::LINKED != 0;
     }
 }
@@ -38,18 +39,17 @@ pub(super) fn families(
     bytes_max: u64,
     watch: &dyn FetchWatch,
 ) -> Result<Vec<Family>, FetchError> {
-    let family = |row: &mut RowReader<'_>| {
+    let statement = Statement { sql: sql(pages, classes.has_links), parameters: pages.parameters.clone() };
+    pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, |row: &mut RowReader<'_>| {
         let member = |row: &mut RowReader<'_>| {
             let member = row.u64()?;
-            Some((*classes.places.get(&(member >> 2))?, PLACES[(member & 3) as usize]))
+            Some((*classes.positions.get(&(member >> 2))?, POSITIONS[(member & 3) as usize]))
         };
         Some(Family {
             members: row.list(member)?,
             durations: row.list(|row| Some((row.u32()? as usize, row.i64()?, row.u64()?)))?,
         })
-    };
-    let statement = Statement { sql: sql(pages, classes.has_links), parameters: pages.parameters.clone() };
-    pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, family)
+    })
 }
 
 /// The SQL for the key of the span whose id is in a column; see [`FAMILY_KEY_FACTOR`].
@@ -64,9 +64,9 @@ pub(super) fn has(role: u8) -> String {
 
 fn sql(pages: &Pages, has_links: bool) -> String {
     let client = pages.records.view.client();
-    let members = |key: &str, place: &str, (is_proxy, is_message): (&str, &str), role: u8| {
+    let members = |key: &str, location: &str, (is_proxy, is_message): (&str, &str), role: u8| {
         format!(
-            "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {place}, \
+            "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {location}, \
              greatest(duration, 0), toUInt8({is_proxy})) AS member, toUInt8({is_message}) AS is_message FROM {} WHERE {} AND {}",
             client.local_table("spans"),
             pages.condition,

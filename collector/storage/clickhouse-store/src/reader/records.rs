@@ -8,15 +8,15 @@ use crate::commits::CommittedRun;
 use crate::condition::{Bound, Streams, Translator, all_of, any_of};
 use crate::limits::LOOKUP_BYTES_MAX;
 use crate::row_binary::RowReader;
-use crate::rows::{Row, batches_of};
+use crate::rows::{Row, build_batches};
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
 use model::{CollectorId, Filter, Signal, Stream, TimeRange};
 use record_store::{
-    ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Judge, Longest, Page, PageRequest,
-    Selection, TakeCounts,
+    ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Longest, Page, PageRequest,
+    RecordPredicate, Selection, TakeCounts,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -67,9 +67,9 @@ impl ExternalRecords for Records {
 
     fn after(&self, sequences: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords> {
         let mut after = self.after.clone();
-        sequences.iter().for_each(|(id, sequence)| {
-            _ = after.entry(*id).and_modify(|own| *own = *sequence.max(own)).or_insert(*sequence)
-        });
+        for (id, sequence) in sequences.iter() {
+            _ = after.entry(*id).and_modify(|latest| *latest = *sequence.max(latest)).or_insert(*sequence);
+        }
         Arc::new(Records { after, ..self.clone() })
     }
 
@@ -84,7 +84,8 @@ impl ExternalRecords for Records {
     fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<String>, FetchError> {
         let Some((runs, starts)) = self.runs_within(range, Timestamp::MIN) else { return Ok(Vec::new()) };
         let mut parameters = Parameters::default();
-        let (table, condition) = (self.table(), self.visible(&runs, starts, &mut parameters));
+        let table = self.table();
+        let condition = self.visible(&runs, starts, &mut parameters);
         let sql = format!("SELECT DISTINCT toString(arrayJoin(attributes.keys)) FROM {table} WHERE {condition}");
         let statement = (&Statement { sql, parameters }, Shards::All);
         let keys = self.view.fetch_rows(statement, LOOKUP_BYTES_MAX, watch, |row| row.text().map(str::to_owned));
@@ -92,7 +93,7 @@ impl ExternalRecords for Records {
     }
 
     fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
-        let Selection { filter, range, since, judge } = selection;
+        let Selection { filter, range, since, evaluate } = selection;
         let (runs, starts) = self.runs_within(range, since)?;
         let mut parameters = Parameters::default();
         let mut conditions = vec![self.visible(&runs, starts, &mut parameters)];
@@ -102,11 +103,13 @@ impl ExternalRecords for Records {
             let end = "toUnixTimestamp64Nano(time) + toInt128(greatest(duration, 1))";
             conditions.push(format!("{end} > {}", parameters.number("Int64", since.0)));
         }
-        let (records, condition, streams) = (self.clone(), all_of(conditions), OnceLock::new());
+        let records = self.clone();
+        let condition = all_of(conditions);
+        let streams = OnceLock::new();
         let all = Pages { records, filter: filter.clone(), condition, parameters, starts, streams };
         // The SQL may select too much, because the scan tests each fetched record again.
         let (matches, parameters) =
-            all.translating(judge, watch, |translator| translator.translate(filter, Bound::Maybe));
+            all.translating(evaluate, watch, |translator| translator.translate(filter, Bound::Maybe));
         Some(Box::new(all.and(matches.sql, parameters)))
     }
 
@@ -161,7 +164,9 @@ impl Records {
 
 impl ExternalPages for Pages {
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<Page, FetchError> {
-        let (view, signal, statement) = (&self.records.view, self.records.signal, self.statement(request));
+        let view = &self.records.view;
+        let signal = self.records.signal;
+        let statement = self.statement(request);
         let mut response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
         // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
         let is_whole = response.rest.take().is_none();
@@ -182,7 +187,7 @@ impl ExternalPages for Pages {
         let Some((newest, oldest)) = rows.first().zip(rows.last()) else { return Ok(Page::default()) };
         let times = TimeRange { start: Timestamp(oldest.time), end: Timestamp(newest.time.saturating_add(1)) };
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
-        let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
+        let batches = build_batches(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
         let Some(batches) = batches else { return Err(view.malformed("a record has an invalid value, or no stream")) };
         // A page that was ended by either limit may have a successor. Only a shorter one proves that no record is left.
         let may_follow = !is_whole || rows.len() == request.records_max;
@@ -192,20 +197,20 @@ impl ExternalPages for Pages {
     fn count(
         &self,
         grouping: Grouping<'_>,
-        judge: Judge<'_>,
+        evaluate: RecordPredicate<'_>,
         watch: &dyn FetchWatch,
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError> {
-        super::counts::count(self, grouping, judge, watch, take)
+        super::counts::count(self, grouping, evaluate, watch, take)
     }
 
     fn keep_longest(
         &self,
         longest: Longest,
-        judge: Judge<'_>,
+        evaluate: RecordPredicate<'_>,
         watch: &dyn FetchWatch,
     ) -> Result<(Box<dyn ExternalPages>, u64), FetchError> {
-        super::counts::keep_longest(self, longest, judge, watch)
+        super::counts::keep_longest(self, longest, evaluate, watch)
     }
 }
 
@@ -213,7 +218,7 @@ impl Pages {
     /// Lets `work` translate filters. Also returns the parameters of these pages with those that it has added.
     pub(super) fn translating<T>(
         &self,
-        judge: Judge<'_>,
+        evaluate: RecordPredicate<'_>,
         watch: &dyn FetchWatch,
         work: impl FnOnce(&mut Translator<'_>) -> T,
     ) -> (T, Parameters) {
@@ -226,8 +231,8 @@ impl Pages {
                 .filter(|(_, are_all)| *are_all)
                 .map(|(streams, _)| streams)
         };
-        let list_streams = || self.streams.get_or_init(all).clone();
-        let mut translator = Translator::new(self.records.signal, self.parameters.clone(), judge, &list_streams);
+let streams = || self.streams.get_or_init(all).clone();
+let mut translator = Translator::new(self.records.signal, self.parameters.clone(), evaluate, &streams);
         (work(&mut translator), translator.parameters)
     }
 
@@ -241,7 +246,8 @@ impl Pages {
         // A page continues after a position, which is unique because it includes the sequence and the collector. The
         // separate bound on the time lets ClickHouse use the primary key.
         let is_before = request.before.map(|before| {
-            let (time, sequence) = (parameters.time(before.time.0), parameters.number("UInt64", before.sequence));
+            let time = parameters.time(before.time.0);
+            let sequence = parameters.number("UInt64", before.sequence);
             let collector = parameters.number("UInt32", before.collector.0);
             format!("time <= {time} AND (time < {time} OR (sequence, collector) < ({sequence}, {collector}))")
         });

@@ -20,14 +20,14 @@ impl ClickHouseStore {
     /// statement if they have no spans of that time. A failure is logged, and ends the lookup.
     pub fn find_remote_spans(
         &self,
-        (tenant, own): (TenantId, CollectorId),
+        (tenant, this_collector): (TenantId, CollectorId),
         lookup: &SpanLookup,
         watch: &dyn FetchWatch,
         take: &mut dyn FnMut(&DecodedRecords),
     ) {
         let view = self.view(Telemetry::Spans, tenant);
         let may_have = |run: &CommittedRun| {
-            run.collector != own && lookup.starts.iter().any(|range| !range.intersect(run.times).is_empty())
+            run.collector != this_collector && lookup.starts.iter().any(|range| !range.intersect(run.times).is_empty())
         };
         let runs = Vec::from_iter(view.runs.iter().copied().filter(may_have));
         // An incomplete view means that the commits have not been read lately, so ClickHouse is probably unreachable.
@@ -57,16 +57,17 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
     // These keys must equal those that `key` computes in SQL, where 64-bit arithmetic wraps too.
     let wanted = parameters
         .long_list(lookup.keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)));
-    let (own, is) = (key("span_id"), |kind: SpanKind| format!("kind = {}", kind.number()));
+    let span_key = key("span_id");
+    let is = |kind: SpanKind| format!("kind = {}", kind.number());
     let (is_candidate, keys) = match lookup.wanted {
         WantedSpans::Children => {
             (has(role::CHILD | role::LINKED), format!("arrayPushBack(links, {})", key("parent_span_id")))
         }
         WantedSpans::Requests => {
             let is_request = any_of([SpanKind::Server, SpanKind::Consumer].map(is));
-            (format!("{is_request} AND NOT ({})", has(role::PROXY)), format!("[{own}]"))
+            (format!("{is_request} AND NOT ({})", has(role::PROXY)), format!("[{span_key}]"))
         }
-        WantedSpans::Producers => (is(SpanKind::Producer), format!("[{own}]")),
+        WantedSpans::Producers => (is(SpanKind::Producer), format!("[{span_key}]")),
     };
     let is_wanted = format!("arrayExists(one -> one IN {wanted}, {keys})");
     let sql = format!(

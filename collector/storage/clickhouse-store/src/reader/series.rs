@@ -14,7 +14,7 @@ use crate::limits::{
 };
 use crate::row_binary::RowReader;
 use crate::sample_detail::{read_histogram, read_labels};
-use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, id_of};
+use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, series_id};
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
@@ -35,10 +35,10 @@ use std::time::Duration;
 struct Series(View);
 
 /// Ends the wait for ClickHouse when a query of series must stop.
-struct Waiting<'a>(&'a dyn QueryWatch);
+struct StopWatcher<'a>(&'a dyn QueryWatch);
 
 /// The rows of `series` that a selection has.
-struct Listed<'a> {
+struct ListedSeries<'a> {
     /// `FROM … WHERE …`.
     source: String,
     parameters: Parameters,
@@ -46,7 +46,7 @@ struct Listed<'a> {
     unchecked: Vec<&'a LabelMatcher>,
 }
 
-impl FetchWatch for Waiting<'_> {
+impl FetchWatch for StopWatcher<'_> {
     fn time_left(&self) -> Option<Duration> {
         self.0.worked(0).ok().map(|()| SERIES_TIMEOUT)
     }
@@ -69,7 +69,7 @@ impl ExternalSeries for Series {
         kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesFetchError> {
-        self.listed(selection, kinds, watch)?.map_or(Ok(Vec::new()), |listed| self.labels_of(listed, watch))
+        self.listed(selection, kinds, watch)?.map_or(Ok(Vec::new()), |listed| self.labels(listed, watch))
     }
 
     fn distinct(
@@ -81,10 +81,10 @@ impl ExternalSeries for Series {
         let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
         if listed.unchecked.is_empty() {
             return self
-                .texts_of(label, &listed, watch)
+                .texts(label, &listed, watch)
                 .map(|all| all.into_iter().filter(|text| !text.is_empty()).collect());
         }
-        let all = self.labels_of(listed, watch)?;
+        let all = self.labels(listed, watch)?;
         let pairs = all.iter().flat_map(LabelSet::iter).filter(|(name, _)| label.is_none_or(|label| **name == *label));
         Ok(pairs.map(|(name, value)| Box::from(&**if label.is_some() { value } else { name })).collect())
     }
@@ -111,7 +111,8 @@ impl ExternalSeries for Series {
             let mut parameters = Parameters::default();
             // The ids alone would select the same rows, but the table is sorted by metric name first.
             let names = BTreeSet::from_iter(series[..count].iter().map(|labels| labels.get(NAME_LABEL)));
-            let (names, ids) = (parameters.texts(names), parameters.list("UInt64", series[..count].iter().map(id_of)));
+            let names = parameters.texts(names);
+            let ids = parameters.list("UInt64", series[..count].iter().map(series_id));
             let sql = format!(
                 "SELECT series, groupArray((time, sequence, kind, start, value, detail)) FROM {} \
                  WHERE {} AND name IN {names} AND series IN {ids} GROUP BY series",
@@ -123,7 +124,7 @@ impl ExternalSeries for Series {
             let bytes_max = if count == 1 { SERIES_BYTES_MAX } else { SAMPLES_BYTES_MAX };
             let fits = count == 1 || statement.parameters.fit();
             let response = if fits {
-                self.0.fetch_whole(&statement, Shards::All, bytes_max, &Waiting(watch))
+                self.0.fetch_whole(&statement, Shards::All, bytes_max, &StopWatcher(watch))
             } else {
                 Err(FetchError::TooLarge)
             };
@@ -137,7 +138,10 @@ impl ExternalSeries for Series {
             let found =
                 RowReader(&response.bytes).all(read_series).ok_or_else(|| self.malformed("a sample is invalid"))?;
             let mut found: HashMap<u64, FetchedSeries> = found.into_iter().collect();
-            return Ok(series[..count].iter().map(|labels| found.remove(&id_of(labels)).unwrap_or_default()).collect());
+            return Ok(series[..count]
+                .iter()
+                .map(|labels| found.remove(&series_id(labels)).unwrap_or_default())
+                .collect());
         }
     }
 
@@ -149,7 +153,7 @@ impl ExternalSeries for Series {
         // Sequences of samples are roughly insert times, so one bound serves all collectors. It covers every sample of
         // the range in this snapshot, and spares later inserts.
         let next_sequence = runs.iter().map(|run| run.next_sequence).max().unwrap_or(0);
-        self.0.delete(series.iter().map(|labels| (CollectorId(0), id_of(labels))), range, next_sequence)
+        self.0.delete(series.iter().map(|labels| (CollectorId(0), series_id(labels))), range, next_sequence)
     }
 
     fn is_incomplete(&self) -> bool {
@@ -168,9 +172,10 @@ impl Series {
     /// The condition for the rows of `samples` that count.
     fn visible(&self, runs: &[CommittedRun], range: TimeRange, kinds: RowKinds, parameters: &mut Parameters) -> String {
         let committed = self.0.committed_by(runs, parameters);
-        let (start, end) = (parameters.number("Int64", range.start.0), parameters.number("Int64", range.end.0));
-        let own = [format!("time >= {start} AND time < {end}"), has_kind(kinds)];
-        all_of(committed.into_iter().chain(own).chain(self.0.undeleted(range, parameters)))
+        let start = parameters.number("Int64", range.start.0);
+        let end = parameters.number("Int64", range.end.0);
+        let conditions = [format!("time >= {start} AND time < {end}"), has_kind(kinds)];
+        all_of(committed.into_iter().chain(conditions).chain(self.0.undeleted(range, parameters)))
     }
 
     /// `None` if no series can match.
@@ -179,15 +184,16 @@ impl Series {
         selection: &'a SeriesSelection,
         kinds: RowKinds,
         watch: &dyn QueryWatch,
-    ) -> Result<Option<Listed<'a>>, SeriesFetchError> {
+    ) -> Result<Option<ListedSeries<'a>>, SeriesFetchError> {
         let Some((runs, range)) = self.runs_within(selection.first_ms, selection.last_ms) else { return Ok(None) };
         let mut parameters = Parameters::default();
         let [first, last] =
             [range.start.0, range.end.0 - 1].map(|time_ms| parameters.number("Int64", time_ms.div_euclid(HOUR_MS)));
-        let (table, tenant) = (self.0.client().table("series"), parameters.text(&self.0.tenant));
+        let table = self.0.client().table("series");
+        let tenant = parameters.text(&self.0.tenant);
         let source =
             format!("FROM {table} WHERE tenant = {tenant} AND hour BETWEEN {first} AND {last} AND {}", has_kind(kinds));
-        let mut listed = Listed { source, parameters, unchecked: Vec::new() };
+        let mut listed = ListedSeries { source, parameters, unchecked: Vec::new() };
         // Equality matchers come first. They narrow the series whose label values a regular expression has to fetch.
         let (exact, patterns): (Vec<_>, Vec<_>) =
             selection.matchers.iter().partition(|matcher| matches!(matcher.test, LabelTest::Equal(_)));
@@ -195,8 +201,9 @@ impl Series {
             let (values, is_negated) = match &matcher.test {
                 LabelTest::Equal(value) => (vec![value.clone()], matcher.is_negated),
                 LabelTest::Pattern(_) => {
-                    let (mut passed, mut failed) = (Vec::new(), Vec::new());
-                    for value in self.texts_of(Some(&matcher.name), &listed, watch)? {
+                    let mut passed = Vec::new();
+                    let mut failed = Vec::new();
+                    for value in self.texts(Some(&matcher.name), &listed, watch)? {
                         let passes = matcher.matches_reporting(&value, &|work| watch.worked(work))?;
                         if passes { &mut passed } else { &mut failed }.push(value);
                     }
@@ -208,8 +215,10 @@ impl Series {
             // The list is tried on a copy of the parameters. If it is too long for ClickHouse, the matcher is applied
             // to the fetched labels instead.
             let mut parameters = listed.parameters.clone();
-            let (value, values) =
-                (value_of(&matcher.name, &mut parameters), parameters.texts(values.iter().map(|value| &**value)));
+            let (value, values) = (
+                label_value_sql(&matcher.name, &mut parameters),
+                parameters.texts(values.iter().map(|value| &**value)),
+            );
             if parameters.fit() {
                 listed.source += &format!(" AND {value} {}IN {values}", if is_negated { "NOT " } else { "" });
                 listed.parameters = parameters;
@@ -224,31 +233,32 @@ impl Series {
             let name = selection
                 .matchers
                 .iter()
-                .find_map(metric_store::metric_of)
+                .find_map(metric_store::matcher_metric)
                 .map(|name| format!("name = {}", listed.parameters.text(name)));
-            let (samples, condition) =
-                (self.0.client().local_table("samples"), all_of([visible].into_iter().chain(name)));
+            let samples = self.0.client().local_table("samples");
+            let condition = all_of([visible].into_iter().chain(name));
             listed.source += &format!(" AND series IN (SELECT series FROM {samples} WHERE {condition})");
         }
         Ok(Some(listed))
     }
 
     /// The distinct values of a label, or the names of all labels.
-    fn texts_of(
+    fn texts(
         &self,
         label: Option<&str>,
-        listed: &Listed<'_>,
+        listed: &ListedSeries<'_>,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesFetchError> {
         let mut parameters = listed.parameters.clone();
-        let text = label.map_or_else(|| "arrayJoin(labels.keys)".to_owned(), |label| value_of(label, &mut parameters));
+        let text =
+            label.map_or_else(|| "arrayJoin(labels.keys)".to_owned(), |label| label_value_sql(label, &mut parameters));
         let sql = format!("SELECT DISTINCT toString({text}) {}", listed.source);
         self.rows(&Statement { sql, parameters }, LOOKUP_BYTES_MAX, watch, |row| row.text().map(Box::from))
     }
 
-    fn labels_of(
+    fn labels(
         &self,
-        Listed { source, parameters, unchecked }: Listed<'_>,
+        ListedSeries { source, parameters, unchecked }: ListedSeries<'_>,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesFetchError> {
         let sql = format!("SELECT labels {source} LIMIT 1 BY series");
@@ -276,7 +286,7 @@ impl Series {
         watch: &dyn QueryWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
     ) -> Result<Vec<T>, SeriesFetchError> {
-        let response = self.0.fetch_whole(statement, Shards::All, bytes_max, &Waiting(watch));
+        let response = self.0.fetch_whole(statement, Shards::All, bytes_max, &StopWatcher(watch));
         watch.worked(0)?;
         let response = response.map_err(|error| series_error(error, "too many series match"))?;
         let bytes = isize::try_from(response.bytes.len()).unwrap_or(isize::MAX);
@@ -304,7 +314,7 @@ fn series_error(error: FetchError, too_large: &str) -> SeriesFetchError {
 }
 
 /// The SQL for the value of a label, which is empty for a series without it.
-fn value_of(label: &str, parameters: &mut Parameters) -> String {
+fn label_value_sql(label: &str, parameters: &mut Parameters) -> String {
     if label == NAME_LABEL { "name".to_owned() } else { format!("labels[{}]", parameters.text(label)) }
 }
 
@@ -322,7 +332,8 @@ fn has_kind(kinds: RowKinds) -> String {
 }
 
 fn read_series(row: &mut RowReader<'_>) -> Option<(u64, FetchedSeries)> {
-    let (id, mut series) = (row.u64()?, FetchedSeries::default());
+    let id = row.u64()?;
+    let mut series = FetchedSeries::default();
     let mut all = row.list(|row| Some(((row.i64()?, row.u64()?), row.u8()?, row.i64()?, row.f64()?, row.bytes()?)))?;
     // `groupArray` guarantees no order. Samples of equal time are sorted by sequence, so the latest write is last.
     all.sort_unstable_by_key(|(order, ..)| *order);

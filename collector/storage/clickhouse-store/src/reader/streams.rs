@@ -3,7 +3,7 @@
 use super::View;
 use crate::client::Shards;
 use crate::condition::Streams;
-use crate::insert::hour_of;
+use crate::insert::unix_hour;
 use crate::limits::{
     CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, STREAM_LISTS_MAX, STREAMS_PER_PARAMETER_MAX,
 };
@@ -35,7 +35,7 @@ impl View {
     }
 
     fn list_stream_ids(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<u64>, FetchError> {
-        let hours = [range.start, range.end].map(hour_of);
+        let hours = [range.start, range.end].map(unix_hour);
         if let Some(ids) = self.stream_lists.lock().get(&hours) {
             return Ok(ids.clone());
         }
@@ -67,16 +67,22 @@ impl View {
         // fetch; two queries may fetch the same stream, and get equal results.
         for ids in missing.chunks(STREAMS_PER_PARAMETER_MAX) {
             let mut parameters = Parameters::default();
-            let (within, ids) = (self.streams_within(range, &mut parameters), parameters.list("UInt64", ids));
+            let within = self.streams_within(range, &mut parameters);
+            let ids = parameters.list("UInt64", ids);
             let sql = format!("SELECT stream, resource, scope {within} AND stream IN {ids} LIMIT 1 BY stream");
             let mut text_bytes = 0;
-            let stream = |row: &mut RowReader<'_>| {
-                let (id, resource, scope) = (row.u64()?, row.text()?, row.text()?);
-                text_bytes += (resource.len() + scope.len()) as u64;
-                Some((id, Arc::new(stream_text::read(resource, scope)?)))
-            };
-            let streams =
-                self.fetch_rows((&Statement { sql, parameters }, Shards::Reachable), LOOKUP_BYTES_MAX, watch, stream);
+            let streams = self.fetch_rows(
+                (&Statement { sql, parameters }, Shards::Reachable),
+                LOOKUP_BYTES_MAX,
+                watch,
+                |row: &mut RowReader<'_>| {
+                    let id = row.u64()?;
+                    let resource = row.text()?;
+                    let scope = row.text()?;
+                    text_bytes += (resource.len() + scope.len()) as u64;
+                    Some((id, Arc::new(stream_text::read(resource, scope)?)))
+                },
+            );
             let streams = self.required(streams)?;
             let mut cache = self.shared.streams.lock();
             if cache.text_bytes >= CACHED_STREAMS_BYTES_MAX {
@@ -90,8 +96,9 @@ impl View {
     }
 
     fn streams_within(&self, range: TimeRange, parameters: &mut Parameters) -> String {
-        let (tenant, signal) = (parameters.text(&self.tenant), parameters.text(self.signal.name()));
-        let [first, last] = [range.start, range.end].map(|time| parameters.number("UInt32", hour_of(time)));
+        let tenant = parameters.text(&self.tenant);
+        let signal = parameters.text(self.signal.name());
+        let [first, last] = [range.start, range.end].map(|time| parameters.number("UInt32", unix_hour(time)));
         let table = self.shared.client.table("streams");
         format!(
             "FROM {table} WHERE tenant = {tenant} AND signal = {signal} AND hour BETWEEN toDateTime({first}) AND toDateTime({last})"

@@ -30,18 +30,25 @@ impl FailedTraces {
 
     pub(crate) fn add(&mut self, trace_id: &[u8], keep: Duration) {
         self.keeps.insert(keep);
-        places(trace_id, keep).for_each(|(word, bit)| self.bits[word] |= bit);
+        for (word, bit) in positions(trace_id, keep) {
+            self.bits[word] |= bit;
+        }
     }
 
     /// The retention of a span of this trace, which alone would be kept for `own`.
-    pub(crate) fn keep_of(&self, trace_id: &[u8], own: Duration) -> Duration {
-        let has_failed = |keep: &Duration| places(trace_id, *keep).all(|(word, bit)| self.bits[word] & bit != 0);
-        self.keeps.iter().rev().copied().take_while(|keep| *keep > own).find(has_failed).unwrap_or(own)
+    pub(crate) fn keep_for(&self, trace_id: &[u8], span_retention: Duration) -> Duration {
+        self.keeps
+            .iter()
+            .rev()
+            .copied()
+            .take_while(|keep| *keep > span_retention)
+            .find(|keep| positions(trace_id, *keep).all(|(word, bit)| self.bits[word] & bit != 0))
+            .unwrap_or(span_retention)
     }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "pieces of a hash")]
-fn places(trace_id: &[u8], keep: Duration) -> impl Iterator<Item = (usize, u64)> {
+fn positions(trace_id: &[u8], keep: Duration) -> impl Iterator<Item = (usize, u64)> {
     let hash = xxh3_128_with_seed(trace_id, keep.as_secs());
     [0, 32, 64]
         .into_iter()

@@ -63,13 +63,13 @@ impl RetentionRules {
     }
 
     /// The rules of a tenant.
-    pub fn of_tenant(&self, tenant: TenantId) -> TenantRetention<'_> {
+    pub fn for_tenant(&self, tenant: TenantId) -> TenantRetention<'_> {
         let has_names = self.rules.iter().any(|rule| !rule.tenants.is_empty());
-        self.of_name(has_names.then(|| (self.tenant_names)(tenant)).flatten().as_ref())
+        self.for_name(has_names.then(|| (self.tenant_names)(tenant)).flatten().as_ref())
     }
 
     /// The rules of the tenant with this name.
-    pub fn of_name(&self, name: Option<&TenantName>) -> TenantRetention<'_> {
+    pub fn for_name(&self, name: Option<&TenantName>) -> TenantRetention<'_> {
         let is_own =
             |rule: &&RetentionRule| rule.tenants.is_empty() || name.is_some_and(|name| rule.tenants.contains(name));
         let mut rules = Vec::new();
@@ -105,10 +105,10 @@ impl TenantRetention<'_> {
     }
 
     /// How long the records of a stream are kept, apart from the spans of failed traces.
-    pub fn of_stream(&self, stream: &Stream) -> StreamRetention {
+    pub fn for_stream(&self, stream: &Stream) -> StreamRetention {
         let rules: Vec<_> = self.rules.iter().filter(|rule| rule.matches_stream(stream)).collect();
-        StreamRetention(std::array::from_fn(|place| {
-            let level = place.checked_sub(1).map(|place| Level::ALL[place]);
+        StreamRetention(std::array::from_fn(|index| {
+            let level = index.checked_sub(1).map(|index| Level::ALL[index]);
             let rule = rules.iter().find(|rule| rule.levels.is_empty() || rule.levels.contains(&level));
             rule.map_or(self.default, |rule| rule.keep)
         }))
@@ -117,7 +117,7 @@ impl TenantRetention<'_> {
 
 impl StreamRetention {
     /// How long a record of this severity is kept.
-    pub fn of_severity(&self, severity: Severity) -> Duration {
+    pub fn for_severity(&self, severity: Severity) -> Duration {
         // Each level has four severities.
         self.0[usize::from(severity.0.div_ceil(4)).min(Level::ALL.len())]
     }
@@ -148,7 +148,8 @@ fn is_value_match(pattern: &str, value: &Value) -> bool {
 
 /// Matches a whole text in any case, as a search does. `*` stands for any characters.
 fn is_match(pattern: &str, text: &str) -> bool {
-    let (pattern, text) = (pattern.to_lowercase(), text.to_lowercase());
+    let pattern = pattern.to_lowercase();
+    let text = text.to_lowercase();
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
     let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));

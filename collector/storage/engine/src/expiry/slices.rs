@@ -55,7 +55,9 @@ impl PartExpiry {
     /// These records, with the bounds of another estimate too.
     pub(crate) fn and(&self, other: &PartExpiry) -> PartExpiry {
         let mut both = self.clone();
-        other.classes().for_each(|(keep, class)| both.add(keep, RetentionClass { records: 0, ..class }));
+        for (keep, class) in other.classes() {
+            both.add(keep, RetentionClass { records: 0, ..class });
+        }
         both
     }
 
@@ -65,7 +67,7 @@ impl PartExpiry {
 
     /// When the first and the last record of each class expire.
     fn spans(&self) -> impl Iterator<Item = (Timestamp, Timestamp)> {
-        self.classes().map(|(keep, class)| (expiry_of(class.time_min, keep), expiry_of(class.time_max, keep)))
+        self.classes().map(|(keep, class)| (expiry_time(class.time_min, keep), expiry_time(class.time_max, keep)))
     }
 
     /// When the first record expires.
@@ -88,7 +90,8 @@ impl PartExpiry {
     pub(crate) fn windows(&self, now: Timestamp) -> Vec<TimeRange> {
         let sliced_until =
             self.spans().filter(|(first, _)| *first < now).map(|(_, last)| last).max().unwrap_or(Timestamp::MIN);
-        let (mut windows, mut start) = (Vec::new(), now);
+        let mut windows = Vec::new();
+        let mut start = now;
         while start <= sliced_until && start < now.saturating_add(SLICED_AHEAD) {
             let end = slice_end(start, now);
             windows.push(TimeRange { start, end });
@@ -108,7 +111,7 @@ impl PartExpiry {
 }
 
 /// When a record expires. It is never the last moment, which no range contains.
-pub(crate) fn expiry_of(time: Timestamp, keep: Duration) -> Timestamp {
+pub(crate) fn expiry_time(time: Timestamp, keep: Duration) -> Timestamp {
     time.saturating_add(keep).min(Timestamp(Timestamp::MAX.0 - 1))
 }
 

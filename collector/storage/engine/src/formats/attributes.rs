@@ -22,7 +22,7 @@ use arrow_schema::{DataType, Field, Fields};
 use model::{Value, ValueKind};
 use std::ops::Range;
 
-pub(crate) use encode::{Encoded, encode};
+pub(crate) use encode::{EncodedColumns, encode};
 pub use entries::{AttributeEntries, AttributeEntry};
 pub(crate) use spellings::Spellings;
 pub use strings::Strings;

@@ -16,16 +16,20 @@ mod shared;
 mod shredded;
 
 pub use body_field::{BodyField, BodySource};
-pub(crate) use conform::{Conformed, KeyCounts, RecordAttributes, conform, frequent, places_in, renumbered};
+pub(crate) use conform::{
+    ConformedAttributes, KeyCounts, RecordAttributes, conform, frequent, positions_in, renumbered,
+};
 pub use marks::Mark;
 pub use shredded::ShreddedLines;
 
-use crate::formats::attributes::{AttributeEntries, AttributeLayout, Encoded, Strings, TypedKey, downcast, encode};
+use crate::formats::attributes::{
+    AttributeEntries, AttributeLayout, EncodedColumns, Strings, TypedKey, downcast, encode,
+};
 use crate::formats::layout::{COMMON_COLUMNS, Layout};
 use crate::formats::overhang::Overhang;
 use crate::formats::part::schema::FileLayout;
 use crate::formats::part::{
-    Group, KeyPlace, MESSAGE_PAGE_RECORDS, PartError, PassedPage, StoredGroup, TextPages, plain_times,
+    Group, KeyLocation, MESSAGE_PAGE_RECORDS, PartError, PassedPage, StoredGroup, TextPages, plain_times,
 };
 use arrow_array::{Array, ArrayRef, Int64Array, RecordBatch, StringArray, UInt32Array, UInt64Array, new_null_array};
 use arrow_schema::{DataType, Field, FieldRef, Schema};
@@ -74,8 +78,8 @@ pub struct Batch {
 #[derive(Debug)]
 enum Columns {
     InMemory(InMemory),
-    Stored(Box<Stored>),
-    Written(Box<Written>),
+    Stored(Box<LoadedColumns>),
+    Written(Box<WrittenColumns>),
 }
 
 /// The columns of a batch of the head.
@@ -109,14 +113,14 @@ impl InMemory {
 
 /// The columns of a row group that is being written.
 #[derive(Debug)]
-struct Written {
+struct WrittenColumns {
     columns: Vec<ArrayRef>,
     shapes: Option<UInt32Array>,
 }
 
 /// The columns of a row group that were loaded so far.
 #[derive(Debug)]
-struct Stored {
+struct LoadedColumns {
     number: u64,
     group: StoredGroup,
     columns: Box<[OnceLock<ArrayRef>]>,
@@ -128,13 +132,13 @@ struct Stored {
     distinct: Box<[OnceLock<Option<StringArray>>]>,
     damage: OnceLock<PartError>,
     /// The locations of the first keys that were looked up. The part's own cache of them needs a lock.
-    key_places: [OnceLock<(Box<str>, KeyPlace)>; KEY_PLACES],
+    key_locations: [OnceLock<(Box<str>, KeyLocation)>; KEY_LOCATIONS],
 }
 
 /// How many key locations a batch caches itself.
-const KEY_PLACES: usize = 8;
+const KEY_LOCATIONS: usize = 8;
 
-impl Stored {
+impl LoadedColumns {
     fn load(&self, index: usize, batch: &Batch) -> Result<ArrayRef, PartError> {
         if let Some(lines) = batch.shredded().filter(|lines| {
             lines.shreds.body == index && (0..lines.keys().len()).any(|column| lines.has_values(column))
@@ -176,7 +180,7 @@ const STREAM: usize = 2;
 impl Batch {
     /// Builds a batch. Panics when the columns do not fit each other, or without any record.
     pub fn build(layout: &Layout, new: NewBatch<'_>) -> Batch {
-        let Encoded { order, rest, typed, typed_text_bytes } = encode(&new.attributes);
+        let EncodedColumns { order, rest, typed, typed_text_bytes } = encode(&new.attributes);
         debug_assert!(is_sorted(&new.time, &new.sequence), "a batch is sorted by (time, sequence)");
         let sequences = sequence_range(&new.sequence);
         let times = time_range(&new.time);
@@ -213,11 +217,11 @@ impl Batch {
 
     /// A batch whose rows each stand for many records. It has streams, some of the layout's own columns by number, and
     /// one typed attribute. All other columns are empty.
-    pub(crate) fn of_rows(
+    pub(crate) fn from_rows(
         layout: &Layout,
         streams: Arc<[Arc<Stream>]>,
         stream: Vec<u32>,
-        own: Vec<(usize, ArrayRef)>,
+        own_columns: Vec<(usize, ArrayRef)>,
         typed: Option<(TypedKey, ArrayRef)>,
     ) -> Batch {
         let rows = stream.len();
@@ -230,7 +234,7 @@ impl Batch {
             columns.push(alike.map_or_else(|| new_null_array(field.data_type(), rows), |alike| columns[alike].clone()));
         }
         columns[STREAM] = Arc::new(UInt32Array::from(stream));
-        for (number, column) in own {
+        for (number, column) in own_columns {
             columns[COMMON_COLUMNS + number] = column;
         }
         let mut typed_keys = Vec::new();
@@ -256,13 +260,13 @@ impl Batch {
 
     /// A batch whose rows each stand for many records of a summary. It has streams and some of the layout's own
     /// columns, by number. All other columns are empty.
-    pub fn of_summary_rows(
+    pub fn from_summary_rows(
         layout: &Layout,
         streams: Arc<[Arc<Stream>]>,
         stream: Vec<u32>,
-        own: Vec<(usize, ArrayRef)>,
+        own_columns: Vec<(usize, ArrayRef)>,
     ) -> Batch {
-        Batch::of_rows(layout, streams, stream, own, None)
+        Batch::from_rows(layout, streams, stream, own_columns, None)
     }
 
     /// Wraps a row group of a part as a batch.
@@ -281,30 +285,31 @@ impl Batch {
             overhang: group.facts().overhang,
             sequences: group.sequence_range(),
             text_bytes: group.text_bytes(),
-            columns: Columns::Stored(Box::new(Stored {
+            columns: Columns::Stored(Box::new(LoadedColumns {
                 number: OPENED.fetch_add(1, Ordering::Relaxed),
                 text_pages: group.text_pages(),
-                shreds: Shreds::of(&group),
+                shreds: Shreds::from_group(&group),
                 group,
                 columns: std::iter::repeat_with(OnceLock::new).take(count).collect(),
                 shapes: OnceLock::new(),
                 distinct: std::iter::repeat_with(OnceLock::new).take(count - attribute_layout.first_typed).collect(),
                 damage: OnceLock::new(),
-                key_places: Default::default(),
+                key_locations: Default::default(),
             })),
         }
     }
 
     /// Wraps a row group that is being written, for a summarizer.
     pub(crate) fn written(layout: &Layout, group: &Group, typed: &[TypedKey], streams: Arc<[Arc<Stream>]>) -> Batch {
-        let (file, attribute_layout) = (FileLayout::of(layout), layout.attribute_layout());
+        let file = FileLayout::new(layout);
+        let attribute_layout = layout.attribute_layout();
         let indexes = 0..attribute_layout.first_typed + typed.len();
         let mut columns: Vec<ArrayRef> =
-            indexes.map(|index| group.columns[file.of_batch_column(index)].clone()).collect();
+            indexes.map(|index| group.columns[file.for_batch_column(index)].clone()).collect();
         columns[0] = plain_times(&columns[0]).expect("a file stores times as timestamps");
         let shapes = file.shape().map(|shape| downcast::<UInt32Array>(&*group.columns[shape]).clone());
         Batch {
-            columns: Columns::Written(Box::new(Written { columns, shapes })),
+            columns: Columns::Written(Box::new(WrittenColumns { columns, shapes })),
             records: group.facts.records as usize,
             streams,
             stream_bytes: 0,
@@ -352,15 +357,15 @@ impl Batch {
     }
 
     /// Where the row group stores the values of an attribute key; `None` for a batch of the head.
-    pub fn key_place(&self, key: &str) -> Option<KeyPlace> {
+    pub fn key_location(&self, key: &str) -> Option<KeyLocation> {
         let Columns::Stored(stored) = &self.columns else { return None };
-        for known in &stored.key_places {
-            let (own, place) = known.get_or_init(|| (key.into(), stored.group.key_place(key)));
-            if **own == *key {
-                return Some(*place);
+        for known in &stored.key_locations {
+            let (cached_key, index) = known.get_or_init(|| (key.into(), stored.group.key_location(key)));
+            if **cached_key == *key {
+                return Some(*index);
             }
         }
-        Some(stored.group.key_place(key))
+        Some(stored.group.key_location(key))
     }
 
     /// The collector that took its records in. Sequences are unique within one collector only.
@@ -441,7 +446,8 @@ impl Batch {
     ///
     /// Panics when the layout has no messages.
     pub fn messages(&self, message: usize, rows: Range<usize>) -> Texts<'_> {
-        let (index, page) = (COMMON_COLUMNS + message, rows.start / MESSAGE_PAGE_RECORDS);
+        let index = COMMON_COLUMNS + message;
+        let page = rows.start / MESSAGE_PAGE_RECORDS;
         if let Some(lines) = self.shredded().filter(|lines| lines.has_any(rows.clone())) {
             if (rows.end - 1) / MESSAGE_PAGE_RECORDS == page {
                 return Texts { texts: lines.page(page), first: page * MESSAGE_PAGE_RECORDS };
@@ -450,7 +456,7 @@ impl Batch {
             && stored.columns[index].get().is_none()
             && let Some(pages) = &stored.text_pages
         {
-            match pages.page_of(&rows) {
+            match pages.page_for(&rows) {
                 Ok(Some((texts, first))) => return Texts { texts, first },
                 Ok(None) => {}
                 Err(error) => stored.note(error),
@@ -491,7 +497,9 @@ impl Batch {
 
     /// Like [`Batch::position`], for many rows: the columns are looked up once.
     pub fn positions(&self) -> impl Fn(usize) -> RecordPosition + '_ {
-        let (times, sequences, collector) = (self.times(), self.sequences(), self.collector);
+        let times = self.times();
+        let sequences = self.sequences();
+        let collector = self.collector;
         move |row| RecordPosition { time: Timestamp(times[row]), sequence: sequences[row], collector }
     }
 
@@ -565,7 +573,7 @@ impl Batch {
         {
             return stored.distinct[number].get_or_init(|| stored.group.distinct(index)).as_ref();
         }
-        match Strings::of(self.column(index)) {
+        match Strings::from_column(self.column(index)) {
             Strings::Distinct { values, .. } => Some(values),
             Strings::Each(_) => None,
         }
@@ -606,7 +614,8 @@ fn sequence_range(sequences: &[u64]) -> Range<u64> {
 
 /// The range of sorted times.
 fn time_range(times: &[i64]) -> TimeRange {
-    let (first, last) = (times.first(), times.last());
+    let first = times.first();
+    let last = times.last();
     let (first, last) = first.zip(last).expect("a batch has a record");
     TimeRange { start: Timestamp(*first), end: Timestamp(last.saturating_add(1)) }
 }

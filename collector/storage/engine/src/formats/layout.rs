@@ -70,10 +70,10 @@ pub(crate) const COMMON_COLUMNS: usize = 3;
 
 impl Layout {
     /// A layout with these columns.
-    pub fn new(own: Vec<OwnColumn>, message: Option<Message>) -> Layout {
+    pub fn new(own_columns: Vec<OwnColumn>, message: Option<Message>) -> Layout {
         Layout {
-            storage: own.iter().map(|column| column.storage).collect(),
-            own: own.into_iter().map(|column| Arc::new(column.field)).collect(),
+            storage: own_columns.iter().map(|column| column.storage).collect(),
+            own: own_columns.into_iter().map(|column| Arc::new(column.field)).collect(),
             message,
             severity: None,
             duration: None,
@@ -154,8 +154,8 @@ impl Layout {
     }
 
     /// The overhang of records with these times, whose own columns `own` returns by index.
-    pub(crate) fn overhang<'a>(&self, times: &[i64], own: impl FnOnce(usize) -> &'a dyn Array) -> Overhang {
-        Overhang::of(times, self.duration.map_or(&[], |column| own(column).as_primitive::<Int64Type>().values()))
+    pub(crate) fn overhang<'a>(&self, times: &[i64], column_at: impl FnOnce(usize) -> &'a dyn Array) -> Overhang {
+        Overhang::new(times, self.duration.map_or(&[], |column| column_at(column).as_primitive::<Int64Type>().values()))
     }
 
     /// The collector that took the records in.
@@ -174,16 +174,15 @@ impl Layout {
     }
 
     /// The bodies among the own columns that `own` returns by index; `None` where messages have no fields.
-    pub(crate) fn bodies<'a>(&self, own: impl Fn(usize) -> &'a dyn Array) -> Option<Bodies<'a>> {
+    pub(crate) fn bodies<'a>(&self, column_at: impl Fn(usize) -> &'a dyn Array) -> Option<Bodies<'a>> {
         let message = self.message?;
-        let kinds = own(message.kind?).as_primitive::<UInt8Type>().values();
-        Some(Bodies { texts: own(message.text).as_string(), kinds })
+        let kinds = column_at(message.kind?).as_primitive::<UInt8Type>().values();
+        Some(Bodies { texts: column_at(message.text).as_string(), kinds })
     }
 
     /// The concatenated values of the first own column of ids with this many bytes; empty without one.
-    pub(crate) fn ids<'a>(&self, width: usize, own: impl FnOnce(usize) -> &'a dyn Array) -> &'a [u8] {
-        let is_it = |field: &FieldRef| matches!(field.data_type(), DataType::FixedSizeBinary(own) if usize::try_from(*own) == Ok(width));
-        self.own.iter().position(is_it).map_or(&[], |column| own(column).as_fixed_size_binary().value_data())
+    pub(crate) fn ids<'a>(&self, width: usize, column_at: impl FnOnce(usize) -> &'a dyn Array) -> &'a [u8] {
+        self.own.iter().position(|field| matches!(field.data_type(), DataType::FixedSizeBinary(column_at) if usize::try_from(*column_at) == Ok(width))).map_or(&[], |column| column_at(column).as_fixed_size_binary().value_data())
     }
 
     pub(crate) fn own_columns(&self) -> usize {

@@ -18,7 +18,7 @@ impl Overhang {
     pub(crate) const UNBOUNDED: Overhang = Overhang((1 << 30) - 1);
 
     /// The overhang of records with these starts and durations.
-    pub(crate) fn of(times: &[i64], durations: &[i64]) -> Overhang {
+    pub(crate) fn new(times: &[i64], durations: &[i64]) -> Overhang {
         let ends = times.iter().zip(durations).map(|(time, nanos)| time.saturating_add(*nanos));
         ends.max().map_or(Overhang(0), |end| Overhang::between(times.iter().copied().max().unwrap_or(end), end))
     }

@@ -19,7 +19,7 @@ pub struct PartFormat {
 
 impl PartFormat {
     /// The manifest entry of a written part.
-    pub(crate) fn entry_of(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
+    pub(crate) fn entry(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
         let WrittenPart { records, text_bytes, times, overhang, sequences, groups, files } = written;
         let file = |(kind, _), facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
         PartEntry {
@@ -41,7 +41,7 @@ impl PartFormat {
     }
 
     /// The sizes and checksums that a manifest entry records for its files.
-    pub(crate) fn files_of(self, entry: &PartEntry) -> PartFiles {
+    pub(crate) fn files(self, entry: &PartEntry) -> PartFiles {
         let facts = |(kind, _)| {
             let file = entry.files.iter().find(|file| file.kind == kind);
             file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()

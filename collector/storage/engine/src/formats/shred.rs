@@ -22,9 +22,9 @@ pub use key::{BodyKey, BodyKind};
 pub(crate) use key::{BodyKeyCounts, SKELETON_COLUMN, Spelling};
 pub(crate) use leaves::may_have_path;
 pub(crate) use numbers::{may_spell, put_double};
-pub(crate) use references::{Referenced, is_reference};
+pub(crate) use references::{ReferencedColumns, is_reference};
 pub(crate) use skeleton::{Placeholder, Skeleton};
-pub(crate) use write::{Bodies, Shredded, count_keys, shred};
+pub(crate) use write::{Bodies, ShreddedColumns, count_keys, shred};
 
 #[cfg(test)]
 mod tests;

@@ -50,29 +50,29 @@ impl<'a> TextNumbers<'a> {
     /// The number of a text, and whether it is a new one.
     #[inline]
     pub(crate) fn number(&mut self, text: &'a [u8]) -> (u32, bool) {
-        let ends = Ends::of(text);
-        let place = ends.place();
+        let ends = Ends::from_text(text);
+        let index = ends.position();
         // The ends cover all of a short text, so no bytes are compared. For two empty texts, whose pointers may dangle,
         // the comparison alone takes about 80 ns on processors with masked loads.
-        if let Some(recent) = self.recent.get(place)
+        if let Some(recent) = self.recent.get(index)
             && recent.ends == ends
             && (ends.are_all() || recent.text == text)
         {
             return (recent.number, false);
         }
-        self.look_up(text, ends, place)
+        self.look_up(text, ends, index)
     }
 
-    fn look_up(&mut self, text: &'a [u8], ends: Ends, place: usize) -> (u32, bool) {
+    fn look_up(&mut self, text: &'a [u8], ends: Ends, index: usize) -> (u32, bool) {
         let next = u32::try_from(self.known.len()).expect("a row group has fewer than 2^32 records");
         let (number, is_new) = match self.known.entry(Text(text)) {
             Entry::Occupied(known) => (*known.get(), false),
-            Entry::Vacant(place) => (*place.insert(next), true),
+            Entry::Vacant(index) => (*index.insert(next), true),
         };
         if self.recent.is_empty() && !is_new {
             self.recent = vec![Recent { ends: NOTHING, text: &[], number: 0 }; RECENT];
         }
-        if let Some(recent) = self.recent.get_mut(place) {
+        if let Some(recent) = self.recent.get_mut(index) {
             *recent = Recent { ends, text, number };
         }
         (number, is_new)
@@ -81,7 +81,7 @@ impl<'a> TextNumbers<'a> {
 
 impl Ends {
     #[inline]
-    pub(crate) fn of(text: &[u8]) -> Ends {
+    pub(crate) fn from_text(text: &[u8]) -> Ends {
         let (first, last) = match (text.first_chunk::<END_BYTES>(), text.last_chunk::<END_BYTES>()) {
             (Some(first), Some(last)) => (u64::from_le_bytes(*first), u64::from_le_bytes(*last)),
             _ => (short(text), 0),
@@ -99,15 +99,18 @@ impl Ends {
     #[inline]
     pub(crate) fn hash_with_middle(&self, text: &[u8]) -> usize {
         let middle = text[text.len() / 2..].first_chunk().map_or(0, |middle| u64::from_le_bytes(*middle));
-        let mix = |hash: u64, word: u64| (hash.rotate_left(29) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let [high, low, ..] =
-            [self.first, middle, self.last, 0].into_iter().fold(self.length as u64, mix).to_be_bytes();
+        let [high, low, ..] = [self.first, middle, self.last, 0]
+            .into_iter()
+            .fold(self.length as u64, |hash: u64, word: u64| {
+                (hash.rotate_left(29) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+            })
+            .to_be_bytes();
         u16::from_be_bytes([high, low]).into()
     }
 
     /// The cache slot of a text with these ends.
     #[inline]
-    fn place(&self) -> usize {
+    fn position(&self) -> usize {
         let mixed = (self.first ^ self.last.rotate_left(32) ^ self.length as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         usize::try_from(mixed >> (u64::BITS - RECENT.trailing_zeros())).unwrap_or(0)
     }

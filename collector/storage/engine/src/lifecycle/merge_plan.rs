@@ -139,7 +139,7 @@ pub struct Merge {
 
 impl Merge {
     /// The rewrite of one part, if it is still a candidate.
-    pub(crate) fn of_one(id: PartId, candidates: &[MergeCandidate], reason: MergeReason) -> Option<Merge> {
+    pub(crate) fn for_one(id: PartId, candidates: &[MergeCandidate], reason: MergeReason) -> Option<Merge> {
         let MergeCandidate { tenant, day, raw_bytes, .. } = *candidates.iter().find(|part| part.id == id)?;
         Some(Merge { tenant, day, parts: vec![id], raw_bytes, reason })
     }
@@ -159,8 +159,9 @@ pub fn plan(parts: &[MergeCandidate], policy: MergePolicy, now: Timestamp) -> Ve
     parts.sort_unstable_by_key(|part| {
         (part.tenant, part.day, slice(part), part.sequence_min, part.sequence_max, part.id)
     });
-    let days = parts
-        .chunk_by(|one, next| (one.tenant, one.day, one.expiry_slice) == (next.tenant, next.day, next.expiry_slice));
+    let days = parts.chunk_by(|current, next| {
+        (current.tenant, current.day, current.expiry_slice) == (next.tenant, next.day, next.expiry_slice)
+    });
     let mut merges: Vec<(Gain, Merge)> = days.filter_map(|day| plan_day(day.to_vec(), policy, now)).collect();
     merges.sort_by_key(|(gain, merge)| (merge.reason, Reverse(*gain)));
     merges.into_iter().map(|(_, merge)| merge).collect()
@@ -188,7 +189,7 @@ fn plan_day(mut parts: Vec<&MergeCandidate>, policy: MergePolicy, now: Timestamp
         parts.sort_unstable_by_key(|part| (part.raw_bytes.max(1).ilog2(), part.time_min, part.id));
     }
     let gain_of = |inputs: &[&MergeCandidate]| {
-        let bytes = bytes_of(inputs);
+        let bytes = total_bytes(inputs);
         let largest = inputs.iter().map(|part| part.raw_bytes).max().unwrap_or(0).max(1);
         let is_similar = bytes.max(inputs.len() as u64) >= GROWTH_MIN.saturating_mul(largest);
         let is_last = policy.is_full(bytes) || (is_closed && policy.compacts_closed_days);
@@ -202,10 +203,10 @@ fn plan_day(mut parts: Vec<&MergeCandidate>, policy: MergePolicy, now: Timestamp
     let (gain, inputs) = runs.filter_map(|run| Some((gain_of(run)?, run))).min_by_key(|(gain, _)| Reverse(*gain))?;
     let reason = if has_too_many { MergeReason::TooMany } else { MergeReason::Alike };
     let parts = inputs.iter().map(|part| part.id).collect();
-    Some((gain, Merge { tenant, day, parts, raw_bytes: bytes_of(inputs), reason }))
+    Some((gain, Merge { tenant, day, parts, raw_bytes: total_bytes(inputs), reason }))
 }
 
-fn bytes_of(parts: &[&MergeCandidate]) -> u64 {
+fn total_bytes(parts: &[&MergeCandidate]) -> u64 {
     parts.iter().fold(0, |sum, part| sum.saturating_add(part.raw_bytes))
 }
 

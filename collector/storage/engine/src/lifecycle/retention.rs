@@ -96,14 +96,15 @@ pub struct LeavingPart {
 
 /// Lists the parts that expire, oldest first.
 pub fn leaving(parts: &[RetainedPart], settings: RetentionSettings, now: Timestamp) -> Vec<LeavingPart> {
-    let is_aged = |part: &&RetainedPart| part.time_max < now.saturating_sub(part.keep.unwrap_or(settings.keep));
     let mut oldest_first: Vec<&RetainedPart> = parts.iter().collect();
     oldest_first.sort_unstable_by_key(|part| (part.time_max, part.id));
-    let (aged, kept): (Vec<&RetainedPart>, Vec<_>) = oldest_first.into_iter().partition(is_aged);
+    let (aged, kept): (Vec<&RetainedPart>, Vec<_>) = oldest_first
+        .into_iter()
+        .partition(|part| part.time_max < now.saturating_sub(part.keep.unwrap_or(settings.keep)));
     let mut leaving: Vec<LeavingPart> =
         aged.iter().map(|part| LeavingPart { id: part.id, reason: RetentionReason::Age }).collect();
     let bytes_max = u128::from(settings.bytes_max.unwrap_or(u64::MAX));
-    let mut bytes = sum_of(kept.iter().map(|part| part.bytes));
+    let mut bytes = compute_checksum(kept.iter().map(|part| part.bytes));
     for part in kept {
         if bytes <= bytes_max {
             break;
@@ -140,11 +141,16 @@ pub fn days_left(
     now: Timestamp,
 ) -> DaysLeft {
     let mut classes: BTreeMap<Duration, Vec<RetainedPart>> = BTreeMap::from([(settings.keep, Vec::new())]);
-    parts.iter().for_each(|part| classes.entry(part.keep.unwrap_or(settings.keep)).or_default().push(*part));
-    let (mut bytes_per_day, mut measured_over, mut changes) = (0.0, Duration::ZERO, Vec::new());
+    for part in parts.iter() {
+        classes.entry(part.keep.unwrap_or(settings.keep)).or_default().push(*part);
+    }
+    let mut bytes_per_day = 0.0;
+    let mut measured_over = Duration::ZERO;
+    let mut changes = Vec::new();
     for (keep, parts) in classes {
         let (own_per_day, window) = rate(&parts, now);
-        (bytes_per_day, measured_over) = (bytes_per_day + own_per_day, measured_over.max(window));
+        bytes_per_day = bytes_per_day + own_per_day;
+        measured_over = measured_over.max(window);
         let end = |part: &RetainedPart| days(part.time_max.saturating_add(keep).since(now));
         changes.extend(parts.iter().map(|part| Change {
             day: end(part),
@@ -154,7 +160,7 @@ pub fn days_left(
         // From then on, new data of this retention expires as fast as it arrives.
         changes.push(Change { day: days(keep), freed: 0.0, slowed: own_per_day });
     }
-    let used = sum_of(parts.iter().map(|part| part.bytes));
+    let used = compute_checksum(parts.iter().map(|part| part.bytes));
     let unused = u128::from(settings.bytes_max.unwrap_or(u64::MAX)).saturating_sub(used);
     let share = if others_per_day > 0.0 { bytes_per_day / (bytes_per_day + others_per_day) } else { 1.0 };
     let space = as_f64(unused).min(as_f64(u128::from(free_bytes)) * share);
@@ -194,13 +200,15 @@ fn rate(parts: &[RetainedPart], now: Timestamp) -> (f64, Duration) {
         let bytes = bytes.fold(0.0, |all, bytes| all + bytes);
         (bytes / days(window), window)
     };
-    let (of_day, of_week) = (over(DAY), over(WEEK));
+    let of_day = over(DAY);
+    let of_week = over(WEEK);
     if of_week.0 > of_day.0 { of_week } else { of_day }
 }
 
 /// The share of a part's records at `start` or later, assuming that they are spread evenly. Future times count as now.
 fn share_since(part: &RetainedPart, start: Timestamp, now: Timestamp) -> f64 {
-    let (first, last) = (part.time_min.min(now), part.time_max.min(now));
+    let first = part.time_min.min(now);
+    let last = part.time_max.min(now);
     if first >= start {
         return 1.0;
     }
@@ -214,14 +222,15 @@ fn days(time: Duration) -> f64 {
     time.as_secs_f64() / DAY.as_secs_f64()
 }
 
-fn sum_of(bytes: impl Iterator<Item = u64>) -> u128 {
+fn compute_checksum(bytes: impl Iterator<Item = u64>) -> u128 {
     bytes.map(u128::from).sum()
 }
 
 /// An approximate conversion; impossibly large sizes stay impossibly large.
 fn as_f64(bytes: u128) -> f64 {
     let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
-    let (high, low) = (u32::try_from(bytes >> 32).unwrap_or(u32::MAX), u32::try_from(bytes & 0xffff_ffff).unwrap_or(0));
+    let high = u32::try_from(bytes >> 32).unwrap_or(u32::MAX);
+    let low = u32::try_from(bytes & 0xffff_ffff).unwrap_or(0);
     f64::from(high) * 4_294_967_296.0 + f64::from(low)
 }
 

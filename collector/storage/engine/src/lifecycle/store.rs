@@ -164,7 +164,7 @@ impl<K: PartKind> Store<K> {
         dir.sync(path)?;
         let mut store = Store::without_disk(kind, head);
         let view = store.view.get_mut();
-        for entry in state.parts().filter(|entry| state.quarantine_of(entry.id).is_none()) {
+        for entry in state.parts().filter(|entry| state.quarantine_for(entry.id).is_none()) {
             view.add(LivePart::open(&store.kind, &dir, entry.clone()));
         }
         view.state = state.clone();
@@ -221,8 +221,8 @@ impl<K: PartKind> Store<K> {
         let quarantined = view.state.quarantined().filter_map(|(id, _)| view.state.part(id));
         TenantView {
             heads: view.frozen.iter().map(|frozen| &frozen.head).chain([&view.active]).map(of_head).collect(),
-            parts: view.parts_of(tenant),
-            hidden: view.hidden_of(tenant),
+            parts: view.parts(tenant),
+            hidden: view.hidden(tenant),
             deleted_series: view.deleted_series.clone(),
             quarantined: quarantined.filter(|entry| entry.tenant == tenant).cloned().collect(),
         }
@@ -246,7 +246,7 @@ impl<K: PartKind> Store<K> {
 
     /// What the store has on disk.
     pub fn part_stats(&self) -> PartStats {
-        PartStats { damaged_indexes: self.damaged_indexes().len() as u64, ..PartStats::of(&self.state()) }
+        PartStats { damaged_indexes: self.damaged_indexes().len() as u64, ..PartStats::from_state(&self.state()) }
     }
 
     /// How long the free space lasts at the present rate, if other stores write `others_per_day` bytes a day to the same disk.
@@ -267,10 +267,14 @@ impl<K: PartKind> Store<K> {
     /// its reason.
     pub fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>> {
         let damaged = self.parts_with(LivePart::damage);
-        let quarantine = |(part, reason): (PartId, String)| {
-            self.quarantine(part, &reason).map(|is_quarantined| is_quarantined.then_some((part, reason))).transpose()
-        };
-        damaged.into_iter().filter_map(quarantine).collect()
+        damaged
+            .into_iter()
+            .filter_map(|(part, reason)| {
+                self.quarantine(part, &reason)
+                    .map(|is_quarantined| is_quarantined.then_some((part, reason)))
+                    .transpose()
+            })
+            .collect()
     }
 
     /// The parts with a damaged index that queries can do without, each with the reason.
@@ -331,7 +335,9 @@ impl<K: PartKind> Store<K> {
         }
         view.state = state.clone();
         also(&mut view);
-        left.iter().filter(|part| state.part(part.id()).is_none()).for_each(|part| part.delete_on_drop());
+        for part in left.iter().filter(|part| state.part(part.id()).is_none()) {
+            part.delete_on_drop();
+        }
         Ok(left)
     }
 
@@ -364,11 +370,11 @@ impl<K: PartKind> View<K> {
         self.parts.values().flat_map(|parts| parts.iter())
     }
 
-    fn parts_of(&self, tenant: TenantId) -> TenantParts<K> {
+    fn parts(&self, tenant: TenantId) -> TenantParts<K> {
         self.parts.get(&tenant).cloned().unwrap_or_default()
     }
 
-    fn hidden_of(&self, tenant: TenantId) -> Arc<HiddenSequences> {
+    fn hidden(&self, tenant: TenantId) -> Arc<HiddenSequences> {
         self.hidden.get(&tenant).cloned().unwrap_or_default()
     }
 
@@ -391,7 +397,7 @@ impl<K: PartKind> View<K> {
 }
 
 impl PartStats {
-    fn of(state: &ManifestState) -> PartStats {
+    fn from_state(state: &ManifestState) -> PartStats {
         PartStats {
             parts: state.parts().len() as u64,
             records: state.records(),

@@ -16,11 +16,11 @@ fn a_sender_that_changes_its_bounds_does_not_fill_the_memory() {
 #[test]
 fn equal_bounds_are_kept_once() {
     let mut table = BoundsTable::default();
-    let one = table.shared(&[0.5, 1.0]);
-    assert!(std::sync::Arc::ptr_eq(&one, &table.shared(&[0.5, 1.0])));
-    assert_eq!(one.texts.iter().map(|text| &**text).collect::<Vec<_>>(), ["0.5", "1.0"]);
-    assert_eq!([0.2, 0.5, 0.7, 3.0].map(|value| one.bucket_of(value)), [0, 0, 1, 2]);
-    drop(one);
+    let first = table.shared(&[0.5, 1.0]);
+    assert!(std::sync::Arc::ptr_eq(&first, &table.shared(&[0.5, 1.0])));
+    assert_eq!(first.texts.iter().map(|text| &**text).collect::<Vec<_>>(), ["0.5", "1.0"]);
+    assert_eq!([0.2, 0.5, 0.7, 3.0].map(|value| first.bucket(value)), [0, 0, 1, 2]);
+    drop(first);
     table.sweep();
     assert!(table.known.is_empty());
 }

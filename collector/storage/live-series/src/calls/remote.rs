@@ -105,13 +105,14 @@ impl Calls {
         if !self.needs(&remote) {
             return Vec::new();
         }
-        let (own, RemoteSide { role, key, side }) = (remote.own_key(), remote);
+        let own_key = remote.own_key();
+        let RemoteSide { role, key, side } = remote;
         match role {
             RemoteRole::Callee => {
-                self.remote_callees.get_or_insert(own, now, || ());
+                self.remote_callees.get_or_insert(own_key, now, || ());
                 return Vec::from_iter(self.add_callee(key, side, now));
             }
-            RemoteRole::Attempt => return Vec::from_iter(self.attempt(own, key, now)),
+            RemoteRole::Attempt => return Vec::from_iter(self.attempt(own_key, key, now)),
             RemoteRole::Producer => return self.produce(key, side, now),
             // This only ends the producer's wait. The consumer's collector counts the message.
             RemoteRole::Consumer => drop(self.consume(key, side, now)),

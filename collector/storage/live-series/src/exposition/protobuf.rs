@@ -73,7 +73,9 @@ impl<'a> ProtobufWriter<'a> {
 
     /// Ends the open message.
     pub(super) fn end(&mut self) {
-        self.open.take().into_iter().for_each(|(open, _)| self.out.end_short(open));
+        for (open, _) in self.open.take() {
+            self.out.end_short(open);
+        }
     }
 
     fn begin(&mut self, family: &Family) -> OpenMessage {
@@ -88,7 +90,9 @@ impl<'a> ProtobufWriter<'a> {
             FamilyKind::Histogram => 4,
         };
         self.out.varint(family::TYPE, kind);
-        declared_unit(family).into_iter().for_each(|unit| self.out.bytes(family::UNIT, unit.as_bytes()));
+        for unit in declared_unit(family) {
+            self.out.bytes(family::UNIT, unit.as_bytes());
+        }
         open
     }
 
@@ -127,7 +131,9 @@ impl FamilyWriter for ProtobufWriter<'_> {
                 }
                 SeriesValue::Number(value, exemplar) => nested(out, metric::COUNTER, |out| {
                     out.fixed64(counter::VALUE, value.to_bits());
-                    exemplar.iter().for_each(|exemplar| write_exemplar(out, counter::EXEMPLAR, exemplar));
+                    for exemplar in exemplar.iter() {
+                        write_exemplar(out, counter::EXEMPLAR, exemplar);
+                    }
                     write_time(out, counter::CREATED, series.since_ms.cast_unsigned());
                 }),
                 SeriesValue::Histogram(_) | SeriesValue::Native(_) => nested(out, metric::HISTOGRAM, |out| {
@@ -162,7 +168,9 @@ fn write_classic(out: &mut MessageWriter<'_>, classic: &Histogram) -> u64 {
         nested(out, histogram::BUCKET, |out| {
             out.varint(1, count);
             out.fixed64(2, bound.to_bits());
-            exemplar.into_iter().for_each(|exemplar| write_exemplar(out, 3, exemplar));
+            for exemplar in exemplar {
+                write_exemplar(out, 3, exemplar);
+            }
         });
         total = count;
     }
@@ -183,8 +191,9 @@ fn write_native(out: &mut MessageWriter<'_>, native: &Native) -> u64 {
         shown.positive.push(model::Bucket { index: 0, count: 0.0 });
     }
     for (buckets, [spans, deltas]) in [(&shown.negative, histogram::NEGATIVE), (&shown.positive, histogram::POSITIVE)] {
-        let (mut next_index, mut before) = (0, 0);
-        for run in buckets.chunk_by(|one, next| one.index + 1 == next.index) {
+        let mut next_index = 0;
+        let mut before = 0;
+        for run in buckets.chunk_by(|current, next| current.index + 1 == next.index) {
             let first = i64::from(run[0].index);
             // The gap before it, and its length.
             nested(out, spans, |out| {
@@ -195,10 +204,13 @@ fn write_native(out: &mut MessageWriter<'_>, native: &Native) -> u64 {
         }
         for count in buckets.iter().map(|bucket| whole(bucket.count)) {
             out.zigzag(deltas, count.cast_signed() - before);
-            (before, total) = (count.cast_signed(), total.saturating_add(count));
+            before = count.cast_signed();
+            total = total.saturating_add(count);
         }
     }
-    native.exemplars.iter().for_each(|kept| write_exemplar(out, histogram::EXEMPLARS, &kept.exemplar));
+    for kept in native.exemplars.iter() {
+        write_exemplar(out, histogram::EXEMPLARS, &kept.exemplar);
+    }
     total
 }
 

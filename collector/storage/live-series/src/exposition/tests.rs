@@ -13,11 +13,14 @@ fn send(fleet: &Fleet, route: &str, histogram: NativeHistogram) {
 /// The bounds of a route with their counts.
 fn buckets(fleet: &Fleet, route: &str) -> Vec<(f64, u64)> {
     let start = format!("wait_bucket{{job=\"shop\",route=\"{route}\",le=\"");
-    let read = |line: &String| {
-        let (bound, count) = line[start.len()..].split_once("\"} ").unwrap();
-        (bound.parse().unwrap(), count.parse().unwrap())
-    };
-    fleet.samples(&start).iter().map(read).collect()
+    fleet
+        .samples(&start)
+        .iter()
+        .map(|line| {
+            let (bound, count) = line[start.len()..].split_once("\"} ").unwrap();
+            (bound.parse().unwrap(), count.parse().unwrap())
+        })
+        .collect()
 }
 
 fn bounds(fleet: &Fleet, route: &str) -> Vec<f64> {
@@ -61,7 +64,7 @@ fn any_buckets_give_few_ascending_bounds_with_exact_counts() {
             send(&fleet, "a", histogram.clone());
             let found = buckets(&fleet, "a");
             assert!(found.len() <= CLASSIC_BUCKETS_MAX as usize + 4, "{histogram:?}: {}", found.len());
-            assert!(found.is_sorted_by(|one, next| one.0 < next.0), "{histogram:?}: {found:?}");
+            assert!(found.is_sorted_by(|current, next| current.0 < next.0), "{histogram:?}: {found:?}");
             for (bound, count) in found.into_iter().filter(|(bound, _)| scale >= 0 && bound.abs() > 1e-280) {
                 let below = histogram.ranges().filter(|range| range.upper <= bound).map(|range| range.count);
                 assert_eq!(count as f64, below.sum::<f64>(), "{histogram:?} at {bound}");
@@ -73,13 +76,17 @@ fn any_buckets_give_few_ascending_bounds_with_exact_counts() {
 #[test]
 fn a_large_family_in_protobuf_is_whole_messages_with_each_series_once() {
     let fleet = Fleet::new();
-    (0..200).for_each(|route| send(&fleet, &format!("route-{route}"), exponential(20, &[(route, 1)])));
+    for route in 0..200 {
+        send(&fleet, &format!("route-{route}"), exponential(20, &[(route, 1)]));
+    }
     let page = fleet.scrape_bytes(Format::Protobuf, None);
-    let (mut rest, mut messages) = (&page[..], 0);
+    let mut rest = &page[..];
+    let mut messages = 0;
     while let Some(last) = rest.iter().position(|byte| *byte < 0x80) {
         let length = rest[..=last].iter().rev().fold(0, |length, byte| length << 7 | usize::from(byte & 0x7f));
         assert!(rest[last + 1..].starts_with(b"\x0a\x04wait"));
-        (rest, messages) = (&rest[last + 1 + length..], messages + 1);
+        rest = &rest[last + 1 + length..];
+        messages = messages + 1;
     }
     assert_eq!((messages, page.windows(6).filter(|window| window == b"route-").count()), (4, 200));
 }

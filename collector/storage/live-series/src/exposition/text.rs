@@ -15,7 +15,8 @@ pub(super) struct TextWriter {
 
 impl FamilyWriter for TextWriter {
     fn header(&mut self, family: &Family) {
-        let (is_open, out) = (self.format == Format::OpenMetrics, &mut self.out);
+        let is_open = self.format == Format::OpenMetrics;
+        let out = &mut self.out;
         // OpenMetrics names a counter without its `_total`.
         let is_short = is_open && family.kind == FamilyKind::Counter;
         let name = if is_short { family.name.trim_end_matches("_total") } else { &family.name };
@@ -25,14 +26,17 @@ impl FamilyWriter for TextWriter {
             out.push('\n');
         }
         numbers::push(out, format_args!("# TYPE {name} {}\n", family.kind.name()));
-        if let Some(unit) = declared_unit(family).filter(|_| is_open) {
+        if let Some(unit) = declared_unit(family)
+            && is_open
+        {
             numbers::push(out, format_args!("# UNIT {name} {unit}\n"));
         }
     }
 
     fn series(&mut self, family: &Family, series: &ShownSeries<'_>) {
         let has_exemplars = self.format == Format::OpenMetrics && family.kind != FamilyKind::Gauge;
-        let (source, labels) = (series.source, series.labels);
+        let source = series.source;
+        let labels = series.labels;
         let mut line = Line { out: &mut self.out, name: &family.name, source, labels, has_exemplars };
         match series.value {
             SeriesValue::Ended => {}
@@ -42,7 +46,9 @@ impl FamilyWriter for TextWriter {
                 line.end(exemplar.as_deref());
             }
             SeriesValue::Histogram(_) | SeriesValue::Native(_) => {
-                series.classic.into_iter().for_each(|histogram| line.histogram(histogram));
+                for histogram in series.classic {
+                    line.histogram(histogram);
+                }
             }
             SeriesValue::Summary(summary) => line.summary(summary),
         }
@@ -111,13 +117,16 @@ impl Line<'_, '_> {
 
     fn end(&mut self, exemplar: Option<&PointExemplar>) {
         let out = &mut *self.out;
-        if let Some(exemplar) = exemplar.filter(|_| self.has_exemplars) {
-            let (trace_id, span_id) = (hex::encode(exemplar.trace_id), hex::encode(exemplar.span_id));
+        if let Some(exemplar) = exemplar
+            && self.has_exemplars
+        {
+            let trace_id = hex::encode(exemplar.trace_id);
+            let span_id = hex::encode(exemplar.span_id);
             numbers::push(out, format_args!(" # {{trace_id=\"{trace_id}\",span_id=\"{span_id}\"}} "));
             numbers::push_value(out, exemplar.value);
             if exemplar.time_unix_nano > 0 {
-                let (seconds, nanos) =
-                    (exemplar.time_unix_nano / 1_000_000_000, exemplar.time_unix_nano % 1_000_000_000);
+                let seconds = exemplar.time_unix_nano / 1_000_000_000;
+                let nanos = exemplar.time_unix_nano % 1_000_000_000;
                 numbers::push(out, format_args!(" {seconds}.{:03}", nanos / 1_000_000));
             }
         }
@@ -125,11 +134,11 @@ impl Line<'_, '_> {
     }
 
     /// Appends name and labels.
-    fn begin(&mut self, suffix: &str, own: Option<(&str, &str)>) {
+    fn begin(&mut self, suffix: &str, extra_label: Option<(&str, &str)>) {
         let out = &mut *self.out;
         out.push_str(self.name);
         out.push_str(suffix);
-        if self.source.is_empty() && self.labels.is_empty() && own.is_none() {
+        if self.source.is_empty() && self.labels.is_empty() && extra_label.is_none() {
             out.push(' ');
             return;
         }
@@ -139,7 +148,7 @@ impl Line<'_, '_> {
             out.push(',');
         }
         out.push_str(self.labels);
-        if let Some((name, value)) = own {
+        if let Some((name, value)) = extra_label {
             push_label(out, name, value);
         }
         out.push_str("} ");

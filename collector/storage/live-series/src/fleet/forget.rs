@@ -4,7 +4,7 @@
 
 use super::LiveSeries;
 use crate::collector_label::labelled;
-use crate::history::{Recorded, SeriesName};
+use crate::history::{HistoryNumbers, SeriesName};
 use crate::labels::{pairs, unescaped};
 use crate::series::{Series, SeriesValue};
 use crate::table::Table;
@@ -22,7 +22,7 @@ impl LiveSeries {
                 let fits = |suffix: &&str| {
                     matches(selection, &format!("{}{suffix}", named.family), [named.source, named.labels])
                 };
-                is_in_range(selection, time_of(series)) && suffixes(&series.value).iter().any(fits)
+                is_in_range(selection, series_time(series)) && suffixes(&series.value).iter().any(fits)
             });
             table.forget_descriptions(selection);
             // During a scrape the values stay ended, and a later sweep removes them.
@@ -54,7 +54,8 @@ impl LiveSeries {
                 if ends(
                     SeriesName { family: "target_info", source: &source.labels, labels: &source.info }.whole_labels(),
                 ) {
-                    (source.seen, source.is_recorded) = (Timestamp::MIN, false);
+                    source.seen = Timestamp::MIN;
+                    source.is_recorded = false;
                 }
             }
             table.sweep(now);
@@ -70,15 +71,20 @@ impl Table {
             let source = self.sources.get(series.source).map_or("", |source| &source.labels);
             if is_deleted(SeriesName { family: &family.name, source, labels: &series.labels }, series) {
                 let before = series.bytes();
-                (series.value, series.recorded) = (SeriesValue::Ended, Recorded::default());
-                series.tally.iter_mut().for_each(|tally| **tally = Tally::default());
-                (series.seen, series.time, series.start) = (Timestamp::MIN, 0, 0);
+                series.value = SeriesValue::Ended;
+                series.recorded = HistoryNumbers::default();
+                for tally in series.tally.iter_mut() {
+                    **tally = Tally::default();
+                }
+                series.seen = Timestamp::MIN;
+                series.time = 0;
+                series.start = 0;
                 self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
             }
         }
         // The next span must begin its series again, even if a scrape delays the sweep.
         let series = &self.series;
-        self.counted.sweep(|place| series.get(place).is_some_and(|series| series.value != SeriesValue::Ended));
+        self.counted.sweep(|index| series.get(index).is_some_and(|series| series.value != SeriesValue::Ended));
     }
 
     /// Forgets `target_info`, and the metadata of metrics that are deleted by name alone.
@@ -86,7 +92,8 @@ impl Table {
         for (_, source) in self.sources.iter_mut() {
             if is_in_range(selection, source.seen) && matches(selection, "target_info", [&source.labels, &source.info])
             {
-                (source.seen, source.is_recorded) = (Timestamp::MIN, false);
+                source.seen = Timestamp::MIN;
+                source.is_recorded = false;
             }
         }
         let is_by_name = selection.matchers.iter().all(|matcher| *matcher.name == *NAME_LABEL);
@@ -109,7 +116,7 @@ fn suffixes(value: &SeriesValue) -> &'static [&'static str] {
     }
 }
 
-fn time_of(series: &Series) -> Timestamp {
+fn series_time(series: &Series) -> Timestamp {
     Timestamp::from_unsigned_nanos(series.time).filter(|time| time.0 > 0).unwrap_or(series.seen)
 }
 
@@ -118,12 +125,11 @@ fn is_in_range(selection: &SeriesSelection, time: Timestamp) -> bool {
 }
 
 fn matches(selection: &SeriesSelection, metric: &str, labels: [&str; 2]) -> bool {
-    let fits = |matcher: &LabelMatcher| {
+    selection.matchers.iter().all(|matcher| {
         if *matcher.name == *NAME_LABEL {
             return matcher.matches(metric);
         }
         let found = labels.into_iter().flat_map(pairs).filter(|(name, _)| **name == *matcher.name).last();
         matcher.matches(&unescaped(found.map_or("", |(_, value)| value)))
-    };
-    selection.matchers.iter().all(fits)
+    })
 }

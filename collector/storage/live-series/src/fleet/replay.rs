@@ -33,7 +33,8 @@ impl LiveSeries {
 
     /// Shrinks all tables by the same fraction.
     fn shed(&self) {
-        let (share, used) = (self.share_bytes(), self.bytes.load(Ordering::Relaxed));
+        let share = self.share_bytes();
+        let used = self.bytes.load(Ordering::Relaxed);
         // Growing histograms may take more than the share in any run.
         let kept_percent = if used > share + share / GROWTH_SHARE { share * 100 / used } else { 100 };
         for (_, table) in self.tables() {

@@ -15,7 +15,7 @@ fn a_counter_that_began_just_now_is_0_at_its_start_and_then_what_was_sent() {
     fleet.send(&orders, vec![point(0, PointValue::Int(3)).since(Duration::from_secs(10))]);
     fleet.pass(MINUTE);
     fleet.send(&orders, vec![point(0, PointValue::Int(7)).since(Duration::from_secs(70))]);
-    assert_eq!(fleet.history.borrow().of("orders_total", JOB), [(-10.0, 0.0), (0.0, 3.0), (60.0, 7.0)]);
+    assert_eq!(fleet.history.borrow().get("orders_total", JOB), [(-10.0, 0.0), (0.0, 3.0), (60.0, 7.0)]);
 }
 
 #[test]
@@ -26,7 +26,7 @@ fn steps_are_added_up() {
         fleet.send(&orders, vec![point(0, PointValue::Int(2)).since(MINUTE)]);
         fleet.pass(MINUTE);
     }
-    assert_eq!(fleet.history.borrow().of("orders_total", JOB), [(-60.0, 0.0), (0.0, 2.0), (60.0, 4.0), (120.0, 6.0)]);
+    assert_eq!(fleet.history.borrow().get("orders_total", JOB), [(-60.0, 0.0), (0.0, 2.0), (60.0, 4.0), (120.0, 6.0)]);
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn only_totals_that_this_collector_adds_up_get_its_name() {
     let heads = [counter("orders", Temporality::Delta), counter("visits", Temporality::Cumulative)];
     fleet.send(&heads, [0, 1].map(|metric| point(metric, PointValue::Int(2)).with("collector", "theirs")).into());
     let history = fleet.history.borrow();
-    assert_eq!(history.of("orders_total", ("collector", "b")), [(0.0, 2.0)]);
-    assert_eq!(history.of("orders_total", ("exported_collector", "theirs")), [(0.0, 2.0)]);
-    assert_eq!(history.of("visits_total", ("collector", "theirs")), [(0.0, 2.0)]);
+    assert_eq!(history.get("orders_total", ("collector", "b")), [(0.0, 2.0)]);
+    assert_eq!(history.get("orders_total", ("exported_collector", "theirs")), [(0.0, 2.0)]);
+    assert_eq!(history.get("visits_total", ("collector", "theirs")), [(0.0, 2.0)]);
 }
 
 #[test]
@@ -49,10 +49,10 @@ fn a_histogram_is_one_series_for_each_line_of_a_scrape() {
     fleet.send(&time, vec![point(0, PointValue::Histogram(Box::new(histogram)))]);
     let history = fleet.history.borrow();
     for (bound, count) in [("0.5", 1.0), ("1.0", 3.0), ("+Inf", 6.0)] {
-        assert_eq!(history.of("time_seconds_bucket", ("le", bound)), [(0.0, count)]);
+        assert_eq!(history.get("time_seconds_bucket", ("le", bound)), [(0.0, count)]);
     }
-    assert_eq!(history.of("time_seconds_sum", JOB), [(0.0, 4.5)]);
-    assert_eq!(history.of("time_seconds_count", JOB), [(0.0, 6.0)]);
+    assert_eq!(history.get("time_seconds_sum", JOB), [(0.0, 4.5)]);
+    assert_eq!(history.get("time_seconds_count", JOB), [(0.0, 6.0)]);
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_series_that_says_it_has_no_value_ends_there() {
     fleet.send(&pool, vec![point(0, PointValue::Double(5.0))]);
     fleet.pass(MINUTE);
     fleet.send(&pool, vec![point(0, PointValue::Missing)]);
-    let samples = fleet.history.borrow().of("pool", JOB);
+    let samples = fleet.history.borrow().get("pool", JOB);
     assert_eq!((samples[0], samples[1].0), ((0.0, 5.0), 60.0));
     assert!(is_stale(samples[1].1), "{samples:?}");
 }
@@ -82,7 +82,7 @@ fn a_late_histogram_with_other_buckets_ends_nothing() {
     fleet.send(&time, vec![histogram(1.0, 1).late(Duration::from_secs(90))]);
     fleet.send(&time, vec![histogram(0.5, 4)]);
     let history = fleet.history.borrow();
-    let bucket = |bound| history.of("time_seconds_bucket", ("le", bound));
+    let bucket = |bound| history.get("time_seconds_bucket", ("le", bound));
     assert_eq!(bucket("0.5"), [(0.0, 2.0), (60.0, 3.0), (120.0, 4.0)]);
     assert_eq!(bucket("1.0"), [(30.0, 1.0)]);
 }
@@ -95,7 +95,7 @@ fn exemplars_go_to_their_counter_or_to_the_bucket_of_their_value() {
     let time = point(0, PointValue::Histogram(Box::new(histogram))).traced(0.7).traced(3.0);
     fleet.send(&heads, vec![time, point(1, PointValue::Int(1)).traced(1.0)]);
     let history = fleet.history.borrow();
-    let values = |name, label| history.find(name, label).1.iter().map(|one| one.value).collect::<Vec<_>>();
+    let values = |name, label| history.find(name, label).1.iter().map(|exemplar| exemplar.value).collect::<Vec<_>>();
     let buckets = ["0.5", "1.0", "+Inf"].map(|bound| values("time_seconds_bucket", ("le", bound)));
     assert_eq!(buckets, [vec![], vec![0.7], vec![3.0]]);
     let [exemplar] = history.find("orders_total", JOB).1 else { panic!("{history:?}") };
@@ -115,7 +115,8 @@ fn check_target_info(rounds: &[&[&str]], want: &[(&str, &str)]) {
         for version in *versions {
             let resource = [("service.name", "shop"), ("service.instance.id", "shop-0"), ("service.version", version)];
             let resource = resource.into_iter().map(|(key, text)| (key.into(), Value::Str(text.into()))).collect();
-            let (stream, orders) = (Stream { resource, ..Stream::default() }, counter("orders", Temporality::Delta));
+            let stream = Stream { resource, ..Stream::default() };
+            let orders = counter("orders", Temporality::Delta);
             fleet.send_from(stream, &[orders], vec![point(0, PointValue::Int(1))]);
             fleet.metrics.restore(&fleet.snapshot().1).unwrap();
         }
@@ -126,7 +127,7 @@ fn check_target_info(rounds: &[&[&str]], want: &[(&str, &str)]) {
     let count = history.series.iter().filter(|(labels, ..)| labels.get("__name__") == "target_info").count();
     assert_eq!(count, want.len(), "{history:?}");
     for (version, want) in want {
-        let samples = history.of("target_info", ("service_version", version));
+        let samples = history.get("target_info", ("service_version", version));
         let mark = |time: u32| match samples.iter().find(|sample| sample.0 == f64::from(time)) {
             Some((_, value)) if is_stale(*value) => 'x',
             Some(_) => '1',
@@ -157,7 +158,7 @@ fn target_info_ends_when_its_source_has_no_attributes_left() {
 fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
     let settings =
         LiveSeriesSettings { resource_labels_excluded: vec!["shard".into()], ..LiveSeriesSettings::default() };
-    let before = Fleet::with(settings).of(("shard", "a"));
+    let before = Fleet::with(settings).with_resource(("shard", "a"));
     let heads = [head("depth", "", MetricKind::Gauge)];
     before.send(&heads, vec![point(0, PointValue::Int(5))]);
     before.record();
@@ -170,7 +171,7 @@ fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
     bytes.extend([0; 4]);
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
 
-    let after = Fleet::new().of(("shard", "a"));
+    let after = Fleet::new().with_resource(("shard", "a"));
     after.metrics.restore(&bytes).unwrap();
     after.history.replace(before.history.take());
     after.pass(Duration::from_secs(15));
@@ -179,7 +180,7 @@ fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
     assert_eq!(after.samples("depth"), [r#"depth{job="shop",shard="a"} 6"#]);
     assert_eq!(after.samples("target_info"), [r#"target_info{job="shop",shard="a"} 1"#]);
     let history = after.history.borrow();
-    let ended = history.of("depth", ("shard", ""));
+    let ended = history.get("depth", ("shard", ""));
     assert!(matches!(ended[..], [_, (15.0, value)] if is_stale(value)), "{ended:?}");
-    assert!(history.of("target_info", ("shard", "a")).ends_with(&[(15.0, 1.0)]));
+    assert!(history.get("target_info", ("shard", "a")).ends_with(&[(15.0, 1.0)]));
 }

@@ -2,7 +2,9 @@ use super::{Labels, pairs};
 
 fn labels(given: &[(&str, &str)]) -> Labels {
     let mut labels = Labels::default();
-    given.iter().for_each(|(key, value)| labels.add(key, (*value).to_owned()));
+    for (key, value) in given.iter() {
+        labels.add(key, (*value).to_owned());
+    }
     labels
 }
 

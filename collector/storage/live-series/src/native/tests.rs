@@ -2,7 +2,7 @@
 
 use super::{Growth, Native};
 use crate::limits::{PENDING_DURATIONS_MAX, SPAN_BUCKETS_MAX, SPAN_SCALE};
-use crate::tests::{BEGIN, Fleet, Spanned, TENANT, exponential, head, native_point, point, spans};
+use crate::tests::{BEGIN, Fleet, SpanRow, TENANT, exponential, head, native_point, point, spans};
 use basics::Timestamp;
 use model::{
     DecodedMetrics, HistogramPoint, MetricHead, MetricKind, PointValue, ResetHint, SampleValue, Stream, Temporality,
@@ -21,16 +21,20 @@ fn wait(temporality: Temporality) -> [MetricHead; 1] {
 fn stored(fleet: &Fleet, label: (&str, &str)) -> Vec<String> {
     let seconds = |time_ms: i64| ((time_ms - BEGIN / 1_000_000) as f64 / 1e3).to_string();
     let history = fleet.history.borrow();
-    let render = |sample: model::Sample<'_>| {
-        let start = if sample.start_ms == 0 { String::new() } else { seconds(sample.start_ms) };
-        let value = match sample.value {
-            SampleValue::Histogram(delta) if delta.reset_hint == ResetHint::Delta => format!("+{}", delta.count),
-            SampleValue::Histogram(total) => total.count.to_string(),
-            SampleValue::Float(value) => if is_stale(value) { "stale" } else { "float" }.to_owned(),
-        };
-        format!("{value} {start}..{}", seconds(sample.time_ms))
-    };
-    history.find("wait", label).0.iter().map(render).collect()
+    history
+        .find("wait", label)
+        .0
+        .iter()
+        .map(|sample| {
+            let start = if sample.start_ms == 0 { String::new() } else { seconds(sample.start_ms) };
+            let value = match sample.value {
+                SampleValue::Histogram(delta) if delta.reset_hint == ResetHint::Delta => format!("+{}", delta.count),
+                SampleValue::Histogram(total) => total.count.to_string(),
+                SampleValue::Float(value) => if is_stale(value) { "stale" } else { "float" }.to_owned(),
+            };
+            format!("{value} {start}..{}", seconds(sample.time_ms))
+        })
+        .collect()
 }
 
 /// Sends `(count, start, time)` in seconds; a count of 0 is no value. It must not matter whether starts are in
@@ -145,7 +149,7 @@ fn a_sender_that_changes_to_exponential_buckets_ends_its_classic_series() {
     fleet.pass(MINUTE);
     fleet.send(&wait(Temporality::Cumulative), vec![native_point(exponential(0, &[(0, 1)]))]);
     assert_eq!(stored(&fleet, JOB), ["1 ..60"]);
-    assert!(is_stale(fleet.history.borrow().of("wait_count", JOB)[1].1));
+    assert!(is_stale(fleet.history.borrow().get("wait_count", JOB)[1].1));
 }
 
 #[test]
@@ -168,13 +172,17 @@ fn histograms_that_grow_do_not_fill_the_memory() {
 fn durations_are_counted_in_their_buckets_until_those_are_too_many() {
     let mut native = Native::for_spans();
     let durations = [0.090, 0.125, 1e-9, 86_400.0];
-    durations.iter().chain(&[0.0]).for_each(|seconds| native.observe(*seconds, 1, Growth::Allowed));
+    for seconds in durations.iter().chain(&[0.0]) {
+        native.observe(*seconds, 1, Growth::Allowed);
+    }
     native.settle(Growth::Allowed);
     let mut want = durations.map(|seconds| exponential_index(seconds, SPAN_SCALE));
     want.sort_unstable();
     assert_eq!(native.histogram.positive.iter().map(|bucket| bucket.index).collect::<Vec<_>>(), want);
     assert_eq!((native.histogram.count, native.histogram.zero_count), (5.0, 1.0));
-    (0..3_000).for_each(|step| native.observe(1e-6 * 1.005f64.powi(step), 1, Growth::Allowed));
+    for step in 0..3_000 {
+        native.observe(1e-6 * 1.005f64.powi(step), 1, Growth::Allowed);
+    }
     assert!(native.pending.capacity() <= PENDING_DURATIONS_MAX);
     native.settle(Growth::Allowed);
     assert_eq!((native.scale(), native.histogram.ranges().map(|range| range.count).sum()), (SPAN_SCALE - 1, 3_005.0));
@@ -188,8 +196,8 @@ fn failed_and_slow_spans_become_the_exemplars() {
         fleet.pass(Duration::from_secs(20));
         let mut given = Vec::new();
         for (id, (status, millis)) in (1..).step_by(2).zip(calls.iter().copied()) {
-            given.push(Spanned { stream: 0, name: "pay", kind: 3, status, id, parent: 99, millis });
-            given.push(Spanned { stream: 1, name: "POST", kind: 2, status: 0, id: id + 1, parent: id, millis: 1 });
+            given.push(SpanRow { stream: 0, name: "pay", kind: 3, status, id, parent: 99, millis });
+            given.push(SpanRow { stream: 1, name: "POST", kind: 2, status: 0, id: id + 1, parent: id, millis: 1 });
         }
         fleet.count(&spans(&["web", "bank"], &given, fleet.now.get()));
         fleet.record();

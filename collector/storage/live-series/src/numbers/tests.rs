@@ -2,7 +2,8 @@ use super::{push_bound, push_value};
 
 #[track_caller]
 fn check(value: f64, want: &str, want_bound: &str) {
-    let (mut shown, mut bound) = (String::new(), String::new());
+    let mut shown = String::new();
+    let mut bound = String::new();
     push_value(&mut shown, value);
     push_bound(&mut bound, value);
     assert_eq!((&*shown, &*bound), (want, want_bound));

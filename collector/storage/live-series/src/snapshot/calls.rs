@@ -21,13 +21,15 @@ pub(super) fn write(out: &mut SnapshotWriter, calls: &Calls) {
         out.0.extend([code(&ROLES, &role), code(&PROXIES, &service.proxy), code(&PEERS, &peer_kind)]);
         out.0.extend([*is_message, *is_error, request.is_some()].map(u8::from));
         out.0.push(request.as_ref().map_or(0, |request| request.status));
-        [key.0, key.1, span.time_unix_nano, span.value.to_bits(), weight.to_bits()]
-            .into_iter()
-            .for_each(|bits| out.u64(bits));
+        for bits in [key.0, key.1, span.time_unix_nano, span.value.to_bits(), weight.to_bits()] {
+            out.u64(bits);
+        }
         let ServiceId { name, namespace, k8s_namespace } = &service.id;
-        let (peer, request) =
-            (peer.as_ref().map_or("", |peer| &peer.name), request.as_ref().map_or("", |request| &request.name));
-        [&**name, namespace, k8s_namespace, &service.label, peer, request].into_iter().for_each(|text| out.text(text));
+        let peer = peer.as_ref().map_or("", |peer| &peer.name);
+        let request = request.as_ref().map_or("", |request| &request.name);
+        for text in [&**name, namespace, k8s_namespace, &service.label, peer, request] {
+            out.text(text);
+        }
     }
 }
 
@@ -41,7 +43,8 @@ pub(super) fn read(rest: &mut SnapshotReader<'_>, calls: &mut Calls, seed: u64, 
         let weight = rest.double()?;
         let id = ServiceId { name: rest.text()?, namespace: rest.text()?, k8s_namespace: rest.text()? };
         let service = Service::new(id, rest.text()?.into(), *PROXIES.get(usize::from(proxy))?, seed);
-        let (peer, request) = (rest.text()?, rest.text()?);
+        let peer = rest.text()?;
+        let request = rest.text()?;
         let end = Timestamp::from_unsigned_nanos(span.time_unix_nano).filter(|end| end.0 != 0).unwrap_or(now);
         let side = Side {
             service: Arc::new(service),
@@ -58,6 +61,6 @@ pub(super) fn read(rest: &mut SnapshotReader<'_>, calls: &mut Calls, seed: u64, 
     Some(())
 }
 
-pub(super) fn code<T: PartialEq>(all: &[T], one: &T) -> u8 {
-    (0..).zip(all).find(|(_, other)| *other == one).map_or(0, |(code, _)| code)
+pub(super) fn code<T: PartialEq>(all: &[T], value: &T) -> u8 {
+    (0..).zip(all).find(|(_, other)| *other == value).map_or(0, |(code, _)| code)
 }

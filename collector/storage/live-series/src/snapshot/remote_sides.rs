@@ -16,16 +16,18 @@ type ServiceOf<'a> = &'a mut dyn FnMut(ServiceId, Option<ProxyRole>, &str) -> Ar
 /// Consecutive sides of one service share its texts.
 pub(crate) fn write_remote(sides: &[RemoteSide]) -> Vec<u8> {
     let mut out = SnapshotWriter(Vec::new());
-    for sides in sides.chunk_by(|one, next| one.side.service == next.side.service) {
+    for sides in sides.chunk_by(|current, next| current.side.service == next.side.service) {
         let Service { id, proxy, environment, .. } = &*sides[0].side.service;
         out.0.push(code(&PROXIES, proxy));
-        [&*id.name, &id.namespace, &id.k8s_namespace, environment].into_iter().for_each(|text| out.text(text));
+        for text in [&*id.name, &id.namespace, &id.k8s_namespace, environment] {
+            out.text(text);
+        }
         out.count(sides.len());
         for RemoteSide { role, key, side: Side { is_message, is_error, span, weight, .. } } in sides {
             out.0.extend([code(&ROLES, role), u8::from(*is_message), u8::from(*is_error)]);
-            [key.0, key.1, weight.to_bits(), span.time_unix_nano, span.value.to_bits()]
-                .into_iter()
-                .for_each(|bits| out.u64(bits));
+            for bits in [key.0, key.1, weight.to_bits(), span.time_unix_nano, span.value.to_bits()] {
+                out.u64(bits);
+            }
             out.0.extend(span.trace_id.iter().chain(&span.span_id));
         }
     }
@@ -33,7 +35,8 @@ pub(crate) fn write_remote(sides: &[RemoteSide]) -> Vec<u8> {
 }
 
 pub(crate) fn read_remote(bytes: &[u8], service_of: ServiceOf<'_>) -> Option<Vec<RemoteSide>> {
-    let (mut rest, mut all) = (SnapshotReader(bytes), Vec::new());
+    let mut rest = SnapshotReader(bytes);
+    let mut all = Vec::new();
     while let Some(proxy) = rest.byte() {
         let id = ServiceId { name: rest.text()?, namespace: rest.text()?, k8s_namespace: rest.text()? };
         let environment = Some(rest.text()?).filter(|name| !name.is_empty());

@@ -12,7 +12,7 @@ const OLD: i64 = -3_600;
 /// Sends one point a minute from second 0 on, each as its start in seconds and its value. The collector restarts
 /// between them.
 fn send(kind: MetricKind, points: impl IntoIterator<Item = (i64, PointValue)>) -> Fleet {
-    let fleet = Fleet::new().of(("service.instance.id", "shop-1"));
+    let fleet = Fleet::new().with_resource(("service.instance.id", "shop-1"));
     for (time, (start, value)) in (0..).step_by(60).zip(points) {
         let since = Duration::from_secs(u64::try_from(time - start).unwrap());
         fleet.send(&[head("orders", "", kind)], vec![point(0, value).since(since)]);
@@ -30,7 +30,7 @@ fn count(points: &[(i64, i64)]) -> Fleet {
 /// Checks the seconds at which the history has a 0, and that it has every point too.
 #[track_caller]
 fn check(points: &[(i64, i64)], want: &[f64]) {
-    let samples = count(points).history.borrow().of("orders_total", JOB);
+    let samples = count(points).history.borrow().get("orders_total", JOB);
     let zeros: Vec<f64> = samples.iter().filter(|(_, value)| *value == 0.0).map(|(time, _)| *time).collect();
     assert_eq!((&*zeros, samples.len()), (want, points.len() + want.len()), "{samples:?}");
 }
@@ -71,24 +71,24 @@ fn a_histogram_restarts_as_a_whole() {
     let points = [(OLD, [1, 1]), (OLD, [5, 1]), (90, [2, 9])];
     let points = points.map(|(start, counts)| (start, histogram(&[1.0], &counts, 4.0)));
     let history = send(MetricKind::Histogram(Temporality::Cumulative), points).history.into_inner();
-    assert_eq!(history.of("orders_bucket", ("le", "1.0"))[2..], [(90.0, 0.0), (120.0, 2.0)]);
-    assert_eq!(history.of("orders_bucket", ("le", "+Inf"))[2..], [(90.0, 0.0), (120.0, 11.0)]);
-    assert_eq!(history.of("orders_count", JOB)[2..], [(90.0, 0.0), (120.0, 11.0)]);
-    assert_eq!(history.of("orders_sum", JOB)[2..], [(90.0, 0.0), (120.0, 4.0)]);
+    assert_eq!(history.get("orders_bucket", ("le", "1.0"))[2..], [(90.0, 0.0), (120.0, 2.0)]);
+    assert_eq!(history.get("orders_bucket", ("le", "+Inf"))[2..], [(90.0, 0.0), (120.0, 11.0)]);
+    assert_eq!(history.get("orders_count", JOB)[2..], [(90.0, 0.0), (120.0, 11.0)]);
+    assert_eq!(history.get("orders_sum", JOB)[2..], [(90.0, 0.0), (120.0, 4.0)]);
 }
 
 #[test]
 fn a_sum_that_may_fall_is_not_0_at_a_restart() {
     let points = [OLD, OLD, 90].map(|start| (start, PointValue::Int(7)));
     let history = send(MetricKind::UpDownCounter(Temporality::Cumulative), points).history.into_inner();
-    assert_eq!(history.of("orders", JOB), [(0.0, 7.0), (60.0, 7.0), (120.0, 7.0)]);
+    assert_eq!(history.get("orders", JOB), [(0.0, 7.0), (60.0, 7.0), (120.0, 7.0)]);
 }
 
 #[test]
 fn a_gauge_is_not_0_at_its_start() {
     for kind in [MetricKind::Gauge, MetricKind::UpDownCounter(Temporality::Cumulative)] {
         let history = send(kind, [(-15, PointValue::Int(7))]).history.into_inner();
-        assert_eq!(history.of("orders", JOB), [(0.0, 7.0)]);
+        assert_eq!(history.get("orders", JOB), [(0.0, 7.0)]);
     }
 }
 

@@ -94,9 +94,9 @@ impl Table {
 }
 
 /// The first names whose values differ between two texts of labels.
-fn differing_names(one: &str, other: &str) -> Vec<Box<str>> {
-    let one: BTreeSet<_> = pairs(one).collect();
-    let other: BTreeSet<_> = pairs(other).collect();
-    let names: BTreeSet<&str> = one.symmetric_difference(&other).map(|(name, _)| *name).collect();
+fn differing_names(left: &str, right: &str) -> Vec<Box<str>> {
+    let one: BTreeSet<_> = pairs(left).collect();
+    let right: BTreeSet<_> = pairs(right).collect();
+    let names: BTreeSet<&str> = one.symmetric_difference(&right).map(|(name, _)| *name).collect();
     names.into_iter().take(DIFFERING_ATTRIBUTES_MAX).map(Box::from).collect()
 }

@@ -23,7 +23,7 @@ use crate::limits::{
 use crate::native::{Growth, KeptExemplar, Native};
 use crate::series::{Series, SeriesValue};
 use crate::table::{Family, FamilyKind, Table};
-use crate::tally::of_count;
+use crate::tally::native_from_count;
 use crate::timing::{Lags, Timing};
 use basics::Timestamp;
 use model::{BucketLayout, NativeHistogram, PointExemplar, ResetHint, Sample, SampleValue, SeriesSink};
@@ -34,7 +34,7 @@ pub type WithHistory<'a> = &'a mut dyn FnMut(&mut dyn FnMut(&mut dyn SeriesSink)
 
 /// What the counted series of a tenant have in common.
 #[derive(Debug)]
-pub(crate) struct Counting {
+pub(crate) struct CountingState {
     pub(crate) shares: Shares,
     pub(crate) lags: Lags,
     /// Empty whenever the table is not locked.
@@ -51,10 +51,13 @@ pub(crate) struct Counting {
     is_replaying: bool,
 }
 
-impl Default for Counting {
-    fn default() -> Counting {
-        let (shares, lags, late, never) = (Shares::default(), Lags::default(), Vec::new(), Timestamp::MIN);
-        Counting {
+impl Default for CountingState {
+    fn default() -> CountingState {
+        let shares = Shares::default();
+        let lags = Lags::default();
+        let late = Vec::new();
+        let never = Timestamp::MIN;
+        CountingState {
             shares,
             lags,
             late,
@@ -81,7 +84,7 @@ pub(crate) struct Measurement {
 
 impl Measurement {
     /// One for counters alone.
-    pub(crate) fn of_count(weight: u32, timing: Timing, received: Timestamp) -> Measurement {
+    pub(crate) fn from_count(weight: u32, timing: Timing, received: Timestamp) -> Measurement {
         let span = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
         Measurement { span, is_error: false, weight, timing, received }
     }
@@ -94,7 +97,7 @@ impl Measurement {
 
 #[derive(Debug, Clone, Copy)]
 struct LateCount {
-    place: u32,
+    position: u32,
     slot_ms: i64,
     is_scraped: bool,
     measured: Measurement,
@@ -128,7 +131,8 @@ impl Table {
         for (_, series) in self.series.iter_mut() {
             let before = series.bytes();
             if let Some(tally) = series.tally.as_mut().filter(|tally| tally.is_replayed) {
-                (tally.unscraped, tally.is_replayed) = (tally.total(&series.value), false);
+                tally.unscraped = tally.total(&series.value);
+                tally.is_replayed = false;
                 series.value = SeriesValue::Ended;
                 self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
             }
@@ -149,31 +153,33 @@ impl Table {
         for (name, value) in labels.iter().filter(|(_, value)| !value.is_empty()) {
             push_label(&mut text, name, value);
         }
-        let mut places = [0; COUNT];
+        let mut positions = [0; COUNT];
         for (number, (name, kind, help)) in metrics.into_iter().enumerate() {
             let known = self.known_series(name, source, &text);
-            let is_of_kind = |place: &u32| {
+            let is_of_kind = |index: &u32| {
                 self.series
-                    .get(*place)
+                    .get(*index)
                     .and_then(|series| self.families.get(series.family))
                     .is_some_and(|family| family.kind == kind)
             };
-            places[number] = match known {
-                Some(place) => Some(place).filter(is_of_kind)?,
-                None if number == 0 && !self.counting.shares.has_room((name, &text), tier, self.counted_capacity()) => {
+            positions[number] = match known {
+                Some(index) => Some(index).filter(is_of_kind)?,
+                None if number == 0
+                    && !self.counting.shares.has_capacity((name, &text), tier, self.counted_capacity()) =>
+                {
                     return None;
                 }
                 None => {
                     let unit = if name.ends_with("_seconds") { "seconds" } else { "" };
                     let family = Family::new(name.into(), kind, unit.into(), help.into());
-                    let place = self.series_of(family, source, text.as_str().into())?;
+                    let index = self.series(family, source, text.as_str().into())?;
                     self.counting.shares.note((name, &text));
-                    place
+                    index
                 }
             };
-            self.begin_series(places[number], kind, known.is_none(), received);
+            self.begin_series(positions[number], kind, known.is_none(), received);
         }
-        Some(places)
+        Some(positions)
     }
 
     /// The number of series that the shares of counted ones refer to.
@@ -189,13 +195,16 @@ impl Table {
     }
 
     /// Gives a series the value 0, unless it has a value.
-    fn begin_series(&mut self, place: u32, kind: FamilyKind, is_new: bool, received: Timestamp) {
+    fn begin_series(&mut self, index: u32, kind: FamilyKind, is_new: bool, received: Timestamp) {
         let born = self.shown(received);
-        let Some(series) = self.series.get_mut(place).filter(|series| series.value == SeriesValue::Ended) else {
+        let Some(series) = self.series.get_mut(index).filter(|series| series.value == SeriesValue::Ended) else {
             return;
         };
         let before = series.bytes();
-        (series.born, series.since_ms, series.seen, series.is_repeated) = (born, born.as_millis(), received, false);
+        series.born = born;
+        series.since_ms = born.as_millis();
+        series.seen = received;
+        series.is_repeated = false;
         series.value = match kind {
             FamilyKind::Histogram => SeriesValue::Native(Box::new(Native::for_spans())),
             FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => SeriesValue::Number(0.0, None),
@@ -214,12 +223,12 @@ impl Table {
 
     /// Adds a measurement to a counter or a histogram.
     #[inline]
-    pub(crate) fn count_in(&mut self, place: u32, measured: &Measurement) {
+    pub(crate) fn count_in(&mut self, position: u32, measured: &Measurement) {
         let growth = self.growth();
-        let Some(series) = self.series.get_mut(place) else { return };
+        let Some(series) = self.series.get_mut(position) else { return };
         series.seen = measured.received;
         if let Timing::Late { slot_ms, is_scraped } = measured.timing {
-            self.counting.late.push(LateCount { place, slot_ms, is_scraped, measured: *measured });
+            self.counting.late.push(LateCount { position, slot_ms, is_scraped, measured: *measured });
             if !is_scraped {
                 return;
             }
@@ -229,7 +238,9 @@ impl Table {
             SeriesValue::Native(native) => {
                 let before = native.bytes();
                 native.observe(measured.span.value, measured.weight, growth);
-                measured.exemplar().into_iter().for_each(|exemplar| native.keep_exemplar(exemplar));
+                for exemplar in measured.exemplar() {
+                    native.keep_exemplar(exemplar);
+                }
                 self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before as u64);
             }
             SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => {}
@@ -253,19 +264,19 @@ impl Table {
         let late = std::mem::take(&mut self.counting.late);
         // Counts are large, so their indexes are sorted, each below the slot of its series.
         let mut order: Vec<u64> =
-            late.iter().zip(0..).map(|(count, index)| u64::from(count.place) << 32 | index).collect();
+            late.iter().zip(0..).map(|(count, index)| u64::from(count.position) << 32 | index).collect();
         order.sort_unstable();
         let mut counts: Vec<LateCount> = Vec::new();
-        for of_series in order.chunk_by(|one, next| one >> 32 == next >> 32) {
+        for of_series in order.chunk_by(|current, next| current >> 32 == next >> 32) {
             counts.clear();
             counts.extend(of_series.iter().map(|key| late[(key & 0xffff_ffff) as usize]));
             counts.sort_unstable_by_key(|count| (count.slot_ms, count.is_scraped));
             let growth = self.growth();
-            let Some(series) = self.series.get_mut(counts[0].place) else { continue };
+            let Some(series) = self.series.get_mut(counts[0].position) else { continue };
             let Some(family) = self.families.get(series.family) else { continue };
             let before = series.bytes();
             let allowed = (self.share_bytes / SHARE_BYTES_PER_KEEP_ALIVE).saturating_sub(self.counting.keep_alives);
-            self.counting.keep_alives += record_late_of(series, family, &counts, (growth, allowed), sink);
+            self.counting.keep_alives += record_late_series(series, family, &counts, (growth, allowed), sink);
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
     }
@@ -292,7 +303,9 @@ impl Table {
             if let SeriesValue::Native(native) = &mut series.value {
                 native.settle(growth);
             }
-            series.tally.iter_mut().for_each(|tally| tally.unscraped.settle(growth));
+            for tally in series.tally.iter_mut() {
+                tally.unscraped.settle(growth);
+            }
             record_total(series, family, time_ms, sink);
             if let SeriesValue::Native(native) = &mut series.value {
                 native.exemplars.sort_unstable_by_key(|kept| std::cmp::Reverse(kept.rank()));
@@ -304,12 +317,13 @@ impl Table {
             }
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
-        (self.counting.recorded, self.counting.keep_alives) = (now, 0);
+        self.counting.recorded = now;
+        self.counting.keep_alives = 0;
     }
 }
 
 /// `counts` are sorted by their slots. Returns the number of empty corrections that it added.
-fn record_late_of(
+fn record_late_series(
     series: &mut Series,
     family: &Family,
     counts: &[LateCount],
@@ -319,8 +333,9 @@ fn record_late_of(
     let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return 0 };
     let mut keep_alives = 0;
     let named = SeriesName { family: &family.name, source: "", labels };
-    for counts in counts.chunk_by(|one, next| one.slot_ms == next.slot_ms) {
-        let (slot_ms, delta) = (counts[0].slot_ms, sum_of(counts, family.kind));
+    for counts in counts.chunk_by(|current, next| current.slot_ms == next.slot_ms) {
+        let slot_ms = counts[0].slot_ms;
+        let delta = sum_counts(counts, family.kind);
         for LateCount { measured, is_scraped, .. } in counts {
             for sum in [&mut tally.moved].into_iter().chain((!is_scraped).then_some(&mut tally.unscraped)) {
                 match family.kind {
@@ -339,16 +354,18 @@ fn record_late_of(
             recorded.record_whole(&named, correction_at(time_ms, &Arc::new(delta.emptied())), sink);
         }
         let exemplars = counts.iter().filter_map(|count| count.measured.exemplar());
-        if let Some(best) = exemplars.max_by_key(KeptExemplar::rank).filter(|_| family.kind == FamilyKind::Histogram) {
+        if let Some(best) = exemplars.max_by_key(KeptExemplar::rank)
+            && family.kind == FamilyKind::Histogram
+        {
             recorded.record_exemplar(&best.exemplar, None, slot_ms, sink);
         }
     }
     keep_alives
 }
 
-fn sum_of(counts: &[LateCount], kind: FamilyKind) -> NativeHistogram {
+fn sum_counts(counts: &[LateCount], kind: FamilyKind) -> NativeHistogram {
     if kind != FamilyKind::Histogram {
-        return of_count(counts.iter().map(|count| f64::from(count.measured.weight)).sum()).histogram;
+        return native_from_count(counts.iter().map(|count| f64::from(count.measured.weight)).sum()).histogram;
     }
     let pending = counts.iter().map(|count| (count.measured.span.value, count.measured.weight)).collect();
     let mut sum = Native { pending, ..Native::for_spans() };
@@ -362,7 +379,8 @@ fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut d
         return;
     }
     tally.since_ms = tally.since_ms.min(time_ms - 2);
-    let (named, since_ms) = (SeriesName { family: &family.name, source: "", labels }, tally.since_ms);
+    let named = SeriesName { family: &family.name, source: "", labels };
+    let since_ms = tally.since_ms;
     let total = tally.total(value).histogram;
     let zero = (!std::mem::replace(&mut tally.has_begun, true)).then(|| (since_ms, 0, total.emptied()));
     tally.moved.settle(Growth::Allowed);

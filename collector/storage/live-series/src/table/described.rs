@@ -8,14 +8,14 @@ use codecs::remote_write::{MetricType, WrittenMetadata};
 
 /// What was last said about a metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Described {
+pub(crate) struct LastDescription {
     pub(crate) kind: MetricType,
     pub(crate) unit: Box<str>,
     pub(crate) help: Box<str>,
     pub(crate) seen: Timestamp,
 }
 
-impl Described {
+impl LastDescription {
     fn bytes(&self, name: &str) -> u64 {
         NAME_CHARGE_BYTES + (name.len() + self.unit.len() + self.help.len()) as u64
     }
@@ -24,18 +24,20 @@ impl Described {
 impl Table {
     /// Keeps metadata, as far as the limits allow. The last sender wins.
     pub(crate) fn describe(&mut self, sent: &WrittenMetadata<'_>, seen: Timestamp) {
-        let (kind, unit, help) = (sent.kind, cut(sent.unit, METRIC_NAME_BYTES_MAX), cut(sent.help, HELP_BYTES_MAX));
-        let has_room = self.described.len() < DESCRIBED_MAX && sent.name.len() <= METRIC_NAME_BYTES_MAX;
+        let kind = sent.kind;
+        let unit = cut(sent.unit, METRIC_NAME_BYTES_MAX);
+        let help = cut(sent.help, HELP_BYTES_MAX);
+        let has_capacity = self.described.len() < DESCRIBED_MAX && sent.name.len() <= METRIC_NAME_BYTES_MAX;
         let before = match self.described.get_mut(sent.name) {
             Some(known) if (known.kind, &*known.unit, &*known.help) == (kind, unit, help) => {
                 known.seen = seen;
                 return;
             }
             Some(known) => known.bytes(sent.name),
-            None if has_room => 0,
+            None if has_capacity => 0,
             None => return,
         };
-        let new = Described { kind, unit: unit.into(), help: help.into(), seen };
+        let new = LastDescription { kind, unit: unit.into(), help: help.into(), seen };
         if self.bytes < self.bytes_max || new.bytes(sent.name) <= before {
             self.bytes = (self.bytes + new.bytes(sent.name)).saturating_sub(before);
             self.described.insert(sent.name.into(), new);

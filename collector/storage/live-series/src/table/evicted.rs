@@ -7,7 +7,7 @@
 
 use super::Table;
 use crate::limits::EVICTED_MAX;
-use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
+use crate::series::{PointTimes, Series, SeriesValue, temporality_from_kind};
 use crate::starts::StartWatch;
 use basics::Timestamp;
 use model::{MetricKind, PointValue, Temporality};
@@ -18,7 +18,7 @@ const MILLISECOND_NANOS: u64 = 1_000_000;
 
 /// The evicted series of a tenant.
 #[derive(Debug)]
-pub(crate) struct Evicted {
+pub(crate) struct EvictionLog {
     /// By a hash of the name and the labels, which is the same in every process.
     pub(crate) series: BTreeMap<u64, EvictedSeries>,
     /// When the last point of any of them came in.
@@ -34,13 +34,13 @@ pub(crate) struct EvictedSeries {
     pub(crate) total: f64,
 }
 
-impl Default for Evicted {
-    fn default() -> Evicted {
-        Evicted { series: BTreeMap::new(), seen: Timestamp::MIN }
+impl Default for EvictionLog {
+    fn default() -> EvictionLog {
+        EvictionLog { series: BTreeMap::new(), seen: Timestamp::MIN }
     }
 }
 
-impl Evicted {
+impl EvictionLog {
     pub(super) fn expire(&mut self, oldest: Timestamp) {
         if self.seen < oldest {
             self.series.clear();
@@ -56,14 +56,14 @@ impl Table {
         if self.scrapes > 0 || (count <= self.series_max as usize && self.bytes <= bytes_max) {
             return;
         }
-        let mut repeated = self.series.numbers_of(|series| series.is_repeated && series.tally.is_none());
+        let mut repeated = self.series.numbers(|series| series.is_repeated && series.tally.is_none());
         repeated.retain(|slot| !self.writers.has_others(*slot));
         while (self.series.len() > self.series_max as usize || self.bytes > bytes_max)
             && let Some(slot) = repeated.pop()
         {
             self.evict(slot);
         }
-        let mut totals = self.series.numbers_of(|series| !series.is_repeated && series.tally.is_none());
+        let mut totals = self.series.numbers(|series| !series.is_repeated && series.tally.is_none());
         while self.bytes > bytes_max
             && self.evicted.series.len() < EVICTED_MAX
             && let Some(slot) = totals.pop()
@@ -110,7 +110,7 @@ impl Table {
         let evicted = hash.and_then(|hash| self.evicted.series.remove(&hash));
         let Some((evicted, series)) = evicted.zip(self.series.get_mut(slot)) else { return times };
         series.oldest_ms = i64::MIN;
-        if temporality_of(kind) == Temporality::Cumulative {
+        if temporality_from_kind(kind) == Temporality::Cumulative {
             return PointTimes { start: 0, ..times };
         }
         // The history has the deltas of these, and no total.

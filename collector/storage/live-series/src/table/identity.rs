@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::Xxh3;
 /// Stands for the identifying attributes that do not fit into labels.
 const DIGEST_LABEL: &str = "outrigger_resource";
 
-/// Attributes that begin with these words only describe. All lists here have keys in the form that [`words_of`] gives.
+/// Attributes that begin with these words only describe. All lists here have keys in the form that [`key_words`] gives.
 const DESCRIBING_STARTS: &[&str] = &[
     "telemetry",
     "os",
@@ -180,10 +180,10 @@ impl Identity {
 
 impl<'a> Target<'a> {
     fn new(stream: &'a Stream) -> Target<'a> {
-        let sent = text_of(stream, "service.name");
+        let sent = attribute_text(stream, "service.name");
         // The name of a workload is unique only within its namespace.
         let workload = stream.service().filter(|name| sent.as_deref() != Some(name));
-        let namespace = text_of(stream, "service.namespace");
+        let namespace = attribute_text(stream, "service.namespace");
         let namespace = namespace.as_deref().or(workload.and(stream.resource_text("k8s.namespace.name")));
         let job = workload.or(sent.as_deref()).map(|service| match namespace {
             Some(namespace) => format!("{namespace}/{service}"),
@@ -191,14 +191,14 @@ impl<'a> Target<'a> {
         });
 
         // An agent on a node sends the node's name as the host of all its pods.
-        let host = text_of(stream, "k8s.pod.name").or_else(|| text_of(stream, "host.name"));
-        let id = text_of(stream, "service.instance.id");
+        let host = attribute_text(stream, "k8s.pod.name").or_else(|| attribute_text(stream, "host.name"));
+        let id = attribute_text(stream, "service.instance.id");
         // An id such as `worker-1` or `localhost:5432` repeats on other hosts, and a pod's name in other namespaces.
         let is_of_sdk = stream.resource.iter().any(|(key, _)| key.starts_with("telemetry.sdk."));
         let is_unique = |id: &str| is_uuid(id) || (is_of_sdk && host.as_ref().is_some_and(|host| id.contains(host)));
         let has_unique_id = sent.is_some() && id != host && id.as_deref().is_some_and(is_unique);
         // Two processes without an id of their own are told apart by where they run.
-        let instance = match (id, host, text_of(stream, "process.pid")) {
+        let instance = match (id, host, attribute_text(stream, "process.pid")) {
             (Some(id), _, _) => Some(id),
             (None, Some(host), Some(process)) => Some(format!("{host}:{process}")),
             (None, host, _) => host,
@@ -227,7 +227,7 @@ impl<'a> Target<'a> {
             }
             _ => {}
         }
-        let words = words_of(key);
+        let words = key_words(key);
         if self.is_described_by(&words) {
             return false;
         }
@@ -298,13 +298,13 @@ fn fit_into_labels(pairs: &mut Pairs) {
 }
 
 /// An attribute of the resource as text, unless it is empty.
-fn text_of(stream: &Stream, key: &str) -> Option<String> {
+fn attribute_text(stream: &Stream, key: &str) -> Option<String> {
     let (_, value) = stream.resource.iter().find(|(name, _)| **name == *key)?;
     Some(value_text(value)).filter(|text| !text.is_empty())
 }
 
 /// A key in lower case with dots between its words, so that `start_time` and `start.time` are the same.
-fn words_of(key: &str) -> String {
+fn key_words(key: &str) -> String {
     key.to_ascii_lowercase().replace(['_', '-'], ".")
 }
 

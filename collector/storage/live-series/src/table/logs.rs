@@ -15,7 +15,7 @@ const RECORDS: CountedMetric = ("log_records_total", FamilyKind::Counter, "Log r
 #[derive(Clone, Copy, Default)]
 struct Run {
     /// The slot of their series, and the tier that it belongs to, once it was looked up.
-    place: Option<(Option<u32>, Tier)>,
+    position: Option<(Option<u32>, Tier)>,
     /// Those that are not in the series yet, which have one timing.
     pending: Option<(Timing, u32)>,
 }
@@ -40,7 +40,7 @@ impl Table {
         let senders: Vec<(&str, &str)> = services.iter().copied().zip(environments).collect();
         let hashes =
             services.iter().map(|service| (xxh3_64_with_seed(service.as_bytes(), !self.seed), *service)).collect();
-        let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
+        let lags = self.counting.lags.for_streams(hashes, &batch.stream, time_of, received);
         // By stream and level; the last is for records without one.
         let mut runs = vec![[Run::default(); Level::ALL.len() + 1]; services.len()];
         for (row, stream) in batch.stream.iter().map(|stream| *stream as usize).enumerate() {
@@ -48,9 +48,10 @@ impl Table {
                 0 => Severity(0).or_from_text(batch.severity_text.get(row)),
                 number => Severity(number),
             };
-            let (level, timing) = (severity.level(), lags[stream].timing(time_of(row)));
-            let run =
-                &mut runs[stream][Level::ALL.iter().position(|one| Some(*one) == level).unwrap_or(Level::ALL.len())];
+            let level = severity.level();
+            let timing = lags[stream].timing(time_of(row));
+            let run = &mut runs[stream]
+                [Level::ALL.iter().position(|candidate| Some(*candidate) == level).unwrap_or(Level::ALL.len())];
             match &mut run.pending {
                 Some((known, count)) if *known == timing => *count += 1,
                 Some(_) | None => {
@@ -80,17 +81,17 @@ impl Table {
             let environment = if tier == Tier::Rest { "" } else { environment };
             let labels =
                 [(ENVIRONMENT_LABELS[0], environment), ("level", level.map_or("", Level::name)), ("service", service)];
-            (self.counted_series([RECORDS], &labels, tier, received).map(|[place]| place), tier)
+            (self.counted_series([RECORDS], &labels, tier, received).map(|[index]| index), tier)
         };
-        let (place, tier) = *run.place.get_or_insert_with(|| match series(service, Tier::Named) {
+        let (index, tier) = *run.position.get_or_insert_with(|| match series(service, Tier::Named) {
             (None, _) => series(OTHER, Tier::Rest),
             found => found,
         });
-        let Some(place) = place else { return };
+        let Some(index) = index else { return };
         if tier == Tier::Rest {
             self.counting.shares.overflow(OTHER, ("service", service), count, received);
         }
-        self.count_in(place, &Measurement::of_count(count, timing, received));
+        self.count_in(index, &Measurement::from_count(count, timing, received));
         if self.has_many_late() {
             self.flush_late(history);
         }

@@ -53,7 +53,7 @@ impl<T> Slots<T> {
     }
 
     /// The numbers of the items for which `is_meant` is true.
-    pub(crate) fn numbers_of(&self, is_meant: impl Fn(&T) -> bool) -> Vec<u32> {
+    pub(crate) fn numbers(&self, is_meant: impl Fn(&T) -> bool) -> Vec<u32> {
         self.iter().filter(|(_, item)| is_meant(item)).map(|(number, _)| number).collect()
     }
 }

@@ -55,8 +55,8 @@ const RETRIES: CountedMetric = ("traces_proxy_retries_total", FamilyKind::Counte
 /// The slots of the series that are counted from spans, and the recent spans that later ones depend on.
 #[derive(Debug, Default)]
 pub(crate) struct SpanSeries {
-    operations: HashMap<u128, Places<2>, BuildHasherDefault<crate::table::PassThroughHasher>>,
-    edges: HashMap<Edge, Places<4>, TextHash>,
+    operations: HashMap<u128, SeriesSlots<2>, BuildHasherDefault<crate::table::PassThroughHasher>>,
+    edges: HashMap<Edge, SeriesSlots<4>, TextHash>,
     pub(crate) calls: Calls,
     pub(crate) repeats: Repeats,
     /// What the table is charged for those two.
@@ -74,7 +74,7 @@ pub(crate) struct SpanSeries {
 
 /// The slots of the series of one operation or edge, in the order of their metrics.
 #[derive(Debug, Clone, Copy)]
-struct Places<const COUNT: usize> {
+struct SeriesSlots<const COUNT: usize> {
     slots: [u32; COUNT],
     carry: Carry,
 }
@@ -85,8 +85,8 @@ struct Carry(f64);
 
 impl Carry {
     /// Starts at a random fraction, so that the errors of many small series cancel out.
-    fn of_hash(hash: u64) -> Carry {
-        Carry((numbers::of_count(hash % 1_024) + 0.5) / 1_024.0)
+    fn from_hash(hash: u64) -> Carry {
+        Carry((numbers::from_count(hash % 1_024) + 0.5) / 1_024.0)
     }
 
     #[inline]
@@ -106,8 +106,8 @@ impl Carry {
 impl SpanSeries {
     /// Forgets the slots of evicted series.
     pub(crate) fn sweep(&mut self, is_there: impl Fn(u32) -> bool) {
-        self.operations.retain(|_, places| places.slots.into_iter().all(&is_there));
-        self.edges.retain(|_, places| places.slots.into_iter().all(&is_there));
+        self.operations.retain(|_, positions| positions.slots.into_iter().all(&is_there));
+        self.edges.retain(|_, positions| positions.slots.into_iter().all(&is_there));
     }
 
     /// Notes a service that has sent spans, itself or through a proxy.
@@ -125,7 +125,7 @@ impl SpanSeries {
     }
 }
 
-fn id_of(stream: &Stream) -> ServiceId {
+fn service_id(stream: &Stream) -> ServiceId {
     let ServiceId { name, namespace, k8s_namespace } = stream.service_id();
     let [name, namespace, k8s_namespace] =
         [name, namespace, k8s_namespace].map(|text| cut(&text, LABEL_BYTES_MAX).into());
@@ -133,7 +133,7 @@ fn id_of(stream: &Stream) -> ServiceId {
 }
 
 /// In nanoseconds since 1970.
-fn end_of(batch: &DecodedRecords, row: usize) -> u64 {
+fn span_end(batch: &DecodedRecords, row: usize) -> u64 {
     batch.time_unix_nano[row].saturating_add(batch.spans.duration[row].max(0).cast_unsigned())
 }
 
@@ -149,7 +149,7 @@ struct SpanMeasurement {
 }
 
 impl SpanMeasurement {
-    fn of(side: &Side, received: Timestamp) -> SpanMeasurement {
+    fn new(side: &Side, received: Timestamp) -> SpanMeasurement {
         SpanMeasurement { span: side.span, is_error: side.is_error, weight: side.weight, timing: side.timing, received }
     }
 
@@ -196,14 +196,16 @@ impl<'a> CountedSpan<'a> {
         timing: Timing,
         received: Timestamp,
     ) -> CountedSpan<'a> {
-        let (batch, status) = (spans.batch, spans.batch.spans.status[row]);
+        let batch = spans.batch;
+        let status = spans.batch.spans.status[row];
         let span = PointExemplar {
-            time_unix_nano: end_of(batch, row),
-            value: numbers::of_int(batch.spans.duration[row].max(0)) / 1e9,
+            time_unix_nano: span_end(batch, row),
+            value: numbers::from_int(batch.spans.duration[row].max(0)) / 1e9,
             trace_id: batch.trace_id[row],
             span_id: batch.span_id[row],
         };
-        let (is_error, weight) = (status == SpanStatus::Error.number(), spans.weight(row));
+        let is_error = status == SpanStatus::Error.number();
+        let weight = spans.weight(row);
         CountedSpan {
             spans,
             row,
@@ -243,18 +245,23 @@ impl<'a> CountedSpan<'a> {
 impl Table {
     /// Counts the spans of a request.
     pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp, history: WithHistory<'_>) {
-        let ids: Vec<ServiceId> = batch.streams.iter().map(id_of).collect();
-        ids.iter().zip(&batch.streams).for_each(|(id, stream)| self.counted.learn(id, stream.proxy()));
-        let service_of = |(id, stream): (ServiceId, &Stream)| self.service(id, stream.proxy(), stream.environment());
-        let services: Vec<Arc<Service>> = ids.into_iter().zip(&batch.streams).map(service_of).collect();
-        let spans = &SpanReader::of(batch, &services);
+        let ids: Vec<ServiceId> = batch.streams.iter().map(service_id).collect();
+        for (id, stream) in ids.iter().zip(&batch.streams) {
+            self.counted.learn(id, stream.proxy());
+        }
+        let services: Vec<Arc<Service>> = ids
+            .into_iter()
+            .zip(&batch.streams)
+            .map(|(id, stream)| self.service(id, stream.proxy(), stream.environment()))
+            .collect();
+        let spans = &SpanReader::new(batch, &services);
         let time_of = |row: usize| {
-            Timestamp::from_unsigned_nanos(end_of(batch, row)).filter(|end| end.0 != 0).unwrap_or(received)
+            Timestamp::from_unsigned_nanos(span_end(batch, row)).filter(|end| end.0 != 0).unwrap_or(received)
         };
         let hashes = services.iter().map(|service| (service.hash, &*service.label)).collect();
-        let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
-        let room_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
-        let are_new = self.counted.repeats.note(batch, self.seed, room_bytes, received);
+        let lags = self.counting.lags.for_streams(hashes, &batch.stream, time_of, received);
+        let available_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
+        let are_new = self.counted.repeats.note(batch, self.seed, available_bytes, received);
         for row in (0..batch.len()).filter(|row| are_new[*row]) {
             let stream = batch.stream[row] as usize;
             let span = CountedSpan::at(spans, row, &services[stream], lags[stream].timing(time_of(row)), received);
@@ -281,31 +288,39 @@ impl Table {
     }
 
     fn count_own_span(&mut self, span: &CountedSpan<'_>) {
-        let ([own, parent], now) = (span.keys(), span.measured.received);
+        let [span_key, parent] = span.keys();
+        let now = span.measured.received;
         let is_request = span.kind.is_request_as(parent.is_none() && span.service.proxy.is_none());
         let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
         self.count_operation(span.service, key, &span.measured);
         let calls = &mut self.counted.calls;
         let call = || Side { peer: span.spans.peer(span.row), ..span.side() };
         let outcome = match span.kind {
-            SpanKind::Client => own.and_then(|own| calls.call(own, call(), now)),
+            SpanKind::Client => span_key.and_then(|span_key| calls.call(span_key, call(), now)),
             SpanKind::Server => {
-                own.inspect(|own| calls.note_request(*own, span.service, now));
+                span_key.inspect(|span_key| calls.note_request(*span_key, span.service, now));
                 parent.and_then(|parent| calls.add_callee(parent, span.side(), now))
             }
             SpanKind::Producer => {
-                let outcomes = own.map(|own| calls.produce(own, call(), now)).unwrap_or_default();
-                return outcomes.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+                let outcomes = span_key.map(|span_key| calls.produce(span_key, call(), now)).unwrap_or_default();
+                for outcome in outcomes {
+                    self.count_outcome(outcome, now);
+                }
+                return;
             }
             SpanKind::Consumer => return self.count_consumer(span),
             SpanKind::Unspecified | SpanKind::Internal => None,
         };
-        outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+        for outcome in outcome {
+            self.count_outcome(outcome, now);
+        }
     }
 
     fn count_consumer(&mut self, span: &CountedSpan<'_>) {
-        let ([own, parent], now, calls) = (span.keys(), span.measured.received, &mut self.counted.calls);
-        own.inspect(|own| calls.note_request(*own, span.service, now));
+        let [span_key, parent] = span.keys();
+        let now = span.measured.received;
+        let calls = &mut self.counted.calls;
+        span_key.inspect(|span_key| calls.note_request(*span_key, span.service, now));
         // Only one side names the queue, so that the span makes one call from it at most.
         let mut queue = span.spans.peer(span.row).filter(|peer| peer.kind == PeerKind::Queue);
         let mut side = || Side { peer: queue.take(), ..span.side() };
@@ -315,16 +330,23 @@ impl Table {
             Some(parent) => calls.consume(parent, side(), now).or_else(|| calls.add_callee(parent, span.side(), now)),
             None => Some(Outcome::Received(side())),
         });
-        outcomes.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+        for outcome in outcomes {
+            self.count_outcome(outcome, now);
+        }
     }
 
     fn count_proxy_span(&mut self, span: &CountedSpan<'_>, role: ProxyRole) {
-        let ([own, parent], now) = (span.keys(), span.measured.received);
-        if let (Some(own), Some(parent)) = (own, parent)
+        let [span_key, parent] = span.keys();
+        let now = span.measured.received;
+        if let Some(span_key) = span_key
+            && let Some(parent) = parent
             && span.spans.is_attempt(span.row, role)
         {
-            let outcome = self.counted.calls.attempt(own, parent, now);
-            return outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+            let outcome = self.counted.calls.attempt(span_key, parent, now);
+            for outcome in outcome {
+                self.count_outcome(outcome, now);
+            }
+            return;
         }
         let facts = span.spans.proxy_facts(span.row);
         if let Some(refusal) = facts.refusal {
@@ -344,11 +366,13 @@ impl Table {
         };
         let calls = &mut self.counted.calls;
         let above = parent.and_then(|parent| calls.add_callee(parent, span.side(), now));
-        let below = match own {
-            Some(own) => calls.call(own, call, now),
+        let below = match span_key {
+            Some(span_key) => calls.call(span_key, call, now),
             None => Some(Outcome::Unanswered(call)),
         };
-        above.into_iter().chain(below).for_each(|outcome| self.count_outcome(outcome, now));
+        for outcome in above.into_iter().chain(below) {
+            self.count_outcome(outcome, now);
+        }
     }
 
     /// Counts calls of which only one side has come in time.
@@ -378,19 +402,22 @@ impl Table {
             }
             Outcome::Retried(call, retries) => {
                 let weight = call.weight * f64::from(retries);
-                let measured = SpanMeasurement { weight, ..SpanMeasurement::of(&call, received) };
+                let measured = SpanMeasurement { weight, ..SpanMeasurement::new(&call, received) };
                 return self.count_of_proxy(RETRIES, &call.service, "", &measured);
             }
             Outcome::Received(consumer) => {
-                let measured = SpanMeasurement::of(&consumer, received);
-                return Edge::from_queue(&consumer)
-                    .into_iter()
-                    .for_each(|edge| self.count_edge(edge, &measured, consumer.span));
+                let measured = SpanMeasurement::new(&consumer, received);
+                for edge in Edge::from_queue(&consumer) {
+                    self.count_edge(edge, &measured, consumer.span);
+                }
+                return;
             }
         };
-        if let Some(request) = call.request.as_ref().filter(|_| !is_reported) {
+        if let Some(request) = call.request.as_ref()
+            && !is_reported
+        {
             let key = OperationKey::proxied(&request.name, request.status);
-            self.count_operation(&call.service, key, &SpanMeasurement::of(&call, received));
+            self.count_operation(&call.service, key, &SpanMeasurement::new(&call, received));
         }
         self.count_call(&call, callee_side.as_ref(), received);
     }
@@ -399,9 +426,9 @@ impl Table {
         let mut series = |service: &str, tier: Tier| {
             self.counted_series([metric], &[("reason", reason), ("service", service)], tier, measured.received)
         };
-        if let Some([place]) = series(&service.label, Tier::Service).or_else(|| series(OTHER, Tier::Rest)) {
+        if let Some([index]) = series(&service.label, Tier::Service).or_else(|| series(OTHER, Tier::Rest)) {
             let measured = measured.rounded(&mut self.counted.proxy_carry);
-            self.count_in(place, &measured);
+            self.count_in(index, &measured);
         }
     }
 
@@ -409,7 +436,8 @@ impl Table {
         if self.count_operation_in(Tier::Named, service, key, measured).is_some() {
             return;
         }
-        let (rest, now) = (OperationKey { name: OTHER, ..key }, measured.received);
+        let rest = OperationKey { name: OTHER, ..key };
+        let now = measured.received;
         if let Some(count) = self.count_operation_in(Tier::Service, service, rest, measured) {
             return self.counting.shares.overflow(&service.label, ("span_name", key.name), count, now);
         }
@@ -430,16 +458,19 @@ impl Table {
     ) -> Option<u32> {
         let facts = u32::from_le_bytes([key.kind.number(), key.status, key.is_request.into(), 0]);
         let hash = xxh3_128_with_seed(key.name.as_bytes(), service.hash ^ u64::from(facts));
-        let places = match self.counted.operations.get_mut(&hash) {
-            Some(places) => places,
+        let positions = match self.counted.operations.get_mut(&hash) {
+            Some(positions) => positions,
             None => {
                 let slots = self.operation(tier, service, key, measured.received)?;
-                let carry = Carry::of_hash(self.counted.operations.hasher().hash_one(hash));
-                self.counted.operations.entry(hash).or_insert(Places { slots, carry })
+                let carry = Carry::from_hash(self.counted.operations.hasher().hash_one(hash));
+                self.counted.operations.entry(hash).or_insert(SeriesSlots { slots, carry })
             }
         };
-        let (slots, measured) = (places.slots, measured.rounded(&mut places.carry));
-        slots.into_iter().for_each(|place| self.count_in(place, &measured));
+        let slots = positions.slots;
+        let measured = measured.rounded(&mut positions.carry);
+        for index in slots {
+            self.count_in(index, &measured);
+        }
         Some(measured.weight)
     }
 
@@ -478,7 +509,7 @@ impl Table {
     }
 
     fn count_call(&mut self, call: &Side, callee_side: Option<&Side>, received: Timestamp) {
-        let Some(mut edge) = Edge::of(call, callee_side, &self.counted.names) else { return };
+        let Some(mut edge) = Edge::new(call, callee_side, &self.counted.names) else { return };
         if let Some(address) = call.peer.as_ref().filter(|peer| peer.kind == PeerKind::External).map(|peer| &peer.name)
         {
             let is_full = self.counted.answering.len() >= ADDRESSES_MAX;
@@ -501,7 +532,7 @@ impl Table {
             weight: call.weight.max(callee.weight),
             // A message may have waited long for its consumer.
             timing: if callee.is_message { callee.timing } else { call.timing },
-            ..SpanMeasurement::of(call, received)
+            ..SpanMeasurement::new(call, received)
         };
         self.count_edge(edge, &measured, callee.span);
     }
@@ -511,7 +542,8 @@ impl Table {
         if self.count_edge_in(Tier::Named, &edge, measured, callee_span).is_some() {
             return;
         }
-        let (rest, now) = (Edge { server: OTHER.into(), ..edge.clone() }, measured.received);
+        let rest = Edge { server: OTHER.into(), ..edge.clone() };
+        let now = measured.received;
         if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, callee_span) {
             return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
         }
@@ -533,8 +565,8 @@ impl Table {
         measured: &SpanMeasurement,
         callee_span: PointExemplar,
     ) -> Option<u32> {
-        let places = match self.counted.edges.get_mut(edge) {
-            Some(places) => places,
+        let positions = match self.counted.edges.get_mut(edge) {
+            Some(positions) => positions,
             None => {
                 let connection = edge.connection.unwrap_or("");
                 let labels = [
@@ -544,11 +576,12 @@ impl Table {
                     ("server", &*edge.server),
                 ];
                 let slots = self.counted_series(OF_EDGE, &labels, tier, measured.received)?;
-                let carry = Carry::of_hash(self.counted.edges.hasher().hash_one(edge));
-                self.counted.edges.entry(edge.clone()).or_insert(Places { slots, carry })
+                let carry = Carry::from_hash(self.counted.edges.hasher().hash_one(edge));
+                self.counted.edges.entry(edge.clone()).or_insert(SeriesSlots { slots, carry })
             }
         };
-        let ([requests, failed, server, client], measured) = (places.slots, measured.rounded(&mut places.carry));
+        let [requests, failed, server, client] = positions.slots;
+        let measured = measured.rounded(&mut positions.carry);
         self.count_in(requests, &measured);
         // Without failures the series must still exist, and last as long as the others.
         self.count_in(failed, &Measurement { weight: if measured.is_error { measured.weight } else { 0 }, ..measured });

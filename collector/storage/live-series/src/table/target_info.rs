@@ -1,7 +1,7 @@
 //! Writes the `target_info` series of each source to the history.
 
 use super::Table;
-use crate::history::{Recorded, SeriesName};
+use crate::history::{HistoryNumbers, SeriesName};
 use crate::limits::STALE_AFTER;
 use crate::series::SeriesValue;
 use basics::Timestamp;
@@ -15,7 +15,7 @@ impl Table {
         for (_, source) in self.sources.iter_mut() {
             let mut record = |labels: &str, value: f64, time_ms: i64| {
                 let named = SeriesName { family: "target_info", source: &source.labels, labels };
-                Recorded::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
+                HistoryNumbers::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
             };
             let replaced = std::mem::take(&mut source.replaced);
             self.bytes = self.bytes.saturating_sub(replaced.len() as u64);

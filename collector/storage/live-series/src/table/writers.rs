@@ -6,11 +6,11 @@
 //!
 //! Gauges and deltas are not told apart: a gauge has no reliable start, and deltas add up correctly.
 //!
-//! Start at [`Table::writer_of`].
+//! Start at [`Table::writer`].
 
 use crate::labels::{pairs, unescaped, with_label};
 use crate::limits::{FRESH, START_JITTER_MS, TWO_WRITERS_SHOWN_FOR, TWO_WRITERS_SHOWN_MAX, WRITERS_MAX};
-use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
+use crate::series::{PointTimes, Series, SeriesValue, temporality_from_kind};
 use crate::starts::{Interval, StartWatch};
 use crate::table::Table;
 use basics::Timestamp;
@@ -47,7 +47,7 @@ impl Writers {
     /// Forgets evicted series.
     pub(crate) fn sweep(&mut self, is_there: impl Fn(u32) -> bool) {
         self.others.retain(|first, others| {
-            others.retain(|(_, place)| is_there(*place));
+            others.retain(|(_, index)| is_there(*index));
             is_there(*first) && !others.is_empty()
         });
     }
@@ -68,7 +68,7 @@ impl Writers {
     }
 
     /// The jobs that no earlier call has returned.
-    pub(crate) fn news(&mut self) -> Vec<TwoWriters> {
+    pub(crate) fn updates(&mut self) -> Vec<TwoWriters> {
         let new = self
             .jobs
             .values_mut()
@@ -81,21 +81,21 @@ impl Table {
     /// The slot for a point of the series at `first`, and the times to take it with. `None` when a limit prevents a
     /// series for its writer.
     #[inline]
-    pub(crate) fn writer_of(
+    pub(crate) fn writer(
         &mut self,
         first: u32,
         (kind, value): (MetricKind, &PointValue),
         times: PointTimes,
     ) -> Option<(u32, PointTimes)> {
         let series = self.series.get(first)?;
-        let is_total = kind != MetricKind::Gauge && temporality_of(kind) == Temporality::Cumulative;
+        let is_total = kind != MetricKind::Gauge && temporality_from_kind(kind) == Temporality::Cumulative;
         if times.start == series.start || !is_total {
             return Some((first, times));
         }
         let point = times.interval();
-        if let Some(place) = self.known_writer(first, point.start_ms, (kind, value)) {
-            self.note_turn(first, place, times.received);
-            return Some((place, times));
+        if let Some(index) = self.known_writer(first, point.start_ms, (kind, value)) {
+            self.note_turn(first, index, times.received);
+            return Some((index, times));
         }
         let source = self.sources.get(series.source).map_or("", |source| &source.labels);
         let has_instance = pairs(source).any(|(name, _)| name == "instance");
@@ -105,19 +105,19 @@ impl Table {
         // A writer that a newer one has displaced must not count its total again from 0.
         let is_returning = point.start_ms < series.newest_interval().start_ms
             && !matches!(series.starts, StartWatch::Unknown | StartWatch::Steady);
-        let place = self.add_writer(first, point.start_ms)?;
-        let is_new = self.series.get(place).is_some_and(|series| series.value == SeriesValue::Ended);
-        Some((place, if is_returning && is_new { PointTimes { start: 0, ..times } } else { times }))
+        let index = self.add_writer(first, point.start_ms)?;
+        let is_new = self.series.get(index).is_some_and(|series| series.value == SeriesValue::Ended);
+        Some((index, if is_returning && is_new { PointTimes { start: 0, ..times } } else { times }))
     }
 
     /// Finds the further writers again after a restore, by their label.
     pub(crate) fn find_writers(&mut self) {
         let mut others: HashMap<u32, Vec<(i64, u32)>> = HashMap::new();
-        for (place, series) in self.series.iter().filter(|(_, series)| series.labels.contains(WRITER_LABEL)) {
+        for (index, series) in self.series.iter().filter(|(_, series)| series.labels.contains(WRITER_LABEL)) {
             let start = pairs(&series.labels).find(|(name, _)| *name == WRITER_LABEL);
             let first = self.find_series(series.family, series.source, &with_label(&series.labels, WRITER_LABEL, ""));
             if let Some((first, start_ms)) = first.zip(start.and_then(|(_, start)| start.parse().ok())) {
-                others.entry(first).or_default().push((start_ms, place));
+                others.entry(first).or_default().push((start_ms, index));
             }
         }
         self.writers.others = others;
@@ -128,12 +128,17 @@ impl Table {
         let others = self.writers.others.get(&first)?;
         let first_start_ms = self.series.get(first)?.newest_interval().start_ms;
         let distance = |other_ms: i64| other_ms.saturating_sub(start_ms).saturating_abs();
-        let continues = |(other_ms, place): &&(i64, u32)| {
-            let has_grown = || self.series.get(*place).is_some_and(|series| !has_fallen(series, kind, value));
-            *other_ms == start_ms
-                || (distance(*other_ms) <= START_JITTER_MS && distance(first_start_ms) > START_JITTER_MS && has_grown())
-        };
-        others.iter().filter(continues).min_by_key(|(other_ms, _)| distance(*other_ms)).map(|(_, place)| *place)
+        others
+            .iter()
+            .filter(|(other_ms, index)| {
+                let has_grown = || self.series.get(*index).is_some_and(|series| !has_fallen(series, kind, value));
+                *other_ms == start_ms
+                    || (distance(*other_ms) <= START_JITTER_MS
+                        && distance(first_start_ms) > START_JITTER_MS
+                        && has_grown())
+            })
+            .min_by_key(|(other_ms, _)| distance(*other_ms))
+            .map(|(_, index)| *index)
     }
 
     fn add_writer(&mut self, first: u32, start_ms: i64) -> Option<u32> {
@@ -143,22 +148,26 @@ impl Table {
         }
         let series = self.series.get(first)?;
         let labels = with_label(&series.labels, WRITER_LABEL, &start_ms.to_string());
-        let place = self.series_in(series.family, series.source, labels)?;
-        self.writers.others.entry(first).or_default().push((start_ms, place));
+        let index = self.series_in(series.family, series.source, labels)?;
+        self.writers.others.entry(first).or_default().push((start_ms, index));
         self.writers.points += 1;
-        Some(place)
+        Some(index)
     }
 
     /// Notes the job if another writer has sent since this one last did.
-    fn note_turn(&mut self, first: u32, own: u32, now: Timestamp) {
+    fn note_turn(&mut self, first: u32, writer: u32, now: Timestamp) {
         self.writers.points += 1;
-        let Some(series) = self.series.get(own) else { return };
-        let others = self.writers.others.get(&first).into_iter().flatten().map(|(_, place)| *place);
-        let has_sent = |place| place != own && self.series.get(place).is_some_and(|other| other.seen >= series.seen);
+        let Some(series) = self.series.get(writer) else { return };
+        let others = self.writers.others.get(&first).into_iter().flatten().map(|(_, index)| *index);
+        let has_sent = |index| index != writer && self.series.get(index).is_some_and(|other| other.seen >= series.seen);
         let named = self.families.get(series.family).zip(self.sources.get(series.source));
-        let Some((family, source)) = named.filter(|_| others.chain([first]).any(has_sent)) else { return };
+        let Some((family, source)) = named else { return };
+        if !others.chain([first]).any(has_sent) {
+            return;
+        }
         let job = pairs(&source.labels).find(|(name, _)| *name == "job").map_or("", |(_, job)| job);
-        let (job, jobs) = (unescaped(job), &mut self.writers.jobs);
+        let job = unescaped(job);
+        let jobs = &mut self.writers.jobs;
         if let Some(found) = jobs.get_mut(&*job) {
             found.seen = now;
         } else if jobs.len() < TWO_WRITERS_SHOWN_MAX {

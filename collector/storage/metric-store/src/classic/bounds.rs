@@ -28,7 +28,7 @@ pub(super) struct Bound {
 }
 
 /// The bounds of each histogram that `selection` matches, ascending. `stored` are those of the stored series it matches.
-pub(super) fn bounds_of<'t>(
+pub(super) fn read_bounds<'t>(
     snapshot: &SeriesSnapshot,
     (of_histograms, histograms): (&SeriesSelection, &[FoundSeries]),
     selection: &SeriesSelection,
@@ -36,11 +36,12 @@ pub(super) fn bounds_of<'t>(
     watch: &dyn QueryWatch,
 ) -> Result<Vec<Arc<[Bound]>>, SeriesError> {
     let most = (CLASSIC_SERIES_TARGET / histograms.len()).clamp(*CLASSIC_BOUNDS.start(), *CLASSIC_BOUNDS.end());
-    let mut filled = Filled { all: None, most };
+    let mut filled = FilledBuckets { all: None, most };
     // For each histogram: whether it was ever exponential, and the bits of its custom bounds.
     let mut layouts: Vec<(bool, BTreeSet<u64>)> = vec![Default::default(); histograms.len()];
     let mut note = |number: usize, samples: &Samples| {
-        let ((is_exponential, custom), mut before) = (&mut layouts[number], None);
+        let (is_exponential, custom) = &mut layouts[number];
+        let mut before = None;
         for histogram in samples.histograms.iter().flatten() {
             match &histogram.layout {
                 BucketLayout::Exponential { .. } => {
@@ -59,7 +60,7 @@ pub(super) fn bounds_of<'t>(
         }
         Ok(())
     };
-    for slice in slices_of(of_histograms) {
+    for slice in split_selection(of_histograms) {
         watch.worked(histograms.len())?;
         snapshot.read(&slice, histograms, watch, &mut note)?;
     }
@@ -74,32 +75,35 @@ pub(super) fn bounds_of<'t>(
         Some(text) => Bound::parse(text).into_iter().collect(),
         // A pattern such as `1|2\.5` or `0\.[1-5]` names numbers that are seldom the edge of a bucket.
         None if matchers.iter().any(|matcher| !matcher.is_negated) => {
-            let usual = filled.edges().into_iter().chain(round_numbers()).map(Bound::of);
+            let usual = filled.edges().into_iter().chain(round_numbers()).map(Bound::from_value);
             usual.chain(matchers.iter().flat_map(|matcher| numbers_in(matcher)).take(*CLASSIC_BOUNDS.end())).collect()
         }
-        None => filled.edges().into_iter().map(Bound::of).collect(),
+        None => filled.edges().into_iter().map(Bound::from_value).collect(),
     };
     let chosen = |mut bounds: Vec<Bound>| -> Result<Arc<[Bound]>, SeriesError> {
         watch.worked(bounds.len() * matchers.len() * BOUND_BYTES)?;
         bounds.retain(|bound| matchers.iter().all(|matcher| matcher.matches(&bound.text)));
-        bounds.sort_by(|one, other| one.value.total_cmp(&other.value));
+        bounds.sort_by(|left, right| left.value.total_cmp(&right.value));
         bounds.dedup_by(|later, earlier| later.value == earlier.value);
         Ok(bounds.into())
     };
     let of_exponential = chosen(shared.clone())?;
-    let of_histogram = |(is_exponential, custom): (bool, BTreeSet<u64>)| {
-        if custom.is_empty() {
-            return Ok(if is_exponential { of_exponential.clone() } else { Arc::default() });
-        }
-        // The shared ones come first, so that their spelling is kept: `1` or `1.0`.
-        let shared = shared.iter().filter(|bound| is_exponential || custom.contains(&bound.value.to_bits())).cloned();
-        chosen(shared.chain(custom.iter().map(|bits| Bound::of(f64::from_bits(*bits)))).collect())
-    };
-    layouts.into_iter().map(of_histogram).collect()
+    layouts
+        .into_iter()
+        .map(|(is_exponential, custom)| {
+            if custom.is_empty() {
+                return Ok(if is_exponential { of_exponential.clone() } else { Arc::default() });
+            }
+            // The shared ones come first, so that their spelling is kept: `1` or `1.0`.
+            let shared =
+                shared.iter().filter(|bound| is_exponential || custom.contains(&bound.value.to_bits())).cloned();
+            chosen(shared.chain(custom.iter().map(|bits| Bound::from_value(f64::from_bits(*bits)))).collect())
+        })
+        .collect()
 }
 
 /// Cuts the range of a selection, because a series is held whole while it is read. A range without bounds stays whole.
-fn slices_of(whole: &SeriesSelection) -> impl Iterator<Item = SeriesSelection> {
+fn split_selection(whole: &SeriesSelection) -> impl Iterator<Item = SeriesSelection> {
     let length_ms = match whole.last_ms.checked_sub(whole.first_ms).filter(|_| whole.first_ms > 0) {
         Some(length_ms) => CLASSIC_SLICE_MS.max(length_ms / CLASSIC_SLICES_MAX),
         None => i64::MAX,
@@ -109,13 +113,14 @@ fn slices_of(whole: &SeriesSelection) -> impl Iterator<Item = SeriesSelection> {
         last_ms: whole.last_ms.min(first_ms.saturating_add(length_ms)),
         ..whole.clone()
     };
-    let next = move |slice: &SeriesSelection| (slice.last_ms < whole.last_ms).then(|| from(slice.last_ms + 1));
-    std::iter::successors(Some(from(whole.first_ms)), next)
+    std::iter::successors(Some(from(whole.first_ms)), move |slice: &SeriesSelection| {
+        (slice.last_ms < whole.last_ms).then(|| from(slice.last_ms + 1))
+    })
 }
 
 impl Bound {
     /// A whole number ends in `.0`, as in Prometheus 3.
-    fn of(value: f64) -> Bound {
+    fn from_value(value: f64) -> Bound {
         Bound { value, text: if value == f64::INFINITY { "+Inf".into() } else { format!("{value:?}").into() } }
     }
 
@@ -135,25 +140,26 @@ fn numbers_in(matcher: &LabelMatcher) -> Vec<Bound> {
 
 /// Numbers of up to two digits that people choose as bounds, from 0.0001 to 9,500,000.
 fn round_numbers() -> impl Iterator<Item = f64> {
-    let of_exponent =
-        |exponent: i32| (10..100).step_by(5).filter_map(move |digits| format!("{digits}e{exponent}").parse().ok());
-    (-5..=5).flat_map(of_exponent)
+    (-5..=5)
+        .flat_map(|exponent| (10..100).step_by(5).filter_map(move |digits| format!("{digits}e{exponent}").parse().ok()))
 }
 
 /// The buckets that any of the exponential histograms fills.
-struct Filled {
+struct FilledBuckets {
     all: Option<NativeHistogram>,
     /// The most edges.
     most: usize,
 }
 
-impl Filled {
+impl FilledBuckets {
     /// Returns the number of buckets that it looked at.
     fn add(&mut self, histogram: &NativeHistogram) -> usize {
         let all = self.all.get_or_insert_with(|| histogram.emptied());
         all.add(histogram).expect("both are exponential");
         // The counts of gauges must not cancel each other out.
-        all.positive.iter_mut().chain(&mut all.negative).for_each(|bucket| bucket.count = f64::INFINITY);
+        for bucket in all.positive.iter_mut().chain(&mut all.negative) {
+            bucket.count = f64::INFINITY;
+        }
         let work = all.bucket_count() + histogram.bucket_count();
         all.reduce_buckets(self.most);
         work
@@ -166,9 +172,9 @@ impl Filled {
             let mut edges: Vec<f64> = all.ranges().flat_map(|range| [range.lower, range.upper]).collect();
             // Without negative values, the zero bucket begins at 0.
             edges.retain(|edge| *edge >= 0.0 || !all.negative.is_empty());
-            edges.iter_mut().filter(|edge| edge.abs() == all.layout.zero_threshold()).for_each(|edge| {
+            for edge in edges.iter_mut().filter(|edge| edge.abs() == all.layout.zero_threshold()) {
                 *edge = if edge.abs() < NEGLIGIBLE_THRESHOLD { 0.0 } else { *edge };
-            });
+            }
             edges.push(f64::INFINITY);
             edges.dedup();
             if edges.len() <= self.most || !halve(all) {

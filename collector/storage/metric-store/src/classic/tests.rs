@@ -21,7 +21,7 @@ fn exponential(scale: i8, positive: &[(i32, f64)]) -> NativeHistogram {
 }
 
 /// A store with the histogram `h` of each pod, one sample a second from 1 s on.
-fn store_of(pods: &[(&str, &[NativeHistogram])]) -> MetricStore {
+fn build_store(pods: &[(&str, &[NativeHistogram])]) -> MetricStore {
     let store = open(&FaultyDisk::new(1)).unwrap();
     store.write(TENANTS[0], |sink| {
         for (pod, histograms) in pods {
@@ -52,8 +52,9 @@ fn selection(matchers: &str) -> SeriesSelection {
 /// A line for each series: the values of its labels, then its samples, each with `@start` if it has one, and `+` if it is a delta.
 #[track_caller]
 fn check(store: &MetricStore, matchers: &str, want: &[&str]) {
-    let (snapshot, selection) = (store.snapshot(TENANTS[0]), selection(matchers));
-    let view = ClassicView::of(&snapshot);
+    let snapshot = store.snapshot(TENANTS[0]);
+    let selection = selection(matchers);
+    let view = ClassicView::new(&snapshot);
     let found = view.find(&selection, &Patient).unwrap();
     let mut lines = Vec::new();
     let mut show = |number: usize, samples: &Samples| {
@@ -78,7 +79,7 @@ fn check(store: &MetricStore, matchers: &str, want: &[&str]) {
 
 #[test]
 fn histograms_of_different_scales_share_bounds_that_include_the_lower_edge() {
-    let store = store_of(&[("a", &[exponential(1, &[(1, 1.0), (2, 2.0)])]), ("b", &[exponential(0, &[(3, 4.0)])])]);
+    let store = build_store(&[("a", &[exponential(1, &[(1, 1.0), (2, 2.0)])]), ("b", &[exponential(0, &[(3, 4.0)])])]);
     let a = ["h_bucket 1.0 a: 0", "h_bucket 2.0 a: 3", "h_bucket 4.0 a: 3", "h_bucket 8.0 a: 3", "h_bucket +Inf a: 3"];
     let b = ["h_bucket 1.0 b: 0", "h_bucket 2.0 b: 0", "h_bucket 4.0 b: 0", "h_bucket 8.0 b: 4", "h_bucket +Inf b: 4"];
     check(&store, "__name__=h_bucket", &[a, b].concat());
@@ -90,7 +91,7 @@ fn histograms_of_different_scales_share_bounds_that_include_the_lower_edge() {
 fn negative_values_and_zero_are_below_all_others() {
     let negative = vec![Bucket { index: 1, count: 2.0 }];
     let histogram = NativeHistogram { negative, zero_count: 4.0, count: 7.0, ..exponential(0, &[(1, 1.0)]) };
-    let store = store_of(&[("a", &[histogram])]);
+    let store = build_store(&[("a", &[histogram])]);
     let want = ["-2.0 a: 0", "-1.0 a: 2", "0.0 a: 6", "1.0 a: 6", "2.0 a: 7", "+Inf a: 7"]
         .map(|line| format!("h_bucket {line}"));
     check(&store, "__name__=h_bucket", &want.each_ref().map(String::as_str));
@@ -98,7 +99,7 @@ fn negative_values_and_zero_are_below_all_others() {
 
 #[test]
 fn a_bound_that_a_selector_names_is_interpolated_and_does_not_fall_when_the_scale_does() {
-    let store = store_of(&[("a", &[exponential(1, &[(3, 100.0)]), exponential(0, &[(2, 100.0)])])]);
+    let store = build_store(&[("a", &[exponential(1, &[(3, 100.0)]), exponential(0, &[(2, 100.0)])])]);
     check(&store, "__name__=h_bucket le=3", &["h_bucket 3 a: 58.5 58.5"]);
     check(&store, r"__name__=h_bucket le~3(\.0)?|5\.0", &["h_bucket 3.0 a: 58.5 58.5", "h_bucket 5.0 a: 100 100"]);
     let want = ["h_bucket 0.123 a: 0 0", "h_bucket 3 a: 58.5 58.5", "h_bucket 1e+06 a: 100 100"];
@@ -111,7 +112,7 @@ fn custom_bounds_are_shown_as_they_are() {
         layout: BucketLayout::Custom(bounds.into()),
         ..exponential(0, &[(0, 1.0), (2, 2.0)])
     };
-    let store = store_of(&[("a", &[custom(&[0.5, 1.0]), custom(&[0.5, 2.0])])]);
+    let store = build_store(&[("a", &[custom(&[0.5, 1.0]), custom(&[0.5, 2.0])])]);
     let want = ["h_bucket 0.5 a: 1 1", "h_bucket 1.0 a: 1 stale", "h_bucket 2.0 a: stale 1", "h_bucket +Inf a: 3 3"];
     check(&store, "__name__=h_bucket", &want);
     check(&store, "__name__=h_bucket le=1", &["h_bucket 1 a: 1 stale"]);
@@ -120,15 +121,15 @@ fn custom_bounds_are_shown_as_they_are() {
 
 #[test]
 fn a_reset_of_one_bucket_and_each_delta_reset_every_classic_series() {
-    let store = store_of(&[("a", &[exponential(0, &[(1, 5.0)]), exponential(0, &[(1, 1.0), (2, 9.0)])])]);
+    let store = build_store(&[("a", &[exponential(0, &[(1, 5.0)]), exponential(0, &[(1, 1.0), (2, 9.0)])])]);
     check(&store, "__name__=h_count", &["h_count a: 5 10@1001"]);
     let delta = NativeHistogram { reset_hint: ResetHint::Delta, ..exponential(0, &[(1, 5.0)]) };
-    check(&store_of(&[("a", &[delta.clone(), delta])]), "__name__=h_count", &["h_count a: 5+ 5+"]);
+    check(&build_store(&[("a", &[delta.clone(), delta])]), "__name__=h_count", &["h_count a: 5+ 5+"]);
 }
 
 #[test]
 fn a_selector_that_matches_the_histogram_itself_gets_no_classic_series() {
-    let store = store_of(&[("a", &[exponential(0, &[(1, 5.0)])])]);
+    let store = build_store(&[("a", &[exponential(0, &[(1, 5.0)])])]);
     check(&store, "pod=a", &["h a: histogram"]);
     check(&store, "__name__~h.*", &["h a: histogram"]);
     check(&store, "__name__~.*_(count|sum)", &["h_count a: 5", "h_sum a: 7"]);
@@ -137,7 +138,7 @@ fn a_selector_that_matches_the_histogram_itself_gets_no_classic_series() {
 #[test]
 fn stored_classic_series_are_continued_and_give_their_bounds_to_the_others() {
     let native = [exponential(0, &[(1, 5.0)]), exponential(0, &[(1, 6.0)])];
-    let store = store_of(&[("a", &native), ("b", &native)]);
+    let store = build_store(&[("a", &native), ("b", &native)]);
     store.write(TENANTS[0], |sink| {
         for bound in ["2.5", "+Inf"] {
             let series = sink.series(&labels(&[("__name__", "h_bucket"), ("le", bound), ("pod", "a")])).unwrap();
@@ -153,15 +154,15 @@ fn stored_classic_series_are_continued_and_give_their_bounds_to_the_others() {
 #[test]
 fn thousands_of_buckets_become_a_limited_number_of_series() {
     let buckets: Vec<(i32, f64)> = (0..4_000).map(|number| (number * 100_000 - 200_000_000, 1.0)).collect();
-    let snapshot = store_of(&[("a", &[exponential(20, &buckets)])]).snapshot(TENANTS[0]);
-    let found = ClassicView::of(&snapshot).find(&selection("__name__=h_bucket"), &Patient).unwrap();
+    let snapshot = build_store(&[("a", &[exponential(20, &buckets)])]).snapshot(TENANTS[0]);
+    let found = ClassicView::new(&snapshot).find(&selection("__name__=h_bucket"), &Patient).unwrap();
     assert!((256..=512).contains(&found.len()), "{}", found.len());
 }
 
 #[test]
 fn listings_have_the_classic_names_and_labels() {
-    let snapshot = store_of(&[("a", &[exponential(0, &[(1, 5.0)])])]).snapshot(TENANTS[0]);
-    let view = ClassicView::of(&snapshot);
+    let snapshot = build_store(&[("a", &[exponential(0, &[(1, 5.0)])])]).snapshot(TENANTS[0]);
+    let view = ClassicView::new(&snapshot);
     let text = |texts: std::collections::BTreeSet<Box<str>>| texts.into_iter().collect::<Vec<_>>().join(" ");
     let values = |label, matchers| text(view.label_values(label, &selection(matchers), &Patient).unwrap());
     assert_eq!(values("__name__", ""), "h h_bucket h_count h_sum");

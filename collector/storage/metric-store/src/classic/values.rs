@@ -10,7 +10,7 @@ use model::{
 
 /// What a classic series shows of a histogram.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Figure {
+pub(super) enum Statistic {
     /// The observations up to a bound.
     UpTo(f64),
     Count,
@@ -35,8 +35,9 @@ struct Cut {
 }
 
 impl<'s> Histograms<'s> {
-    pub(super) fn of(samples: &'s Samples, watch: &dyn QueryWatch) -> Result<Histograms<'s>, SeriesError> {
-        let (mut lowest_scale, mut starts_ms) = (i8::MAX, Vec::with_capacity(samples.times_ms.len()));
+    pub(super) fn new(samples: &'s Samples, watch: &dyn QueryWatch) -> Result<Histograms<'s>, SeriesError> {
+        let mut lowest_scale = i8::MAX;
+        let mut starts_ms = Vec::with_capacity(samples.times_ms.len());
         let mut before: Option<(Sample<'_>, &NativeHistogram)> = None;
         for sample in samples.iter() {
             let mut start_ms = sample.start_ms;
@@ -76,36 +77,37 @@ impl<'s> Histograms<'s> {
     }
 
     /// The values of each figure, whose bounds ascend. A series ends where the histogram does not have its figure.
-    pub(super) fn values(&self, figures: &[Figure], watch: &dyn QueryWatch) -> Result<Vec<Vec<f64>>, SeriesError> {
-        let mut all = vec![vec![STALE; self.samples.times_ms.len()]; figures.len()];
+    pub(super) fn values(&self, stats: &[Statistic], watch: &dyn QueryWatch) -> Result<Vec<Vec<f64>>, SeriesError> {
+        let mut all = vec![vec![STALE; self.samples.times_ms.len()]; stats.len()];
         let mut cuts: Option<(BucketLayout, Vec<Option<Cut>>)> = None;
-        for (place, histogram) in self.samples.histograms.iter().enumerate() {
+        for (index, histogram) in self.samples.histograms.iter().enumerate() {
             let Some(histogram) = histogram else { continue };
-            watch.worked(figures.len() + histogram.bucket_count())?;
+            watch.worked(stats.len() + histogram.bucket_count())?;
             let mut histogram = std::borrow::Cow::Borrowed(&**histogram);
             if matches!(histogram.layout, BucketLayout::Exponential { scale, .. } if scale > self.lowest_scale) {
                 histogram.to_mut().reduce_scale(self.lowest_scale);
             }
             let layout = &histogram.layout;
             cuts.take_if(|(known, _)| known != layout);
-            let (_, cuts) = cuts
-                .get_or_insert_with(|| (layout.clone(), figures.iter().map(|figure| cut(layout, *figure)).collect()));
+            let (_, cuts) = cuts.get_or_insert_with(|| {
+                (layout.clone(), stats.iter().map(|statistic| cut(layout, *statistic)).collect())
+            });
             let negative = histogram.negative.iter().rev().map(|bucket| (-rank(bucket.index), bucket.count));
             let positive = histogram.positive.iter().map(|bucket| (rank(bucket.index), bucket.count));
             let mut buckets = negative.chain([(0, histogram.zero_count)]).chain(positive).peekable();
             let mut below = 0.0;
-            for ((figure, cut), values) in figures.iter().zip(&*cuts).zip(&mut all) {
-                values[place] = match (figure, cut) {
-                    (Figure::Count | Figure::UpTo(f64::INFINITY), _) => histogram.count,
-                    (Figure::Sum, _) if !histogram.sum.is_nan() => histogram.sum,
-                    (Figure::UpTo(_), Some(cut)) => {
+            for ((statistic, cut), values) in stats.iter().zip(&*cuts).zip(&mut all) {
+                values[index] = match (statistic, cut) {
+                    (Statistic::Count | Statistic::UpTo(f64::INFINITY), _) => histogram.count,
+                    (Statistic::Sum, _) if !histogram.sum.is_nan() => histogram.sum,
+                    (Statistic::UpTo(_), Some(cut)) => {
                         while let Some((_, count)) = buckets.next_if(|(rank, _)| *rank < cut.rank) {
                             below += count;
                         }
                         let within = buckets.peek().filter(|(rank, _)| *rank == cut.rank);
                         below + within.map_or(0.0, |(_, count)| count * cut.share)
                     }
-                    (Figure::Sum | Figure::UpTo(_), _) => continue,
+                    (Statistic::Sum | Statistic::UpTo(_), _) => continue,
                 };
             }
         }
@@ -119,8 +121,8 @@ fn rank(index: i32) -> i64 {
 }
 
 /// `None` for a bound that a custom layout does not have.
-fn cut(layout: &BucketLayout, figure: Figure) -> Option<Cut> {
-    let Figure::UpTo(bound) = figure else { return None };
+fn cut(layout: &BucketLayout, statistic: Statistic) -> Option<Cut> {
+    let Statistic::UpTo(bound) = statistic else { return None };
     match layout {
         BucketLayout::Custom(bounds) => {
             let index = bounds.partition_point(|other| *other < bound);
@@ -132,7 +134,8 @@ fn cut(layout: &BucketLayout, figure: Figure) -> Option<Cut> {
         }
         BucketLayout::Exponential { scale, .. } => {
             let index = exponential_index(bound.abs(), *scale);
-            let (lower, upper) = (layout.bounds(index).0.max(f64::MIN_POSITIVE), exponential_bound(index, *scale));
+            let lower = layout.bounds(index).0.max(f64::MIN_POSITIVE);
+            let upper = exponential_bound(index, *scale);
             let share = match bound.abs() < upper {
                 true => ((bound.abs().log2() - lower.log2()) / (upper.log2() - lower.log2())).clamp(0.0, 1.0),
                 false => 1.0,
@@ -161,6 +164,8 @@ pub(super) fn joined(stored: &Samples, computed: &Samples) -> Samples {
             computed.next_if(|other| other.time_ms == sample.time_ms).filter(|_| has_ended).unwrap_or(sample),
         );
     }
-    computed.for_each(|later| all.push_sample(later));
+    for later in computed {
+        all.push_sample(later);
+    }
     all
 }

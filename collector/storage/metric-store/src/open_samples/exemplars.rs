@@ -25,7 +25,8 @@ impl OpenExemplars {
         if is_outranked(exemplar, kept) {
             return;
         }
-        let (count, bytes) = (kept.len(), exemplar_bytes(kept));
+        let count = kept.len();
+        let bytes = exemplar_bytes(kept);
         kept.push(exemplar.clone());
         thin_exemplars(kept);
         self.count = self.count + kept.len() - count;

@@ -22,9 +22,9 @@ const FLAG_BITS: u32 = 2;
 pub(super) fn put_histogram(out: &mut Vec<u8>, histogram: &NativeHistogram, bounds: &mut Vec<Arc<[f64]>>) {
     let hint = hint_number(histogram.reset_hint);
     match &histogram.layout {
-        BucketLayout::Custom(own) => {
-            if !bounds.last().is_some_and(|last| are_same_bounds(last, own)) {
-                bounds.push(own.clone());
+        BucketLayout::Custom(custom_bounds) => {
+            if !bounds.last().is_some_and(|last| are_same_bounds(last, custom_bounds)) {
+                bounds.push(custom_bounds.clone());
             }
             out.push(hint | IS_CUSTOM);
             put_length(out, bounds.len() - 1);
@@ -55,14 +55,16 @@ pub(super) fn take_histogram(mut rest: &[u8], bounds: &[Arc<[f64]>]) -> NativeHi
             zero_threshold: if flags & HAS_THRESHOLD != 0 { take_double(rest) } else { 0.0 },
         },
     };
-    let (reset_hint, sum) = (RESET_HINTS[usize::from(flags & HINT_MASK)], take_double(rest));
+    let reset_hint = RESET_HINTS[usize::from(flags & HINT_MASK)];
+    let sum = take_double(rest);
     let [totals, positive, negative] = [(); 3].map(|()| take_buckets(rest));
     NativeHistogram { reset_hint, layout, count: totals[1].count, sum, zero_count: totals[0].count, positive, negative }
 }
 
 fn put_buckets(out: &mut Vec<u8>, buckets: &[Bucket]) {
     put_length(out, buckets.len());
-    let (mut last_index, mut last_count) = (0i32, 0);
+    let mut last_index = 0i32;
+    let mut last_count = 0;
     for Bucket { index, count } in buckets {
         let step = index.wrapping_sub(std::mem::replace(&mut last_index, *index));
         let whole = scaled(*count, 0);
@@ -78,7 +80,8 @@ fn put_buckets(out: &mut Vec<u8>, buckets: &[Bucket]) {
 }
 
 fn take_buckets(rest: &mut &[u8]) -> Vec<Bucket> {
-    let (mut index, mut whole) = (0i32, 0);
+    let mut index = 0i32;
+    let mut whole = 0;
     let buckets = (0..take_length(rest)).map(|_| {
         let tag = take_zigzag(rest);
         let step = if tag & HAS_INDEX != 0 { take_zigzag(rest) } else { 1 };

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use testkit::random_cases::cases;
 
 fn unpacked(samples: &[(i64, u64)]) -> Vec<(i64, u64)> {
-    let (mut open, mut all) = (OpenSamples::new(), Vec::new());
+    let mut open = OpenSamples::new();
+    let mut all = Vec::new();
     for (time, bits) in samples {
         open.push(Sample::float(*time, f64::from_bits(*bits)));
     }
@@ -40,8 +41,8 @@ proptest! {
 #[test]
 fn a_sample_of_a_regular_series_takes_two_bytes_or_less() {
     let mut open = OpenSamples::new();
-    for place in 0..1_000i32 {
-        open.push(Sample::float(1_700_000_000_000 + i64::from(place) * 15_000, 20.25 + f64::from(place % 3) / 4.0));
+    for index in 0..1_000i32 {
+        open.push(Sample::float(1_700_000_000_000 + i64::from(index) * 15_000, 20.25 + f64::from(index % 3) / 4.0));
     }
     assert!(open.bytes.len() < 2_050, "{} bytes", open.bytes.len());
     assert_eq!(size_of::<OpenSamples>(), 80, "each series with a sample takes it");

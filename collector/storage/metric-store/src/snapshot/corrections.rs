@@ -33,8 +33,8 @@ pub(super) fn correction<'s>(sample: Sample<'s>) -> Option<&'s NativeHistogram> 
 
 /// The first correction among some samples.
 pub(super) fn first_correction(samples: &Samples) -> Option<&NativeHistogram> {
-    let place = samples.starts_ms.iter().position(|start_ms| *start_ms == Sample::CORRECTION_START_MS)?;
-    correction(samples.get(place))
+    let index = samples.starts_ms.iter().position(|start_ms| *start_ms == Sample::CORRECTION_START_MS)?;
+    correction(samples.get(index))
 }
 
 /// Whether a correction belongs to a series of floats.
@@ -53,17 +53,19 @@ pub(super) fn corrected(
     watch: &dyn QueryWatch,
 ) -> Result<(Samples, usize), SeriesError> {
     let zero = NativeHistogram { reset_hint: ResetHint::Unknown, ..first.emptied() };
-    let mut totals = stored.iter().filter(|sample| total_of(*sample, &zero).is_some()).peekable();
+    let mut totals = stored.iter().filter(|sample| sample_total(*sample, &zero).is_some()).peekable();
     let value = value_before(stored, &zero, later_count, watch)?;
-    let mut out = Corrected { value, shown: None, samples: Samples::default(), free_ms: first_ms, bytes: 0, watch };
+    let mut out =
+        CorrectedSamples { value, shown: None, samples: Samples::default(), free_ms: first_ms, bytes: 0, watch };
     if let Some(total) = totals.peek().filter(|total| total.time_ms.saturating_sub(first_ms) <= TOTALS_APART_MS_MAX) {
         // The total before it is just outside the range.
         out.free_ms = total.time_ms;
     }
-    let (mut previous, mut step) = (None::<Cow<'_, NativeHistogram>>, zero.clone());
-    for (place, sample) in stored.iter().enumerate() {
+    let mut previous = None::<Cow<'_, NativeHistogram>>;
+    let mut step = zero.clone();
+    for (index, sample) in stored.iter().enumerate() {
         let time_ms = sample.time_ms;
-        if let Some(total) = total_of(sample, &zero) {
+        if let Some(total) = sample_total(sample, &zero) {
             totals.next();
             watch.worked(1 + total.bucket_count())?;
             let mut step = std::mem::replace(&mut step, zero.clone());
@@ -88,7 +90,7 @@ pub(super) fn corrected(
             }
             watch.worked(1 + out.value.bucket_count())?;
             out.add(correction);
-            let next_ms = stored.times_ms.get(place + 1).map_or(i64::MAX, |next_ms| next_ms - 1);
+            let next_ms = stored.times_ms.get(index + 1).map_or(i64::MAX, |next_ms| next_ms - 1);
             out.fill(time_ms, end_ms.min(next_ms).min(time_ms + CORRECTION_REACH_MS))?;
         } else {
             out.samples.push_sample(sample);
@@ -99,7 +101,7 @@ pub(super) fn corrected(
 }
 
 /// A stored total in the form of `zero`. `None` for a correction, a stale marker, or a value of another type.
-fn total_of<'s>(sample: Sample<'s>, zero: &NativeHistogram) -> Option<Cow<'s, NativeHistogram>> {
+fn sample_total<'s>(sample: Sample<'s>, zero: &NativeHistogram) -> Option<Cow<'s, NativeHistogram>> {
     match sample.value {
         SampleValue::Float(count) if is_of_counter(zero) && !is_stale(count) => {
             Some(Cow::Owned(NativeHistogram { count, ..zero.clone() }))
@@ -131,10 +133,14 @@ fn value_before(
         value.count = value.positive.iter().fold(value.zero_count, |count, bucket| count + bucket.count);
         value.sum = value.sum.max(0.0);
     }
-    let Some(place) = stored.iter().position(|sample| total_of(sample, zero).is_some()) else { return Ok(value) };
-    total_of(stored.get(place), zero).into_iter().for_each(|total| add(&mut value, &total));
-    let taken_out = stored.iter().take(place).filter_map(correction).filter(|correction| correction.count < 0.0);
-    taken_out.for_each(|correction| add(&mut value, correction));
+    let Some(index) = stored.iter().position(|sample| sample_total(sample, zero).is_some()) else { return Ok(value) };
+    for total in sample_total(stored.get(index), zero) {
+        add(&mut value, &total);
+    }
+    let taken_out = stored.iter().take(index).filter_map(correction).filter(|correction| correction.count < 0.0);
+    for correction in taken_out {
+        add(&mut value, correction);
+    }
     value.sum = if value.count > 0.0 { value.sum.max(0.0) } else { 0.0 };
     Ok(value)
 }
@@ -144,7 +150,7 @@ fn add(sum: &mut NativeHistogram, more: &NativeHistogram) {
 }
 
 /// The result so far.
-struct Corrected<'w> {
+struct CorrectedSamples<'w> {
     value: NativeHistogram,
     /// The copy of `value` that samples share.
     shown: Option<Arc<NativeHistogram>>,
@@ -155,7 +161,7 @@ struct Corrected<'w> {
     watch: &'w dyn QueryWatch,
 }
 
-impl Corrected<'_> {
+impl CorrectedSamples<'_> {
     fn add(&mut self, step: &NativeHistogram) {
         if step.count > 0.0 {
             let sum = self.value.sum;

@@ -13,51 +13,51 @@ const SAMPLE_BYTES: usize = 32;
 const WINDOWS_MAX: usize = 3;
 
 /// What is wanted of a series: a range of milliseconds, and kinds of rows.
-type Wanted = ((i64, i64), RowKinds);
+type FetchScope = ((i64, i64), RowKinds);
 
 /// The series that were fetched last.
 #[derive(Default)]
-pub(super) struct Fetched(Vec<Window>);
+pub(super) struct FetchCache(Vec<Window>);
 
 /// Consecutive series of a list.
 struct Window {
     list: Arc<[LabelSet]>,
-    wanted: Wanted,
+    wanted: FetchScope,
     first: usize,
     series: Vec<FetchedSeries>,
     bytes: usize,
 }
 
-impl Fetched {
+impl FetchCache {
     /// The series at a place of a list. If it must be fetched, those after it are too.
     pub(super) fn get(
         &mut self,
         snapshot: &SeriesSnapshot,
-        (list, place): &(Arc<[LabelSet]>, usize),
-        wanted: Wanted,
+        (list, index): &(Arc<[LabelSet]>, usize),
+        wanted: FetchScope,
         watch: &dyn QueryWatch,
     ) -> Result<&FetchedSeries, SeriesError> {
         let known = self.0.iter().position(|window| Arc::ptr_eq(&window.list, list) && window.wanted == wanted);
         let window = known.or((self.0.len() >= WINDOWS_MAX).then_some(0)).map(|number| self.0.remove(number));
         let window = match window {
-            Some(window) if known.is_some() && (window.first..window.first + window.series.len()).contains(place) => {
+            Some(window) if known.is_some() && (window.first..window.first + window.series.len()).contains(index) => {
                 window
             }
             stale => {
                 watch.holds(-signed(stale.map_or(0, |window| window.bytes)))?;
-                let mut series = snapshot.ask(|external| external.read(&list[*place..], wanted, watch))?;
+                let mut series = snapshot.ask(|external| external.read(&list[*index..], wanted, watch))?;
                 // The read has failed. Further reads would only wait for more failures, so the remaining series stay empty.
                 if series.is_empty() {
-                    series.resize(list.len() - place, FetchedSeries::default());
+                    series.resize(list.len() - index, FetchedSeries::default());
                 }
-                let bytes = series.iter().map(bytes_of).sum();
+                let bytes = series.iter().map(series_bytes).sum();
                 watch.holds(signed(bytes))?;
-                Window { list: list.clone(), wanted, first: *place, series, bytes }
+                Window { list: list.clone(), wanted, first: *index, series, bytes }
             }
         };
         self.0.push(window);
         let window = self.0.last().expect("it was just added");
-        Ok(&window.series[place - window.first])
+        Ok(&window.series[index - window.first])
     }
 
     /// The memory that is charged for it.
@@ -66,7 +66,7 @@ impl Fetched {
     }
 }
 
-fn bytes_of(FetchedSeries { samples, exemplars }: &FetchedSeries) -> usize {
+fn series_bytes(FetchedSeries { samples, exemplars }: &FetchedSeries) -> usize {
     let histograms: usize = samples.histograms.iter().flatten().map(|histogram| histogram.bytes()).sum();
     size_of::<FetchedSeries>() + samples.times_ms.len() * SAMPLE_BYTES + histograms + exemplar_bytes(exemplars)
 }

@@ -15,16 +15,18 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut names = Texts::new(watch);
-        self.ask(|external| external.distinct(None, (selection, RowKinds::SAMPLES), watch))?
-            .iter()
-            .for_each(|name| names.add(name));
+        for name in self.ask(|external| external.distinct(None, (selection, RowKinds::SAMPLES), watch))?.iter() {
+            names.add(name);
+        }
         self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
             finder.each_name(found, &mut |name| names.add(name));
             Ok(())
         })?;
         let mut seen = SeenTexts::default();
         self.each_open(selection, RowKinds::SAMPLES, watch, &mut |_, _, slot, _| {
-            slot.labels.iter().filter(|(name, _)| seen.is_new(name)).for_each(|(name, _)| names.add(name));
+            for (name, _) in slot.labels.iter().filter(|(name, _)| seen.is_new(name)) {
+                names.add(name);
+            }
             Ok(())
         })?;
         names.all()
@@ -37,7 +39,7 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
-        self.values_of(label, selection, RowKinds::SAMPLES, watch)
+        self.values(label, selection, RowKinds::SAMPLES, watch)
     }
 
     /// The names of the metrics whose series match and may have histograms in the range, sorted.
@@ -46,10 +48,10 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
-        self.values_of(NAME_LABEL, selection, RowKinds::HISTOGRAMS, watch)
+        self.values(NAME_LABEL, selection, RowKinds::HISTOGRAMS, watch)
     }
 
-    fn values_of(
+    fn values(
         &self,
         label: &str,
         selection: &SeriesSelection,
@@ -57,9 +59,9 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut values = Texts::new(watch);
-        self.ask(|external| external.distinct(Some(label), (selection, kinds), watch))?
-            .iter()
-            .for_each(|value| values.add(value));
+        for value in self.ask(|external| external.distinct(Some(label), (selection, kinds), watch))?.iter() {
+            values.add(value);
+        }
         self.each_group(selection, kinds, watch, &mut |_, finder, found| {
             finder.each_value(found, label, &mut |value| values.add(value));
             Ok(())

@@ -24,13 +24,16 @@ pub(super) fn is_of_delta(correction: &NativeHistogram) -> bool {
 pub(super) fn corrected(stored: &Samples, range: RangeInclusive<i64>) -> Samples {
     // All corrections of a series add up to 0, so those that were read tell the sum of the earlier ones.
     let mut moved = (-stored.iter().filter_map(correction).map(|delta| delta.count).sum::<f64>()).max(0.0);
-    let (mut total, mut carried) = (total_before(stored), 0.0);
-    let (mut out, mut last_ms, mut last_value) = (Samples::default(), i64::MIN, f64::MIN);
-    for (place, sample) in stored.iter().enumerate() {
+    let mut total = total_before(stored);
+    let mut carried = 0.0;
+    let mut out = Samples::default();
+    let mut last_ms = i64::MIN;
+    let mut last_value = f64::MIN;
+    for (index, sample) in stored.iter().enumerate() {
         let time_ms = match (correction(sample), sample.value) {
             (Some(delta), _) => {
                 moved += delta.count;
-                let is_followed = stored.times_ms.get(place + 1) == Some(&(sample.time_ms + 1));
+                let is_followed = stored.times_ms.get(index + 1) == Some(&(sample.time_ms + 1));
                 if is_followed || (delta.count == 0.0 && sample.time_ms <= last_ms.saturating_add(START_JITTER_MS)) {
                     continue;
                 }
@@ -40,7 +43,10 @@ pub(super) fn corrected(stored: &Samples, range: RangeInclusive<i64>) -> Samples
                 // A total that begins again stays a reset, unless late deltas lead up to it: those would count twice.
                 match (next < total, moved > 0.0) {
                     (true, true) => carried += total,
-                    (true, false) => (carried, last_value) = (0.0, f64::MIN),
+                    (true, false) => {
+                        carried = 0.0;
+                        last_value = f64::MIN;
+                    }
                     (false, _) => {}
                 }
                 total = next;
@@ -52,7 +58,8 @@ pub(super) fn corrected(stored: &Samples, range: RangeInclusive<i64>) -> Samples
             }
         };
         // A value that fell by a rounding error would read as a reset.
-        (last_ms, last_value) = (time_ms, last_value.max(carried + total + moved));
+        last_ms = time_ms;
+        last_value = last_value.max(carried + total + moved);
         if range.contains(&time_ms) {
             out.push(time_ms, last_value);
         }
@@ -63,7 +70,7 @@ pub(super) fn corrected(stored: &Samples, range: RangeInclusive<i64>) -> Samples
 /// The total before the first one. After a gap, the first one repeats it.
 fn total_before(stored: &Samples) -> f64 {
     let is_total = |sample: model::Sample<'_>| matches!(sample.value, SampleValue::Float(total) if !is_stale(total));
-    let Some(place) = stored.iter().position(is_total) else { return 0.0 };
-    let taken_out = place.checked_sub(1).and_then(|before| correction(stored.get(before)));
-    stored.values[place] + taken_out.map_or(0.0, |delta| delta.count.min(0.0))
+    let Some(index) = stored.iter().position(is_total) else { return 0.0 };
+    let taken_out = index.checked_sub(1).and_then(|before| correction(stored.get(before)));
+    stored.values[index] + taken_out.map_or(0.0, |delta| delta.count.min(0.0))
 }

@@ -4,7 +4,7 @@
 //! released once the caller has seen them, so a caller that keeps some charges them itself.
 
 use super::corrections::{corrected, correction, first_correction, is_of_counter};
-use super::fetched::Fetched;
+use super::fetched::FetchCache;
 use super::series_table::SeriesTable;
 use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, late_deltas, signed};
 use crate::external::FetchedSeries;
@@ -34,7 +34,7 @@ struct Reading<'a> {
     /// The memory that is charged for the current series.
     series_bytes: usize,
     slice: Samples,
-    fetched: Fetched,
+    fetched: FetchCache,
 }
 
 impl SeriesSnapshot {
@@ -46,9 +46,10 @@ impl SeriesSnapshot {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let mut reading = Reading::new(self, selection, watch);
-        let (mut samples, mut worked) = (Samples::default(), 0);
+        let mut samples = Samples::default();
+        let mut worked = 0;
         for (number, found) in series.iter().enumerate() {
-            let sources = usize::try_from(found.place).ok().and_then(|place| self.found.read().get(place).cloned());
+            let sources = usize::try_from(found.position).ok().and_then(|index| self.found.read().get(index).cloned());
             reading.samples(&sources.expect("series are read from the snapshot that found them"), &mut samples)?;
             reading.correct(&found.labels, &mut samples)?;
             worked += samples.times_ms.len();
@@ -109,7 +110,8 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<(LabelSet, Vec<Exemplar>)>, SeriesError> {
         let table = self.collect(selection, RowKinds::EXEMPLARS, None, watch)?;
-        let (mut reading, mut all) = (Reading::new(self, selection, watch), Vec::new());
+        let mut reading = Reading::new(self, selection, watch);
+        let mut all = Vec::new();
         for (labels, sources) in table.labels.into_iter().zip(&table.sources) {
             let exemplars = reading.exemplars(sources)?;
             if !exemplars.is_empty() {
@@ -117,7 +119,7 @@ impl SeriesSnapshot {
             }
         }
         reading.end()?;
-        all.sort_by(|one, other| compare(&one.0, &other.0));
+        all.sort_by(|left, right| compare(&left.0, &right.0));
         Ok(all)
     }
 }
@@ -133,12 +135,13 @@ impl<'a> Reading<'a> {
             readers,
             series_bytes: 0,
             slice: Samples::default(),
-            fetched: Fetched::default(),
+            fetched: FetchCache::default(),
         }
     }
 
     fn samples(&mut self, sources: &Sources, samples: &mut Samples) -> Result<(), SeriesError> {
-        let (range, watch) = (self.range, self.watch);
+        let range = self.range;
+        let watch = self.watch;
         for row in &sources.rows {
             let before = samples.times_ms.len();
             self.row(*row, &mut |reader, row| {
@@ -148,7 +151,9 @@ impl<'a> Reading<'a> {
         }
         if let Some(external) = &sources.external {
             let fetched = self.fetched.get(self.snapshot, external, (range, RowKinds::SAMPLES), watch)?;
-            fetched.samples.iter().for_each(|sample| samples.push_sample(sample));
+            for sample in fetched.samples.iter() {
+                samples.push_sample(sample);
+            }
         }
         for open in &sources.open {
             let sorting_bytes = signed(open.sorting_bytes());
@@ -161,7 +166,9 @@ impl<'a> Reading<'a> {
                     samples.times_ms.extend_from_slice(&slice.times_ms);
                     samples.values.extend_from_slice(&slice.values);
                 } else {
-                    slice.iter().for_each(|sample| samples.push_sample(sample));
+                    for sample in slice.iter() {
+                        samples.push_sample(sample);
+                    }
                 }
                 Ok(())
             })?;
@@ -204,14 +211,17 @@ impl<'a> Reading<'a> {
     fn samples_in(&mut self, labels: &LabelSet, range: (i64, i64), kinds: RowKinds) -> Result<Samples, SeriesError> {
         let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), range, kinds, self.watch)?;
         let Some(sources) = all.get(labels) else { return Ok(Samples::default()) };
-        let (own, mut samples) = (std::mem::replace(&mut self.range, range), Samples::default());
+        let previous_range = std::mem::replace(&mut self.range, range);
+        let mut samples = Samples::default();
         let read = self.samples(sources, &mut samples);
-        self.range = own;
+        self.range = previous_range;
         read.map(|()| samples)
     }
 
     fn exemplars(&mut self, sources: &Sources) -> Result<Vec<Exemplar>, SeriesError> {
-        let (range, mut exemplars, mut bytes) = (self.range, Vec::new(), 0);
+        let range = self.range;
+        let mut exemplars = Vec::new();
+        let mut bytes = 0;
         for row in &sources.rows {
             let before = exemplars.len();
             self.row(*row, &mut |reader, row| reader.read_exemplars(row, range, &mut exemplars))?;
@@ -233,11 +243,12 @@ impl<'a> Reading<'a> {
 
     /// Calls `read` with the reader of a row's part, while the memory for unpacking that row is reserved.
     fn row(&mut self, (number, group, row): (u32, u32, u32), read: ReadRow<'_>) -> Result<(), SeriesError> {
-        let (slot, part) = (&mut self.readers[number as usize], &*self.snapshot.parts[number as usize]);
+        let slot = &mut self.readers[number as usize];
+        let part = &*self.snapshot.parts[number as usize];
         let opened = match slot {
             Some(opened) => Ok(opened),
             none => {
-                part.part().reader(self.snapshot.deleted_series.of_part(part)).map(|reader| none.insert((reader, 0)))
+                part.part().reader(self.snapshot.deleted_series.for_part(part)).map(|reader| none.insert((reader, 0)))
             }
         };
         let sized = opened.and_then(|opened| Ok((opened.0.row_bytes((group, row))?, opened)));

@@ -15,8 +15,7 @@ pub(super) struct SeriesTable {
 impl SeriesTable {
     /// The series with this hash whose labels are the right ones.
     pub(super) fn find(&self, hash: u64, are_right: &dyn Fn(&LabelSet) -> bool) -> Option<usize> {
-        let is_it = |series: &usize| self.hashes[*series] == hash && are_right(&self.labels[*series]);
-        self.by_hash.find(hash, is_it).copied()
+        self.by_hash.find(hash, |series| self.hashes[*series] == hash && are_right(&self.labels[*series])).copied()
     }
 
     pub(super) fn add(&mut self, hash: u64, labels: LabelSet) -> usize {

@@ -4,7 +4,7 @@ use super::histograms::{exemplar, histogram};
 use super::*;
 use testkit::store_faults::{StoreWorkload, check_every_fault};
 
-fn of_instance(instance: &str) -> SeriesSelection {
+fn select_instance(instance: &str) -> SeriesSelection {
     let matcher = LabelMatcher { name: "instance".into(), test: LabelTest::Equal(instance.into()), is_negated: false };
     SeriesSelection { matchers: vec![matcher], ..all_time() }
 }
@@ -18,34 +18,38 @@ fn request(tenant: usize, time_ms: i64) -> Request {
 struct Workload;
 
 /// The write-ahead log, and what a store may hold: one state, or two after a delete that failed.
-type Written = (Vec<Request>, Vec<Vec<Request>>);
+type Writes = (Vec<Request>, Vec<Vec<Request>>);
 
 impl StoreWorkload for Workload {
     type Store = MetricStore;
-    type Written = Written;
+    type Writes = Writes;
 
-    fn run(&self, disk: &FaultyDisk) -> (Option<MetricStore>, Written) {
+    fn run(&self, disk: &FaultyDisk) -> (Option<MetricStore>, Writes) {
         let Ok(store) = open(disk) else { return (None, (Vec::new(), vec![Vec::new()])) };
         let mut log = vec![request(0, 1_000)];
         write(&store, &log[0]);
         let _left_to_the_delete = seal(&store, &log);
         log.push(request(0, 2_000));
         write(&store, &log[1]);
-        let mut states = vec![without(&log, 0, &of_instance("host-0"))];
-        states.extend(delete(&store, &log, 0, &of_instance("host-0")).err().map(|_| log.clone()));
+        let mut states = vec![without(&log, 0, &select_instance("host-0"))];
+        states.extend(delete(&store, &log, 0, &select_instance("host-0")).err().map(|_| log.clone()));
         let later = request(0, 1_500);
         write(&store, &later);
-        states.iter_mut().chain([&mut log]).for_each(|requests| requests.push(later.clone()));
-        (0..3).for_each(|_| drop(store.lifecycle().merge(LATER, &|| false)));
+        for requests in states.iter_mut().chain([&mut log]) {
+            requests.push(later.clone());
+        }
+        for _ in 0..3 {
+            drop(store.lifecycle().merge(LATER, &|| false));
+        }
         (Some(store), (log, states))
     }
 
-    fn check_running(&self, store: &MetricStore, (_, states): &Written) {
+    fn check_running(&self, store: &MetricStore, (_, states): &Writes) {
         let answered = answered(&store.snapshot(TENANTS[0]), &all_time()).unwrap();
         assert!(states.iter().any(|state| answered == expected(state, 0, &all_time())), "{answered:?}");
     }
 
-    fn check_restart(&self, disk: &FaultyDisk, written: &Written) {
+    fn check_restart(&self, disk: &FaultyDisk, written: &Writes) {
         let store = open(disk).unwrap();
         replay(&store, &written.0);
         self.check_running(&store, written);
@@ -63,9 +67,12 @@ fn a_deleted_series_leaves_results_and_listings_at_once_and_the_disk_after_a_min
     let value = Value::Histogram(histogram(ResetHint::Delta, &[1.0]));
     log[2].points.push((1, 5, Point { start_ms: 1, value }));
     log[2].exemplars.push((2, exemplar(7, 1.0, "secret")));
-    log.iter().for_each(|request| write(&store, request));
-    assert_eq!(delete(&store, &log, 0, &of_instance("host-0")).unwrap(), 3);
-    let (left, snapshot) = (without(&log, 0, &of_instance("host-0")), store.snapshot(TENANTS[0]));
+    for request in log.iter() {
+        write(&store, request);
+    }
+    assert_eq!(delete(&store, &log, 0, &select_instance("host-0")).unwrap(), 3);
+    let left = without(&log, 0, &select_instance("host-0"));
+    let snapshot = store.snapshot(TENANTS[0]);
     check_all(&store, &left);
     assert_eq!(snapshot.label_values("instance", &all_time(), &Patient).unwrap().join(" "), "host-1");
     assert_eq!(snapshot.label_names(&all_time(), &Patient).unwrap().join(" "), "Zone __name__ instance");
@@ -90,13 +97,15 @@ fn a_deleted_series_leaves_results_and_listings_at_once_and_the_disk_after_a_min
 fn samples_that_were_never_logged_are_deleted_too() {
     for log in [vec![], vec![request(0, 1_000)]] {
         let store = open(&FaultyDisk::new(1)).unwrap();
-        log.iter().for_each(|request| write(&store, request));
+        for request in log.iter() {
+            write(&store, request);
+        }
         seal(&store, &log).unwrap();
         let all = [&log[..], &[request(0, 2_000)]].concat();
         write(&store, &all[log.len()]);
-        delete(&store, &log, 0, &of_instance("host-0")).unwrap();
+        delete(&store, &log, 0, &select_instance("host-0")).unwrap();
         merge_all(&store);
-        check_all(&store, &without(&all, 0, &of_instance("host-0")));
+        check_all(&store, &without(&all, 0, &select_instance("host-0")));
     }
 }
 
@@ -104,26 +113,31 @@ fn samples_that_were_never_logged_are_deleted_too() {
 fn a_delete_during_a_merge_covers_its_output_and_no_part_of_the_next_run() {
     for is_cut_off in [false, true] {
         let disk = FaultyDisk::new(1);
-        let (store, mut log) = (open(&disk).unwrap(), Vec::new());
+        let store = open(&disk).unwrap();
+        let mut log = Vec::new();
         for time_ms in [1_000, 2_000, 3_000] {
             log.push(request(0, time_ms));
             write(&store, &log[log.len() - 1]);
             seal(&store, &log).unwrap();
         }
-        let (once, selection) =
-            (std::cell::OnceCell::new(), SeriesSelection { first_ms: 2_000, ..of_instance("host-0") });
-        let deleting = || {
-            // The first calls come before the merge has begun its output.
-            let is_merging = disk.list(&Path::new(DIR).join("parts")).unwrap().len() == 4;
-            is_merging && *once.get_or_init(|| delete(&store, &log, 0, &selection).unwrap()) == 1 && is_cut_off
-        };
-        store.lifecycle().merge(LATER, &deleting).unwrap();
+        let once = std::cell::OnceCell::new();
+        let selection = SeriesSelection { first_ms: 2_000, ..select_instance("host-0") };
+        store
+            .lifecycle()
+            .merge(LATER, &|| {
+                // The first calls come before the merge has begun its output.
+                let is_merging = disk.list(&Path::new(DIR).join("parts")).unwrap().len() == 4;
+                is_merging && *once.get_or_init(|| delete(&store, &log, 0, &selection).unwrap()) == 1 && is_cut_off
+            })
+            .unwrap();
         let mut left = without(&log, 0, &selection);
         check_all(&store, &left);
         drop(store);
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         let store = open(&disk).unwrap();
-        [&mut log, &mut left].into_iter().for_each(|requests| requests.push(request(0, 4_000)));
+        for requests in [&mut log, &mut left] {
+            requests.push(request(0, 4_000));
+        }
         replay(&store, &log);
         seal(&store, &log).unwrap();
         check_all(&store, &left);
@@ -141,9 +155,10 @@ fn a_delete_whose_search_is_stopped_never_reaches_the_newest_values() {
             Ok(())
         }
     }
-    let (store, log) = (open(&FaultyDisk::new(1)).unwrap(), [request(0, 1_000)]);
+    let store = open(&FaultyDisk::new(1)).unwrap();
+    let log = [request(0, 1_000)];
     write(&store, &log[0]);
-    let selectors = vec![of_instance("host-0").matchers];
+    let selectors = vec![select_instance("host-0").matchers];
     let delete = SeriesDelete { tenant: TENANTS[0], selectors, first_ms: 0, last_ms: 2_000 };
     let stopped = store.delete(&delete, DELETED_AT, &|_| panic!("the newest values were dropped"), &Impatient);
     assert!(matches!(stopped, Err(MetricStoreError::Search(_))));

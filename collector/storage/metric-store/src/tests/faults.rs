@@ -5,8 +5,8 @@ use testkit::store_faults::{StoreWorkload, check_every_fault};
 
 fn workload() -> Vec<Step> {
     let write = |tenant, number: usize, time_ms| {
-        let samples = (0..4).map(|place| {
-            (number + place, time_ms + i64::try_from(place).unwrap() * 1_000, (place as f64 / 4.0).to_bits())
+        let samples = (0..4).map(|index| {
+            (number + index, time_ms + i64::try_from(index).unwrap() * 1_000, (index as f64 / 4.0).to_bits())
         });
         let mut request = Request::floats(tenant, samples);
         // Some parts have only floats.
@@ -59,7 +59,7 @@ struct Workload(Vec<Step>);
 
 impl StoreWorkload for Workload {
     type Store = MetricStore;
-    type Written = Vec<Request>;
+    type Writes = Vec<Request>;
 
     fn run(&self, disk: &FaultyDisk) -> (Option<MetricStore>, Vec<Request>) {
         run(disk, &self.0)
@@ -93,7 +93,9 @@ fn a_damaged_part_is_put_aside_and_the_others_answer() {
         seal(&store, &requests).unwrap();
     }
     let path = disk.paths().into_iter().find(|path| path.ends_with("series.parquet")).unwrap();
-    (4..disk.bytes_of(&path).len() as u64).for_each(|offset| disk.flip(&path, offset, 1));
+    for offset in 4..disk.bytes(&path).len() as u64 {
+        disk.flip(&path, offset, 1);
+    }
     let damage = |selection: &SeriesSelection| answered(&store.snapshot(TENANTS[0]), selection);
     assert!(matches!(damage(&all_time()), Err(SeriesError::Damaged(_))));
     assert!(store.lifecycle().quarantine_damaged().len() <= 1);
@@ -121,7 +123,7 @@ mod suite_proofs {
         assert!(parts.len() > 4, "{parts:?}");
         let mut damaged = 0;
         for path in parts {
-            for offset in (0..disk.bytes_of(&path).len() as u64).step_by(if cases(1).cases > 1 { 1 } else { 3 }) {
+            for offset in (0..disk.bytes(&path).len() as u64).step_by(if cases(1).cases > 1 { 1 } else { 3 }) {
                 let disk = disk.copy();
                 disk.start_again();
                 disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());

@@ -16,9 +16,9 @@ pub(super) fn exemplar(time_ms: i64, value: f64, trace: &str) -> Exemplar {
 }
 
 /// Ends a query at some bytes.
-pub(super) struct Limited(pub(super) isize, pub(super) AtomicIsize);
+pub(super) struct LimitedWatch(pub(super) isize, pub(super) AtomicIsize);
 
-impl QueryWatch for Limited {
+impl QueryWatch for LimitedWatch {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -33,10 +33,10 @@ impl QueryWatch for Limited {
 fn check_wherever_stored(requests: &[Request], check: impl Fn(&SeriesSnapshot)) {
     for seals in 0..1 << requests.len() {
         let store = open(&FaultyDisk::new(1)).unwrap();
-        for (place, request) in requests.iter().enumerate() {
+        for (index, request) in requests.iter().enumerate() {
             write(&store, request);
-            if seals >> place & 1 == 1 {
-                seal(&store, &requests[..=place]).unwrap();
+            if seals >> index & 1 == 1 {
+                seal(&store, &requests[..=index]).unwrap();
             }
         }
         check(&store.snapshot(TENANTS[0]));
@@ -52,11 +52,12 @@ fn point(number: usize, time_ms: i64, start_ms: i64, value: Value) -> Request {
 #[test]
 fn deltas_of_one_time_add_up_and_everything_else_is_replaced() {
     let of = |hint, counts: &[f64]| Value::Histogram(histogram(hint, counts));
-    let (delta, counter) = (|counts| of(ResetHint::Delta, counts), |counts| of(ResetHint::Unknown, counts));
+    let delta = |counts| of(ResetHint::Delta, counts);
+    let counter = |counts| of(ResetHint::Unknown, counts);
     let check = |arrivals: Vec<(i64, Value)>, start_ms, value| {
         let requests: Vec<Request> =
             arrivals.into_iter().map(|(start_ms, value)| point(0, 9, start_ms, value)).collect();
-        let wanted = Everything::from([(series(0), vec![(9, Point { start_ms, value })])]);
+        let wanted = AllSamples::from([(series(0), vec![(9, Point { start_ms, value })])]);
         check_wherever_stored(&requests, |snapshot| assert_eq!(answered(snapshot, &all_time()).unwrap(), wanted));
     };
     check(vec![(5, delta(&[1.0])), (3, delta(&[1.0])), (0, delta(&[0.0, 4.0]))], 3, delta(&[2.0, 4.0]));
@@ -78,11 +79,12 @@ fn series_with_histograms_are_found_with_their_floats_and_no_others_are() {
         let found = snapshot.find_histograms(&all_time(), &Patient).unwrap();
         assert_eq!(found.iter().map(|found| &found.labels).collect::<Vec<_>>(), [&series(0)]);
         let mut times = Vec::new();
-        let mut note = |_, samples: &model::Samples| {
-            times.clone_from(&samples.times_ms);
-            Ok(())
-        };
-        snapshot.read(&all_time(), &found, &Patient, &mut note).unwrap();
+        snapshot
+            .read(&all_time(), &found, &Patient, &mut |_, samples: &model::Samples| {
+                times.clone_from(&samples.times_ms);
+                Ok(())
+            })
+            .unwrap();
         assert_eq!(times, [1_000, 2_000]);
         assert_eq!(snapshot.histogram_names(&all_time(), &Patient).unwrap().join(" "), "requests_total");
         let later = SeriesSelection { first_ms: 1_001, ..all_time() };

@@ -1,10 +1,10 @@
 //! What series take in memory.
 
 use super::*;
-use testkit::allocation::{Counting, measure};
+use testkit::allocation::{CountingAllocator, measure};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 fn many(number: usize) -> LabelSet {
     labels(&[
@@ -40,7 +40,8 @@ fn a_series_with_ten_labels_takes_less_than_a_kilobyte() {
         }
     });
     let stats = store.head_stats();
-    let (held, told) = (taken.held_bytes / SERIES as u64, stats.bytes / SERIES as u64);
+    let held = taken.held_bytes / SERIES as u64;
+    let told = stats.bytes / SERIES as u64;
     assert!(held < 800, "{held} bytes a series");
     assert!(told.abs_diff(held) < held / 5, "{told} bytes are told where {held} are held");
     assert_eq!(stats.uncharged_bytes, 0);
@@ -59,7 +60,9 @@ fn without_room_in_memory_new_series_are_refused_and_samples_are_taken() {
     assert_eq!(store.refused_series(), 1);
     store.write(TENANTS[0], |sink| {
         for series in &known {
-            (0..10_000).for_each(|step| assert!(sink.append(*series, step * 1_000, 0.1 + 0.2)));
+            for step in 0..10_000 {
+                assert!(sink.append(*series, step * 1_000, 0.1 + 0.2));
+            }
         }
     });
     assert!(store.head_stats().uncharged_bytes > 0);
@@ -68,7 +71,8 @@ fn without_room_in_memory_new_series_are_refused_and_samples_are_taken() {
 
 #[test]
 fn seals_and_merges_reserve_about_what_they_allocate() {
-    let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
+    let dir = tempfile::tempdir().unwrap();
+    let budget = MemoryBudget::new(GIB);
     let settings = MetricStoreSettings::default().fit_into(8 << 20);
     let store = MetricStore::open(Arc::new(basics::OsDisk), dir.path(), settings, &budget).unwrap();
     let is_close = |allocated: u64, reserved: u64| allocated <= reserved * 5 / 4 && reserved <= allocated * 3;
@@ -86,13 +90,14 @@ fn seals_and_merges_reserve_about_what_they_allocate() {
         let allocated = measure(|| store.seal().unwrap()).1.peak_bytes;
         assert!(is_close(allocated, reserved), "a seal allocates {allocated} bytes and reserves {reserved}");
     }
-    let (before, reserved) = (budget.used_bytes(), std::cell::Cell::new(0));
+    let before = budget.used_bytes();
+    let reserved = std::cell::Cell::new(0);
     let note_reserved = || {
         reserved.set(budget.used_bytes() - before);
         false
     };
-    let (allocated, reserved) =
-        (measure(|| store.lifecycle().merge(LATER, &note_reserved)).1.peak_bytes, reserved.get());
+    let allocated = measure(|| store.lifecycle().merge(LATER, &note_reserved)).1.peak_bytes;
+    let reserved = reserved.get();
     assert!(is_close(allocated, reserved), "a merge allocates {allocated} bytes and reserves {reserved}");
 }
 
@@ -103,13 +108,16 @@ mod suite_proofs {
     #[test]
     fn large_histograms_are_sealed_and_merged_in_slices_and_a_query_ends_at_its_limit() {
         const EACH: i32 = 300;
-        let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
+        let dir = tempfile::tempdir().unwrap();
+        let budget = MemoryBudget::new(GIB);
         let settings = MetricStoreSettings::default().fit_into(32 << 20);
         let store = MetricStore::open(Arc::new(basics::OsDisk), dir.path(), settings, &budget).unwrap();
         let at = |step: i32| Arc::new(histograms::histogram(ResetHint::Unknown, &vec![f64::from(step + 1); 4_096]));
         let ask = |first_ms, last_ms| {
-            let (snapshot, watch) = (store.snapshot(TENANTS[0]), histograms::Limited(8 << 20, 0.into()));
-            let (selection, mut read) = (SeriesSelection { first_ms, last_ms, ..all_time() }, Vec::new());
+            let snapshot = store.snapshot(TENANTS[0]);
+            let watch = histograms::LimitedWatch(8 << 20, 0.into());
+            let selection = SeriesSelection { first_ms, last_ms, ..all_time() };
+            let mut read = Vec::new();
             let (ended, taken) = measure(|| {
                 snapshot.read(&selection, &snapshot.find(&selection, &watch)?, &watch, &mut |_, samples| {
                     read.extend(samples.histograms.iter().flatten().cloned());
@@ -137,7 +145,8 @@ mod suite_proofs {
             let allocated = measure(|| store.seal().unwrap()).1.peak_bytes;
             assert!(allocated <= reserved, "a seal allocates {allocated} bytes and reserves {reserved}");
         }
-        let (before, reserved) = (budget.used_bytes(), std::cell::Cell::new(0));
+        let before = budget.used_bytes();
+        let reserved = std::cell::Cell::new(0);
         let note_reserved = || {
             reserved.set(budget.used_bytes() - before);
             false

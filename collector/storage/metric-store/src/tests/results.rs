@@ -16,7 +16,9 @@ fn who_asks_twice_is_answered_alike_whatever_comes_meanwhile() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests = vec![sample(0, 1_000, 1.0), sample(1, 1_000, 2.0)];
-    requests.iter().for_each(|request| write(&store, request));
+    for request in requests.iter() {
+        write(&store, request);
+    }
     let snapshot = store.snapshot(TENANTS[0]);
     let before = answered(&snapshot, &all_time()).unwrap();
     for request in [sample(0, 2_000, 3.0), sample(4, 2_000, 4.0)] {
@@ -69,7 +71,9 @@ fn labels_are_listed_by_name_and_value_of_what_matches_in_the_range() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests: Vec<Request> = (0..9).map(|number| sample(number, 1_000, 1.0)).collect();
-    requests.iter().for_each(|request| write(&store, request));
+    for request in requests.iter() {
+        write(&store, request);
+    }
     seal(&store, &requests).unwrap();
     requests.push(sample(10, DAY_MS * 2, 1.0));
     write(&store, &requests[9]);
@@ -115,7 +119,9 @@ fn a_copy_of_a_store_in_use_opens_and_has_all_that_was_sealed() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests: Vec<Request> = (0..9).map(|number| sample(number, 1_000, 1.0)).collect();
-    requests.iter().for_each(|request| write(&store, request));
+    for request in requests.iter() {
+        write(&store, request);
+    }
     seal(&store, &requests).unwrap();
     let copy = Path::new("/data/copy");
     disk.create_dir_all(copy).unwrap();
@@ -127,7 +133,7 @@ fn a_copy_of_a_store_in_use_opens_and_has_all_that_was_sealed() {
     merge_all(&store);
     drop(store);
     disk.sync_dir(Path::new("/data")).unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     let store = MetricStore::open(Arc::new(disk), copy, SETTINGS, &MemoryBudget::new(GIB)).unwrap();
     replay(&store, &requests[..9]);
     check_all(&store, &requests[..9]);
@@ -140,7 +146,9 @@ fn parts_go_by_age() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let requests = [sample(0, 0, 1.0), sample(0, DAY_MS * 5, 2.0)];
-    requests.iter().for_each(|request| write(&store, request));
+    for request in requests.iter() {
+        write(&store, request);
+    }
     seal(&store, &requests).unwrap();
     let keep = RetentionSettings { keep: Duration::from_secs(86_400), bytes_max: None };
     let report = store.lifecycle().expire(keep, Timestamp::from_millis(DAY_MS * 5)).unwrap();
@@ -165,7 +173,9 @@ fn expired_samples_leave_a_part_that_has_later_ones() {
     store.lifecycle().retain_by(RetentionRules { rules: [rule].into(), default: Duration::MAX, tenant_names });
     let requests =
         [sample(1, 0, 1.0), sample(0, HOUR_MS, 2.0), sample(0, 3 * HOUR_MS, 3.0), sample(0, 23 * HOUR_MS, 4.0)];
-    requests.iter().for_each(|request| write(&store, request));
+    for request in requests.iter() {
+        write(&store, request);
+    }
     seal(&store, &requests).unwrap();
     let now = Timestamp::from_millis(DAY_MS + 2 * HOUR_MS);
     while store.lifecycle().merge(now, &|| false).unwrap() != engine::MergeOutcome::Idle {}

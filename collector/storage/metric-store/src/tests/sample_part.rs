@@ -48,10 +48,13 @@ fn a_store_of_version_2_is_opened_and_answers_as_it_did() {
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         basics::ignore_error(fs::remove_dir_all(folder), "there may be none yet");
         let store = MetricStore::open(Arc::new(basics::OsDisk), folder, SETTINGS, &MemoryBudget::new(GIB)).unwrap();
-        requests().iter().for_each(|request| write(&store, request));
+        for request in requests().iter() {
+            write(&store, request);
+        }
         delete(&store, &requests(), 0, &deleted).unwrap();
     }
-    let (disk, mut dirs) = (FaultyDisk::new(0), vec![folder.to_path_buf()]);
+    let disk = FaultyDisk::new(0);
+    let mut dirs = vec![folder.to_path_buf()];
     while let Some(dir) = dirs.pop() {
         for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
             match path.is_dir() {

@@ -20,23 +20,26 @@ fn intervals(seed: usize, requests: usize) -> Vec<Interval> {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         ((state >> 11) + 1) as f64 / (1u64 << 53) as f64
     };
-    let interval = |_| {
-        let (mut counts, mut sum) = (BTreeMap::new(), 0.0);
-        for _ in 0..2 * requests {
-            let seconds = 0.09 * (0.6 * (-2.0 * uniform().ln()).sqrt() * (TAU * uniform()).cos()).exp();
-            if uniform() < 0.5 {
-                *counts.entry(exponential_index(seconds, SCALE)).or_default() += 1.0;
-                sum += seconds;
+    (0..STEPS)
+        .map(|_| {
+            let mut counts = BTreeMap::new();
+            let mut sum = 0.0;
+            for _ in 0..2 * requests {
+                let seconds = 0.09 * (0.6 * (-2.0 * uniform().ln()).sqrt() * (TAU * uniform()).cos()).exp();
+                if uniform() < 0.5 {
+                    *counts.entry(exponential_index(seconds, SCALE)).or_default() += 1.0;
+                    sum += seconds;
+                }
             }
-        }
-        (counts, sum)
-    };
-    (0..STEPS).map(interval).collect()
+            (counts, sum)
+        })
+        .collect()
 }
 
 /// The size of a part with what `write` makes of each series.
-fn bytes_of(all: &[Vec<Interval>], write: impl Fn(&mut dyn SeriesSink, &str, &[Interval])) -> f64 {
-    let (disk, settings) = (Arc::new(FaultyDisk::new(1)), MetricStoreSettings::default());
+fn measure_bytes(all: &[Vec<Interval>], write: impl Fn(&mut dyn SeriesSink, &str, &[Interval])) -> f64 {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let settings = MetricStoreSettings::default();
     let store = MetricStore::open(disk, Path::new(DIR), settings, &MemoryBudget::new(GIB)).unwrap();
     for (number, intervals) in all.iter().enumerate() {
         store.write(TENANTS[0], |sink| write(sink, &format!("/{number}"), intervals));
@@ -48,22 +51,25 @@ fn bytes_of(all: &[Vec<Interval>], write: impl Fn(&mut dyn SeriesSink, &str, &[I
 fn write_native(sink: &mut dyn SeriesSink, route: &str, intervals: &[Interval], reset_hint: ResetHint) {
     let series = sink.series(&labels(&[("__name__", "latency"), ("route", route)])).unwrap();
     let layout = BucketLayout::Exponential { scale: SCALE, zero_threshold: 0.0 };
-    let (mut total, mut start_ms) = (NativeHistogram { reset_hint, layout, ..NativeHistogram::default() }, 1);
+    let mut total = NativeHistogram { reset_hint, layout, ..NativeHistogram::default() };
+    let mut start_ms = 1;
     for (step, (counts, sum)) in (1..).zip(intervals) {
         let positive = counts.iter().map(|(index, count)| Bucket { index: *index, count: *count }).collect();
         total.add(&NativeHistogram { count: counts.values().sum(), sum: *sum, positive, ..total.emptied() }).unwrap();
-        let (time_ms, value) = (step * 15_000, SampleValue::Histogram(&Arc::new(total.clone())));
+        let time_ms = step * 15_000;
+        let value = SampleValue::Histogram(&Arc::new(total.clone()));
         sink.append_sample(series, Sample { time_ms, start_ms, value });
         if reset_hint == ResetHint::Delta {
-            (total, start_ms) = (total.emptied(), time_ms);
+            total = total.emptied();
+            start_ms = time_ms;
         }
     }
 }
 
 fn write_classic(sink: &mut dyn SeriesSink, route: &str, intervals: &[Interval], indexes: &BTreeSet<i32>) {
     let mut write = |name: &str, bound: &str, increases: &[f64]| {
-        let (series, mut total) =
-            (sink.series(&labels(&[("__name__", name), ("le", bound), ("route", route)])).unwrap(), 0.0);
+        let series = sink.series(&labels(&[("__name__", name), ("le", bound), ("route", route)])).unwrap();
+        let mut total = 0.0;
         for (step, increase) in (1..).zip(increases) {
             total += increase;
             sink.append(series, step * 15_000, total);
@@ -72,7 +78,9 @@ fn write_classic(sink: &mut dyn SeriesSink, route: &str, intervals: &[Interval],
     write("latency_sum", "", &intervals.iter().map(|(_, sum)| *sum).collect::<Vec<_>>());
     let mut up_to = vec![0.0; intervals.len()];
     for index in indexes {
-        up_to.iter_mut().zip(intervals).for_each(|(up_to, (counts, _))| *up_to += counts.get(index).unwrap_or(&0.0));
+        for (up_to, (counts, _)) in up_to.iter_mut().zip(intervals) {
+            *up_to += counts.get(index).unwrap_or(&0.0);
+        }
         write("latency_bucket", &format!("{:.6}", exponential_bound(*index, SCALE)), &up_to);
     }
 }
@@ -86,9 +94,9 @@ mod suite_proofs {
             let all: Vec<Vec<Interval>> = (0..SERIES).map(|seed| intervals(seed, requests)).collect();
             // The classic series of one histogram share their bounds.
             let indexes = all.iter().flatten().flat_map(|(counts, _)| counts.keys()).copied().collect();
-            let classic = bytes_of(&all, |sink, route, intervals| write_classic(sink, route, intervals, &indexes));
+            let classic = measure_bytes(&all, |sink, route, intervals| write_classic(sink, route, intervals, &indexes));
             for hint in [ResetHint::Unknown, ResetHint::Delta] {
-                let native = bytes_of(&all, |sink, route, intervals| write_native(sink, route, intervals, hint));
+                let native = measure_bytes(&all, |sink, route, intervals| write_native(sink, route, intervals, hint));
                 assert!(native / classic <= 0.35, "{requests} requests, {hint:?}: {native} bytes for {classic}");
             }
         }

@@ -1,10 +1,10 @@
 use super::*;
 use model::{Record, RecordPosition, Value};
-use testkit::allocation::{Counting, measure};
-use testkit::decoded_records::log_batch_of;
+use testkit::allocation::{CountingAllocator, measure};
+use testkit::decoded_records::to_log_batch;
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// A record with `keys` attributes, whose keys no other record has.
 fn record(number: usize, keys: usize) -> Record {
@@ -29,7 +29,7 @@ fn record(number: usize, keys: usize) -> Record {
 #[test]
 fn a_batch_numbers_the_keys_that_its_records_use_and_no_other() {
     let records: Vec<Record> = (0..100).map(|number| record(number, 7)).collect();
-    let batch = log_batch_of(&records);
+    let batch = to_log_batch(&records);
     let mut numbers = KeyNumbers::new(batch.attributes.keys.len());
     for rows in [vec![0], vec![5, 3, 5], vec![], vec![99, 0]] {
         let mut entries = attribute_entries(&batch.attributes, &mut numbers, rows.iter().copied());
@@ -45,10 +45,12 @@ fn the_keys_of_a_request_do_not_cost_each_of_its_batches() {
     const KEYS: u32 = 8;
     let count = u32::try_from(BATCHES * BATCH_RECORDS_MAX).unwrap();
     let records: Vec<Record> = (0..count).map(|number| record(number as usize, 0)).collect();
-    let mut batch = log_batch_of(&records);
+    let mut batch = to_log_batch(&records);
     let entries = (count * KEYS) as usize;
     let mut text = TextColumn::default();
-    (0..entries).for_each(|_| text.push(""));
+    for _ in 0..entries {
+        text.push("");
+    }
     batch.attributes = model::AttributeRows {
         keys: (0..entries).map(|number| number.to_string().into()).collect(),
         ends: (1..=count).map(|record| record * KEYS).collect(),
@@ -57,7 +59,8 @@ fn the_keys_of_a_request_do_not_cost_each_of_its_batches() {
         bits: vec![1; entries],
         text,
     };
-    let (tenant, received) = (TenantId(16), Timestamp(0));
+    let tenant = TenantId(16);
+    let received = Timestamp(0);
     let new = NewRecords { tenant, position: 1, received, batch, ordinals: None, reservation: None };
     let layout = crate::layout::layout(Signal::Logs);
     let mut table = StreamTable::default();

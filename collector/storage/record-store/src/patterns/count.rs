@@ -3,7 +3,7 @@
 //! Most records come with the number of their shape, so their text is not read. Only messages that are a field of
 //! their body, and bodies that the part has no shape for, are split here.
 
-use super::{SECOND, has_exact_times, is_plain_shape, message_of};
+use super::{SECOND, has_exact_times, is_plain_shape, row_message};
 use crate::RecordColumns;
 use arrow_array::Array;
 use basics::TextHash;
@@ -119,9 +119,13 @@ impl Summarizer for PatternSummarizer {
 impl PatternCounter {
     /// `None` when a limit is exceeded.
     fn add(&mut self, batch: &Batch) -> Option<()> {
-        let columns = RecordColumns::of(batch);
-        let (times, sequences, streams) = (batch.times(), batch.sequences(), batch.stream_indexes());
-        let (shapes, severities, severity_texts) = (batch.shapes()?, columns.severity(), columns.severity_texts()?);
+        let columns = RecordColumns::from_batch(batch);
+        let times = batch.times();
+        let sequences = batch.sequences();
+        let streams = batch.stream_indexes();
+        let shapes = batch.shapes()?;
+        let severities = columns.severity();
+        let severity_texts = columns.severity_texts()?;
         self.services.resize(batch.streams().len(), None);
         self.rows_of_service.resize(batch.streams().len(), Vec::new());
         self.recent.resize(RECENT_COUNT, 0);
@@ -129,18 +133,18 @@ impl PatternCounter {
             self.start = batch.time_range().start.0;
         }
         for record in 0..batch.len() {
-            let service = self.service_of(batch, streams[record]);
-            let row = self.row_of(service, severities[record], severity_texts.value(record))?;
+            let service = self.service_for(batch, streams[record]);
+            let row = self.row(service, severities[record], severity_texts.value(record))?;
             self.rows[row].records += 1;
             let code = match shapes.is_valid(record) && self.is_plain.get(shapes.value(record) as usize) == Some(&true)
             {
                 true => shapes.value(record).checked_mul(2)?,
-                false => match message_of(columns, record) {
-                    Some(message) => self.code_of(&message)?,
+                false => match row_message(columns, record) {
+                    Some(message) => self.code(&message)?,
                     None => continue,
                 },
             };
-            let pattern = self.pattern_of(row, code)?;
+            let pattern = self.pattern(row, code)?;
             let pattern = &mut self.patterns[pattern];
             pattern.newest = pattern.newest.max((times[record], sequences[record], self.records + record));
             self.slot_count += usize::from(pattern.count(times[record]));
@@ -149,29 +153,30 @@ impl PatternCounter {
         Some(())
     }
 
-    fn service_of(&mut self, batch: &Batch, number: u32) -> u32 {
+    fn service_for(&mut self, batch: &Batch, number: u32) -> u32 {
         *self.services[number as usize].get_or_insert_with(|| {
             let stream = &batch.streams()[number as usize];
             *self.first_streams.entry((stream.service().is_some(), stream.service_id())).or_insert(number)
         })
     }
 
-    fn row_of(&mut self, stream: u32, severity: u8, text: &str) -> Option<usize> {
-        let own = &mut self.rows_of_service[stream as usize];
+    fn row(&mut self, stream: u32, severity: u8, text: &str) -> Option<usize> {
+        let service_rows = &mut self.rows_of_service[stream as usize];
         let is_same = |row: &&usize| self.rows[**row].severity == severity && *self.rows[**row].severity_text == *text;
-        if let Some(row) = own.iter().find(is_same) {
+        if let Some(row) = service_rows.iter().find(is_same) {
             return Some(*row);
         }
-        if self.rows.len() >= ROWS_MAX || own.len() >= SERVICE_ROWS_MAX || text.len() > SEVERITY_TEXT_BYTES_MAX {
+        if self.rows.len() >= ROWS_MAX || service_rows.len() >= SERVICE_ROWS_MAX || text.len() > SEVERITY_TEXT_BYTES_MAX
+        {
             return None;
         }
-        own.push(self.rows.len());
+        service_rows.push(self.rows.len());
         self.rows.push(Row { stream, severity, severity_text: text.into(), records: 0 });
         Some(self.rows.len() - 1)
     }
 
     /// The code of a message that has no shape number.
-    fn code_of(&mut self, message: &str) -> Option<u32> {
+    fn code(&mut self, message: &str) -> Option<u32> {
         let text = self.splitter.split(message).map_or(message, |split| split.shape);
         if let Some(number) = self.texts.get(text) {
             return Some(number * 2 + 1);
@@ -182,7 +187,7 @@ impl PatternCounter {
         Some(number * 2 + 1)
     }
 
-    fn pattern_of(&mut self, row: usize, code: u32) -> Option<usize> {
+    fn pattern(&mut self, row: usize, code: u32) -> Option<usize> {
         let recent = &mut self.recent[(code as usize ^ (row * 2_654_435_761)) % RECENT_COUNT];
         if self.patterns.get(usize::from(*recent)).is_some_and(|pattern| pattern.row == row && pattern.code == code) {
             return Some(usize::from(*recent));
@@ -212,7 +217,7 @@ impl PatternCounter {
     /// The width of the slots to store; `None` when the table would be too large to be worth it.
     fn slot_seconds(&self) -> Option<u32> {
         let is_small = |seconds: &u32| {
-            let entries: usize = self.patterns.iter().map(|pattern| pattern.slots_of(*seconds).count()).sum();
+            let entries: usize = self.patterns.iter().map(|pattern| pattern.slots(*seconds).count()).sum();
             let per_entry = if *seconds == SLOT_SECONDS[0] { RECORDS_PER_FINEST_ENTRY } else { RECORDS_PER_ENTRY_MIN };
             entries * per_entry <= self.records
         };
@@ -231,7 +236,9 @@ impl PatternCounter {
         let mut texts: Vec<(Box<str>, u32)> = self.texts.into_iter().collect();
         texts.sort_unstable_by_key(|(_, number)| *number);
         table.number(texts.len() as u64);
-        texts.iter().for_each(|(text, _)| table.text(text.as_bytes()));
+        for (text, _) in texts.iter() {
+            table.text(text.as_bytes());
+        }
         self.patterns.sort_unstable_by_key(|pattern| (pattern.row, pattern.code));
         let mut patterns = self.patterns.iter().peekable();
         table.number(self.rows.len() as u64);
@@ -242,13 +249,14 @@ impl PatternCounter {
             table.number(row.records);
             let encoding =
                 Encoding { seconds, start: self.start, first_sequence, is_exact: has_exact_times(row.severity) };
-            let (mut own, mut code) = (TableWriter::default(), 0);
+            let mut writer = TableWriter::default();
+            let mut code = 0;
             while let Some(pattern) = patterns.next_if(|pattern| pattern.row == number) {
-                own.number(u64::from(pattern.code - code));
+                writer.number(u64::from(pattern.code - code));
                 code = pattern.code;
-                pattern.encode(&encoding, &mut own)?;
+                pattern.encode(&encoding, &mut writer)?;
             }
-            table.text(&own.0);
+            table.text(&writer.0);
         }
         Some(table.0)
     }
@@ -282,9 +290,9 @@ impl Pattern {
     }
 
     /// Its slots, merged into wider ones and numbered in that width.
-    fn slots_of(&self, seconds: u32) -> impl Iterator<Item = Slot> {
+    fn slots(&self, seconds: u32) -> impl Iterator<Item = Slot> {
         let number = move |slot: &Slot| slot.number.div_euclid(i64::from(seconds / SLOT_SECONDS[0]));
-        self.slots.chunk_by(move |one, next| number(one) == number(next)).map(move |slots| Slot {
+        self.slots.chunk_by(move |current, next| number(current) == number(next)).map(move |slots| Slot {
             number: number(&slots[0]),
             count: slots.iter().map(|slot| slot.count).sum(),
             first: slots[0].first,
@@ -295,8 +303,8 @@ impl Pattern {
     fn encode(&self, encoding: &Encoding, out: &mut TableWriter) -> Option<()> {
         let nanos = i64::from(encoding.seconds) * SECOND;
         let mut next = encoding.start.div_euclid(nanos);
-        out.number(self.slots_of(encoding.seconds).count() as u64);
-        for slot in self.slots_of(encoding.seconds) {
+        out.number(self.slots(encoding.seconds).count() as u64);
+        for slot in self.slots(encoding.seconds) {
             out.number(u64::try_from(slot.number - next).ok()?);
             out.number(slot.count);
             if encoding.is_exact {

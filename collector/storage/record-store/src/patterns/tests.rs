@@ -4,7 +4,7 @@ use basics::TenantId;
 use engine::Activity;
 use model::{Record, Signal, message_in_body};
 use proptest::prelude::*;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::FaultyDisk;
 use testkit::spans::span;
 use text_index::Splitter;
@@ -27,7 +27,8 @@ fn tables_with_any_byte_changed_or_cut_off_are_refused_or_stay_within_their_piec
         let severity = Severity(if number % 3 == 0 { 17 } else { 9 });
         Record { severity, span: None, ..span("shop", &body, (1, 1, 0), (number + 1) * SECOND / 4, 0) }
     };
-    let (tenant, batch) = (TenantId::DEFAULT, log_batch_of(&(0..400).map(record).collect::<Vec<Record>>()));
+    let tenant = TenantId::DEFAULT;
+    let batch = to_log_batch(&(0..400).map(record).collect::<Vec<Record>>());
     store.append(vec![NewRecords {
         tenant,
         position: 1,
@@ -45,8 +46,8 @@ fn tables_with_any_byte_changed_or_cut_off_are_refused_or_stay_within_their_piec
         assert!(found.patterns.iter().all(|pattern| pattern.newest_at < (0, 400)));
         Some(found.slots.iter().map(|slot| slot.count).sum::<u64>())
     };
-    let (patterns, activity) =
-        (piece.read_table(PatternSummary::TABLE).unwrap(), piece.read_table(Activity::TABLE).unwrap());
+    let patterns = piece.read_table(PatternSummary::TABLE).unwrap();
+    let activity = piece.read_table(Activity::TABLE).unwrap();
     assert_eq!(counted(&patterns), Some(400));
     assert_eq!(
         Activity::decode(&activity, 1).map(|found| (found.first_times, found.seconds.len())),

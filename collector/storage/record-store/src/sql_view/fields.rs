@@ -18,7 +18,7 @@ const KEYS_MAX: usize = 100_000;
 /// The fields of the parts that were added.
 #[derive(Default)]
 pub(super) struct Fields {
-    places: BTreeMap<Key, Places>,
+    locations: BTreeMap<Key, FieldLocations>,
     /// The typed columns, by their names in files.
     columns: BTreeMap<String, StoredColumn>,
     /// Whether some keys are unknown, so that any attribute may be anywhere.
@@ -40,7 +40,7 @@ enum Key {
 }
 
 #[derive(Default)]
-struct Places {
+struct FieldLocations {
     is_requested: bool,
     columns: Vec<StoredColumn>,
     /// The records of the parts in which it has a column.
@@ -52,30 +52,35 @@ struct Places {
 
 impl Fields {
     pub(super) fn new(signal: Signal, requested: &[String]) -> Fields {
-        let places = requested.iter().map(|name| {
-            let path = name.strip_prefix("body.").filter(|_| signal == Signal::Logs);
+        let locations = requested.iter().map(|name| {
+            let path = if signal == Signal::Logs { name.strip_prefix("body.") } else { None };
             let key = path.map_or(Key::Attribute(name.clone()), |path| Key::Body(path.to_owned()));
-            (key, Places { is_requested: true, ..Places::default() })
+            (key, FieldLocations { is_requested: true, ..FieldLocations::default() })
         });
-        Fields { places: places.collect(), ..Fields::default() }
+        Fields { locations: locations.collect(), ..Fields::default() }
     }
 
     pub(super) fn add(&mut self, part: &LivePart, column_names: &[String]) -> Result<(), PartError> {
         for name in column_names {
             let Some((kind, key)) = parse_column_name(name) else { continue };
-            let places = self.places.entry(key).or_default();
-            places.record_count += part.entry().records;
+            let locations = self.locations.entry(key).or_default();
+            locations.record_count += part.entry().records;
             if !self.columns.contains_key(name) {
                 let column = StoredColumn { alias: format!("c{}", self.columns.len()), kind };
-                places.columns.push(column.clone());
+                locations.columns.push(column.clone());
                 self.columns.insert(name.clone(), column);
             }
         }
         for stream in part.part().streams()?.iter() {
-            stream.scope.iter().for_each(|(key, _)| self.note(key, |places| places.is_in_scope = true));
-            stream.resource.iter().for_each(|(key, _)| self.note(key, |places| places.is_in_resource = true));
+            for (key, _) in stream.scope.iter() {
+                self.note(key, |locations| locations.is_in_scope = true);
+            }
+            for (key, _) in stream.resource.iter() {
+                self.note(key, |locations| locations.is_in_resource = true);
+            }
         }
-        let are_listed = part.part().for_each_rest_key(&mut |key| self.note(key, |places| places.is_in_rest = true))?;
+        let are_listed =
+            part.part().for_each_rest_key(&mut |key| self.note(key, |locations| locations.is_in_rest = true))?;
         self.has_unlisted_keys |= !are_listed;
         Ok(())
     }
@@ -83,8 +88,8 @@ impl Fields {
     /// True when every attribute, and every field with a typed column, is among [`Fields::values`].
     pub(super) fn is_complete(&self) -> bool {
         !self.has_unlisted_keys
-            && self.places.len() <= VIEW_FIELDS_MAX
-            && self.places.keys().all(|key| key.name().len() <= NAME_BYTES_MAX)
+            && self.locations.len() <= VIEW_FIELDS_MAX
+            && self.locations.keys().all(|key| key.name().len() <= NAME_BYTES_MAX)
     }
 
     pub(super) fn column(&self, name: &str) -> Option<&StoredColumn> {
@@ -97,13 +102,15 @@ impl Fields {
 
     /// The name and expression of each field. Of names that DuckDB cannot tell apart, fields of bodies come first, then lower case.
     pub(super) fn values(&self) -> impl Iterator<Item = (String, String)> {
-        let mut fields: Vec<(&Key, &Places)> = self.places.iter().collect();
-        fields.retain(|(key, places)| places.is_requested || key.name().len() <= NAME_BYTES_MAX);
-        fields.sort_by_key(|(_, places)| Reverse((places.is_requested, places.record_count, places.is_in_resource)));
+        let mut fields: Vec<(&Key, &FieldLocations)> = self.locations.iter().collect();
+        fields.retain(|(key, locations)| locations.is_requested || key.name().len() <= NAME_BYTES_MAX);
+        fields.sort_by_key(|(_, locations)| {
+            Reverse((locations.is_requested, locations.record_count, locations.is_in_resource))
+        });
         fields.truncate(VIEW_FIELDS_MAX);
         fields.sort_by_cached_key(|(key, _)| (key.name().to_ascii_lowercase(), Reverse(key.name()), *key));
-        fields.into_iter().map(|(key, places)| {
-            let mut sources: Vec<String> = places.columns.iter().map(StoredColumn::text).collect();
+        fields.into_iter().map(|(key, locations)| {
+            let mut sources: Vec<String> = locations.columns.iter().map(StoredColumn::text).collect();
             match key {
                 Key::Body(path) => sources.extend(self.unshredded_sources(path)),
                 Key::Attribute(key) => sources.extend(self.untyped_sources(key)),
@@ -128,15 +135,15 @@ impl Fields {
 
     /// Reads an attribute from the record, the scope and the resource, in the order of a search. A dotted key may lead into a map.
     fn untyped_sources(&self, key: &str) -> Vec<String> {
-        let may_be = |key: &str, is_there: fn(&Places) -> bool| {
-            self.has_unlisted_keys || self.places.get(&Key::Attribute(key.to_owned())).is_some_and(is_there)
+        let may_be = |key: &str, is_there: fn(&FieldLocations) -> bool| {
+            self.has_unlisted_keys || self.locations.get(&Key::Attribute(key.to_owned())).is_some_and(is_there)
         };
         let json = |text: &str, path: &str| format!("outrigger_json({text}, {}, true)", pointers(path));
         let mut sources = Vec::new();
-        if may_be(key, |places| places.is_in_rest) {
+        if may_be(key, |locations| locations.is_in_rest) {
             sources.push(format!("outrigger_rest(rest, {})", string(key)));
         }
-        for (map, path) in path::halves(key).filter(|(map, _)| may_be(map, |places| places.is_in_rest)) {
+        for (map, path) in path::halves(key).filter(|(map, _)| may_be(map, |locations| locations.is_in_rest)) {
             // Kinds 6 and 7 are lists and maps. A path does not lead into a string.
             sources.push(json(
                 &format!("outrigger_rest(list_filter(rest, lambda entry: entry.kind >= 6), {})", string(map)),
@@ -144,18 +151,18 @@ impl Fields {
             ));
         }
         let keys = || path::halves(key).map(|(map, _)| map).chain([key]);
-        if keys().any(|key| may_be(key, |places| places.is_in_scope)) {
+        if keys().any(|key| may_be(key, |locations| locations.is_in_scope)) {
             sources.push(json("json_extract(scope, '/attributes')", key));
         }
-        if keys().any(|key| may_be(key, |places| places.is_in_resource)) {
+        if keys().any(|key| may_be(key, |locations| locations.is_in_resource)) {
             sources.push(json("resource", key));
         }
         sources
     }
 
-    fn note(&mut self, key: &str, mark: fn(&mut Places)) {
-        if self.places.len() < KEYS_MAX {
-            mark(self.places.entry(Key::Attribute(key.to_owned())).or_default());
+    fn note(&mut self, key: &str, mark: fn(&mut FieldLocations)) {
+        if self.locations.len() < KEYS_MAX {
+            mark(self.locations.entry(Key::Attribute(key.to_owned())).or_default());
         } else {
             self.has_unlisted_keys = true;
         }
@@ -198,7 +205,7 @@ impl Key {
 fn parse_column_name(name: &str) -> Option<(String, Key)> {
     match name.split_once(':')? {
         ("body", rest) => {
-            Some((format!("body:{}", rest.split_once(':')?.0), Key::Body(BodyKey::of_column(name)?.path.into())))
+            Some((format!("body:{}", rest.split_once(':')?.0), Key::Body(BodyKey::from_column(name)?.path.into())))
         }
         (kind, key) => Some((kind.to_owned(), Key::Attribute(key.to_owned()))),
     }

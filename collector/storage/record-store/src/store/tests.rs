@@ -6,7 +6,7 @@ use engine::limits::BATCH_RECORDS_MAX;
 use model::{DecodedRecords, Record, Severity, Stream, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::generate::log_record;
 
 use crate::RecordColumns;
@@ -24,7 +24,7 @@ fn records(store: &RecordStore) -> Vec<Record> {
     let mut all: Vec<Record> = snapshot
         .batches()
         .iter()
-        .flat_map(|batch| (0..batch.len()).map(|row| RecordColumns::of(batch).record(row)))
+        .flat_map(|batch| (0..batch.len()).map(|row| RecordColumns::from_batch(batch).record(row)))
         .collect();
     all.sort_by_key(|record| record.position);
     all
@@ -61,7 +61,7 @@ proptest! {
         let store = RecordStore::new(model::Signal::Logs);
         let mut sent = Vec::new();
         for (position, request) in (1..).zip(&requests) {
-            store.append(vec![new_logs(position, log_batch_of(request))]);
+            store.append(vec![new_logs(position, to_log_batch(request))]);
             for (ordinal, record) in (0..).zip(request) {
                 let mut record = record.clone();
                 record.position.sequence = position << 20 | ordinal;
@@ -79,7 +79,7 @@ fn a_large_request_out_of_order_is_cut_into_batches_of_narrow_time() {
     let count = i64::try_from(BATCH_RECORDS_MAX * 2 + 10).unwrap();
     // Times run backwards, so nothing is where it was.
     let sent: Vec<Record> = (0..count).map(|index| record(count - index, &format!("body {index}"))).collect();
-    store.append(vec![new_logs(1, log_batch_of(&sent))]);
+    store.append(vec![new_logs(1, to_log_batch(&sent))]);
     let found = records(&store);
     assert_eq!(found.len(), sent.len());
     for (found, sent) in found.iter().zip(sent.iter().rev()) {
@@ -94,7 +94,7 @@ fn a_large_request_out_of_order_is_cut_into_batches_of_narrow_time() {
 #[test]
 fn a_record_without_a_time_gets_the_observed_one_and_else_the_time_of_receipt() {
     let store = RecordStore::new(model::Signal::Logs);
-    let mut batch = log_batch_of(&[record(5, "own"), record(0, "observed"), record(0, "received")]);
+    let mut batch = to_log_batch(&[record(5, "own"), record(0, "observed"), record(0, "received")]);
     batch.observed_time_unix_nano = vec![7, 8, 0];
     store.append(vec![NewRecords { received: Timestamp(9), ..new_logs(1, batch) }]);
     let times: Vec<(i64, i64)> =
@@ -105,7 +105,7 @@ fn a_record_without_a_time_gets_the_observed_one_and_else_the_time_of_receipt() 
 #[test]
 fn rejected_records_keep_their_ordinals_to_themselves() {
     let store = RecordStore::new(model::Signal::Logs);
-    let batch = log_batch_of(&[record(1, "a"), record(1, "b")]);
+    let batch = to_log_batch(&[record(1, "a"), record(1, "b")]);
     store.append(vec![NewRecords { ordinals: Some(vec![1, 4]), ..new_logs(3, batch) }]);
     let sequences: Vec<u64> = records(&store).iter().map(|record| record.position.sequence).collect();
     assert_eq!(sequences, [3 << 20 | 1, 3 << 20 | 4]);
@@ -114,7 +114,7 @@ fn rejected_records_keep_their_ordinals_to_themselves() {
 #[test]
 fn a_severity_text_names_the_level_when_there_is_no_number() {
     let store = RecordStore::new(model::Signal::Logs);
-    let mut batch = log_batch_of(&[record(1, "a")]);
+    let mut batch = to_log_batch(&[record(1, "a")]);
     batch.severity_text = model::TextColumn::default();
     batch.severity_text.push("WARNING");
     store.append(vec![new_logs(1, batch)]);
@@ -125,8 +125,8 @@ fn a_severity_text_names_the_level_when_there_is_no_number() {
 fn a_tenant_sees_its_own_records_only() {
     let store = RecordStore::new(model::Signal::Logs);
     store.append(vec![
-        new_logs(1, log_batch_of(&[record(1, "mine")])),
-        NewRecords { tenant: TenantId(17), ..new_logs(2, log_batch_of(&[record(1, "theirs")])) },
+        new_logs(1, to_log_batch(&[record(1, "mine")])),
+        NewRecords { tenant: TenantId(17), ..new_logs(2, to_log_batch(&[record(1, "theirs")])) },
     ]);
     assert_eq!(records(&store).len(), 1);
     assert!(store.snapshot(TenantId(18)).batches().is_empty());
@@ -139,7 +139,7 @@ fn what_the_store_holds_is_charged_to_what_was_reserved() {
     let large: Vec<Record> = (0..10_000).map(|index| record(index, "some words of a body")).collect();
     for (position, records) in [(1, &large[..10]), (2, &large[..]), (3, &large[..1])] {
         let reservation = budget.try_reserve(4 << 20);
-        store.append(vec![NewRecords { reservation, ..new_logs(position, log_batch_of(records)) }]);
+        store.append(vec![NewRecords { reservation, ..new_logs(position, to_log_batch(records)) }]);
     }
     let stats = store.stats();
     assert_eq!((stats.records, stats.uncharged_bytes), (10_011, 0));
@@ -158,9 +158,9 @@ fn a_repeated_stream_is_held_and_charged_once() {
         }),
         ..record(1, "a")
     };
-    store.append(vec![new_logs(1, log_batch_of(std::slice::from_ref(&with_resource)))]);
+    store.append(vec![new_logs(1, to_log_batch(std::slice::from_ref(&with_resource)))]);
     let once = store.stats().memory_bytes;
-    store.append(vec![new_logs(2, log_batch_of(&[with_resource]))]);
+    store.append(vec![new_logs(2, to_log_batch(&[with_resource]))]);
     assert!(store.stats().memory_bytes < once + 4_000, "{} then {}", once, store.stats().memory_bytes);
     let found = records(&store);
     assert!(Arc::ptr_eq(&found[0].stream, &found[1].stream));
@@ -172,7 +172,7 @@ fn sealing_is_behind_once_the_next_head_is_full_too() {
     let store = RecordStore::open(Signal::Logs, Arc::new(basics::OsDisk), dir.path()).unwrap();
     let fill_to = |bytes: u64| {
         while store.stats().memory_bytes < bytes {
-            store.append(vec![new_logs(store.appended(), log_batch_of(&[record(1, &"x".repeat(10_000))]))]);
+            store.append(vec![new_logs(store.appended(), to_log_batch(&[record(1, &"x".repeat(10_000))]))]);
         }
     };
     fill_to(600_000);

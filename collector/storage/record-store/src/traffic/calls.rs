@@ -183,8 +183,10 @@ impl Calls {
         let CallColumns { trace_ids, span_ids, links } = ids;
         let is_first_share = self.share.number == 0;
         for (row, class) in rows.iter().copied() {
-            let (of, nanos, trace_id) = (&classes[class], durations[row], &trace_ids[row]);
-            let own = may_be_parent(of).then(|| key_of(trace_id, &span_ids[row])).flatten();
+            let of = &classes[class];
+            let nanos = durations[row];
+            let trace_id = &trace_ids[row];
+            let own = may_be_parent(of).then(|| pairing_key(trace_id, &span_ids[row])).flatten();
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
@@ -196,7 +198,7 @@ impl Calls {
                 continue;
             }
             let linked = links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_keys);
-            let parent = key_of(trace_id, &parent_ids[row]).filter(|key| !linked.contains(key));
+            let parent = pairing_key(trace_id, &parent_ids[row]).filter(|key| !linked.contains(key));
             if parent.is_none() && linked.is_empty() && is_first_share {
                 self.count_without_parent(of, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
             }
@@ -214,15 +216,17 @@ impl Calls {
     pub fn absorb(&mut self, mut other: Calls, numbers: &[u32]) {
         for (link, durations) in &other.links {
             let link = Link { parent: numbers[link.parent as usize], child: numbers[link.child as usize], ..*link };
-            self.link_bytes += self.durations_of(link).absorb(durations);
+            self.link_bytes += self.durations(link).absorb(durations);
         }
-        for (own, spans) in [(&mut self.parents, &mut other.parents), (&mut self.children, &mut other.children)] {
-            spans.iter_mut().for_each(|span| span.class = numbers[span.class as usize]);
-            if own.len() < spans.len() {
-                std::mem::swap(own, spans);
+        for (target, spans) in [(&mut self.parents, &mut other.parents), (&mut self.children, &mut other.children)] {
+            for span in spans.iter_mut() {
+                span.class = numbers[span.class as usize];
             }
-            own.reserve_exact(spans.len());
-            own.append(spans);
+            if target.len() < spans.len() {
+                std::mem::swap(target, spans);
+            }
+            target.reserve_exact(spans.len());
+            target.append(spans);
         }
     }
 
@@ -232,7 +236,7 @@ impl Calls {
         while !table.0.is_empty() {
             let relation = *RELATIONS.get(table.narrow()? as usize)?;
             let link = Link { relation, parent: classes.read(table)?, child: classes.read(table)? };
-            self.link_bytes += self.durations_of(link).absorb_encoded(table)?;
+            self.link_bytes += self.durations(link).absorb_encoded(table)?;
         }
         Some(())
     }
@@ -248,7 +252,9 @@ impl Calls {
 
     /// Continues with the next share, after the spans of this one were paired. The links are kept.
     pub fn begin_share(&mut self, share: Share) {
-        (self.share, self.parents, self.children) = (share, Vec::new(), Vec::new());
+        self.share = share;
+        self.parents = Vec::new();
+        self.children = Vec::new();
     }
 
     /// The links that have spans, in no order.
@@ -284,7 +290,7 @@ impl Calls {
 
     #[inline]
     pub(super) fn count_many(&mut self, link: Link, nanos: i64, spans: u64) {
-        self.link_bytes += self.durations_of(link).add_many(nanos, spans);
+        self.link_bytes += self.durations(link).add_many(nanos, spans);
     }
 
     /// Counts a child whose parent is unknown, or says nothing about it.
@@ -316,7 +322,7 @@ impl Calls {
     }
 
     #[inline]
-    fn durations_of(&mut self, link: Link) -> &mut Durations {
+    fn durations(&mut self, link: Link) -> &mut Durations {
         self.links.entry(link).or_default()
     }
 }
@@ -333,10 +339,10 @@ fn calls_storage(span: &SpanClass) -> bool {
     span.has_peer(PeerKind::Database) || span.has_peer(PeerKind::Cache)
 }
 
-/// The distinct keys of the spans that the text form of a list of links names; see [`key_of`].
+/// The distinct keys of the spans that the text form of a list of links names; see [`pairing_key`].
 pub fn linked_keys(links: &str) -> Vec<u64> {
     let mut keys =
-        Vec::from_iter(linked_spans(links).iter().filter_map(|(trace, span)| key_of(trace.bytes(), span.bytes())));
+        Vec::from_iter(linked_spans(links).iter().filter_map(|(trace, span)| pairing_key(trace.bytes(), span.bytes())));
     keys.sort_unstable();
     keys.dedup();
     keys
@@ -344,15 +350,17 @@ pub fn linked_keys(links: &str) -> Vec<u64> {
 
 pub(super) fn linked_spans(links: &str) -> Vec<(TraceId, SpanId)> {
     let Some(Value::Array(links)) = Value::parse_text_form(links) else { return Vec::new() };
-    let ids = |link: &Value| {
-        let Value::Map(fields) = link else { return None };
-        let text = |wanted: &str| match fields.iter().find(|(name, _)| **name == *wanted)? {
-            (_, Value::Str(text)) => Some(text),
-            _ => None,
-        };
-        Some((text("trace_id")?.parse().ok()?, text("span_id")?.parse().ok()?))
-    };
-    links.iter().filter_map(ids).collect()
+    links
+        .iter()
+        .filter_map(|link| {
+            let Value::Map(fields) = link else { return None };
+            let text = |wanted: &str| match fields.iter().find(|(name, _)| **name == *wanted)? {
+                (_, Value::Str(text)) => Some(text),
+                _ => None,
+            };
+            Some((text("trace_id")?.parse().ok()?, text("span_id")?.parse().ok()?))
+        })
+        .collect()
 }
 
 /// True for a parent that counts as [`Relation::Unanswered`] unless a child answers it. A message always goes to its queue.
@@ -368,7 +376,7 @@ pub(super) fn is_gateway_call(span: &SpanClass) -> bool {
 /// Tells a span from all others by the second half of its trace id, which is random even where ids have only 64 bits, and
 /// by its own id. `None` without an id. Keys are stored, so this mix (the finalizer of SplitMix64) is part of the format.
 #[inline]
-pub fn key_of(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
+pub fn pairing_key(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
     let mix = |mut bits: u64| {
         bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -387,8 +395,12 @@ pub(super) fn write_open(mut spans: Vec<(OpenSpan, bool)>, classes: &Classes) ->
         classes.write(run[0].0.class, &mut table);
         table.number(2 * run[0].0.reference as u64 + u64::from(run[0].1));
         table.number(run.len() as u64);
-        run.iter().for_each(|(span, _)| table.0.extend(span.key.to_le_bytes()));
-        run.iter().for_each(|(span, _)| table.number(span.nanos.max(0).cast_unsigned()));
+        for (span, _) in run.iter() {
+            table.0.extend(span.key.to_le_bytes());
+        }
+        for (span, _) in run.iter() {
+            table.number(span.nanos.max(0).cast_unsigned());
+        }
     }
     table.0
 }
@@ -402,8 +414,11 @@ pub(super) fn read_open(
 ) -> Option<()> {
     let table = &mut TableReader(table);
     while !table.0.is_empty() {
-        let (class, state, count) = (classes.read(table)?, table.narrow()? as usize, table.count()?);
-        let (reference, is_answered) = (*REFERENCES.get(state / 2)?, state % 2 == 1);
+        let class = classes.read(table)?;
+        let state = table.narrow()? as usize;
+        let count = table.count()?;
+        let reference = *REFERENCES.get(state / 2)?;
+        let is_answered = state % 2 == 1;
         for key in table.bytes(count * size_of::<u64>())?.as_chunks().0 {
             let nanos = i64::try_from(table.number()?).ok()?;
             take(OpenSpan { key: u64::from_le_bytes(*key), nanos, class, reference }, is_answered, classes);

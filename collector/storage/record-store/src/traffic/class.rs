@@ -74,7 +74,9 @@ fn cut(text: &str) -> &[u8] {
 
 /// The beginning of a key.
 pub(super) fn write_sender(key: &mut TableWriter, service: &ServiceId, proxy: Option<ProxyRole>) {
-    [&service.name, &service.namespace, &service.k8s_namespace].iter().for_each(|text| key.text(cut(text)));
+    for text in [&service.name, &service.namespace, &service.k8s_namespace].iter() {
+        key.text(cut(text));
+    }
     key.number(ROLES.iter().position(|role| *role == proxy).unwrap_or(0) as u64);
 }
 
@@ -127,13 +129,17 @@ impl SpanClass {
     /// True when both are of one service. Both must come from the same [`Classes`].
     #[inline]
     pub(super) fn is_of_service_of(&self, other: &SpanClass) -> bool {
-        let ((name, id), (other_name, other_id)) = (self.service_numbers, other.service_numbers);
+        let (name, id) = self.service_numbers;
+        let (other_name, other_id) = other.service_numbers;
         name == other_name && (id == other_id || self.service.may_be(&other.service))
     }
 
     /// Whether its spans are in an environment. One that does not know its own is taken to be.
     pub fn is_in(&self, environment: Option<&Environment>) -> bool {
-        self.environment.as_ref().zip(environment).is_none_or(|(own, wanted)| own.as_bytes() == cut(&wanted.0))
+        self.environment
+            .as_ref()
+            .zip(environment)
+            .is_none_or(|(environment, wanted)| environment.as_bytes() == cut(&wanted.0))
     }
 
     /// True when its peer is of this kind.
@@ -157,7 +163,9 @@ impl SpanClass {
             span,
             attributes.iter().filter(|_| has_attributes).map(|(name, value)| (&**name, &**value)),
         );
-        self.environment.iter().for_each(|environment| write_environment(&mut key, environment));
+        for environment in self.environment.iter() {
+            write_environment(&mut key, environment);
+        }
         key.0
     }
 
@@ -199,7 +207,7 @@ impl SpanClass {
             weight,
             name,
             peer: Peer::named_by(&mut PEER_KEYS.map(|key| value_of(key).cloned())),
-            facts: ProxyFacts::of(&PROXY_KEYS.map(|key| value_of(key).map_or("", |value| &**value))),
+            facts: ProxyFacts::from_values(&PROXY_KEYS.map(|key| value_of(key).map_or("", |value| &**value))),
             uncounted: value_of(AddedAttribute::Uncounted.key()).cloned(),
             attributes,
             service_numbers: (0, 0),
@@ -235,7 +243,7 @@ impl Classes {
 
     /// Adds the classes of another worker, and returns their numbers here.
     pub fn absorb(&mut self, other: &Classes) -> Vec<u32> {
-        other.list.iter().map(|(_, key)| self.number_of(key).expect("the key was decoded before")).collect()
+        other.list.iter().map(|(_, key)| self.number(key).expect("the key was decoded before")).collect()
     }
 
     /// The classes from number `first` on as spans, so that a filter can be applied to them. The time of each is its number
@@ -263,9 +271,12 @@ impl Classes {
             rows.ends.push(u32::try_from(rows.key.len()).expect("classes have few attributes"));
         }
         let count = batch.len();
-        (batch.trace_id, batch.span_id) = (vec![[0; 16]; count], vec![[0; 8]; count]);
-        (batch.flags, batch.dropped_attributes) = (vec![0; count], vec![0; count]);
-        (batch.spans.duration, batch.spans.added) = (vec![0; count], vec![0; count]);
+        batch.trace_id = vec![[0; 16]; count];
+        batch.span_id = vec![[0; 8]; count];
+        batch.flags = vec![0; count];
+        batch.dropped_attributes = vec![0; count];
+        batch.spans.duration = vec![0; count];
+        batch.spans.added = vec![0; count];
         batch.spans.parent_span_id = vec![[0; 8]; count];
         batch
     }
@@ -277,12 +288,13 @@ impl Classes {
     }
 
     /// The number of a key, which is added if it is new; `None` for invalid bytes.
-    pub(super) fn number_of(&mut self, key: &[u8]) -> Option<u32> {
+    pub(super) fn number(&mut self, key: &[u8]) -> Option<u32> {
         if let Some(number) = self.known(key) {
             return Some(number);
         }
         let number = u32::try_from(self.list.len()).ok()?;
-        let (mut class, next) = (SpanClass::decode(key)?, self.list.len());
+        let mut class = SpanClass::decode(key)?;
+        let next = self.list.len();
         class.service_numbers = (
             *self.names.entry(class.service.name.clone()).or_insert(next),
             *self.services.entry(class.service.clone()).or_insert(next),
@@ -295,13 +307,13 @@ impl Classes {
     }
 
     /// The class with which a table of [`Totals`](super::Totals) begins.
-    pub fn first_of(table: &[u8]) -> Option<SpanClass> {
+    pub fn first_for(table: &[u8]) -> Option<SpanClass> {
         SpanClass::decode(TableReader(table).text()?)
     }
 
     /// Reads a key from a table, and returns its number.
     pub(super) fn read(&mut self, table: &mut TableReader<'_>) -> Option<u32> {
-        self.number_of(table.text()?)
+        self.number(table.text()?)
     }
 
     /// The length of a class's key.
@@ -321,7 +333,7 @@ impl Classes {
     /// The number of the class that differs from this one only in having no name.
     pub(super) fn without_name(&mut self, class: u32) -> u32 {
         let key = self[class].key_with(None, true);
-        self.number_of(&key).expect("the key was just written")
+        self.number(&key).expect("the key was just written")
     }
 }
 

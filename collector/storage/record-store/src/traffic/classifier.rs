@@ -86,7 +86,8 @@ pub struct ClassColumns<'a> {
 impl Classifier {
     /// A classifier without classes.
     pub fn new(detail: Detail) -> Classifier {
-        let (senders, names) = (HashMap::default(), HashMap::default());
+        let senders = HashMap::default();
+        let names = HashMap::default();
         Classifier { classes: Classes::default(), detail, senders, names, bytes: 0 }
     }
 
@@ -109,7 +110,7 @@ impl Classifier {
             statuses: spans.statuses(),
             trace_states: spans.added(AddedAttribute::TraceState),
             span_names: self.has_names().then(|| columns.body()),
-            attributes: self.detail.has_attributes.then(|| ClassAttributes::of(batch, spans)),
+            attributes: self.detail.has_attributes.then(|| ClassAttributes::new(batch, spans)),
         })
     }
 
@@ -120,14 +121,15 @@ impl Classifier {
 
     /// The class of spans with a name and the [stored](super::SpanMarks) key of a class; `None` for an invalid key.
     pub fn class_of_stored(&mut self, key: &[u8], name: &str) -> Option<u32> {
-        let (stored, mut sender) = (SpanClass::decode(key)?, TableWriter::default());
+        let stored = SpanClass::decode(key)?;
+        let mut sender = TableWriter::default();
         write_sender(&mut sender, &stored.service, stored.proxy);
         let has_name = match self.detail.names {
             Names::None => false,
             Names::Frequent => is_frequent(self.names.entry(sender.0).or_default(), name, &mut self.bytes),
             Names::All => true,
         };
-        self.classes.number_of(&stored.key_with(has_name.then_some(name), self.detail.has_attributes))
+        self.classes.number(&stored.key_with(has_name.then_some(name), self.detail.has_attributes))
     }
 
     /// The classes of these rows.
@@ -138,13 +140,13 @@ impl Classifier {
         let mut key = TableWriter::default();
         let classified = rows.map(|row| {
             let stream = &streams[stream_indexes[row] as usize];
-            let sender = senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| Sender::of(stream, bytes));
+            let sender = senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| Sender::new(stream, bytes));
             let mut span = SpanFields {
                 kind: SpanKind::from_number(kinds[row].into()),
                 is_root: parent_ids[row] == [0; 8],
                 is_error: statuses[row] == SpanStatus::Error.number(),
                 is_not_found: false,
-                weight: trace_states.text(row).map_or(Weight::ONE, Weight::of),
+                weight: trace_states.text(row).map_or(Weight::ONE, Weight::from_trace_state),
                 name: span_names.map(|names| names.value(row)),
             };
             if span.is_error && span.kind.is_call() && sender.passes_responses_on {
@@ -163,21 +165,23 @@ impl Classifier {
             if let Some(class) = classes.known(&key.0) {
                 return (row, class);
             }
-            if let Some(name) = span.name.filter(|_| detail.names == Names::Frequent)
+            if let Some(name) = span.name
+                && detail.names == Names::Frequent
                 && !is_frequent(names.entry(sender.key.clone()).or_default(), name, bytes)
             {
                 span.name = None;
                 write(&mut key, span);
             }
-            (row, classes.number_of(&key.0).expect("the key was just written"))
+            (row, classes.number(&key.0).expect("the key was just written"))
         });
         classified.collect()
     }
 }
 
 impl Sender {
-    fn of(stream: &Arc<Stream>, bytes: &mut u64) -> Sender {
-        let (service, proxy) = (stream.service_id(), stream.proxy());
+    fn new(stream: &Arc<Stream>, bytes: &mut u64) -> Sender {
+        let service = stream.service_id();
+        let proxy = stream.proxy();
         let mut key = TableWriter::default();
         write_sender(&mut key, &service, proxy);
         let mut key_end = TableWriter::default();
@@ -214,11 +218,13 @@ fn keys() -> impl Iterator<Item = &'static str> {
 }
 
 impl<'a> ClassAttributes<'a> {
-    fn of(batch: &'a Batch, spans: SpanView<'a>) -> ClassAttributes<'a> {
-        let columns = |(number, key)| batch.attribute_columns(key).map(move |column| (number, column));
+    fn new(batch: &'a Batch, spans: SpanView<'a>) -> ClassAttributes<'a> {
         let statuses = STATUS_KEYS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
-        let (typed, uncounted) =
-            (keys().enumerate().flat_map(columns).collect(), spans.added(AddedAttribute::Uncounted));
+        let typed = keys()
+            .enumerate()
+            .flat_map(|(number, key)| batch.attribute_columns(key).map(move |column| (number, column)))
+            .collect();
+        let uncounted = spans.added(AddedAttribute::Uncounted);
         ClassAttributes { typed, statuses, rest: batch.rest(), uncounted }
     }
 

@@ -28,20 +28,20 @@ impl Durations {
     /// Counts a duration; a negative one counts as 0. Returns the additional bytes that it holds.
     #[inline]
     pub fn add(&mut self, nanos: i64) -> u64 {
-        self.add_to(bucket_of(nanos), 1)
+        self.add_to(duration_bucket(nanos), 1)
     }
 
     /// Like [`Durations::add`], for several equal ones.
     #[inline]
     pub fn add_many(&mut self, nanos: i64, count: u64) -> u64 {
-        self.add_to(bucket_of(nanos), count)
+        self.add_to(duration_bucket(nanos), count)
     }
 
     /// Takes back a duration that was counted.
     pub(super) fn remove(&mut self, nanos: i64) {
-        let bucket = bucket_of(nanos);
-        if let Some(place) = self.listed.iter().position(|listed| usize::from(*listed) == bucket) {
-            self.listed.swap_remove(place);
+        let bucket = duration_bucket(nanos);
+        if let Some(index) = self.listed.iter().position(|listed| usize::from(*listed) == bucket) {
+            self.listed.swap_remove(index);
             self.count -= 1;
         } else if let Some(count @ 1..) = self.counts.get_mut(bucket.wrapping_sub(self.first)) {
             *count -= 1;
@@ -61,7 +61,7 @@ impl Durations {
 
     /// How many are at least `nanos`. Exact if `nanos` has two significant digits.
     pub fn count_from(&self, nanos: i64) -> u64 {
-        let first = bucket_of(nanos);
+        let first = duration_bucket(nanos);
         self.buckets().into_iter().filter(|(bucket, _)| *bucket >= first).map(|(_, count)| count).sum()
     }
 
@@ -87,7 +87,7 @@ impl Durations {
                 seen = seen.saturating_add(*count);
                 seen >= rank
             });
-            found.map(|(bucket, _)| middle_of(*bucket))
+            found.map(|(bucket, _)| bucket_middle(*bucket))
         })
     }
 
@@ -105,7 +105,8 @@ impl Durations {
 
     /// Adds what [`Durations::encode`] wrote. Returns the additional bytes that it holds; `None` for invalid bytes.
     pub(super) fn absorb_encoded(&mut self, reader: &mut TableReader<'_>) -> Option<u64> {
-        let (mut bucket, mut bytes) = (0, 0);
+        let mut bucket = 0;
+        let mut bytes = 0;
         for _ in 0..reader.count()? {
             bucket = Some(bucket + reader.narrow()? as usize).filter(|bucket| *bucket < BUCKETS)?;
             bytes += self.add_to(bucket, reader.narrow()?.into());
@@ -173,7 +174,7 @@ impl Durations {
 }
 
 #[inline]
-fn bucket_of(nanos: i64) -> usize {
+fn duration_bucket(nanos: i64) -> usize {
     let nanos = u64::try_from(nanos).unwrap_or(0);
     let bucket = match nanos.checked_ilog10().and_then(|digits| digits.checked_sub(2)) {
         None => nanos,
@@ -189,7 +190,7 @@ fn bucket_of(nanos: i64) -> usize {
     usize::try_from(bucket).unwrap_or(BUCKETS - 1)
 }
 
-fn start_of(bucket: usize) -> u64 {
+fn bucket_start(bucket: usize) -> u64 {
     let Some(above) = (bucket as u64).checked_sub(100) else { return bucket as u64 };
     let digits = match above % BUCKETS_PER_DECADE {
         in_decade @ ..100 => 100 + in_decade,
@@ -200,8 +201,9 @@ fn start_of(bucket: usize) -> u64 {
 }
 
 /// Slightly below the middle, because the same distance is a larger share of the bucket's lower end.
-fn middle_of(bucket: usize) -> i64 {
-    let (start, end) = (start_of(bucket), start_of(bucket + 1));
+fn bucket_middle(bucket: usize) -> i64 {
+    let start = bucket_start(bucket);
+    let end = bucket_start(bucket + 1);
     let width = u128::from(end - start);
     i64::try_from(u128::from(start) + width * 499 / 1_000).unwrap_or(i64::MAX)
 }

@@ -1,7 +1,7 @@
 //! Lets a database pair spans without knowing the rules.
 //!
 //! Each span is stored with its class and its roles ([`SpanMarker`]). The database gathers every parent with its children into a
-//! family, and counts the families that have the same classes in the same order. [`Pairing`] then runs once for each such [`Family`],
+//! family, and counts the families that have the same classes in the same order. [`ChildrenByParent`] then runs once for each such [`Family`],
 //! with a symbol in place of each duration, which shows whose durations each link counts.
 //!
 //! Start at [`Calls::add_family`].
@@ -9,7 +9,7 @@
 use super::calls::{Calls, Link, OpenSpan, Reference, Relation, Share, awaits_callee, linked_spans, may_be_parent};
 use super::class::Classes;
 use super::classifier::{Classifier, Detail, Names};
-use super::pairing::Pairing;
+use super::pairing::ChildrenByParent;
 use crate::columns::RecordColumns;
 use engine::Batch;
 use model::{AddedAttribute, PeerKind, SpanKind};
@@ -54,7 +54,7 @@ pub struct SpanMarks<'a> {
 
 /// How a span belongs to a family.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum Membership {
     /// The family has its key. Only a span that was sent twice makes a second one.
     Parent,
     /// It names that key as its parent.
@@ -69,7 +69,7 @@ pub enum Place {
 #[derive(Debug, Clone, Default)]
 pub struct Family {
     /// Their spans in order of time, each as a number for its class, and its place.
-    pub members: Vec<(usize, Place)>,
+    pub members: Vec<(usize, Membership)>,
     /// The index of a member, a rounded duration in nanoseconds, and how often the member had it. If the parent is a proxy, the index
     /// plus the number of members stands for the parent's duration less that of the member.
     pub durations: Vec<(usize, i64, u64)>,
@@ -89,13 +89,16 @@ impl SpanMarker {
 
     /// Calls `each` with the row and the marks of every span. The rules are those of [`Calls::add`].
     pub fn mark(&mut self, batch: &Batch, each: &mut dyn FnMut(usize, SpanMarks<'_>)) {
-        let columns = RecordColumns::of(batch);
+        let columns = RecordColumns::from_batch(batch);
         let Some(spans) = columns.spans() else { return };
-        let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
+        let trace_ids = columns.trace_ids();
+        let span_ids = columns.span_ids();
+        let parent_ids = spans.parent_span_ids();
         let all_links = spans.added(AddedAttribute::Links);
         let Some(class_columns) = self.0.read_columns(columns) else { return };
         for (row, class) in self.0.classify(&class_columns, 0..batch.len()) {
-            let (of, trace_id) = (&self.0.classes[class], trace_ids.value(row));
+            let of = &self.0.classes[class];
+            let trace_id = trace_ids.value(row);
             let linked =
                 all_links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_spans);
             let mut links =
@@ -137,28 +140,30 @@ impl Calls {
             }
         });
         for (link, _) in traced {
-            durations.iter().for_each(|(nanos, spans)| self.count_many(link, *nanos, *spans));
+            for (nanos, spans) in durations.iter() {
+                self.count_many(link, *nanos, *spans);
+            }
         }
     }
 
     /// Adds the links of families. `numbers` has the class for each number in their members.
     pub fn add_family(&mut self, family: &Family, numbers: &[u32], classes: &Classes) {
         let traced = traced(|calls| {
-            for (index, (class, place)) in (0..).zip(&family.members) {
+            for (index, (class, position)) in (0..).zip(&family.members) {
                 let span = |nanos, reference| OpenSpan { key: 0, nanos, class: numbers[*class], reference };
-                match place {
-                    Place::Parent => calls.parents.push(span(PARENT_SYMBOL, Reference::Parent)),
-                    Place::Child => calls.children.push(span(index, Reference::Parent)),
-                    Place::Linked => calls.children.push(span(index, Reference::Link)),
-                    Place::ChildBesideLinks => calls.children.push(span(index, Reference::ParentBesideLinks)),
+                match position {
+                    Membership::Parent => calls.parents.push(span(PARENT_SYMBOL, Reference::Parent)),
+                    Membership::Child => calls.children.push(span(index, Reference::Parent)),
+                    Membership::Linked => calls.children.push(span(index, Reference::Link)),
+                    Membership::ChildBesideLinks => calls.children.push(span(index, Reference::ParentBesideLinks)),
                 }
             }
-            Pairing::begin(calls, classes).finish(classes);
+            ChildrenByParent::begin(calls, classes).finish(classes);
         });
         let mut links: Vec<Vec<Link>> = vec![Vec::new(); 2 * family.members.len()];
         for (link, symbol) in traced {
             let index = match symbol {
-                PARENT_SYMBOL => family.members.iter().position(|(_, place)| *place == Place::Parent),
+                PARENT_SYMBOL => family.members.iter().position(|(_, index)| *index == Membership::Parent),
                 _ if symbol > PARENT_SYMBOL / 2 => {
                     usize::try_from(PARENT_SYMBOL - symbol).ok().map(|child| family.members.len() + child)
                 }
@@ -167,7 +172,9 @@ impl Calls {
             links[index.expect("a symbol is that of a member")].push(link);
         }
         for (index, nanos, spans) in &family.durations {
-            links.get(*index).into_iter().flatten().for_each(|link| self.count_many(*link, *nanos, *spans));
+            for link in links.get(*index).into_iter().flatten() {
+                self.count_many(*link, *nanos, *spans);
+            }
         }
     }
 }

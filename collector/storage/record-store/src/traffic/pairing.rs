@@ -4,7 +4,7 @@
 //! elsewhere stay *open*: they are stored one by one, and a query pairs them. An open parent is already counted as
 //! unanswered, so a query that finds no child for it has nothing to do.
 //!
-//! Start at [`Pairing::offer`].
+//! Start at [`ChildrenByParent::offer`].
 
 use super::calls::{Calls, Link, OpenSpan, Reference, Relation, awaits_callee, is_gateway_call, read_open, write_open};
 use super::class::{Classes, SpanClass};
@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 
 /// The children of [`Calls`], by the key of their parent.
 #[derive(Debug)]
-pub struct Pairing<'a> {
+pub struct ChildrenByParent<'a> {
     calls: &'a mut Calls,
     children: Vec<OpenSpan>,
     /// The last child of each parent, and for each child the one before.
@@ -35,10 +35,10 @@ struct Outcome {
     is_linked: bool,
 }
 
-impl<'a> Pairing<'a> {
+impl<'a> ChildrenByParent<'a> {
     /// Pairs the spans that were added one by one. Stored parents may follow.
-    pub fn begin(calls: &'a mut Calls, classes: &Classes) -> Pairing<'a> {
-        let mut pairing = Pairing::index(calls);
+    pub fn begin(calls: &'a mut Calls, classes: &Classes) -> ChildrenByParent<'a> {
+        let mut pairing = ChildrenByParent::index(calls);
         for parent in std::mem::take(&mut pairing.calls.parents) {
             pairing.offer_new(parent, classes);
         }
@@ -83,7 +83,7 @@ impl<'a> Pairing<'a> {
     /// The tables of a piece: links, open children, open parents, and open parents of inbound proxies.
     pub(super) fn summarize(mut calls: Calls, classes: &Classes) -> Option<[Vec<u8>; 4]> {
         let parents = std::mem::take(&mut calls.parents);
-        let mut pairing = Pairing::index(&mut calls);
+        let mut pairing = ChildrenByParent::index(&mut calls);
         let outcomes: Vec<Outcome> = parents.iter().map(|parent| pairing.offer_new(*parent, classes)).collect();
         let children = write_open(pairing.unpaired().map(|child| (*child, false)).collect(), classes);
         let has_call_spans = services_with_call_spans(&calls, classes);
@@ -107,12 +107,12 @@ impl<'a> Pairing<'a> {
         Some([calls.encode_links(classes)?, children, parents, inbound])
     }
 
-    fn index(calls: &'a mut Calls) -> Pairing<'a> {
+    fn index(calls: &'a mut Calls) -> ChildrenByParent<'a> {
         let children = std::mem::take(&mut calls.children);
         let mut last = HashMap::with_capacity_and_hasher(children.len(), TextHash::default());
-        let before = children.iter().zip(0..).map(|(child, place)| last.insert(child.key, place).unwrap_or(NO_CHILD));
+        let before = children.iter().zip(0..).map(|(child, index)| last.insert(child.key, index).unwrap_or(NO_CHILD));
         let before = before.collect();
-        Pairing { calls, is_paired: vec![false; children.len()], children, last, before }
+        ChildrenByParent { calls, is_paired: vec![false; children.len()], children, last, before }
     }
 
     fn unpaired(&self) -> impl Iterator<Item = &OpenSpan> {
@@ -133,14 +133,14 @@ impl<'a> Pairing<'a> {
     #[inline]
     fn offer(&mut self, parent: OpenSpan, was_answered: bool, classes: &Classes) -> Outcome {
         let mut outcome = Outcome { is_answered: was_answered, ..Outcome::default() };
-        let mut place = self.last.get(&parent.key).copied().unwrap_or(NO_CHILD);
-        if self.is_paired.get(place as usize) == Some(&true) {
+        let mut index = self.last.get(&parent.key).copied().unwrap_or(NO_CHILD);
+        if self.is_paired.get(index as usize) == Some(&true) {
             // The parent was sent twice, and its children are counted already.
             return Outcome { is_answered: awaits_callee(&classes[parent.class]), ..outcome };
         }
         let mut answered_by: Option<&SpanClass> = None;
-        while let Some(child) = self.children.get(place as usize).copied() {
-            self.is_paired[place as usize] = true;
+        while let Some(child) = self.children.get(index as usize).copied() {
+            self.is_paired[index as usize] = true;
             let of = &classes[child.class];
             // A mirrored request is answered by another service, and is no retry.
             let is_repeat = outcome.is_answered && answered_by.is_none_or(|first| first.is_of_service_of(of));
@@ -158,7 +158,7 @@ impl<'a> Pairing<'a> {
                 answered_by = answered_by.or(Some(of));
             }
             outcome.is_linked |= child.reference != Reference::Link && !classes[parent.class].is_of_service_of(of);
-            place = self.before[place as usize];
+            index = self.before[index as usize];
         }
         outcome
     }
@@ -166,8 +166,8 @@ impl<'a> Pairing<'a> {
     /// Counts a producer and one of its consumers. True when that answers the producer.
     fn link_message(&mut self, parent: OpenSpan, child: OpenSpan, so_far: Outcome, classes: &Classes) -> bool {
         let link = |relation| Link { relation, parent: parent.class, child: child.class };
-        let (names_queue, is_callee) =
-            (classes[child.class].has_peer(PeerKind::Queue), awaits_callee(&classes[parent.class]));
+        let names_queue = classes[child.class].has_peer(PeerKind::Queue);
+        let is_callee = awaits_callee(&classes[parent.class]);
         let is_counted = names_queue && child.reference == Reference::ParentBesideLinks;
         self.calls.count(link(if is_counted { Relation::Delivered } else { Relation::Message }), child.nanos);
         if names_queue && is_callee && !so_far.is_answered {
@@ -178,7 +178,8 @@ impl<'a> Pairing<'a> {
 
     /// Counts one pair. True when the child answers the parent.
     fn link(&mut self, parent: OpenSpan, child: OpenSpan, is_repeat: bool, classes: &Classes) -> bool {
-        let (above, below) = (&classes[parent.class], &classes[child.class]);
+        let above = &classes[parent.class];
+        let below = &classes[child.class];
         let link = |relation| Link { relation, parent: parent.class, child: child.class };
         let calls = &mut *self.calls;
         if !above.kind.is_call() && below.kind == SpanKind::Consumer && below.has_peer(PeerKind::Queue) {

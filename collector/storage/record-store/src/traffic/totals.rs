@@ -43,7 +43,9 @@ impl Totals {
 
     /// Adds the counts of another worker, whose classes have these numbers here.
     pub fn absorb(&mut self, other: &Totals, numbers: &[u32]) {
-        other.iter().for_each(|(class, total)| self.absorb_one(numbers[class as usize], total));
+        for (class, total) in other.iter() {
+            self.absorb_one(numbers[class as usize], total);
+        }
     }
 
     /// Adds a stored table; `None` for invalid bytes.
@@ -58,10 +60,9 @@ impl Totals {
 
     /// Forgets the spans of other classes.
     pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
-        (0..)
-            .zip(&mut self.by_class)
-            .filter(|(class, _)| !is_kept(*class))
-            .for_each(|(_, total)| *total = Total::default());
+        for (_, total) in (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)) {
+            *total = Total::default();
+        }
     }
 
     /// The classes that have spans, by number.

@@ -27,7 +27,7 @@ impl Weight {
 
     /// The weight that a trace state asks for.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "weights are between 1 and 2^24")]
-    pub fn of(trace_state: &str) -> Weight {
+    pub fn from_trace_state(trace_state: &str) -> Weight {
         Weight((model::sampling_weight(trace_state) * UNIT as f64).round() as u64)
     }
 
@@ -52,14 +52,14 @@ impl AddAssign for AdjustedCount {
 
 impl WeightedDurations {
     /// The durations of the spans with this weight.
-    pub fn of_weight(&mut self, weight: Weight) -> &mut Durations {
+    pub fn for_weight(&mut self, weight: Weight) -> &mut Durations {
         self.0.entry(weight).or_default()
     }
 
     /// Adds other durations.
     pub fn absorb(&mut self, other: &WeightedDurations) {
         for (weight, durations) in &other.0 {
-            self.of_weight(*weight).absorb(durations);
+            self.for_weight(*weight).absorb(durations);
         }
     }
 

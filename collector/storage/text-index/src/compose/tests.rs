@@ -50,7 +50,8 @@ proptest! {
         text in "[aJHTWYjtwyΑΙΥΩΫᾼῼẛſÄ \u{300}-\u{345}\u{3099}\u{309a}か\u{1100}\u{1161}]{0,10}", from: proptest::sample::Index, to: proptest::sample::Index,
     ) {
         let composed: Vec<char> = compose(&text).chars().collect();
-        let (from, to) = (from.index(composed.len() + 1), to.index(composed.len() + 1));
+        let from = from.index(composed.len() + 1);
+let to = to.index(composed.len() + 1);
         let term: String = composed[from.min(to)..from.max(to)].iter().collect();
         let part = fold(part_kept_by_folding(&compose(&term))).into_owned();
         prop_assert!(fold(&text).contains(&part), "{:?} in {:?}", part, text);

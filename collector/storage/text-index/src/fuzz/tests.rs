@@ -17,5 +17,5 @@ fn seeds_of_whole_files_open() {
     assert_eq!(index.count(), 3);
     LetterTrigrams::read(&whole("word_set", "trigrams")).unwrap();
     let forms = ShapeForms::read(&whole("word_set", "forms"), 3).unwrap();
-    assert!(forms.of(0).is_some());
+    assert!(forms.get(0).is_some());
 }

@@ -2,7 +2,7 @@ use super::*;
 use crate::Splitter;
 use proptest::prelude::*;
 
-fn shapes_of(lines: &[&str]) -> Vec<String> {
+fn collect_shapes(lines: &[&str]) -> Vec<String> {
     let mut splitter = Splitter::new();
     let mut shapes: Vec<String> = lines.iter().map(|line| splitter.split(line).unwrap().shape.to_owned()).collect();
     shapes.dedup();
@@ -11,9 +11,9 @@ fn shapes_of(lines: &[&str]) -> Vec<String> {
 
 #[track_caller]
 fn check(lines: &[&str], want: &[&str]) {
-    let shapes = shapes_of(lines);
+    let shapes = collect_shapes(lines);
     let joined = join_shapes(&shapes.iter().map(String::as_str).collect::<Vec<_>>());
-    assert_eq!(joined.iter().map(|one| one.pattern.replace(PLACEHOLDER, "<_>")).collect::<Vec<_>>(), want);
+    assert_eq!(joined.iter().map(|group| group.pattern.replace(PLACEHOLDER, "<_>")).collect::<Vec<_>>(), want);
 }
 
 #[test]
@@ -55,14 +55,14 @@ proptest! {
     ) {
         let mut shapes: Vec<&str> = shapes.iter().map(String::as_str).collect();
         let joined = join_shapes(&shapes);
-        let mut indexes: Vec<usize> = joined.iter().flat_map(|one| one.shapes.clone()).collect();
+        let mut indexes: Vec<usize> = joined.iter().flat_map(|group| group.shapes.clone()).collect();
         indexes.sort_unstable();
         prop_assert_eq!(indexes, (0..shapes.len()).collect::<Vec<_>>());
         for JoinedShapes { pattern, shapes: members } in &joined {
             prop_assert!(members.iter().all(|index| pattern.split(PLACEHOLDER).all(|text| shapes[*index].contains(text))));
         }
         shapes.reverse();
-        let sorted = |joined: Vec<JoinedShapes>| joined.into_iter().map(|one| one.pattern).collect::<std::collections::BTreeSet<_>>();
+        let sorted = |joined: Vec<JoinedShapes>| joined.into_iter().map(|group| group.pattern).collect::<std::collections::BTreeSet<_>>();
         prop_assert_eq!(sorted(join_shapes(&shapes)), sorted(joined));
     }
 }

@@ -2,27 +2,29 @@ use super::*;
 use crate::matcher::Matcher;
 use proptest::prelude::*;
 
-fn of(variables: &[&str]) -> LetterTrigrams {
+fn build_trigrams(variables: &[&str]) -> LetterTrigrams {
     let mut trigrams = LetterTrigrams::new();
-    variables.iter().for_each(|variable| trigrams.insert(variable));
+    for variable in variables.iter() {
+        trigrams.insert(variable);
+    }
     trigrams
 }
 
 #[test]
 fn letters_in_a_row_are_found_in_any_case() {
-    let trigrams = of(&["x1TIMEout7", "4ab", "9\u{212a}elvin"]);
+    let trigrams = build_trigrams(&["x1TIMEout7", "4ab", "9\u{212a}elvin"]);
     for word in ["time", "timeout", "eou", "ab", "1ti", "kelvin"] {
-        assert!(trigrams.may_hold_all(&trigrams_of(word)), "{word}");
+        assert!(trigrams.may_hold_all(&collect_trigrams(word)), "{word}");
     }
     for word in ["times", "xti", "tab", "out7out"] {
-        let is_held = trigrams.may_hold_all(&trigrams_of(word));
+        let is_held = trigrams.may_hold_all(&collect_trigrams(word));
         assert_eq!(is_held, word == "out7out", "{word}");
     }
 }
 
 #[test]
 fn they_are_read_as_they_were_written_and_each_flipped_bit_is_found() {
-    let trigrams = of(&["abc1", "zzz2", "aaa3"]);
+    let trigrams = build_trigrams(&["abc1", "zzz2", "aaa3"]);
     let bytes = trigrams.encode();
     assert_eq!(LetterTrigrams::read(&bytes).unwrap(), trigrams);
     for bit in 0..bytes.len() * 8 {

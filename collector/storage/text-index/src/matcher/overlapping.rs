@@ -4,12 +4,12 @@
 
 /// For each prefix of the needle, the length of its longest proper border: a beginning that is its end as well.
 #[derive(Debug, Clone)]
-pub(super) struct Overlapping {
+pub(super) struct OverlapTable {
     border: Box<[usize]>,
 }
 
-impl Overlapping {
-    pub(super) fn new(needle: &[u8]) -> Overlapping {
+impl OverlapTable {
+    pub(super) fn new(needle: &[u8]) -> OverlapTable {
         let mut border = vec![0; needle.len()];
         let mut matched = 0;
         for index in 1..needle.len() {
@@ -19,10 +19,10 @@ impl Overlapping {
             matched += usize::from(needle[index] == needle[matched]);
             border[index] = matched;
         }
-        Overlapping { border: border.into() }
+        OverlapTable { border: border.into() }
     }
 
-    /// True when `accept` takes the start of any occurrence. The needle is the one given to [`Overlapping::new`].
+    /// True when `accept` takes the start of any occurrence. The needle is the one given to [`OverlapTable::new`].
     pub(super) fn any(&self, needle: &[u8], text: &[u8], accept: impl Fn(usize) -> bool) -> bool {
         debug_assert_eq!(needle.len(), self.border.len(), "one table per needle");
         if needle.is_empty() {

@@ -121,7 +121,7 @@ proptest::proptest! {
 
     #[test]
     fn any_term_in_any_text_is_judged_like_the_reference((text, term) in testkit::generate::text_and_term()) {
-        let matcher = matcher_of(&term);
+        let matcher = term_matcher(&term);
         let want = testkit::naive::term_matches(&term, &text);
         proptest::prop_assert_eq!(matcher.is_match(&text), want, "{:?} in {:?}", term, text);
         let want = testkit::naive::term_matches_as_written(&term, &text);
@@ -132,11 +132,11 @@ proptest::proptest! {
     #[test]
     fn a_text_that_repeats_is_judged_like_the_reference((text, term) in testkit::generate::text_and_term(), times in 1..120usize) {
         let long = format!("{}{text}", format!("{text}x").repeat(times));
-        let matcher = matcher_of(&term);
+        let matcher = term_matcher(&term);
         proptest::prop_assert_eq!(matcher.is_match(&long), testkit::naive::term_matches(&term, &long));
     }
 }
 
-fn matcher_of(term: &model::Term) -> Matcher {
+fn term_matcher(term: &model::Term) -> Matcher {
     Matcher::new(Needle { text: &term.text, is_open_start: term.is_open_start, is_open_end: term.is_open_end })
 }

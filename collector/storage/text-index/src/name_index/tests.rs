@@ -14,16 +14,18 @@ const NAMES: [(&str, &str); 10] = [
     ("503", ""),
 ];
 
-fn index_of<'a>(names: impl IntoIterator<Item = (&'a str, &'a str)>) -> NameIndex {
+fn build_index<'a>(names: impl IntoIterator<Item = (&'a str, &'a str)>) -> NameIndex {
     let mut builder = NameIndexBuilder::new().unwrap();
-    names.into_iter().for_each(|(name, description)| builder.add(name, description).unwrap());
+    for (name, description) in names {
+        builder.add(name, description).unwrap();
+    }
     builder.finish().unwrap()
 }
 
 /// Compares the matches, best first. One with a typing error is marked with `~`.
 #[track_caller]
 fn check(query: &str, want: &[&str]) {
-    let mut matches = index_of(NAMES).search(query, &|_| true, &|| true).unwrap();
+    let mut matches = build_index(NAMES).search(query, &|_| true, &|| true).unwrap();
     matches.sort_by_key(|found| found.cost);
     let shown = |found: &NameMatch| format!("{}{}", if found.has_typo() { "~" } else { "" }, NAMES[found.number].0);
     assert_eq!(matches.iter().map(shown).collect::<Vec<_>>(), want, "query: {query}");
@@ -76,9 +78,9 @@ fn a_query_in_the_wrong_keyboard_layout_is_understood() {
 
 #[test]
 fn an_empty_query_lists_the_wanted_names_and_an_empty_index_none() {
-    let found = index_of(NAMES).search(" / ", &|number| number < 2, &|| true).unwrap();
+    let found = build_index(NAMES).search(" / ", &|number| number < 2, &|| true).unwrap();
     assert_eq!(found, [NameMatch { number: 0, cost: 0 }, NameMatch { number: 1, cost: 0 }]);
-    assert_eq!(index_of([]).search("a", &|_| true, &|| true).unwrap(), []);
+    assert_eq!(build_index([]).search("a", &|_| true, &|| true).unwrap(), []);
 }
 
 proptest! {
@@ -86,7 +88,7 @@ proptest! {
 
     #[test]
     fn any_name_is_found_by_itself(names in prop::collection::vec("\\PC{0,100}", 1..4)) {
-        let index = index_of(names.iter().map(|name| (name.as_str(), name.as_str())));
+        let index = build_index(names.iter().map(|name| (name.as_str(), name.as_str())));
         for (number, name) in names.iter().enumerate() {
             let want = NameMatch { number, cost: 0 };
             prop_assert!(index.search(name, &|_| true, &|| true).unwrap().contains(&want));

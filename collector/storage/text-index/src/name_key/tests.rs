@@ -2,7 +2,7 @@ use super::*;
 
 #[track_caller]
 fn check(text: &str, want: &str) {
-    assert_eq!(NameKey::of(text, 256).terms(), want, "text: {text}");
+    assert_eq!(NameKey::new(text, 256).terms(), want, "text: {text}");
 }
 
 #[test]
@@ -22,9 +22,9 @@ fn every_state_of_korean_typing_is_a_prefix_of_the_finished_name() {
         &["호", "화", "환", "환ㅂ", "환부", "환불"],
     ];
     for states in typed {
-        let finished = NameKey::of(states[states.len() - 1], 256).letters;
+        let finished = NameKey::new(states[states.len() - 1], 256).letters;
         for state in states {
-            let letters = NameKey::of(state, 256).letters;
+            let letters = NameKey::new(state, 256).letters;
             assert!(!letters.is_empty() && finished.starts_with(&letters), "{state}: {letters} in {finished}");
         }
     }
@@ -33,7 +33,7 @@ fn every_state_of_korean_typing_is_a_prefix_of_the_finished_name() {
 #[test]
 fn every_modern_jamo_has_keys_and_decomposed_text_equals_composed() {
     for character in ('ㄱ'..='ㅣ').chain('가'..='힣') {
-        let letters = NameKey::of(&character.to_string(), 256).letters;
+        let letters = NameKey::new(&character.to_string(), 256).letters;
         assert!(!letters.is_empty() && letters.bytes().all(|key| key.is_ascii_uppercase()), "{character}: {letters}");
     }
     check(&"결제".nfd().collect::<String>(), "RUFWP WP");

@@ -125,17 +125,17 @@ impl Layout {
         let mut layout = Layout { count, blocks: Vec::new(), words: Vec::new() };
         let mut offset = head_bytes + 4;
         for (at, first) in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).zip((0..).step_by(SHAPES_PER_BLOCK)) {
-            let mut place = read_entry(bytes, at, offset)?;
-            place.entries = SHAPES_PER_BLOCK.min(entries.saturating_sub(first));
-            let (blocks, bytes_max) = match place.entries {
+            let mut index = read_entry(bytes, at, offset)?;
+            index.entries = SHAPES_PER_BLOCK.min(entries.saturating_sub(first));
+            let (blocks, bytes_max) = match index.entries {
                 0 => (&mut layout.words, WORD_BLOCK_BYTES_MAX),
                 entries => (&mut layout.blocks, entries * (SHAPE_BYTES_MAX + 1)),
             };
-            if place.plain_bytes > bytes_max {
+            if index.plain_bytes > bytes_max {
                 return Err(damaged(at));
             }
-            offset = offset.checked_add(place.packed_bytes).ok_or(damaged(at))?;
-            blocks.push(place);
+            offset = offset.checked_add(index.packed_bytes).ok_or(damaged(at))?;
+            blocks.push(index);
         }
         if offset != bytes.len() {
             return Err(damaged(bytes.len()));
@@ -146,13 +146,15 @@ impl Layout {
 
 /// For fuzzing: makes all checksums valid that the head locates.
 #[cfg(any(test, feature = "fuzz"))]
-pub(super) fn mend_checksums(bytes: &mut [u8]) {
+pub(super) fn repair_checksums(bytes: &mut [u8]) {
     let sum_of = |bytes: &[u8], offset: usize, length: usize| {
         bytes.get(offset..).and_then(|rest| rest.get(..length)).map(crc32c::crc32c)
     };
     let put = |bytes: &mut [u8], at: usize, sum: Option<u32>| {
-        if let (Some(sum), Some(place)) = (sum, bytes.get_mut(at..).and_then(|rest| rest.get_mut(..4))) {
-            place.copy_from_slice(&sum.to_le_bytes());
+        if let Some(sum) = sum
+            && let Some(index) = bytes.get_mut(at..).and_then(|rest| rest.get_mut(..4))
+        {
+            index.copy_from_slice(&sum.to_le_bytes());
         }
     };
     let count = length_at(WHAT, bytes, 16).unwrap_or(usize::MAX);

@@ -25,7 +25,7 @@ impl ShapeList {
     }
 
     /// The texts of an unpacked block. `None` when it is not one.
-    pub(super) fn of_block(plain: Vec<u8>, entries: usize) -> Option<ShapeList> {
+    pub(super) fn from_block(plain: Vec<u8>, entries: usize) -> Option<ShapeList> {
         let ends: Vec<usize> = memchr_iter(END, &plain).collect();
         let is_whole = ends.len() == entries && plain.last() == Some(&END);
         is_whole.then_some(ShapeList { texts: String::from_utf8(plain).ok()?, ends })

@@ -1,7 +1,7 @@
 use super::*;
 use crate::limits::WORD_INDEX_WORDS_MAX;
 use crate::splitter::PLACEHOLDER;
-use crate::tests::{needle_of, rich_text_and_term};
+use crate::tests::{rich_text_and_term, term_needle};
 use crate::{Needle, ShapeTable, Splitter, for_each_key_in_variables};
 use proptest::prelude::*;
 
@@ -89,7 +89,8 @@ fn a_word_is_found_without_the_texts_of_shapes() {
     let mut bytes = ShapeIndex::encode(&["disk full", "full\\n", "job\\nfull"], LEVEL);
     let block = ShapeIndex::open(bytes.clone()).unwrap().layout.blocks[0].offset;
     bytes[block] ^= 1;
-    let (index, matcher) = (ShapeIndex::open(bytes).unwrap(), ShapeMatcher::new(whole("Full")));
+    let index = ShapeIndex::open(bytes).unwrap();
+    let matcher = ShapeMatcher::new(whole("Full"));
     let want = ShapeResult { always: vec![0, 1], depends: Vec::new() };
     assert_eq!(index.find(&matcher, EscapedWords::Absent, None), Ok(want));
     assert!(!index.needs_forms(&matcher, EscapedWords::Absent));
@@ -146,7 +147,7 @@ proptest! {
         let sorted = table.sorted();
         let index = opened(&sorted.texts);
         for (_, term) in &all {
-            let matcher = ShapeMatcher::new(needle_of(term));
+            let matcher = ShapeMatcher::new(term_needle(term));
             for ((text, _), number) in all.iter().zip(&numbers) {
                 let Some(number) = number.map(|number| sorted.final_number[usize::try_from(number).unwrap()]) else { continue };
                 // The text is a row group of its own, so that no other text's keys hide a missing one.

@@ -16,14 +16,14 @@ mod runs;
 mod spans;
 
 use crate::fold::{collapse_white_space, fold};
-use crate::letter_trigrams::trigrams_of;
+use crate::letter_trigrams::collect_trigrams;
 use crate::matcher::{Matcher, Needle};
 use crate::readings::{Readings, has_escapes};
 use crate::shape_text::ShapeText;
 use crate::splitter::PLACEHOLDER;
 use crate::variable_form::{CharacterSet, VariableForm};
-use crate::word_keys::{for_each_required_word, key_of};
-use runs::{Place, Runs};
+use crate::word_keys::{for_each_required_word, word_key};
+use runs::{RunLocation, Runs};
 use spans::Span;
 
 /// Where a needle occurs.
@@ -43,7 +43,7 @@ pub(super) enum Occurs {
 #[derive(Debug, Clone)]
 pub struct ShapeNeedle {
     matcher: Matcher,
-    needle: alignment::Aligned,
+    needle: alignment::AlignedNeedle,
     /// Pieces of the needle that may lie in one variable, and their characters.
     spans: Vec<(Span, CharacterSet)>,
     /// The characters of the needle.
@@ -66,24 +66,26 @@ impl ShapeNeedle {
     /// Prepares a needle.
     pub(super) fn new(needle: Needle<'_>, readings: Readings) -> ShapeNeedle {
         let text = collapse_white_space(&fold(needle.text)).into_owned();
-        let spans = spans::of(&text, needle.open_ends());
+        let spans = spans::find_spans(&text, needle.open_ends());
         let may_lie_in_variable = spans.iter().any(|span| span.start == 0 && span.end == text.len());
         let has_placeholder = text.contains(PLACEHOLDER);
         let is_in_one = !spans.is_empty() && spans.iter().all(|span| span.start == 0 && span.end == text.len());
-        let characters = |span: Span| (span, CharacterSet::of(&text.as_bytes()[span.start..span.end]));
+        let characters = |span: Span| (span, CharacterSet::from_bytes(&text.as_bytes()[span.start..span.end]));
         let needs_variables = has_placeholder || text.bytes().any(|byte| byte.is_ascii_digit());
         // Only a single run of ASCII is known to be inside a variable in every reading.
         let is_run = readings == Readings::First || text.bytes().all(|byte| byte.is_ascii_alphanumeric());
         let mut matcher = ShapeNeedle {
             matcher: Matcher::new(needle),
             readings,
-            runs: Runs::of(&text),
+            runs: Runs::from_needle(&text),
             is_only_in_variables: is_in_one && needs_variables && is_run,
             needs_variables,
-            characters: CharacterSet::of(text.as_bytes()),
-            runs_in_variables: spans::runs_with_digits(&text).map(|run| CharacterSet::of(run.as_bytes())).collect(),
+            characters: CharacterSet::from_bytes(text.as_bytes()),
+            runs_in_variables: spans::runs_with_digits(&text)
+                .map(|run| CharacterSet::from_bytes(run.as_bytes()))
+                .collect(),
             spans: spans.into_iter().map(characters).collect(),
-            needle: alignment::Aligned::new(text, needle.open_ends()),
+            needle: alignment::AlignedNeedle::new(text, needle.open_ends()),
             may_lie_in_variable,
             is_in_one,
             variable_keys: Vec::new(),
@@ -99,30 +101,32 @@ impl ShapeNeedle {
         let text = self.needle.text();
         // A word between escapes may be a variable in one reading and not in another; words with digits always are.
         let is_in_one = is_in_one && !(self.readings == Readings::All && self.needs_variables);
-        let (mut keys, mut words) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
+        let mut words = Vec::new();
         for_each_required_word(text, needle.open_ends(), &mut |range| {
             let word = &text[range.clone()];
             let has_digit = word.bytes().any(|byte| byte.is_ascii_digit());
             if has_digit || is_in_one {
-                keys.push(key_of(word));
+                keys.push(word_key(word));
             }
             if !self.spans.iter().any(|(span, _)| span.start <= range.start && range.end <= span.end) {
                 words.push(word.to_owned());
             }
         });
         if is_in_one {
-            self.variable_trigrams = trigrams_of(text);
+            self.variable_trigrams = collect_trigrams(text);
         } else if self.is_in_one {
             // An escape beyond ASCII may join two runs to a word: only those of ASCII lie in one variable.
             let runs = text.split(|character: char| !character.is_ascii_alphanumeric());
             let with_digits = runs.filter(|run| run.bytes().any(|byte| byte.is_ascii_digit()));
-            self.variable_trigrams = with_digits.flat_map(trigrams_of).collect();
+            self.variable_trigrams = with_digits.flat_map(collect_trigrams).collect();
             self.variable_trigrams.sort_unstable();
             self.variable_trigrams.dedup();
         }
         keys.sort_unstable();
         keys.dedup();
-        (self.variable_keys, self.words) = (keys, words);
+        self.variable_keys = keys;
+        self.words = words;
     }
 
     /// Judges the texts of a shape.
@@ -131,11 +135,11 @@ impl ShapeNeedle {
             Occurs::Always
         } else if self.readings == Readings::All && has_escapes(shape.text().as_bytes()) {
             let is_one_run = || self.needle.text().bytes().all(|byte| byte.is_ascii_alphanumeric());
-            match self.runs.place_in(shape) {
-                Place::Nowhere => Occurs::Never,
-                Place::Shape | Place::Variables if self.needs_variables => Occurs::Depends,
-                Place::Variables if is_one_run() => Occurs::Depends,
-                Place::Shape | Place::Variables => Occurs::Perhaps,
+            match self.runs.position_in(shape) {
+                RunLocation::Nowhere => Occurs::Never,
+                RunLocation::Shape | RunLocation::Variables if self.needs_variables => Occurs::Depends,
+                RunLocation::Variables if is_one_run() => Occurs::Depends,
+                RunLocation::Shape | RunLocation::Variables => Occurs::Perhaps,
             }
         } else if self.may_complete_in_variables(shape) {
             Occurs::Depends
@@ -159,8 +163,7 @@ impl ShapeNeedle {
 
     /// False when one of the needle's runs with a digit is in no variable of these forms.
     fn may_hold_runs(&self, forms: &[VariableForm]) -> bool {
-        let may_hold = |run: &CharacterSet| forms.iter().any(|form| form.characters().may_fold_to(*run));
-        self.runs_in_variables.iter().all(may_hold)
+        self.runs_in_variables.iter().all(|run| forms.iter().any(|form| form.characters().may_fold_to(*run)))
     }
 
     /// False when no variable of these forms holds the whole needle.

@@ -1,8 +1,8 @@
 use super::*;
 use crate::readings::has_escapes;
 use crate::splitter::PLACEHOLDER;
-use crate::tests::{needle_of, rich_text, rich_text_and_term, word_keys_of};
-use crate::word_keys::key_of;
+use crate::tests::{collect_word_keys, rich_text, rich_text_and_term, term_needle};
+use crate::word_keys::word_key;
 use crate::{LetterTrigrams, ShapeForms, Splitter};
 use ShapeVerdict::{Always, Never};
 use proptest::prelude::*;
@@ -30,13 +30,15 @@ fn check(term: &str, shape: &str, want: ShapeVerdict) {
 /// The verdict over a text's shape when its variables are known to be of the form of all of `texts`.
 #[track_caller]
 fn check_known(term: &str, texts: &[&str], want: ShapeVerdict) {
-    let (mut splitter, mut forms, mut shape) = (Splitter::new(), ShapeForms::default(), String::new());
+    let mut splitter = Splitter::new();
+    let mut forms = ShapeForms::default();
+    let mut shape = String::new();
     for text in texts {
         let split = splitter.split(text).unwrap();
         shape = split.shape.to_owned();
         forms.widen(0, split.variables());
     }
-    assert_eq!(matcher(term).verdict(ShapeText::new(&shape, forms.of(0))), want, "{term:?} in {texts:?}");
+    assert_eq!(matcher(term).verdict(ShapeText::new(&shape, forms.get(0))), want, "{term:?} in {texts:?}");
 }
 
 #[test]
@@ -106,7 +108,7 @@ fn open_ends_reach_into_variables() {
 #[test]
 fn of_several_needles_each_must_be_possible() {
     let piece = |text: &'static str| Needle { text, is_open_start: true, is_open_end: true };
-    let matcher = ShapeMatcher::of_all(&[piece("took"), piece("time")], |shape: ShapeText<'_>| {
+    let matcher = ShapeMatcher::for_all(&[piece("took"), piece("time")], |shape: ShapeText<'_>| {
         (shape.text().contains("timeout") || shape.text().contains("Timeout"))
             .then(|| shape.text().contains("timeout took"))
     });
@@ -147,7 +149,7 @@ fn a_placeholder_in_a_needle_is_looked_for_in_the_text() {
 #[test]
 fn what_variables_must_hold_is_named() {
     let keys = |words: &[&str]| {
-        let mut keys: Vec<u64> = words.iter().map(|word| key_of(word)).collect();
+        let mut keys: Vec<u64> = words.iter().map(|word| word_key(word)).collect();
         keys.sort_unstable();
         keys
     };
@@ -177,13 +179,13 @@ proptest! {
     fn a_shape_never_misleads((text, term) in rich_text_and_term()) {
         let mut splitter = Splitter::new();
         let Some(split) = splitter.split(&text) else { return Ok(()) };
-        let matcher = ShapeMatcher::new(needle_of(&term));
+        let matcher = ShapeMatcher::new(term_needle(&term));
         let is_match = testkit::naive::term_matches(&term, &text);
-        let own = &matcher.needles()[0];
+        let needle = &matcher.needles()[0];
         let verdict = matcher.verdict(ShapeText::new(split.shape, None));
         let mut forms = ShapeForms::default();
         forms.widen(0, split.variables());
-        let by_form = matcher.verdict(ShapeText::new(split.shape, forms.of(0)));
+        let by_form = matcher.verdict(ShapeText::new(split.shape, forms.get(0)));
         for verdict in [verdict, by_form] {
             match verdict {
                 Always => prop_assert!(is_match, "{:?} in {:?}", term, text),
@@ -196,22 +198,25 @@ proptest! {
         let is_ruled_out = matches!((verdict, by_form), (ShapeVerdict::Depends(_), Never));
         prop_assert!(by_form == verdict || is_ruled_out, "forms only rule out");
         if verdict != Never && !has_escapes(text.as_bytes()) {
-            let words = word_keys_of(split.shape);
-            prop_assert!(matcher.words().iter().all(|word| words.contains(&key_of(word))) || !is_match);
+            let words = collect_word_keys(split.shape);
+            prop_assert!(matcher.words().iter().all(|word| words.contains(&word_key(word))) || !is_match);
         }
         if verdict == Depends && is_match {
-            let (mut keys, mut trigrams) = (std::collections::BTreeSet::new(), LetterTrigrams::new());
+            let mut keys = std::collections::BTreeSet::new();
+let mut trigrams = LetterTrigrams::new();
             crate::for_each_key_in_variables(split, &mut |key| {
                 keys.insert(key);
             });
-            split.variables().for_each(|variable| trigrams.insert(variable));
-            prop_assert!(own.variable_keys().iter().all(|key| keys.contains(key)), "{:?} in {:?}", term, text);
-            prop_assert!(trigrams.may_hold_all(own.variable_trigrams()), "{:?} in {:?}", term, text);
+            for variable in split.variables() {
+trigrams.insert(variable);
+}
+            prop_assert!(needle.variable_keys().iter().all(|key| keys.contains(key)), "{:?} in {:?}", term, text);
+            prop_assert!(trigrams.may_hold_all(needle.variable_trigrams()), "{:?} in {:?}", term, text);
         }
         if matcher.is_only_in_variables() {
             let has_variable = split.shape.contains(PLACEHOLDER);
             prop_assert_eq!(verdict, if has_variable { Depends } else { Never });
-            prop_assert_eq!(matcher.verdict_of_variables(forms.of(0)), by_form);
+            prop_assert_eq!(matcher.verdict_of_variables(forms.get(0)), by_form);
         }
     }
 
@@ -224,12 +229,11 @@ proptest! {
     ) {
         let mut splitter = Splitter::new();
         let Some(split) = splitter.split(&text) else { return Ok(()) };
-        let needles: Vec<Needle<'_>> = terms.iter().map(needle_of).collect();
+        let needles: Vec<Needle<'_>> = terms.iter().map(term_needle).collect();
         let wanted = enough.clone();
-        let judge = move |shape: ShapeText<'_>| shape.text().contains(&*wanted).then_some(true);
-        let matcher = ShapeMatcher::of_all(&needles, judge);
+        let matcher = ShapeMatcher::for_all(&needles, move |shape: ShapeText<'_>| shape.text().contains(&*wanted).then_some(true));
         let holds_all = terms.iter().all(|term| testkit::naive::term_matches_as_written(term, &text));
-        let parts = ShapeMatcher::of_parts(&needles);
+        let parts = ShapeMatcher::from_parts(&needles);
         if parts.verdict(ShapeText::new(split.shape, None)) == Never {
             let holds_all = |text: &String| terms.iter().all(|term| testkit::naive::term_matches_as_written(term, text));
             prop_assert!(!testkit::naive::readings(&text).iter().any(holds_all), "{:?} in {:?}", terms, text);
@@ -239,9 +243,10 @@ proptest! {
             Never => prop_assert!(!holds_all, "{:?} in {:?}", terms, text),
             ShapeVerdict::Depends(_) if !holds_all => {}
             ShapeVerdict::Depends(depends) => {
-                let (mut keys, mut trigrams) = (std::collections::BTreeSet::new(), LetterTrigrams::new());
+                let mut keys = std::collections::BTreeSet::new();
+let mut trigrams = LetterTrigrams::new();
                 for variable in split.variables() {
-                    keys.extend(word_keys_of(variable));
+                    keys.extend(collect_word_keys(variable));
                     trigrams.insert(variable);
                 }
                 for (number, needle) in matcher.needles().iter().enumerate() {

@@ -27,7 +27,9 @@ fn the_empty_shape_is_one_too() {
 fn sorted_texts_lead_back_to_the_first_numbers() {
     let mut table = ShapeTable::new(SEALED_SHAPES);
     let texts = ["disk full", "", "Zebra", "검색", "connect"];
-    texts.iter().for_each(|text| assert!(table.number(text).is_some()));
+    for text in texts.iter() {
+        assert!(table.number(text).is_some());
+    }
     let sorted = table.sorted();
     assert_eq!(sorted.texts, ["", "Zebra", "connect", "disk full", "검색"]);
     assert_eq!(sorted.final_number, [3, 0, 1, 4, 2]);

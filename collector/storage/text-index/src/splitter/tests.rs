@@ -76,7 +76,7 @@ fn what_is_settled_stays_settled_when_it_is_composed() {
     }
 }
 
-fn word_keys_of(text: &str) -> BTreeSet<u64> {
+fn collect_word_keys(text: &str) -> BTreeSet<u64> {
     let mut keys = BTreeSet::new();
     for_each_word_key_as_written(text, &mut |key| {
         keys.insert(key);
@@ -91,7 +91,8 @@ proptest! {
     fn a_plain_text_is_split_the_same_by_the_fast_path(
         text in "([a-zA-Z0-9]{0,70}|[ -~]{1,3}|[\\x00-\\x7f]|deadbeef-dead-beef-cafe-abcdefabcdef|[0-9a-f-]{34,38}){0,12}",
     ) {
-        let (mut splitter, mut slow) = (Splitter::new(), Splitter::new());
+        let mut splitter = Splitter::new();
+let mut slow = Splitter::new();
         let split = splitter.split(&text).expect("ASCII has a shape");
         let expected = slow.split_any(&text).expect("ASCII has a shape");
         prop_assert_eq!(split.shape, expected.shape);
@@ -104,7 +105,7 @@ proptest! {
         let Some(split) = splitter.split(&text) else { return Ok(()) };
         let mut whole = String::new();
         let mut folded = String::new();
-        let mut keys: BTreeSet<u64> = word_keys_of(split.shape);
+        let mut keys: BTreeSet<u64> = collect_word_keys(split.shape);
         let mut variables = split.variables();
         for piece in split.shape.split_inclusive(PLACEHOLDER) {
             let fixed = piece.trim_end_matches(PLACEHOLDER);
@@ -114,13 +115,13 @@ proptest! {
                 let variable = variables.next().unwrap();
                 whole.push_str(variable);
                 folded.push_str(&fold(variable));
-                keys.extend(word_keys_of(variable));
+                keys.extend(collect_word_keys(variable));
             }
         }
         prop_assert_eq!(variables.next(), None);
         prop_assert_eq!(&whole, &text);
         prop_assert_eq!(&folded, &fold(&text));
-        prop_assert_eq!(keys, word_keys_of(&text));
+        prop_assert_eq!(keys, collect_word_keys(&text));
         prop_assert!(!split.shape.bytes().any(|byte| byte.is_ascii_digit()));
     }
 }

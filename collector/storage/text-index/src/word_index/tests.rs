@@ -3,7 +3,7 @@ use super::*;
 #[track_caller]
 fn check(texts: &[&str], word: &str, want: &[u32]) {
     let blocks = encode(texts);
-    let found = numbers_with(&blocks[block_of(word, blocks.len())], word, u32::try_from(texts.len()).unwrap());
+    let found = numbers_with(&blocks[word_block(word, blocks.len())], word, u32::try_from(texts.len()).unwrap());
     assert_eq!(found.as_deref(), Some(want), "{word:?}");
 }
 

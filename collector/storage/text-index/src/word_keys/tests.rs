@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::{needle_of, rich_text_and_term, word_keys_of};
+use crate::tests::{collect_word_keys, rich_text_and_term, term_needle};
 use proptest::prelude::*;
 use unicode_normalization::UnicodeNormalization;
 
@@ -11,7 +11,7 @@ fn check(text: &str, want: &[&str]) {
     assert_eq!(words, want, "input: {text:?}");
     let mut keys = Vec::new();
     for_each_word_key(text, &mut |key| keys.push(key));
-    assert_eq!(keys, want.iter().map(|word| key_of(word)).collect::<Vec<_>>(), "input: {text:?}");
+    assert_eq!(keys, want.iter().map(|word| word_key(word)).collect::<Vec<_>>(), "input: {text:?}");
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn runs_are_words_and_rows_of_syllables_are_pairs() {
 
 #[track_caller]
 fn check_required(text: &str, is_open_start: bool, is_open_end: bool, want: &[&str]) {
-    let mut want: Vec<u64> = want.iter().map(|word| key_of(word)).collect();
+    let mut want: Vec<u64> = want.iter().map(|word| word_key(word)).collect();
     want.sort_unstable();
     assert_eq!(required_word_keys(Needle { text, is_open_start, is_open_end }), want, "input: {text:?}");
 }
@@ -48,15 +48,15 @@ fn only_words_that_are_whole_are_required() {
 /// Keys are in stored blooms, so they must stay what they are.
 #[test]
 fn keys_stay_as_they_are() {
-    assert_eq!(key_of("timeout"), 11_343_068_436_769_271_834);
+    assert_eq!(word_key("timeout"), 11_343_068_436_769_271_834);
 }
 
 /// Texts of ASCII with words of all lengths, so that some go over the border of a block and some are longer than one.
 fn ascii_text() -> impl Strategy<Value = String> {
     let length = prop_oneof![3 => 1..12usize, 1 => 55..75usize, 1 => 1..140usize];
     let word = (length, any::<u64>()).prop_map(|(length, seed)| {
-        let places = (0u32..).take(length).map(|place| usize::try_from(seed.rotate_left(place) % 9).unwrap());
-        places.map(|place| char::from(b"abcXYZ019"[place])).collect::<String>()
+        let positions = (0u32..).take(length).map(|index| usize::try_from(seed.rotate_left(index) % 9).unwrap());
+        positions.map(|index| char::from(b"abcXYZ019"[index])).collect::<String>()
     });
     let pieces = prop::collection::vec((word, prop::sample::select(vec![" ", "-", "_", ": ", "\u{1a}", "..."])), 0..12);
     pieces.prop_map(|pieces| pieces.into_iter().map(|(word, separator)| word + separator).collect())
@@ -71,7 +71,7 @@ proptest! {
         for text in [&text[..], &text[..cut.index(text.len() + 1)]] {
             let folded = fold(text);
             let mut want = Vec::new();
-            for_each_indexed_word(&folded, &mut |word| want.push(key_of(&folded[word.range])));
+            for_each_indexed_word(&folded, &mut |word| want.push(word_key(&folded[word.range])));
             let mut keys = Vec::new();
             for_each_word_key(text, &mut |key| keys.push(key));
             prop_assert_eq!(keys, want, "{}", text);
@@ -81,8 +81,8 @@ proptest! {
     #[test]
     fn a_text_in_which_a_needle_occurs_holds_all_required_keys((text, term) in rich_text_and_term()) {
         if testkit::naive::term_matches(&term, &text) {
-            let keys = word_keys_of(&text);
-            for key in required_word_keys(needle_of(&term)) {
+            let keys = collect_word_keys(&text);
+            for key in required_word_keys(term_needle(&term)) {
                 prop_assert!(keys.contains(&key), "{:?} in {:?}", term, text);
             }
         }
@@ -92,9 +92,10 @@ proptest! {
     fn texts_that_compare_as_equal_have_equal_keys(text in crate::tests::rich_text()) {
         // The case of an escape counts: `\\N` is none.
         let text = text.replace('\\', "/");
-        let (composed, decomposed): (String, String) = (text.nfc().collect(), text.nfd().collect());
-        prop_assert_eq!(word_keys_of(&composed), word_keys_of(&text));
-        prop_assert_eq!(word_keys_of(&decomposed), word_keys_of(&text));
-        prop_assert_eq!(word_keys_of(&fold(&text)), word_keys_of(&text));
+        let composed: String = text.nfc().collect();
+let decomposed: String = text.nfd().collect();
+        prop_assert_eq!(collect_word_keys(&composed), collect_word_keys(&text));
+        prop_assert_eq!(collect_word_keys(&decomposed), collect_word_keys(&text));
+        prop_assert_eq!(collect_word_keys(&fold(&text)), collect_word_keys(&text));
     }
 }

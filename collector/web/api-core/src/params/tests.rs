@@ -55,9 +55,9 @@ fn shared_parameters_are_as_strict_as_those_of_the_route() {
     }
     let read =
         |uri| given::<Own>(Query::try_from_uri(&http::Uri::from_static(uri))).map_err(|error| error.into_parts().1);
-    let own = read("/?q=disk&end=5&explain=true&limit=3").unwrap();
-    assert_eq!((&*own.ctx.q, own.ctx.end.as_deref(), own.limit.as_deref()), ("disk", Some("5"), Some("3")));
-    assert!(own.ctx.is_explained().unwrap());
+    let parsed = read("/?q=disk&end=5&explain=true&limit=3").unwrap();
+    assert_eq!((&*parsed.ctx.q, parsed.ctx.end.as_deref(), parsed.limit.as_deref()), ("disk", Some("5"), Some("3")));
+    assert!(parsed.ctx.is_explained().unwrap());
     let want = "unknown parameter `query`; allowed: `end`, `explain`, `limit`, `q`, `since`, `start`, `tz`";
     assert_eq!(read("/?q=a&query=x").unwrap_err(), want);
     assert_eq!(read("/?q=a&q=b").unwrap_err(), "duplicate field `q`");

@@ -50,5 +50,5 @@ fn a_record_shows_what_was_sent_and_nothing_else() {
         "attributes_repeated": [{ "key": "n", "value": "NaN" }],
         "resource": { "service.name": "shop" },
     });
-    assert_eq!(crate::json::text_of(&record(&sample())), want.to_string());
+    assert_eq!(crate::json::value_text(&record(&sample())), want.to_string());
 }

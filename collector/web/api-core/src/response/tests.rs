@@ -49,7 +49,7 @@ async fn a_piece_that_does_not_fit_leaves_no_trace() {
     let mut text = ResponseWriter::new(memory.clone(), &guard);
     text.piece(|text| text.write_all(b"[")).unwrap();
     let long = vec![b'x'; CHUNK_BYTES * 2];
-    assert_eq!(text.piece(|text| text.write_all(&long)), Err(Stopped::Memory));
+    assert_eq!(text.piece(|text| text.write_all(&long)), Err(StopReason::Memory));
     assert_eq!(memory.used_bytes(), CHUNK);
     assert_eq!(text.finish(JSON, "]".to_owned()).chunks.concat(), b"[]");
 }
@@ -61,23 +61,25 @@ fn nothing_is_written_for_a_caller_who_has_gone() {
     let mut text = ResponseWriter::new(MemoryBudget::new(u64::MAX), &guard);
     text.piece(|text| text.write_all(b"x")).unwrap();
     is_cancelled.store(true, Ordering::Release);
-    assert_eq!(text.piece(|text| text.write_all(b"x")), Err(Stopped::Cancelled));
+    assert_eq!(text.piece(|text| text.write_all(b"x")), Err(StopReason::Cancelled));
     // Also within one long piece, at the border of a chunk.
     is_cancelled.store(false, Ordering::Release);
     let result = text.piece(|text| {
         is_cancelled.store(true, Ordering::Release);
         text.write_all(&vec![b'x'; CHUNK_BYTES * 2])
     });
-    assert_eq!(result, Err(Stopped::Cancelled));
+    assert_eq!(result, Err(StopReason::Cancelled));
 }
 
 #[tokio::test]
 async fn no_query_is_parked_while_it_holds_a_value_that_is_not_charged() {
     let settings = QuerySettings { query_threads: 1, query_timeout: testkit::NEVER, ..QuerySettings::default() };
     let pool = QueryPool::<()>::new(Arc::new(service::SystemClock::new()), &MemoryBudget::new(1 << 30), settings);
-    let (tenant, holders) = (basics::TenantName::default_tenant(), Arc::new(AtomicUsize::new(0)));
+    let tenant = basics::TenantName::default_tenant();
+    let holders = Arc::new(AtomicUsize::new(0));
     let run_query = || {
-        let (holders, memory) = (holders.clone(), pool.text_memory(&tenant));
+        let holders = holders.clone();
+        let memory = pool.text_memory(&tenant);
         pool.run(pool.job_spec(&tenant), move |guard| {
             let others = holders.fetch_add(1, Ordering::SeqCst);
             std::thread::sleep(scheduler::SLICE * 5);

@@ -6,7 +6,7 @@
 use crate::limits::{BACKTEST_BODY_BYTES_MAX, BACKTEST_BYTES_PER_BYTE, BACKTEST_PAGE_ALERTS, BACKTEST_PAGE_TIME};
 use alerts::StoredRecords;
 use api_core::access::Access;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::params::{is_json, parse_range};
 use api_core::query::{QUERY_ERRORS, QueryContext};
 use api_core::response::BufferedResponse;
@@ -24,7 +24,7 @@ use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
-use service::json::labels_of;
+use service::json::labels_from_pairs;
 use service::openapi::Operation;
 use std::borrow::Cow;
 use std::time::Duration;
@@ -81,11 +81,14 @@ async fn check(
     let params = serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("invalid rule check request: {error}")))?;
     let tenant = access.tenant().clone();
-    let work = move |ctx: &QueryContext<'_>, params| answer(ctx, params, tenant.as_str());
-    state.run_query(&access, "rules check", params, work).await
+    state
+        .run_query(&access, "rules check", params, move |ctx: &QueryContext<'_>, params| {
+            respond(ctx, params, tenant.as_str())
+        })
+        .await
 }
 
-fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Result<BufferedResponse, ApiError> {
+fn respond(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Result<BufferedResponse, ApiError> {
     if ctx.state.ingest.is_replaying() {
         let message = "the write-ahead log is still being replayed after a restart; try again shortly";
         return Err(ApiError::new(ErrorClass::Overloaded, message));
@@ -108,18 +111,22 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
         files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
         // A file that was refused for its memory or time has no error, and its rules must not be left out silently.
         hold(0)?;
-        let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "timed out reading the rule files; check fewer rules");
-        memory.worked(0).map_err(too_slow)?;
+        memory.worked(0).map_err(|_| {
+            ApiError::new(ErrorClass::Overloaded, "timed out reading the rule files; check fewer rules")
+        })?;
     }
 
-    let (state, guard) = (&ctx.state, Mutex::new(ctx.guard.later(Duration::ZERO)));
+    let state = &ctx.state;
+    let guard = Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
-    let (logs, spans) = (&*state.logs.store, &*state.spans.store);
+    let logs = &*state.logs.store;
+    let spans = &*state.spans.store;
     let environment = state.environment.as_ref();
     let stored =
-        Stored { state, records: StoredRecords { logs, spans, tenant: ctx.tenant, environment, guard: &guard } };
+        StoredData { state, records: StoredRecords { logs, spans, tenant: ctx.tenant, environment, guard: &guard } };
     let backtest = Backtest { files: &files, start_ms, end_ms, step_min };
-    let (mut outcomes, mut alerts) = (Vec::new(), 0);
+    let mut outcomes = Vec::new();
+    let mut alerts = 0;
     for outcome in backtest.run(params.first, &stored) {
         // A rule that ran out of the time that others had left gets the next request for itself.
         if outcome.error.is_some() && !outcomes.is_empty() && ctx.guard.check().is_err() {
@@ -134,7 +141,7 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
     }
     ctx.json(&RulesCheck {
         problems: files.iter().flat_map(|file| &file.problems).map(ToString::to_string).collect(),
-        range: range_of(range),
+        range: to_range(range),
         tenant: tenant.to_owned(),
         rules: outcomes.iter().map(shown).collect(),
         next: Some(params.first + outcomes.len()).filter(|next| *next < backtest.rule_count()),
@@ -143,15 +150,15 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
 }
 
 fn duration(name: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
-    let read = |text: &str| {
+    text.map(|text| {
         let millis = basics::quantity::parse_duration_ms::<i64>(text)
             .ok()
             .filter(|millis| (1..=366 * 86_400_000).contains(millis));
         let millis =
             millis.ok_or_else(|| ApiError::parameter(name, "expected a duration such as 30s or 5m, up to one year"));
         millis.map(|millis| Duration::from_millis(millis.unsigned_abs()))
-    };
-    text.map(read).transpose()
+    })
+    .transpose()
 }
 
 fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
@@ -159,10 +166,10 @@ fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
         let mut value = String::new();
         grafana_apis::push_value(&mut value, past.value);
         CheckedAlert {
-            labels: labels_of(past.labels.iter()),
-            pending_at: Time::of_unix_ms(past.pending_ms),
-            fired_at: past.fired_ms.map(Time::of_unix_ms),
-            ended_at: past.ended_ms.map(Time::of_unix_ms),
+            labels: labels_from_pairs(past.labels.iter()),
+            pending_at: Time::from_unix_ms(past.pending_ms),
+            fired_at: past.fired_ms.map(Time::from_unix_ms),
+            ended_at: past.ended_ms.map(Time::from_unix_ms),
             value,
             summary: Cow::Borrowed(&past.summary),
         }
@@ -183,15 +190,16 @@ fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
 }
 
 /// The data of the caller's tenant, in the environment of the request.
-struct Stored<'a> {
+struct StoredData<'a> {
     state: &'a QueryState,
     records: StoredRecords<'a>,
 }
 
-impl Stored<'_> {
+impl StoredData<'_> {
     /// Like live rules, it knows metrics only by their stored names.
     fn lend<T>(&self, work: impl FnOnce(Engine<'_>) -> T) -> Result<T, String> {
-        let (limits, settings) = ((self.records.guard)().for_series(), Settings::default());
+        let limits = (self.records.guard)().for_series();
+        let settings = Settings::default();
         let done = with_series(self.state, self.records.tenant, |named| {
             let environment = self.records.environment;
             let source = SeriesOfEnvironment { source: &named.series, environment, has_unlabelled: true };
@@ -201,7 +209,7 @@ impl Stored<'_> {
     }
 }
 
-impl Querier for Stored<'_> {
+impl Querier for StoredData<'_> {
     fn ask(&self, query: &Query, time_ms: i64) -> Result<promql::QueryOutput, PromqlError> {
         self.lend(|engine| engine.instant(query, time_ms)).map_err(PromqlError::Stopped)?
     }
@@ -219,7 +227,7 @@ impl Querier for Stored<'_> {
     }
 }
 
-impl Archive for Stored<'_> {
+impl Archive for StoredData<'_> {
     fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), RuleError>) -> Result<(), RuleError> {
         self.lend(work).map_err(RuleError::Store)?
     }

@@ -25,7 +25,7 @@ use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
-use service::json::{Labels, labels_of};
+use service::json::{Labels, labels_from_pairs};
 use service::openapi::Operation;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -87,7 +87,7 @@ enum ShownState {
 }
 
 /// An alert that matches.
-struct Found<'a> {
+struct AlertMatch<'a> {
     state: ShownState,
     /// With the labels that are sent.
     labels: LabelSet,
@@ -134,32 +134,36 @@ async fn show(
     };
     state
         .run_query(&access, "alerting", (viewer, given(params)?), move |ctx, params| {
-            answer(ctx, &book, &receivers, params)
+            respond(ctx, &book, &receivers, params)
         })
         .await
 }
 
-fn answer(
+fn respond(
     ctx: &QueryContext<'_>,
     book: &RuleRegistry,
     receivers: &AlertReceivers,
     (viewer, params): (Viewer, AlertingParams),
 ) -> Result<BufferedResponse, ApiError> {
-    let (state, tenant) = (&ctx.state, &viewer.tenant);
-    let (groups, silences, saved) = (book.groups(tenant), book.silences.in_effect(), book.saved.of(tenant));
+    let state = &ctx.state;
+    let tenant = &viewer.tenant;
+    let groups = book.groups(tenant);
+    let silences = book.silences.in_effect();
+    let saved = book.saved.for_tenant(tenant);
     let words: Vec<String> = params.find.to_lowercase().split_whitespace().take(16).map(str::to_owned).collect();
     // A rule that was just removed is in the book until its runner has noticed.
     let is_removed = |group: &GroupView| {
-        group.file == SAVED_RULES_FILE && !saved.iter().flat_map(|all| all.iter()).any(|one| one.name() == group.name)
+        group.file == SAVED_RULES_FILE && !saved.iter().flat_map(|all| all.iter()).any(|rule| rule.name() == group.name)
     };
     let groups: Vec<_> = groups.into_iter().filter(|group| !is_removed(group)).collect();
     // Scrapers and rules set the label `environment` too, and may call production `prod`. That must not hide its alerts.
-    let others: Vec<Environment> = state.environment.as_ref().map_or_else(Vec::new, |own| {
+    let others: Vec<Environment> = state.environment.as_ref().map_or_else(Vec::new, |environment| {
         let range = TimeRange { start: state.clock.now().saturating_sub(SINCE_DEFAULT), end: state.clock.now() };
-        let known = insights::Environments::of(state.snapshots(ctx.tenant).each_ref(), range, ctx.guard);
-        known.0.into_keys().filter(|other| other != own).collect()
+        let known = insights::Environments::new(state.snapshots(ctx.tenant).each_ref(), range, ctx.guard);
+        known.0.into_keys().filter(|other| other != environment).collect()
     });
-    let (mut found, mut rules) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut rules = Vec::new();
     let all = groups.iter().flat_map(|group| group.rules.iter().map(move |view| (&**group, view)));
     for (id, (group, view)) in all.enumerate() {
         ctx.guard
@@ -168,7 +172,7 @@ fn answer(
         let before = found.len();
         for alert in &view.alerts {
             let labels = book.sent_labels(tenant, &alert.labels);
-            let is_open = !params.open.is_empty() && params.open == id_of(&labels);
+            let is_open = !params.open.is_empty() && params.open == id_from_labels(&labels);
             let is_elsewhere =
                 !state.shows(&labels) || others.iter().any(|other| *other.0 == *labels.get("environment"));
             if is_open
@@ -177,14 +181,14 @@ fn answer(
                         &params.service,
                         &words,
                         view,
-                        [labels_of(labels.iter()), labels_of(alert.annotations.iter())],
+                        [labels_from_pairs(labels.iter()), labels_from_pairs(alert.annotations.iter())],
                     )
             {
                 let silence = silences.silencing(tenant, &labels);
                 let unsilenced =
                     if alert.state == AlertState::Firing { ShownState::Firing } else { ShownState::Pending };
                 let state = silence.map_or(unsilenced, |_| ShownState::Silenced);
-                found.push(Found { state, labels, alert, rule: (id, view), group, silence });
+                found.push(AlertMatch { state, labels, alert, rule: (id, view), group, silence });
             }
         }
         let rule = shown_rule(id, group, view, saved.as_deref().map_or(&[], Vec::as_slice));
@@ -194,25 +198,26 @@ fn answer(
             (is_listed && (found.len() > before || is_meant(&params.service, &words, view, texts))).then_some(rule),
         );
     }
-    found.sort_by_key(|one| (one.state, one.alert.fired_ms.unwrap_or(one.alert.active_ms)));
-    let (limit, mut counts) = (params.limit.unwrap_or(ALERTS_LISTED).min(ALERTS_LISTED_MAX), AlertingCounts::default());
+    found.sort_by_key(|matched| (matched.state, matched.alert.fired_ms.unwrap_or(matched.alert.active_ms)));
+    let limit = params.limit.unwrap_or(ALERTS_LISTED).min(ALERTS_LISTED_MAX);
+    let mut counts = AlertingCounts::default();
     let mut alerts = Vec::new();
-    for one in &found {
-        let (count, name) = match one.state {
+    for matched in &found {
+        let (count, name) = match matched.state {
             ShownState::Firing => (&mut counts.firing, "firing"),
             ShownState::Pending => (&mut counts.pending, "pending"),
             ShownState::Silenced => (&mut counts.silenced, "silenced"),
         };
         *count += 1;
-        let is_open = !params.open.is_empty() && params.open == id_of(&one.labels);
+        let is_open = !params.open.is_empty() && params.open == id_from_labels(&matched.labels);
         if *count <= limit || is_open {
-            let evaluated_by = is_open.then(|| book.evaluated_by(one.group));
+            let evaluated_by = is_open.then(|| book.evaluated_by(matched.group));
             alerts.push(ShownAlert {
-                link: one.rule.1.rule.link(one.alert, silences.now_ms).filter(|_| is_open),
+                link: matched.rule.1.rule.link(matched.alert, silences.now_ms).filter(|_| is_open),
                 deliveries: (evaluated_by == Some(EvaluatedBy::Own))
-                    .then(|| receivers.deliveries(&one.labels, viewer.is_admin)),
+                    .then(|| receivers.deliveries(&matched.labels, viewer.is_admin)),
                 sent_by: evaluated_by.and_then(|collector| name_of_other(state, collector)),
-                ..shown_alert(one, name)
+                ..shown_alert(matched, name)
             });
         }
     }
@@ -234,10 +239,10 @@ fn answer(
 
 fn name_of_other(state: &QueryState, collector: EvaluatedBy) -> Option<String> {
     let EvaluatedBy::Other(Some(id)) = collector else { return None };
-    state.other_collectors.as_ref()?.name_of(id)
+    state.other_collectors.as_ref()?.name_for(id)
 }
 
-fn id_of(labels: &LabelSet) -> String {
+fn id_from_labels(labels: &LabelSet) -> String {
     format!("{:016x}", rules::fingerprint(labels))
 }
 
@@ -251,7 +256,7 @@ fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>
         query.contains(&format!("\"{service}\""))
             || query.split([' ', '(', ')']).any(|term| term.strip_prefix("service:") == Some(service))
     };
-    if !service.is_empty() && !is_named.reduce(|one, other| one || other).unwrap_or_else(is_in_query) {
+    if !service.is_empty() && !is_named.reduce(|left, right| left || right).unwrap_or_else(is_in_query) {
         return false;
     }
     if words.is_empty() {
@@ -262,19 +267,19 @@ fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>
     words.iter().all(|word| text.contains(word))
 }
 
-fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a, Delivery> {
-    let Found { labels, alert, rule: (rule, view), silence, .. } = found;
+fn shown_alert<'a>(found: &'a AlertMatch<'a>, state: &'static str) -> ShownAlert<'a, Delivery> {
+    let AlertMatch { labels, alert, rule: (rule, view), silence, .. } = found;
     let hold = if let RuleKind::Alert(of) = &view.rule.kind { of.hold } else { Duration::ZERO };
     ShownAlert {
-        id: id_of(labels),
+        id: id_from_labels(labels),
         name: Cow::Borrowed(view.rule.name()),
         rule: *rule,
         state: state.into(),
-        labels: labels_of(labels.iter()),
-        annotations: labels_of(alert.annotations.iter()),
+        labels: labels_from_pairs(labels.iter()),
+        annotations: labels_from_pairs(alert.annotations.iter()),
         value: Some(alert.value).filter(|value| value.is_finite()),
-        since: Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)),
-        fires_at: alert.fired_ms.is_none().then(|| Time::of_unix_ms(alert.active_ms.saturating_add(millis(hold)))),
+        since: Time::from_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)),
+        fires_at: alert.fired_ms.is_none().then(|| Time::from_unix_ms(alert.active_ms.saturating_add(millis(hold)))),
         silence: silence.map(|silence| Cow::Borrowed(&*silence.id)),
         link: None,
         deliveries: None,
@@ -285,8 +290,9 @@ fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a, 
 fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'a [SavedRule]) -> ShownRule<'a> {
     let texts =
         |all: &'a [(String, Template)]| all.iter().map(|(name, text)| (name.into(), text.text().into())).collect();
-    let (rule, alert) = (&view.rule, if let RuleKind::Alert(of) = &view.rule.kind { Some(of) } else { None });
-    let saved = saved.iter().find(|one| group.file == SAVED_RULES_FILE && one.name() == rule.name());
+    let rule = &view.rule;
+    let alert = if let RuleKind::Alert(of) = &view.rule.kind { Some(of) } else { None };
+    let saved = saved.iter().find(|saved_rule| group.file == SAVED_RULES_FILE && saved_rule.name() == rule.name());
     ShownRule {
         id,
         name: Cow::Borrowed(rule.name()),
@@ -306,7 +312,10 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
         annotations: alert.map(|of| texts(&of.annotations)).unwrap_or_default(),
         alerts: view.alerts.len(),
         error: view.error.as_deref().map(Cow::Borrowed),
-        saved: saved.map(|one| RuleOrigin { by: Cow::Borrowed(&one.by), at: Time::of_unix_ms(one.saved_ms) }),
+        saved: saved.map(|saved_rule| RuleOrigin {
+            by: Cow::Borrowed(&saved_rule.by),
+            at: Time::from_unix_ms(saved_rule.saved_ms),
+        }),
     }
 }
 
@@ -320,12 +329,13 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let labels: Option<BTreeMap<String, String>> = (params.labels.as_deref().map(serde_json::from_str).transpose())
         .map_err(|_| ApiError::parameter("labels", "labels must be a JSON object of strings"))?;
     let present = ctx.state.about(signal).present(None)?;
-    ctx.hold_regexes_of(&params.q, present)?;
+    ctx.hold_regexes(&params.q, present)?;
     let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));
     let search = search.map_err(|error| ApiError::parameter("q", error.to_string()))?;
     let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
     let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
-    let (logs, spans) = (&*ctx.state.logs.store, &*ctx.state.spans.store);
+    let logs = &*ctx.state.logs.store;
+    let spans = &*ctx.state.spans.store;
     let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
     let records =
@@ -337,9 +347,9 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     };
     let curves = search.curves(start_ms..end_ms, &records, &is_wanted, SEARCH_CURVES_MAX);
     let curves = curves.map_err(|error| ApiError::new(ErrorClass::Overloaded, error.to_string()))?;
-    let lines = curves
-        .lines
-        .iter()
-        .map(|(labels, values)| SearchCurve { labels: labels_of(labels.iter()), values: Cow::Borrowed(values) });
+    let lines = curves.lines.iter().map(|(labels, values)| SearchCurve {
+        labels: labels_from_pairs(labels.iter()),
+        values: Cow::Borrowed(values),
+    });
     ctx.json(&SearchCurves { times: curves.times_ms.iter().map(|ms| ms / 1_000).collect(), lines: lines.collect() })
 }

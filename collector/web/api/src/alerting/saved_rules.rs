@@ -80,13 +80,19 @@ async fn export(
     access: Access,
     params: Params<PlannedRule>,
 ) -> Result<BufferedResponse, ApiError> {
-    let work = move |ctx: &QueryContext<'_>, (tenant, planned): (TenantName, PlannedRule)| {
-        let labels = [("alertname", planned.name), ("service", planned.service)];
-        let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
-        let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
-        ctx.json(&SavedRuleFile { yaml: SavedRule::file_of(&book.saved.of(&tenant)?), receivers })
-    };
-    state.run_query(&access, "saved rules", (access.tenant().clone(), given(params)?), work).await
+    state
+        .run_query(
+            &access,
+            "saved rules",
+            (access.tenant().clone(), given(params)?),
+            move |ctx: &QueryContext<'_>, (tenant, planned): (TenantName, PlannedRule)| {
+                let labels = [("alertname", planned.name), ("service", planned.service)];
+                let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
+                let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
+                ctx.json(&SavedRuleFile { yaml: SavedRule::file(&book.saved.for_tenant(&tenant)?), receivers })
+            },
+        )
+        .await
 }
 
 async fn add(
@@ -96,16 +102,18 @@ async fn add(
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {
     let new: NewRule = state.read_change((&access, Scope::Alerts), request, "a rule").await?;
-    let (by, now) = (access.known_name().unwrap_or_default().to_owned(), state.clock.now());
-    let save = move |tenant: &TenantName| {
-        let rule = new.checked(by, now)?;
-        let name = rule.name().to_owned();
-        if book.file_groups(tenant).iter().flat_map(|group| &group.rules).any(|other| other.rule.name() == name) {
-            return Err(name_taken(&name));
-        }
-        book.saved.add(tenant, rule).map(|()| name)
-    };
-    let name = state.change_on_disk(&access, save).await?;
+    let by = access.known_name().unwrap_or_default().to_owned();
+    let now = state.clock.now();
+    let name = state
+        .change_on_disk(&access, move |tenant: &TenantName| {
+            let rule = new.checked(by, now)?;
+            let name = rule.name().to_owned();
+            if book.file_groups(tenant).iter().flat_map(|group| &group.rules).any(|other| other.rule.name() == name) {
+                return Err(name_taken(&name));
+            }
+            book.saved.add(tenant, rule).map(|()| name)
+        })
+        .await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "rule saved");
     Ok(Json(RuleName { name }))
 }

@@ -1,6 +1,6 @@
 //! `/api/v1/silences`: lists, adds and ends the silences of the caller's tenant.
 
-use alerts::{AlertReceivers, InEffect, Matcher, NewSilence, RuleRegistry, Silence};
+use alerts::{AlertReceivers, Matcher, NewSilence, RuleRegistry, Silence, SilenceSnapshot};
 use api_core::access::Access;
 use api_core::query::QueryContext;
 use api_core::response::BufferedResponse;
@@ -55,12 +55,13 @@ async fn list(
     State(receivers): State<AlertReceivers>,
     access: Access,
 ) -> Result<BufferedResponse, ApiError> {
-    let work = move |ctx: &QueryContext<'_>, tenant: TenantName| {
-        book.silences.damage().map_or(Ok(()), Err)?;
-        let silences = shown(&receivers, &book, &book.silences.in_effect(), &tenant);
-        ctx.json(&SilenceList { silences })
-    };
-    state.run_query(&access, "silences", access.tenant().clone(), work).await
+    state
+        .run_query(&access, "silences", access.tenant().clone(), move |ctx: &QueryContext<'_>, tenant: TenantName| {
+            book.silences.damage().map_or(Ok(()), Err)?;
+            let silences = shown(&receivers, &book, &book.silences.in_effect(), &tenant);
+            ctx.json(&SilenceList { silences })
+        })
+        .await
 }
 
 async fn add(
@@ -71,15 +72,16 @@ async fn add(
 ) -> Result<Json<AddedSilence>, ApiError> {
     let new: NewSilence = state.read_change((&access, Scope::Alerts), request, "a silence").await?;
     let caller = access.known_name().map(str::to_owned);
-    let save = move |tenant: &TenantName| {
-        let silence = new.checked(caller, book.silences.now_ms())?;
-        book.silences.add(tenant, silence.clone())?;
-        let alerts = book.alert_labels(tenant).iter().filter(|labels| silence.matchers.matches(labels)).count();
-        Ok((silence, alerts))
-    };
-    let (Silence { id, ends_ms, reason, by, .. }, alerts) = state.change_on_disk(&access, save).await?;
+    let (Silence { id, ends_ms, reason, by, .. }, alerts) = state
+        .change_on_disk(&access, move |tenant: &TenantName| {
+            let silence = new.checked(caller, book.silences.now_ms())?;
+            book.silences.add(tenant, silence.clone())?;
+            let alerts = book.alert_labels(tenant).iter().filter(|labels| silence.matchers.matches(labels)).count();
+            Ok((silence, alerts))
+        })
+        .await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, by, reason, "silence added");
-    Ok(Json(AddedSilence { id, until: Time::of_unix_ms(ends_ms), alerts }))
+    Ok(Json(AddedSilence { id, until: Time::from_unix_ms(ends_ms), alerts }))
 }
 
 async fn end(
@@ -99,12 +101,16 @@ async fn end(
 pub(crate) fn shown(
     receivers: &AlertReceivers,
     book: &RuleRegistry,
-    all: &InEffect,
+    all: &SilenceSnapshot,
     tenant: &TenantName,
 ) -> Vec<ShownSilence<Matcher>> {
-    let (labels, mut seen) = (book.alert_labels(tenant), BTreeSet::new());
+    let labels = book.alert_labels(tenant);
+    let mut seen = BTreeSet::new();
     // The members of a cluster list the same silences.
-    let mut open: Vec<_> = all.of(tenant).filter(|(one, _)| one.ends_ms > all.now_ms && seen.insert(&one.id)).collect();
+    let mut open: Vec<_> = all
+        .for_tenant(tenant)
+        .filter(|(silence, _)| silence.ends_ms > all.now_ms && seen.insert(&silence.id))
+        .collect();
     open.sort_by_key(|(silence, _)| silence.ends_ms);
     let show = |(silence, made_in): (&Silence, Option<&str>)| {
         let alerts = labels.iter().filter(|labels| silence.matchers.matches(labels)).count();
@@ -112,8 +118,8 @@ pub(crate) fn shown(
         is_seen.then(|| ShownSilence {
             id: silence.id.clone(),
             matchers: silence.matchers.written(),
-            since: Time::of_unix_ms(silence.starts_ms),
-            until: Time::of_unix_ms(silence.ends_ms),
+            since: Time::from_unix_ms(silence.starts_ms),
+            until: Time::from_unix_ms(silence.ends_ms),
             by: silence.by.clone(),
             reason: silence.reason.clone(),
             alerts,

@@ -65,8 +65,9 @@ impl RemoteBridge {
             builder = builder.header(AUTHORIZATION, format!("Bearer {}", token.expose()));
         }
         let outgoing = builder.body(Full::new(body.to_bytes())).map_err(|_| BridgeFailure::Unclear)?;
-        let client = self.client.as_ref().map_err(|error| BridgeFailure::Away(error_chain(error)))?;
-        let response = client.request(outgoing).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
+        let client = self.client.as_ref().map_err(|error| BridgeFailure::Unreachable(error_chain(error)))?;
+        let response =
+            client.request(outgoing).await.map_err(|error| BridgeFailure::Unreachable(error_chain(&error)))?;
         Ok(response.map(|body| body.map_err(BoxError::from).boxed_unsync()))
     }
 }

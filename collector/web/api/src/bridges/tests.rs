@@ -39,7 +39,7 @@ fn a_path_is_about_bridges_only_as_a_whole_word() {
 fn a_refusal_of_a_bridge_is_reported_in_the_form_of_this_api() {
     let told = |status: u16, body: &str| {
         let told = BridgeReply { status: StatusCode::from_u16(status).unwrap(), body: body.to_owned().into() };
-        judge(Kind::Cache, "shop", told, true)
+        evaluate(Kind::Cache, "shop", told, true)
             .map_or_else(|error| error.into_response().status(), |response| response.status())
     };
     assert_eq!(told(404, r#"{"error":"not_found","message":"there is no such key"}"#), 404);
@@ -51,10 +51,11 @@ fn a_refusal_of_a_bridge_is_reported_in_the_form_of_this_api() {
 #[tokio::test]
 async fn a_response_of_a_bridge_is_charged_until_it_is_sent_on() {
     let beside: LocalService = Arc::new(|_| Box::pin(async { Response::new(full(vec![b' '; 1_000])) }));
-    let (budget, caches) = (MemoryBudget::new(1 << 20), BridgesOfKind { named: Vec::new(), beside: Some(beside) });
+    let budget = MemoryBudget::new(1 << 20);
+    let caches = BridgesOfKind { named: Vec::new(), beside: Some(beside) };
     let bridges = Bridges::new(caches, BridgesOfKind::default(), budget.clone());
     let request = Request::get("/api/v1/caches/local/overview").extension(Caller::local(([127, 0, 0, 1], 9).into()));
-    let unread = bridges.answer(request.body(Body::full("")).unwrap()).await;
+    let unread = bridges.respond(request.body(Body::full("")).unwrap()).await;
     assert_eq!(budget.used_bytes(), 1_000);
     drop(unread);
     assert_eq!(budget.used_bytes(), 0);

@@ -2,9 +2,9 @@ use super::{fault, pattern, release};
 use crate::routes::tests::check_schema;
 use basics::Timestamp;
 use findings::{
-    Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, NewPattern, Only, Release, SharedValue,
+    CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, NewPattern, Only, Release, SharedValue,
 };
-use insights::{Figures, NodeKind};
+use insights::{NodeKind, Stats};
 use serde_json::json;
 
 #[test]
@@ -16,8 +16,7 @@ fn a_finding_with_everything_is_described() {
         query: "service=pay service.version=2".to_owned(),
     };
     let same = SharedValue { field: "host.name".into(), value: "pay-1".into(), records: 3, of: 3 };
-    let figures =
-        FaultFigures { figures: Figures { requests: 5, errors: 3, ..Figures::default() }, slow: 1, affected: 3 };
+    let stats = FaultStats { stats: Stats { requests: 5, errors: 3, ..Stats::default() }, slow: 1, affected: 3 };
     let time = model::TimeRange { start: Timestamp(1), end: Timestamp(3) };
     let found = Fault {
         id: "failure:pay".into(),
@@ -34,17 +33,17 @@ fn a_finding_with_everything_is_described() {
         }),
         all_query: "service=pay".into(),
         refusal: None,
-        only: Some(Only { field: "tenant.id".into(), value: "coral".into(), others: figures }),
+        only: Some(Only { field: "tenant.id".into(), value: "coral".into(), others: stats }),
         episodes: 2,
         kind: FaultKind::Failure,
         service: "pay".into(),
-        called: Some(Called { name: "redis".into(), kind: NodeKind::Cache }),
+        called: Some(CallTarget { name: "redis".into(), kind: NodeKind::Cache }),
         caller: Some(Caller { name: "shop".into(), is_refused: true }),
         operations: vec!["GET".into()],
         since: Timestamp(1),
         until: Some(Timestamp(2)),
-        during: figures,
-        before: figures,
+        during: stats,
+        before: stats,
         slow_nanos: Some(1),
         passed_on_by: vec!["gateway".into()],
         release: Some(came.clone()),

@@ -1,15 +1,15 @@
 //! `GET /api/v1/diff/side` counts what one side of a service did, and `POST /api/v1/diff` compares two such answers. They may
 //! come from different collectors, which need not reach each other.
 
-use super::{add_environment, changes_of, field_of, name_of, service_of, with_sources};
+use super::{add_environment, parse_field, parse_name, parse_service, render_changes, with_sources};
 use crate::limits::{DIFF_BODY_BYTES_MAX, DIFF_STEPS_MAX, GATE_CHANGES_MAX};
 use api_core::access::Access;
-use api_core::json::range_of;
+use api_core::json::to_range;
 use api_core::params::{RangeParams, closed};
 use api_core::query::{QUERY_ERRORS, QueryContext, add_query};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
-use api_types::gate::{Counted, Diff, DiffSides, SideFigures, SideResponse, SideStep};
+use api_types::gate::{Diff, DiffSides, ObservationCounts, SideResponse, SideStats, SideStep};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use gate::{Count, Histogram, Profile, Side, Step, StepRole, StepTally};
@@ -59,8 +59,9 @@ pub(super) fn declare(routes: &mut Routes) {
 fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse, ApiError> {
     let present = ctx.state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
-    let (service, field) = (service_of(params.service.as_deref())?, field_of(params.field.as_deref())?);
-    let mut side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
+    let service = parse_service(params.service.as_deref())?;
+    let field = parse_field(params.field.as_deref())?;
+    let mut side = Side::new(&service, &field, parse_name("version", params.version.as_deref())?.as_deref(), range);
     ctx.is_about(range);
     let (profile, effort) = with_sources(ctx, |sources| {
         gate::profile(sources, &side).inspect(|_| add_environment(sources, range, [&mut side.query]))
@@ -79,40 +80,41 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
         calls: listed(tally.calls),
     });
     ctx.json(&SideResponse {
-        range: range_of(range),
+        range: to_range(range),
         observations,
-        figures: SideFigures { q: side.query, records: profile.records, steps: steps.collect() },
+        stats: SideStats { q: side.query, records: profile.records, steps: steps.collect() },
         effort: ctx.effort(effort.scanned, effort.cut_short, None),
     })
 }
 
 fn compare(ctx: &QueryContext<'_>, body: &[u8]) -> Result<BufferedResponse, ApiError> {
     let DiffSides { new, old } = serde_json::from_slice(body).map_err(|error| invalid(&error.to_string()))?;
-    let changes = gate::diff(&profile_of(&new)?, &profile_of(&old)?, [&new.q, &old.q]);
-    ctx.json(&Diff { changes: changes_of(&changes), has_more: changes.len() > GATE_CHANGES_MAX })
+    let changes = gate::diff(&render_profile(&new)?, &render_profile(&old)?, [&new.q, &old.q]);
+    ctx.json(&Diff { changes: render_changes(&changes), has_more: changes.len() > GATE_CHANGES_MAX })
 }
 
 fn invalid(why: &str) -> ApiError {
     ApiError::new(ErrorClass::Invalid, format!("invalid diff request: {why}"))
 }
 
-fn profile_of(figures: &SideFigures) -> Result<Profile, ApiError> {
+fn render_profile(stats: &SideStats) -> Result<Profile, ApiError> {
     // The query is repeated in every change.
-    if figures.steps.len() > DIFF_STEPS_MAX || figures.q.len() > 8 * names::NAME_BYTES_MAX {
+    if stats.steps.len() > DIFF_STEPS_MAX || stats.q.len() > 8 * names::NAME_BYTES_MAX {
         return Err(invalid(&format!("a side can have at most {DIFF_STEPS_MAX} steps, and a short query")));
     }
-    let count = |(seen, weight): Counted| Count { seen, weight: weight.max(0.0) };
+    let count = |(seen, weight): ObservationCounts| Count { seen, weight: weight.max(0.0) };
     let histogram =
-        |listed: &[(i64, Counted)]| listed.iter().map(|(value, counted)| (*value, count(*counted))).collect();
-    let steps = figures.steps.iter().map(|step| {
+        |listed: &[(i64, ObservationCounts)]| listed.iter().map(|(value, counted)| (*value, count(*counted))).collect();
+    let steps = stats.steps.iter().map(|step| {
         let (role, _) =
             ROLES.into_iter().find(|(_, name)| *name == step.role).ok_or_else(|| invalid("unknown role"))?;
-        let (nanos, calls) = (histogram(&step.nanos), histogram(&step.calls));
+        let nanos = histogram(&step.nanos);
+        let calls = histogram(&step.calls);
         let tally = StepTally { all: count(step.all), failed: count(step.failed), nanos, calls };
         Ok((
             Step { role, operation: step.operation.clone(), callee: step.callee.clone(), name: step.name.clone() },
             tally,
         ))
     });
-    Ok(Profile { steps: steps.collect::<Result<_, ApiError>>()?, records: figures.records })
+    Ok(Profile { steps: steps.collect::<Result<_, ApiError>>()?, records: stats.records })
 }

@@ -1,6 +1,6 @@
 //! `POST /api/v1/gate/flagger`: the gate as a webhook of Flagger, which reads only the status.
 
-use super::{GateParams, answer, judged, labels_of, summary};
+use super::{GateParams, evaluated, respond, summary, verdict_labels};
 use api_core::access::Access;
 use api_core::limits::BODY_BYTES_MAX;
 use api_core::query::{QUERY_ERRORS, QueryContext};
@@ -63,10 +63,10 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
 
 /// The response if it has the wanted verdict, and else [`ErrorClass::NotFound`].
 fn found(ctx: &QueryContext<'_>, (params, wanted): (GateParams, &str)) -> Result<BufferedResponse, ApiError> {
-    let judged = judged(ctx, &params)?;
-    if labels_of(judged.1.verdict).0 == wanted {
-        return answer(ctx, &judged);
+    let evaluated = evaluated(ctx, &params)?;
+    if verdict_labels(evaluated.1.verdict).0 == wanted {
+        return respond(ctx, &evaluated);
     }
-    let first = judged.1.changes.first().map(|change| format!(": {}", change.text)).unwrap_or_default();
-    Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(summary(&judged) + &first)))
+    let first = evaluated.1.changes.first().map(|change| format!(": {}", change.text)).unwrap_or_default();
+    Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(summary(&evaluated) + &first)))
 }

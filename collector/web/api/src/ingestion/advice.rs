@@ -6,7 +6,7 @@
 mod metrics;
 mod records;
 
-pub(crate) use records::of_empty_search;
+pub(crate) use records::for_empty_search;
 
 use api_core::params::RangeParams;
 use api_core::query::{QueryContext, add_query};
@@ -21,10 +21,10 @@ pub(crate) fn declare(routes: &mut Routes) {
         .named("ingestion", "list_ingestion_advice")
         .description("Log records and spans are checked within the range; metrics as they are now.")
         .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
-    add_query(routes, operation, "advice", answer);
+    add_query(routes, operation, "advice", respond);
 }
 
-fn answer(ctx: &QueryContext<'_>, params: RangeParams) -> Result<BufferedResponse, ApiError> {
+fn respond(ctx: &QueryContext<'_>, params: RangeParams) -> Result<BufferedResponse, ApiError> {
     let range = params.range(ctx.state.present(params.tz.as_deref())?)?;
     ctx.is_about(range);
     let mut advice = metrics::all(ctx);

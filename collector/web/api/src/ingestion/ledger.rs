@@ -31,17 +31,18 @@ async fn show(State(state): State<QueryState>, access: Access) -> Result<Buffere
 }
 
 fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Result<BufferedResponse, ApiError> {
-    let (state, own) = (&ctx.state, ctx.tenant);
+    let state = &ctx.state;
+    let caller_tenant = ctx.tenant;
     let mut accounts = Vec::new();
     let ingests = [&state.logs.ingest, &state.spans.ingest, &state.metrics.ingest].into_iter();
     for ((tenant, signal), mut view) in state.ingest.ledger().view() {
-        if !sees_all && Some(tenant) != own {
+        if !sees_all && Some(tenant) != caller_tenant {
             continue;
         }
         if let Some(ingest) = ingests.clone().find(|ingest| ingest.signal() == signal) {
             ingest.list_idle_rules(tenant, &mut view);
         }
-        let name = state.ingest.tenants().name_of(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
+        let name = state.ingest.tenants().name_for(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
         accounts.push(account(name, signal.name(), view));
     }
     let ReplayProgress { is_replaying, replayed_entries, entries } = state.ingest.log().replay_progress();
@@ -52,38 +53,41 @@ fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Resul
     };
     let only_tenant = (!sees_all).then_some(&tenant);
     let retention = ingests
-        .map(|ingest| (ingest.signal().name().to_owned(), retention_of(ingest.retention(), only_tenant)))
+        .map(|ingest| (ingest.signal().name().to_owned(), tenant_retention(ingest.retention(), only_tenant)))
         .collect();
     if !sees_all {
-        let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
+        let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, caller_tenant));
         return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });
     }
     let both = [&state.logs, &state.spans];
     let left = record_store::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
-    let left_of = |place: usize| left.get(place).copied().flatten();
-    let [logs, spans] = [0, 1].map(|place| SignalStorage { parts: parts_state(&both[place].store, left_of(place)) });
+    let left_of = |index: usize| left.get(index).copied().flatten();
+    let [logs, spans] = [0, 1].map(|index| SignalStorage { parts: parts_state(&both[index].store, left_of(index)) });
     ctx.json(&IngestPage { accounts, logs, spans, wal: Some(wal_state(state.ingest.log().view())), replay, retention })
 }
 
 /// The rules of one tenant, which name no other, or those of all.
-fn retention_of(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<Retention> {
-    let (rules, keep) = match tenant.map(|tenant| rules.of_name(Some(tenant))) {
-        Some(own) => (own.rules, own.default),
+fn tenant_retention(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<Retention> {
+    let (rules, keep) = match tenant.map(|tenant| rules.for_name(Some(tenant))) {
+        Some(overrides) => (overrides.rules, overrides.default),
         None => (rules.rules.iter().collect(), rules.default),
     };
-    let shown = |rule: &RetentionRule| Retention {
-        tenants: rule.tenants.iter().filter(|_| tenant.is_none()).map(TenantName::to_string).collect(),
-        services: rule.services.clone(),
-        levels: rule.levels.iter().map(|level| level.map_or("none", model::Level::name).to_owned()).collect(),
-        resource: rule.resource.iter().cloned().collect(),
-        retention: ConfigDuration(rule.keep).to_string(),
-    };
-    rules.into_iter().chain([&RetentionRule { keep, ..RetentionRule::default() }]).map(shown).collect()
+    rules
+        .into_iter()
+        .chain([&RetentionRule { keep, ..RetentionRule::default() }])
+        .map(|rule| Retention {
+            tenants: rule.tenants.iter().filter(|_| tenant.is_none()).map(TenantName::to_string).collect(),
+            services: rule.services.clone(),
+            levels: rule.levels.iter().map(|level| level.map_or("none", model::Level::name).to_owned()).collect(),
+            resource: rule.resource.iter().cloned().collect(),
+            retention: ConfigDuration(rule.keep).to_string(),
+        })
+        .collect()
 }
 
 /// What a tenant has of a signal.
 fn own_storage(of: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
-    let snapshot = of.store.snapshot_of(tenant);
+    let snapshot = of.store.snapshot_for(tenant);
     let parts = snapshot.parts().iter().map(|part| part.entry());
     let parts = PartsState {
         parts: parts.clone().count() as u64,
@@ -131,11 +135,11 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
     Account {
         tenant,
         signal: signal.to_owned(),
-        received: view.received + view.doubtful,
+        received: view.received + view.maybe_duplicate,
         stored: view.stored,
         rejected,
         dropped,
-        in_flight: view.in_flight + view.doubtful,
+        in_flight: view.in_flight + view.maybe_duplicate,
         refused,
         retries: view.retries,
         masked,

@@ -28,18 +28,18 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// Shows those of the caller's tenant; those of all tenants to a caller with scope admin.
 async fn show(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
-    let own = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
-    state.run_query(&access, "refused", own, |ctx, own| newest(ctx, own.as_ref())).await
+    let only_tenant = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
+    state.run_query(&access, "refused", only_tenant, |ctx, only_tenant| newest(ctx, only_tenant.as_ref())).await
 }
 
-fn newest(ctx: &QueryContext<'_>, own: Option<&TenantName>) -> Result<BufferedResponse, ApiError> {
-    let lines = ctx.state.ingest.ledger().refused_requests().newest(own);
+fn newest(ctx: &QueryContext<'_>, only_tenant: Option<&TenantName>) -> Result<BufferedResponse, ApiError> {
+    let lines = ctx.state.ingest.ledger().refused_requests().newest(only_tenant);
     let shown = lines.iter().map(|(tenant, line)| {
         let RefusedLine { request, first, last, requests } = line;
         RefusedRequest {
             address: Cow::Borrowed(&request.address),
             agent: Cow::Borrowed(&request.agent),
-            first_time: Time::of(*first),
+            first_time: Time::new(*first),
             message: Cow::Borrowed(&request.message),
             path: Cow::Borrowed(&request.path),
             protocol: request.protocol.into(),
@@ -47,7 +47,7 @@ fn newest(ctx: &QueryContext<'_>, own: Option<&TenantName>) -> Result<BufferedRe
             remedy: remedy(request.reason).into(),
             requests: *requests,
             tenant: Cow::Borrowed(tenant.as_str()),
-            time: Time::of(*last),
+            time: Time::new(*last),
         }
     });
     ctx.json(&RefusedRequests { refused: shown.collect() })

@@ -59,13 +59,13 @@ struct Listing {
 
 /// The part of a bridge's answer that is used.
 #[derive(Default, Deserialize)]
-struct Listed {
+struct ListResponse {
     #[serde(default, alias = "namespaces")]
-    topics: Vec<Named>,
+    topics: Vec<NamedEntry>,
 }
 
 #[derive(Deserialize)]
-struct Named {
+struct NamedEntry {
     name: String,
 }
 
@@ -112,8 +112,12 @@ impl BridgeListings {
         let was_slow = listing.was_slow;
         drop(listings);
         let (done, is_done) = oneshot::channel();
-        let (listings, key, stop) = (self.0.clone(), key.clone(), background.stop.clone());
-        let (bridges, extensions, started) = (bridges.clone(), extensions.clone(), Instant::now());
+        let listings = self.0.clone();
+        let key = key.clone();
+        let stop = background.stop.clone();
+        let bridges = bridges.clone();
+        let extensions = extensions.clone();
+        let started = Instant::now();
         background.tasks.spawn("names of a bridge", async move {
             let response = tokio::select! {
                 response = fetch_listing(&bridges, &key, &extensions) => response,
@@ -135,16 +139,20 @@ impl BridgeListings {
     /// Puts new topics, and the namespaces that `credential` may see, into the index. For a query thread.
     pub(super) fn apply_to(&self, index: &mut TenantNames, credential: &str) {
         index.clear_bridge_names(NameKind::Namespace);
-        let response_of = |(key, listing): (&ListingKey, &mut Listing)| {
-            let response = match &key.credential {
-                None => listing.response.take(),
-                Some(owner) => listing.response.clone().filter(|_| owner == credential),
-            };
-            Some((key.clone(), response?))
-        };
-        let responses: Vec<_> = self.0.lock().iter_mut().filter_map(response_of).collect();
+        let responses: Vec<_> = self
+            .0
+            .lock()
+            .iter_mut()
+            .filter_map(|(key, listing)| {
+                let response = match &key.credential {
+                    None => listing.response.take(),
+                    Some(owner) => listing.response.clone().filter(|_| owner == credential),
+                };
+                Some((key.clone(), response?))
+            })
+            .collect();
         for (key, response) in responses {
-            let listed = serde_json::from_slice::<Listed>(&response);
+            let listed = serde_json::from_slice::<ListResponse>(&response);
             if listed.is_err() {
                 self.0.lock().entry(key.clone()).or_default().is_known = false;
             }
@@ -169,6 +177,6 @@ async fn fetch_listing(
     if let Some(credential) = extensions.get::<ShownCredential>() {
         request.extensions_mut().insert(credential.clone());
     }
-    let response = Some(bridges.answer(request).await).filter(|response| response.status().is_success())?;
+    let response = Some(bridges.respond(request).await).filter(|response| response.status().is_success())?;
     Some(response.into_body().collect().await.ok()?.to_bytes())
 }

@@ -42,8 +42,8 @@ impl NameIndexes {
         }
     }
 
-    pub(super) fn memory_of(&self, tenant: &TenantName) -> MemoryBudget {
-        self.memory.of(tenant)
+    pub(super) fn memory(&self, tenant: &TenantName) -> MemoryBudget {
+        self.memory.for_tenant(tenant)
     }
 
     /// Drops a tenant's index, so that the next search has no deleted name.
@@ -53,7 +53,7 @@ impl NameIndexes {
     }
 
     /// Returns a tenant's entry, and evicts those of others as needed.
-    pub(super) fn of(&self, tenant: &TenantName, now: Duration) -> Arc<TenantEntry> {
+    pub(super) fn for_tenant(&self, tenant: &TenantName, now: Duration) -> Arc<TenantEntry> {
         let mut tenants = self.tenants.lock();
         let (entry, used) = tenants.get_or_insert_mut(tenant.clone(), Default::default);
         *used = now;

@@ -1,6 +1,6 @@
 //! The query that shows the data of a name.
 
-use insights::of_service;
+use insights::service_filter;
 use model::{Field, Filter, RecordField, Signal, Telemetry};
 use names::{Name, NameKind};
 
@@ -27,8 +27,8 @@ pub(super) fn query_for(name: &Name, signal: Telemetry) -> Option<String> {
 fn search_for(name: &Name, signal: Signal) -> Option<String> {
     let equals = |field: Field| Filter::Equals { field, value: name.text.clone() };
     let filter = match name.kind {
-        NameKind::Service => of_service(&name.text),
-        NameKind::Operation => Filter::And(vec![of_service(&name.parent), equals(Field::Record(RecordField::Name))]),
+        NameKind::Service => service_filter(&name.text),
+        NameKind::Operation => Filter::And(vec![service_filter(&name.parent), equals(Field::Record(RecordField::Name))]),
         NameKind::Field => return Some(format!("{}:*", name.text)),
         NameKind::Value => equals(search_lang::parse_field(&name.parent, signal).ok()?),
         NameKind::Metric | NameKind::Topic | NameKind::Namespace => return None,

@@ -18,7 +18,7 @@ use api_types::compare::{
 use basics::Timestamp;
 use gate::{
     CompareRequest, CompareResult, ComparedTraces, DurationsRequest, DurationsResult, Explanation, RecordSet, Relation,
-    Sides, SlowOperation, duration_bound, of_operation,
+    Sides, SlowOperation, duration_bound, operation_filter,
 };
 use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal};
 use schemars::JsonSchema;
@@ -86,18 +86,20 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResponse, ApiError> {
     let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let limit = number("limit", params.limit.as_deref(), 1..=DIFFERENCES_MAX, DIFFERENCES_DEFAULT)?;
-    let (snapshot, guard) = (ctx.snapshot(), ctx.guard);
+    let snapshot = ctx.snapshot();
+    let guard = ctx.guard;
     let compare = |filter, selected| {
-        gate::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
+        gate::compare(&snapshot, &CompareRequest::from_selection(&RecordSet { filter, range }, selected), guard)
     };
     let (response, slow) = match selection(ctx, &params, present)? {
         Some(selected) => (compare(filter, selected)?, DurationsResult::default()),
         None => {
             let slow = gate::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
             let mut response = match slow.found.first() {
-                Some(first) => {
-                    compare(Filter::And(vec![filter, of_operation(&first.service, Some(&first.name))]), slow_in(first))?
-                }
+                Some(first) => compare(
+                    Filter::And(vec![filter, operation_filter(&first.service, Some(&first.name))]),
+                    slow_in(first),
+                )?,
                 None => CompareResult::default(),
             };
             response.note(slow.scanned, slow.cut_short, slow.work);
@@ -106,14 +108,14 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
     };
     let records = &response.records;
     let query_of = |filter: &Filter| search_lang::render(filter, present.signal).unwrap_or_default();
-    let slow_operations = slow.found.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
-        service: one.service.to_string(),
-        name: one.name.to_string(),
-        slow_from_nano: one.slow_from_nanos,
-        slow: one.slow,
-        spans: one.spans,
-        q: query_of(&of_operation(&one.service, Some(&one.name))),
-        selected: query_of(&slow_in(one)),
+    let slow_operations = slow.found.iter().take(SLOW_OPERATIONS_MAX).map(|operation| SlowSpans {
+        service: operation.service.to_string(),
+        name: operation.name.to_string(),
+        slow_from_nano: operation.slow_from_nanos,
+        slow: operation.slow,
+        spans: operation.spans,
+        q: query_of(&operation_filter(&operation.service, Some(&operation.name))),
+        selected: query_of(&slow_in(operation)),
     });
     ctx.json(&Compared {
         matched: counts(response.matched),
@@ -136,7 +138,7 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
             service: main.service.to_string(),
             name: main.name.as_deref().map(str::to_owned),
             counts: counts(main.counts),
-            q: query_of(&of_operation(&main.service, main.name.as_deref())),
+            q: query_of(&operation_filter(&main.service, main.name.as_deref())),
         }),
         slow_operations: slow_operations.collect(),
         has_more_operations: slow.has_more_operations,
@@ -157,7 +159,8 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
         };
         text.as_deref().map(|text| time_param::parse(text, present).ok_or_else(|| wrong(text))).transpose()
     };
-    let (start, end) = (time("selected_start", &params.selected_start)?, time("selected_end", &params.selected_end)?);
+    let start = time("selected_start", &params.selected_start)?;
+    let end = time("selected_end", &params.selected_end)?;
     if start.zip(end).is_some_and(|(start, end)| end <= start) {
         return Err(ApiError::parameter("selected_end", "selected_end must be after selected_start"));
     }
@@ -187,7 +190,7 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
 }
 
 fn slow_in(operation: &SlowOperation) -> Filter {
-    let literal = Literal::Amount(Amount::of_nanos(operation.slow_from_nanos));
+    let literal = Literal::Amount(Amount::from_nanos(operation.slow_from_nanos));
     Filter::Compare { field: Field::Record(RecordField::Duration), comparison: Comparison::GreaterOrEqual, literal }
 }
 
@@ -200,9 +203,9 @@ fn nanos(Sides { selected, others }: Sides<Option<i64>>) -> SideDurations {
 }
 
 fn conditions(all: &[gate::Difference], limit: usize) -> Vec<FieldCondition> {
-    let shown = all.iter().take(limit).map(|one| FieldCondition {
-        field: one.field.to_string(),
-        relation: match one.relation {
+    let shown = all.iter().take(limit).map(|difference| FieldCondition {
+        field: difference.field.to_string(),
+        relation: match difference.relation {
             Relation::Equals => "equals",
             Relation::Pattern => "pattern",
             Relation::AtLeast => "at_least",
@@ -211,11 +214,11 @@ fn conditions(all: &[gate::Difference], limit: usize) -> Vec<FieldCondition> {
             Relation::Absent => "absent",
         }
         .to_owned(),
-        value: one.value.to_string(),
-        counts: counts(one.counts),
-        q: one.query.to_string(),
-        not_q: one.opposite_query.to_string(),
-        explained_by: one
+        value: difference.value.to_string(),
+        counts: counts(difference.counts),
+        q: difference.query.to_string(),
+        not_q: difference.opposite_query.to_string(),
+        explained_by: difference
             .explained_by
             .map(|explanation| match explanation {
                 Explanation::Failure => "failure",
@@ -229,7 +232,7 @@ fn conditions(all: &[gate::Difference], limit: usize) -> Vec<FieldCondition> {
 fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison {
     let examples = traces.examples.iter().flatten().map(|example| SelectedSpan {
         trace_id: example.trace_id.to_string(),
-        time: Time::of(example.time),
+        time: Time::new(example.time),
         duration_nano: example.duration_nanos,
     });
     let steps = traces.steps.iter().map(|step| StepComparison {
@@ -262,7 +265,7 @@ fn durations(ctx: &QueryContext<'_>, params: DurationsParams) -> Result<Buffered
     let classes = used().min().zip(used().max()).map_or(0..0, |(first, last)| first..last + 1);
     let bounds = (classes.start..=classes.end).map(|class| duration_bound(class).unwrap_or(i64::MAX));
     let buckets = response.found.iter().map(|(start, counts)| DurationBucket {
-        start: Time::of(Timestamp(*start)),
+        start: Time::new(Timestamp(*start)),
         counts: Cow::Borrowed(&counts[classes.clone()]),
     });
     ctx.json(&SpanDurations {

@@ -8,7 +8,7 @@ use api_core::render;
 use api_core::render::AnyRecord;
 use api_core::response::BufferedResponse;
 use api_core::state::Routes;
-use api_core::stats::explanation_of;
+use api_core::stats::build_explanation;
 use api_types::completeness::Completeness;
 use api_types::stats::Explanation;
 use basics::ErrorClass;
@@ -96,7 +96,7 @@ fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedRespo
         after: response.after.iter().map(render::record).collect(),
         before: response.before.iter().map(render::record).collect(),
         cut_short: lacks.with(response.cut_short),
-        explain: is_explained.then(|| explanation_of(&response.work, ctx.guard.fetches())),
+        explain: is_explained.then(|| build_explanation(&response.work, ctx.guard.fetches())),
         record: response.record.as_ref().map(render::record),
         took_ms: ctx.took_ms(),
     })

@@ -17,7 +17,7 @@ pub(crate) enum Csv {
 }
 
 /// The columns of whole records.
-fn columns_of(signal: Signal) -> &'static [&'static str] {
+fn signal_columns(signal: Signal) -> &'static [&'static str] {
     match signal {
         Signal::Logs => {
             &["time", "sequence", "level", "service", "body", "trace_id", "span_id", "attributes", "resource"]
@@ -44,7 +44,7 @@ fn columns_of(signal: Signal) -> &'static [&'static str] {
 /// The line with the names of the columns.
 pub(crate) fn header(signal: Signal, columns: Option<&[Field]>, form: Csv) -> String {
     match columns {
-        None => line(columns_of(signal).iter().map(|name| (*name).to_owned()), form),
+        None => line(signal_columns(signal).iter().map(|name| (*name).to_owned()), form),
         Some(columns) => line(columns.iter().map(plain_name), form),
     }
 }
@@ -62,8 +62,8 @@ fn plain_name(field: &Field) -> String {
 pub(crate) fn record(record: &Record, form: Csv) -> String {
     let shown = serde_json::to_value(render::record(record)).expect("all maps of a record have strings as keys");
     let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
-    let fields = columns_of(signal).iter().map(|name| match (*name, shown.get(*name)) {
-        ("body" | "name", _) => text_of(&record.body),
+    let fields = signal_columns(signal).iter().map(|name| match (*name, shown.get(*name)) {
+        ("body" | "name", _) => value_text(&record.body),
         (_, Some(Json::String(text))) => text.clone(),
         (_, Some(other)) => other.to_string(),
         (_, None) => String::new(),
@@ -76,13 +76,13 @@ pub(crate) fn cells(cells: &[Cell], form: Csv) -> String {
     let fields = cells.iter().map(|cell| match cell {
         Cell::Missing => String::new(),
         Cell::Time(time) => time.to_string(),
-        Cell::Duration(nanos) => Amount::of_nanos(*nanos).to_string(),
-        Cell::Value(value) => text_of(value),
+        Cell::Duration(nanos) => Amount::from_nanos(*nanos).to_string(),
+        Cell::Value(value) => value_text(value),
     });
     line(fields, form)
 }
 
-fn text_of(value: &Value) -> String {
+fn value_text(value: &Value) -> String {
     let mut text = String::new();
     value.plain_text(&mut text);
     text
@@ -99,15 +99,15 @@ fn is_formula(field: &str) -> bool {
 
 fn line(fields: impl Iterator<Item = String>, form: Csv) -> String {
     let mut out = String::new();
-    for (place, mut field) in fields.enumerate() {
+    for (index, mut field) in fields.enumerate() {
         if form == Csv::ForSpreadsheets && is_formula(&field) {
             field.insert(0, '\'');
         }
-        if place > 0 {
+        if index > 0 {
             out.push(',');
         }
         // A line that begins with a hash could be mistaken for the `# cut short` line.
-        let needs_quotes = field.contains([',', '"', '\n', '\r']) || place == 0 && field.starts_with('#');
+        let needs_quotes = field.contains([',', '"', '\n', '\r']) || index == 0 && field.starts_with('#');
         if needs_quotes {
             out.push('"');
             out.push_str(&field.replace('"', "\"\""));

@@ -113,21 +113,25 @@ async fn by_post(
         peer: access.peer().to_string(),
         now: state.clock.now(),
     };
-    let (shared, dry_run) = (state.clone(), params.dry_run);
-    let run = move |guard: &QueryGuard| {
-        let request = request_of(&params, shared.present(params.tz.as_deref())?)?;
-        let (lacks, snapshot) = (shared.lacks(request.range), store.snapshot_of(tenant));
-        let mut response = executor::matching(&snapshot, &request, guard)?;
-        if !dry_run {
-            deletion.check(&response, &lacks)?;
-            deletion.hide(&store, tenant, &snapshot, &mut response)?;
-            if response.matched > 0 {
-                deletion.say_done(&response, &lacks);
+    let shared = state.clone();
+    let dry_run = params.dry_run;
+    let (response, lacks) = state
+        .pool
+        .run(state.pool.job_spec(access.tenant()), move |guard: &QueryGuard| {
+            let request = request_from_params(&params, shared.present(params.tz.as_deref())?)?;
+            let lacks = shared.lacks(request.range);
+            let snapshot = store.snapshot_for(tenant);
+            let mut response = executor::matching(&snapshot, &request, guard)?;
+            if !dry_run {
+                deletion.check(&response, &lacks)?;
+                deletion.hide(&store, tenant, &snapshot, &mut response)?;
+                if response.matched > 0 {
+                    deletion.say_done(&response, &lacks);
+                }
             }
-        }
-        Ok::<_, ApiError>((response, lacks))
-    };
-    let (response, lacks) = state.pool.run(state.pool.job_spec(access.tenant()), run).await?;
+            Ok::<_, ApiError>((response, lacks))
+        })
+        .await?;
     if !dry_run && response.matched > 0 {
         state.finish_delete().await;
     }
@@ -135,7 +139,7 @@ async fn by_post(
     Ok(axum::Json(render(&response, &lacks, dry_run, took)).into_response())
 }
 
-fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
+fn request_from_params(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
     if params.q.trim().is_empty() {
         return Err(ApiError::parameter("q", "q is required; use * to delete all records"));
     }
@@ -193,13 +197,16 @@ impl Deletion {
         snapshot: &Snapshot,
         response: &mut MatchingResult,
     ) -> Result<(), ApiError> {
-        let (Some(tenant), Some(times)) = (tenant, response.times) else { return Ok(()) };
+        let Some(tenant) = tenant else { return Ok(()) };
+        let Some(times) = response.times else { return Ok(()) };
         let range = TimeRange { start: times.0, end: Timestamp(times.1.0.saturating_add(1)) };
         snapshot
             .delete_external(&response.sequences, range)
             .map_err(|error| ApiError::new(error.class(), error.to_string()))?;
         let is_local = !snapshot.has_external() || !snapshot.parts().is_empty();
-        if let Some(sequences) = response.sequences.remove(&store.collector()).filter(|_| is_local) {
+        if let Some(sequences) = response.sequences.remove(&store.collector())
+            && is_local
+        {
             store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
         }
         Ok(())
@@ -254,8 +261,8 @@ fn render(response: &MatchingResult, lacks: &DataGaps, dry_run: bool, took: Dura
         dry_run,
         has_more: response.has_more,
         matched: response.matched,
-        newest: response.times.map(|(_, newest)| Time::of(newest)),
-        oldest: response.times.map(|(oldest, _)| Time::of(oldest)),
+        newest: response.times.map(|(_, newest)| Time::new(newest)),
+        oldest: response.times.map(|(oldest, _)| Time::new(oldest)),
         took_ms: milliseconds(took),
     }
 }

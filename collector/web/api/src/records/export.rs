@@ -148,11 +148,14 @@ async fn by_get(
     };
     let slot = admit(&state, access.tenant())?;
     let query_state = state.clone();
-    let read = move |_: &QueryGuard| {
-        let present = query_state.present(params.time.tz.as_deref())?;
-        request_of(&params, present, format).map(|read| (read, search_lang::regex_bytes(&params.q, present)))
-    };
-    let ((request, limit), regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
+    let ((request, limit), regex_bytes) = state
+        .pool
+        .run(state.pool.job_spec(access.tenant()), move |_: &QueryGuard| {
+            let present = query_state.present(params.time.tz.as_deref())?;
+            request_from_params(&params, present, format)
+                .map(|read| (read, search_lang::regex_bytes(&params.q, present)))
+        })
+        .await?;
     let (content_type, name) = match format {
         Format::Ndjson => (NDJSON, "attachment; filename=\"logs.ndjson\""),
         Format::Csv(_) => ("text/csv; charset=utf-8; header=present", "attachment; filename=\"logs.csv\""),
@@ -180,7 +183,11 @@ async fn by_get(
     Ok((headers, Body::new(body)).into_response())
 }
 
-fn request_of(params: &ExportParams, present: Present, format: Format) -> Result<(ExportRequest, u64), ApiError> {
+fn request_from_params(
+    params: &ExportParams,
+    present: Present,
+    format: Format,
+) -> Result<(ExportRequest, u64), ApiError> {
     let request = ExportRequest {
         filter: parse_filter(&params.q, present)?,
         range: params.time.range(present)?,
@@ -271,7 +278,8 @@ impl Export {
         };
         let StepResult { chunks, taken, scanned, cut_short, next } = step;
         self.has_begun |= !chunks.is_empty();
-        (self.records, self.scanned) = (self.records + taken, self.scanned + scanned);
+        self.records = self.records + taken;
+        self.scanned = self.scanned + scanned;
         if self.records >= self.limit {
             return Ok(self.ended(chunks, None));
         }
@@ -303,19 +311,27 @@ impl Export {
         let memory = pool.export_memory(self.access.tenant());
         let tenant = self.state.ingest.tenants().find(self.access.tenant());
         let environment = self.access.environment().cloned();
-        let (store, request, format) = (self.state.store.clone(), self.request.clone(), self.format);
-        let (left, is_first, bytes_max) = (self.limit - self.records, !self.has_begun, self.step_bytes);
+        let store = self.state.store.clone();
+        let request = self.request.clone();
+        let format = self.format;
+        let left = self.limit - self.records;
+        let is_first = !self.has_begun;
+        let bytes_max = self.step_bytes;
         let regex_bytes = self.regex_bytes;
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
             let mut text = ResponseWriter::new(memory, guard);
-            if let (Format::Csv(form), true) = (format, is_first) {
+            if let Format::Csv(form) = format
+                && is_first
+            {
                 let header = csv::header(store.signal(), request.columns.as_deref(), form);
                 text.piece(|text| text.write_all(header.as_bytes()))?;
             }
-            let (mut taken, mut is_refused) = (0, false);
-            let mut take = |row: ExportRow| {
+            let mut taken = 0;
+            let mut is_refused = false;
+            let snapshot = store.snapshot_for(tenant).in_environment(environment.as_ref());
+            let response = executor::export(&snapshot, &request, guard, &mut |row: ExportRow| {
                 let row = row_text(format, &row);
                 if text.piece(|text| text.write_all(row.as_bytes())).is_err() {
                     is_refused = true;
@@ -324,9 +340,7 @@ impl Export {
                 taken += 1;
                 let is_enough = taken == left || text.len() >= bytes_max;
                 if is_enough { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
-            };
-            let snapshot = store.snapshot_of(tenant).in_environment(environment.as_ref());
-            let response = executor::export(&snapshot, &request, guard, &mut take)?;
+            })?;
             let cut_short = response.cut_short.or(is_refused.then_some(CutShort::Memory));
             // A header alone would come again with the next step.
             let chunks = if taken > 0 || response.next.is_none() { text.into_chunks() } else { VecDeque::new() };
@@ -343,7 +357,9 @@ impl Export {
         let end = match (self.format, cut_short) {
             (Format::Ndjson, _) => {
                 let took = self.state.clock.monotonic().saturating_sub(self.begun);
-                let (records, scanned, took_ms) = (self.records, self.scanned, json::milliseconds(took));
+                let records = self.records;
+                let scanned = self.scanned;
+                let took_ms = json::milliseconds(took);
                 json::summary_line(&ExportSummary {
                     cut_short: cut_short.map(str::to_owned),
                     missing: self.lacks.listed(),
@@ -370,7 +386,7 @@ fn row_text(format: Format, row: &ExportRow) -> String {
     match (format, row) {
         (Format::Csv(form), ExportRow::Cells(cells)) => csv::cells(cells, form),
         (Format::Csv(form), ExportRow::Record(record)) => csv::record(record, form),
-        (Format::Ndjson, ExportRow::Record(record)) => json::text_of(&render::record(record)) + "\n",
+        (Format::Ndjson, ExportRow::Record(record)) => json::value_text(&render::record(record)) + "\n",
         (Format::Ndjson, ExportRow::Cells(_)) => String::new(),
     }
 }

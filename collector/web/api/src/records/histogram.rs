@@ -92,8 +92,8 @@ pub(crate) fn parse_interval(
     buckets_max: u32,
 ) -> Result<Duration, ApiError> {
     let span = range.end.since(range.start);
-    let wrong = || ApiError::parameter("interval", "interval must be a duration such as 30s, 5m or 1h");
-    let back = search_lang::parse_time(&format!("-{}", text.trim_start_matches('-')), now).ok_or_else(wrong)?;
+    let back = search_lang::parse_time(&format!("-{}", text.trim_start_matches('-')), now)
+        .ok_or_else(|| ApiError::parameter("interval", "interval must be a duration such as 30s, 5m or 1h"))?;
     let interval = now.since(back);
     if interval < Duration::from_millis(1) {
         return Err(ApiError::parameter("interval", "interval must be at least 1ms"));
@@ -115,7 +115,7 @@ pub(crate) fn round_interval(span: Duration, buckets: u32) -> Duration {
 fn bucket(bucket: &executor::HistogramBucket) -> HistogramBucket {
     let levels = bucket.levels().filter(|(_, count)| *count > 0);
     let levels = levels.map(|(level, count)| (level.map_or("none", Level::name), count)).collect();
-    HistogramBucket { count: bucket.count, levels, start: Time::of(bucket.start) }
+    HistogramBucket { count: bucket.count, levels, start: Time::new(bucket.start) }
 }
 
 #[cfg(test)]

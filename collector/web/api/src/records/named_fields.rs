@@ -5,9 +5,13 @@
 use model::{Field, Filter, Pipe, StatFunction, StatGroup, TextTarget};
 
 /// The fields that a filter requires. Negated ones are omitted, since their absence excludes no record.
-pub(crate) fn of_filter(filter: &Filter, fields: &mut Vec<Field>) {
+pub(crate) fn from_filter(filter: &Filter, fields: &mut Vec<Field>) {
     match filter {
-        Filter::And(parts) | Filter::Or(parts) => parts.iter().for_each(|part| of_filter(part, fields)),
+        Filter::And(parts) | Filter::Or(parts) => {
+            for part in parts.iter() {
+                from_filter(part, fields);
+            }
+        }
         Filter::Text { target, .. }
         | Filter::Exact { target, .. }
         | Filter::Wildcard { target, .. }
@@ -26,12 +30,16 @@ pub(crate) fn of_filter(filter: &Filter, fields: &mut Vec<Field>) {
 }
 
 /// The record fields that pipes use, up to the first pipe that creates fields: later names may refer to those.
-pub(crate) fn of_pipes(pipes: &[Pipe]) -> Vec<Field> {
+pub(crate) fn from_pipes(pipes: &[Pipe]) -> Vec<Field> {
     let mut fields = Vec::new();
     for pipe in pipes {
         match pipe {
-            Pipe::Where(filter) => of_filter(filter, &mut fields),
-            Pipe::Sort(keys) => keys.iter().for_each(|key| note(&key.field, &mut fields)),
+            Pipe::Where(filter) => from_filter(filter, &mut fields),
+            Pipe::Sort(keys) => {
+                for key in keys.iter() {
+                    note(&key.field, &mut fields);
+                }
+            }
             Pipe::Limit(_) | Pipe::Context { .. } => {}
             Pipe::Patterns { .. } => break,
             Pipe::Top { field, .. } => {
@@ -39,10 +47,9 @@ pub(crate) fn of_pipes(pipes: &[Pipe]) -> Vec<Field> {
                 break;
             }
             Pipe::Stats { columns, groups } => {
-                columns
-                    .iter()
-                    .filter_map(|column| of_function(&column.function))
-                    .for_each(|field| note(field, &mut fields));
+                for field in columns.iter().filter_map(|column| from_function(&column.function)) {
+                    note(field, &mut fields);
+                }
                 for group in groups {
                     match &group.by {
                         StatGroup::Field(field) => note(field, &mut fields),
@@ -52,11 +59,15 @@ pub(crate) fn of_pipes(pipes: &[Pipe]) -> Vec<Field> {
                 break;
             }
             Pipe::Fields(chosen) => {
-                chosen.iter().filter(|chosen| !chosen.is_left_out).for_each(|chosen| note(&chosen.field, &mut fields));
+                for chosen in chosen.iter().filter(|chosen| !chosen.is_left_out) {
+                    note(&chosen.field, &mut fields);
+                }
                 break;
             }
             Pipe::Parse { from, .. } => {
-                from.iter().for_each(|field| note(field, &mut fields));
+                for field in from.iter() {
+                    note(field, &mut fields);
+                }
                 break;
             }
         }
@@ -64,7 +75,7 @@ pub(crate) fn of_pipes(pipes: &[Pipe]) -> Vec<Field> {
     fields
 }
 
-fn of_function(function: &StatFunction) -> Option<&Field> {
+fn from_function(function: &StatFunction) -> Option<&Field> {
     match function {
         StatFunction::Count(field) => field.as_ref(),
         StatFunction::CountDistinct(field)

@@ -24,11 +24,11 @@ pub(crate) fn diagnose(
     let response = names::nothing(snapshot, &NoResultsRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
     for unmet in response.conditions.iter().filter(|condition| condition.records == 0) {
-        named_fields::of_filter(&unmet.filter, &mut fields);
+        named_fields::from_filter(&unmet.filter, &mut fields);
     }
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
     Ok(Nothing {
-        advice: advice::of_empty_search(ctx, filter, range)?,
+        advice: advice::for_empty_search(ctx, filter, range)?,
         ..to_response(&response, unknown, snapshot.signal())
     })
 }
@@ -49,7 +49,7 @@ pub(crate) fn diagnose_pipes(
     if response.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
         return diagnose(snapshot, filter, *range, ctx).map(Some);
     }
-    let unknown = unknown_fields(snapshot, named_fields::of_pipes(&request.pipes), *range, guard)?;
+    let unknown = unknown_fields(snapshot, named_fields::from_pipes(&request.pipes), *range, guard)?;
     Ok((!unknown.is_empty()).then(|| to_response(&NoResultsReport::default(), unknown, snapshot.signal())))
 }
 
@@ -85,8 +85,8 @@ fn unknown_fields(
     let conditions = fields.iter().cloned().map(Filter::Exists).collect();
     let response = names::nothing(snapshot, &NoResultsRequest { filter: Filter::And(conditions), range }, guard)?;
     let counted = fields.iter().zip(&response.conditions).enumerate();
-    let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
-        let near = response.near.iter().filter(|near| near.condition == place);
+    let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(index, (field, _))| {
+        let near = response.near.iter().filter(|near| near.condition == index);
         let near = near.map(|near| near.found.clone()).collect();
         UnknownField { name: search_lang::field_name(field, snapshot.signal()), near }
     });
@@ -110,8 +110,8 @@ fn to_response(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, si
         advice: Vec::new(),
         conditions: response.conditions.iter().map(counted).collect(),
         cut_short: CutShortReason(response.cut_short.map(|reason| reason.name().to_owned())),
-        first_after: response.first_after.map(Time::of),
-        last_before: response.last_before.map(Time::of),
+        first_after: response.first_after.map(Time::new),
+        last_before: response.last_before.map(Time::new),
         near: response.near.iter().map(near).collect(),
         unknown_fields,
         without: response.without.iter().map(counted).collect(),

@@ -63,7 +63,7 @@ fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedRe
     let request = PatternsRequest { filter, range, count, bucket, now: present.now };
     let response = executor::patterns(&ctx.snapshot(), &request, ctx.guard)?;
     ctx.json(&Patterns {
-        bucket_starts: response.bucket_starts.iter().copied().map(Time::of).collect(),
+        bucket_starts: response.bucket_starts.iter().copied().map(Time::new).collect(),
         has_more: response.has_more,
         interval_ms: width.as_secs_f64() * 1000.0,
         matched: response.matched,

@@ -4,7 +4,7 @@
 
 use crate::limits::ROWS_DEFAULT;
 use crate::records::paths::{log_examples, signal_path};
-use crate::records::search::{SearchInput, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::records::search::{SearchInput, SearchParams, accepts_ndjson, search_params, wants_ndjson};
 use crate::records::{no_results, search};
 use api_core::access::Access;
 use api_core::json::NDJSON;
@@ -13,9 +13,9 @@ use api_core::missing::DataGaps;
 use api_core::params::{Params, flag, given, number};
 use api_core::query::{QUERY_ERRORS, QueryContext};
 use api_core::render::{AnyCell, AnyRecord};
-use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, StopReason};
 use api_core::state::{QueryState, Routes};
-use api_core::stats::explanation_of;
+use api_core::stats::build_explanation;
 use api_core::{json, render};
 use api_types::no_results::Nothing;
 use api_types::search::{QueryResponse, QuerySummary};
@@ -80,7 +80,7 @@ async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let input = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    let input = (search_params(&state, &access, request).await?, accepts_ndjson(&headers));
     state.run_query(&access, "query", input, respond).await
 }
 
@@ -92,7 +92,7 @@ fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Res
     if pipes.is_empty() {
         return search::search(ctx, (params, accepts_ndjson));
     }
-    ctx.hold_regexes_of(&params.filter.q, present)?;
+    ctx.hold_regexes(&params.filter.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
             return Err(ApiError::parameter(name, "a query with pipes does not support pagination"));
@@ -138,7 +138,7 @@ fn summary(output: SearchOutput, is_explained: bool, took: Duration) -> QuerySum
     let SearchOutput { result, fetches, nothing, lacks } = output;
     QuerySummary {
         cut_short: lacks.with(result.cut_short),
-        explain: is_explained.then(|| explanation_of(&result.work, fetches)),
+        explain: is_explained.then(|| build_explanation(&result.work, fetches)),
         has_more: result.has_more,
         matched: result.matched,
         nothing,
@@ -174,13 +174,15 @@ fn render_result(
     let begin = match (&response.rows, as_ndjson) {
         (PipelineRows::Records(_), true) => String::new(),
         (PipelineRows::Records(_), false) => "{\"records\":[".to_owned(),
-        (PipelineRows::Table { columns, .. }, true) => format!("{{\"columns\":{}}}\n", json::text_of(columns)),
-        (PipelineRows::Table { columns, .. }, false) => format!("{{\"columns\":{},\"rows\":[", json::text_of(columns)),
+        (PipelineRows::Table { columns, .. }, true) => format!("{{\"columns\":{}}}\n", json::value_text(columns)),
+        (PipelineRows::Table { columns, .. }, false) => {
+            format!("{{\"columns\":{},\"rows\":[", json::value_text(columns))
+        }
     };
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     let (between, after) = if as_ndjson { ("", "\n") } else { (",", "") };
     let mut is_first = true;
-    let mut put = |row: &Row<'_>| -> Result<(), Stopped> {
+    let mut put = |row: &Row<'_>| -> Result<(), StopReason> {
         text.piece(|text| {
             text.write_all(if is_first { "" } else { between }.as_bytes())?;
             serde_json::to_writer(&mut *text, row)?;
@@ -199,7 +201,7 @@ fn render_result(
     };
     match written {
         Ok(()) => {}
-        Err(Stopped::Memory) if !is_first => {
+        Err(StopReason::Memory) if !is_first => {
             response.cut_short = response.cut_short.into_iter().chain([CutShort::Memory]).min();
         }
         Err(stopped) => return Err(stopped.into()),

@@ -12,9 +12,9 @@ use api_core::params::{
 };
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection};
 use api_core::render::AnyRecord;
-use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, StopReason};
 use api_core::state::{QueryState, Routes};
-use api_core::stats::explanation_of;
+use api_core::stats::build_explanation;
 use api_core::{cursor, json, render};
 use api_types::no_results::Nothing;
 use api_types::search::{SearchResponse, SearchSummary};
@@ -114,12 +114,16 @@ async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let input = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    let input = (search_params(&state, &access, request).await?, accepts_ndjson(&headers));
     state.run_query(&access, "search", input, search).await
 }
 
 /// The parameters that a request's body holds.
-pub(crate) async fn params_of(state: &QueryState, access: &Access, request: Request) -> Result<SearchParams, ApiError> {
+pub(crate) async fn search_params(
+    state: &QueryState,
+    access: &Access,
+    request: Request,
+) -> Result<SearchParams, ApiError> {
     if !is_json(request.headers()) {
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
     }
@@ -140,7 +144,7 @@ pub(crate) fn search(
     let guard = ctx.guard;
     let Selection { filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
-    let arrivals = CursorCodec::of(&ctx.state);
+    let arrivals = CursorCodec::from_state(&ctx.state);
     let request = SearchRequest {
         filter,
         range,
@@ -152,7 +156,9 @@ pub(crate) fn search(
     let snapshot = ctx.snapshot();
     let result = executor::search(&snapshot, &request, guard)?;
     let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
-    if let Some(after) = request.after_sequence.as_ref().filter(|_| arrivals.now.is_some()) {
+    if let Some(after) = request.after_sequence.as_ref()
+        && arrivals.now.is_some()
+    {
         // The caller may come from a collector that has seen more.
         newest = newest.map(|_| after.past(&snapshot));
     }
@@ -198,7 +204,7 @@ fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
     let SearchOutput { result, newest_sequence, is_explained, fetches, nothing, lacks } = output;
     SearchSummary {
         cut_short: lacks.with(result.cut_short),
-        explain: is_explained.then(|| explanation_of(&result.work, fetches)),
+        explain: is_explained.then(|| build_explanation(&result.work, fetches)),
         matched: result.matched,
         newest_sequence,
         next: result.next.map(|position| position.to_string()),
@@ -228,9 +234,9 @@ fn render_result(
         });
         match written {
             Ok(()) => shown = Some(record.position),
-            Err(Stopped::Cancelled) => return Err(QueryError::Cancelled.into()),
-            Err(stopped @ Stopped::Memory) if shown.is_none() => return Err(stopped.into()),
-            Err(Stopped::Memory) => {
+            Err(StopReason::Cancelled) => return Err(QueryError::Cancelled.into()),
+            Err(stopped @ StopReason::Memory) if shown.is_none() => return Err(stopped.into()),
+            Err(StopReason::Memory) => {
                 response.cut_short = response.cut_short.into_iter().chain([CutShort::Memory]).min();
                 response.next = shown;
                 break;

@@ -5,7 +5,7 @@
 use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
 use api_core::cursor::CursorCodec;
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::limits::{
     TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_QUIET_MAX, TAIL_RECORDS,
 };
@@ -90,7 +90,7 @@ async fn by_get(
     let params = given(params)?;
     // A reconnecting browser sends its last position, which is later than the one the web UI first asked for.
     let last_event = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("not text"));
-    let arrivals = CursorCodec::of(&state);
+    let arrivals = CursorCodec::from_state(&state);
     let start = match (last_event.filter(|id| !id.is_empty()), params.after.as_deref()) {
         (Some(id), _) => Start::Behind(arrivals.read("Last-Event-ID", id)?),
         (None, Some("start")) => Start::First,
@@ -98,13 +98,17 @@ async fn by_get(
         (None, None) => Start::Now,
     };
     let slot = tail::admit(&state, access.tenant())?;
-    let (text, present) = (params.q, state.present(None)?);
-    let read = move |guard: &QueryGuard| {
-        let (filter, regex_bytes) = (parse_filter(&text, present)?, search_lang::regex_bytes(&text, present));
-        // Refused here, because a stream whose polls never get their memory would stay silent.
-        hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
-    };
-    let (filter, regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
+    let text = params.q;
+    let present = state.present(None)?;
+    let (filter, regex_bytes) = state
+        .pool
+        .run(state.pool.job_spec(access.tenant()), move |guard: &QueryGuard| {
+            let filter = parse_filter(&text, present)?;
+            let regex_bytes = search_lang::regex_bytes(&text, present);
+            // Refused here, because a stream whose polls never get their memory would stay silent.
+            hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
+        })
+        .await?;
     let body = tail::follow(state, access, slot, Arc::new(EventStream { filter, start }), regex_bytes);
     let headers = [
         (header::CONTENT_TYPE, EVENT_STREAM),
@@ -127,7 +131,8 @@ impl TailProtocol for EventStream {
     }
 
     fn poll(&self, snapshot: &Snapshot, after: &ArrivalCursor, ctx: &TailContext<'_>) -> Result<TailPoll, ApiError> {
-        let (filter, after) = (self.filter.clone(), after.clone());
+        let filter = self.filter.clone();
+        let after = after.clone();
         let request = TailRequest { filter, after, records_max: TAIL_RECORDS, backlog_max: TAIL_BACKLOG_RECORDS };
         Ok(arrived(executor::tail(snapshot, &request, ctx.guard)?, ctx.arrivals, ctx.memory.clone()))
     }
@@ -164,9 +169,9 @@ fn begun(snapshot: &Snapshot, start: Start, arrivals: CursorCodec) -> TailPoll {
         Start::Behind(mut after) => {
             // The client cannot have seen an unstored sequence of this collector: it meant another store, or this one has lost
             // all its data. It may well have seen more of other collectors.
-            let own = snapshot.collectors()[0].id;
+            let this_collector = snapshot.collectors()[0].id;
             if let Some((after, newest)) =
-                after.after.get_mut(&own).zip(end.after.get(&own).filter(|newest| **newest > 0))
+                after.after.get_mut(&this_collector).zip(end.after.get(&this_collector).filter(|newest| **newest > 0))
             {
                 *after = *newest.min(after);
             }
@@ -196,11 +201,12 @@ fn arrived(response: TailResult, arrivals: CursorCodec, memory: MemoryBudget) ->
             &Event::Missed(TailMissed { reason: "too_slow".to_owned(), records: Some(response.missed) }),
         ));
     }
-    let (mut next, last) = (response.start, response.records.len().saturating_sub(1));
+    let mut next = response.start;
+    let last = response.records.len().saturating_sub(1);
     for (index, record) in response.records.iter().enumerate() {
         let before = next.clone();
         next.pass(record.position);
-        let shown = format!("{}data: {}\n\n", id_line(arrivals.write(&next)), text_of(&render::record(record)));
+        let shown = format!("{}data: {}\n\n", id_line(arrivals.write(&next)), value_text(&render::record(record)));
         if !text.put(&shown) {
             // There is no memory for it now. The next poll sends it or, if that is too late, counts it as missed.
             return TailPoll::Arrived { text: text.into_bytes(), next: before, has_more: false };
@@ -220,7 +226,7 @@ fn event(id: Option<String>, event: &Event) -> String {
         Event::Missing(_) => "missing",
         Event::End(_) => "end",
     };
-    format!("event: {name}\n{}data: {}\n\n", id_line(id), text_of(event))
+    format!("event: {name}\n{}data: {}\n\n", id_line(id), value_text(event))
 }
 
 fn id_line(id: Option<String>) -> String {
@@ -243,11 +249,11 @@ impl Text {
     /// Appends a text when there is memory for it.
     fn put(&mut self, text: &str) -> bool {
         let wanted = (self.bytes.len() + text.len()) as u64;
-        let has_room = self.memory.as_mut().is_some_and(|memory| memory.try_grow_to(wanted));
-        if has_room {
+        let has_capacity = self.memory.as_mut().is_some_and(|memory| memory.try_grow_to(wanted));
+        if has_capacity {
             self.bytes.extend_from_slice(text.as_bytes());
         }
-        has_room
+        has_capacity
     }
 
     fn into_bytes(self) -> Option<Bytes> {

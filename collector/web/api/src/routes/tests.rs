@@ -12,7 +12,8 @@ fn generated() -> Json {
 /// Serializes a value, and checks it against a named schema of the document.
 #[track_caller]
 pub(crate) fn check_schema(name: &str, value: &impl Serialize) -> Json {
-    let (document, shown) = (generated(), serde_json::to_value(value).unwrap());
+    let document = generated();
+    let shown = serde_json::to_value(value).unwrap();
     let schema = serde_json::json!({ "$ref": format!("#/components/schemas/{name}") });
     assert_eq!(testkit::openapi::errors(&document, &schema, &shown, name), [""; 0]);
     shown

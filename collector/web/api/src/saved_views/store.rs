@@ -40,14 +40,13 @@ pub(crate) struct ViewPath(Box<str>);
 impl ViewPath {
     pub(crate) fn parse(text: &str) -> Result<ViewPath, ViewError> {
         let (path, parameters) = text.split_once('?').unwrap_or((text, ""));
-        let is_path = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'-' | b'_');
         let is_parameter =
             |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'#' | b'<' | b'>' | b'\\' | b'`');
         let is_good = text.len() <= VIEW_PATH_BYTES_MAX
             && path.len() > PAGE.len()
             && path.starts_with(PAGE)
             && !path.contains("//")
-            && path.bytes().all(is_path)
+            && path.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'-' | b'_'))
             && parameters.bytes().all(is_parameter);
         if is_good { Ok(ViewPath(text.into())) } else { Err(ViewError::Path) }
     }
@@ -116,15 +115,15 @@ impl ViewStore {
     }
 
     /// The views of a tenant, sorted by name.
-    pub(crate) fn of(&self, tenant: &TenantName) -> Result<Arc<Vec<View>>, ApiError> {
-        self.0.of(tenant)
+    pub(crate) fn for_tenant(&self, tenant: &TenantName) -> Result<Arc<Vec<View>>, ApiError> {
+        self.0.for_tenant(tenant)
     }
 
     /// Saves a view in the place of the one named `replaced`, or as a new one. Blocks for the disk.
     pub(crate) fn save(&self, tenant: &TenantName, view: View, replaced: Option<&ViewName>) -> Result<(), ApiError> {
         self.0.change(tenant, |views| {
             replaced.map_or(Ok(()), |name| remove(views, name))?;
-            let Err(place) = views.binary_search_by(|other| other.name.cmp(&view.name)) else {
+            let Err(location) = views.binary_search_by(|other| other.name.cmp(&view.name)) else {
                 let name = view.name.as_str();
                 let message =
                     format!("a view named {name:?} already exists; choose another name, or replace that view");
@@ -134,7 +133,7 @@ impl ViewStore {
                 let message = format!("a tenant can have at most {VIEWS_PER_TENANT_MAX} saved views; delete one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
-            views.insert(place, view.clone());
+            views.insert(location, view.clone());
             Ok(())
         })
     }
@@ -146,11 +145,11 @@ impl ViewStore {
 }
 
 fn remove(views: &mut Vec<View>, name: &ViewName) -> Result<(), ApiError> {
-    let place = views.iter().position(|view| view.name == *name).ok_or_else(|| {
+    let location = views.iter().position(|view| view.name == *name).ok_or_else(|| {
         let message = format!("there is no view named {:?}; it may have been renamed or deleted", name.as_str());
         ApiError::new(ErrorClass::NotFound, message)
     })?;
-    views.remove(place);
+    views.remove(location);
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! A trace as Jaeger shows it: spans with tags, and a process for each resource.
 
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::otlp_json::{at, text_at, warned_span, warnings};
 use api_core::render::ServiceLabels;
 use executor::TraceResult;
@@ -79,21 +79,21 @@ struct JaegerTag<'a> {
 /// Writes a trace.
 pub(super) fn write_trace(id: TraceId, trace: &TraceResult, out: &mut impl Write) -> io::Result<()> {
     let mut processes = Processes::default();
-    let labels = ServiceLabels::of(trace.records.iter());
+    let labels = ServiceLabels::from_records(trace.records.iter());
     let warnings = Some(warnings(trace)).filter(|warnings| !warnings.is_empty());
     let warned = warned_span(trace);
     out.write_all(b"{\"spans\":[")?;
-    for (place, record) in trace.records.iter().enumerate() {
-        out.write_all(if place > 0 { b"," } else { b"" })?;
-        let mut span = span(id, record, processes.number_of(&record.stream, &labels));
+    for (index, record) in trace.records.iter().enumerate() {
+        out.write_all(if index > 0 { b"," } else { b"" })?;
+        let mut span = span(id, record, processes.number(&record.stream, &labels));
         span.warnings = warnings.as_deref().filter(|_| warned.is_some_and(|warned| std::ptr::eq(warned, record)));
         serde_json::to_writer(&mut *out, &span)?;
     }
     out.write_all(b"],\"processes\":{")?;
-    for (place, (text, number)) in processes.by_text.iter().enumerate() {
-        write!(out, "{}\"p{number}\":{text}", if place > 0 { "," } else { "" })?;
+    for (index, (text, number)) in processes.by_text.iter().enumerate() {
+        write!(out, "{}\"p{number}\":{text}", if index > 0 { "," } else { "" })?;
     }
-    write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", text_of(&warnings))
+    write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", value_text(&warnings))
 }
 
 /// The processes of a trace, which are numbered from 1 on.
@@ -105,10 +105,10 @@ struct Processes {
 }
 
 impl Processes {
-    fn number_of(&mut self, stream: &Arc<Stream>, labels: &ServiceLabels) -> usize {
+    fn number(&mut self, stream: &Arc<Stream>, labels: &ServiceLabels) -> usize {
         *self.by_stream.entry(Arc::as_ptr(stream)).or_insert_with(|| {
             let next = self.by_text.len() + 1;
-            *self.by_text.entry(text_of(&process(stream, labels))).or_insert(next)
+            *self.by_text.entry(value_text(&process(stream, labels))).or_insert(next)
         })
     }
 }

@@ -2,7 +2,7 @@ use super::*;
 use serde_json::json;
 
 fn query(params: TracesParams) -> Option<String> {
-    search_lang::render(&filter_of(&params).ok()?, model::Signal::Spans)
+    search_lang::render(&filter_from_params(&params).ok()?, model::Signal::Spans)
 }
 
 fn some(text: &str) -> Option<String> {
@@ -32,11 +32,11 @@ fn what_clients_of_jaeger_ask_for_becomes_a_query_over_spans() {
 
 #[test]
 fn an_error_names_the_parameter_and_what_it_should_be() {
-    let refused = |params: TracesParams| filter_of(&params).unwrap_err();
+    let refused = |params: TracesParams| filter_from_params(&params).unwrap_err();
     let wrong = refused(TracesParams { min_duration: some("100"), ..TracesParams::default() });
     assert!(format!("{wrong:?}").contains("100ms or 1.5s"));
-    assert!(filter_of(&TracesParams { tags: vec!["error".to_owned()], ..TracesParams::default() }).is_err());
-    assert!(filter_of(&TracesParams { tag: vec!["error".to_owned()], ..TracesParams::default() }).is_err());
+    assert!(filter_from_params(&TracesParams { tags: vec!["error".to_owned()], ..TracesParams::default() }).is_err());
+    assert!(filter_from_params(&TracesParams { tag: vec!["error".to_owned()], ..TracesParams::default() }).is_err());
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn a_response_that_is_not_whole_says_so_beside_its_data() {
     let cut = json!(envelope(&DataGaps::default(), vec!["cart"], Some(CutShort::Deadline)));
     assert_eq!((&cut["data"], &cut["errors"][0]["code"]), (&json!(["cart"]), &json!(503)));
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
-    let lacks = DataGaps(vec![record_store::Missing { collector: "b".into(), since: None }]);
+    let lacks = DataGaps(vec![record_store::DataGap { collector: "b".into(), since: None }]);
     let lacking = json!(envelope(&lacks, vec!["cart"], None));
     assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data from collector b may be missing" }]));
 }
@@ -59,7 +59,8 @@ fn a_trace_that_is_too_long_says_so_in_both_versions() {
         [(2, 1), (1, 0)].map(|(id, parent)| testkit::spans::span("job", "run", (1, id, parent), 5, 5)).into();
     for has_more in [false, true] {
         trace.has_more = has_more;
-        let (mut old, mut new) = (Vec::new(), Vec::new());
+        let mut old = Vec::new();
+        let mut new = Vec::new();
         render::write_trace(id, &trace, &mut old).unwrap();
         otlp_json::write_trace(id, &trace, v3::DIALECT, &mut new).unwrap();
         let old: Value = serde_json::from_slice(&old).unwrap();

@@ -2,7 +2,7 @@
 
 use super::{ALL_SPANS, JaegerOperation, Pairs, TracesParams, Version, by_ids, envelope_end, search, with_operations};
 use api_core::access::Access;
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::missing::DataGaps;
 use api_core::otlp_json::Dialect;
 use api_core::query::{QueryContext, add_query};
@@ -133,11 +133,12 @@ pub(super) fn declare(routes: &mut Routes) {
 }
 
 async fn services(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
-    let work = |ctx: &QueryContext<'_>, ()| {
-        let (services, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
-        ctx.json(&Services { services, error: incomplete(cut_short), warnings: warnings(ctx) })
-    };
-    state.run_query(&access, "jaeger v3 services", (), work).await
+    state
+        .run_query(&access, "jaeger v3 services", (), |ctx: &QueryContext<'_>, ()| {
+            let (services, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
+            ctx.json(&Services { services, error: incomplete(cut_short), warnings: warnings(ctx) })
+        })
+        .await
 }
 
 fn found(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedResponse, ApiError> {
@@ -174,10 +175,11 @@ fn warnings(ctx: &QueryContext<'_>) -> Vec<String> {
 
 /// The members `error` and `warnings`, each with the comma before it; empty for a complete response.
 pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &DataGaps, mut warnings: Vec<String>) -> String {
-    let mut members = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error))).unwrap_or_default();
+    let mut members =
+        incomplete(cut_short).map(|error| format!(",\"error\":{}", value_text(&error))).unwrap_or_default();
     warnings.extend(lacks.text());
     if !warnings.is_empty() {
-        members.push_str(&format!(",\"warnings\":{}", text_of(&warnings)));
+        members.push_str(&format!(",\"warnings\":{}", value_text(&warnings)));
     }
     members
 }

@@ -65,7 +65,8 @@ pub(super) struct DetectedValues<'a> {
 }
 
 pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, range) = (Reader::of(ctx), request.range(ctx.state.clock.now())?);
+    let mut reader = Reader::from_ctx(ctx);
+    let range = request.range(ctx.state.clock.now())?;
     let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
     let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (name, value) in streams.series.iter().flat_map(|(labels, _)| labels.iter()) {
@@ -76,7 +77,8 @@ pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
 }
 
 pub(super) fn fields(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
+    let mut reader = Reader::from_ctx(ctx);
+    let limit = requested_limit(request)?;
     let found = sample(ctx, request, &mut reader, |_, kind| kind != LabelKind::Stream)?;
     reader.note_cut(found.len(), limit);
     let fields = found.iter().take(limit).map(|(label, field)| DetectedField {
@@ -89,14 +91,16 @@ pub(super) fn fields(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
 }
 
 pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
+    let mut reader = Reader::from_ctx(ctx);
+    let limit = requested_limit(request)?;
     let wanted = logql::sanitized(&request.name);
     let found = sample(ctx, request, &mut reader, |name, _| *name == *wanted)?;
     let mut values: BTreeSet<&str> = found.values().flat_map(|field| &field.values).map(String::as_str).collect();
     // Levels are counted anyway, so a rare one is offered too.
     let levels = match *wanted == *logql::DETECTED_LEVEL {
         true => {
-            let (range, by) = (request.range(ctx.state.clock.now())?, Grouping::By(vec![logql::DETECTED_LEVEL.into()]));
+            let range = request.range(ctx.state.clock.now())?;
+            let by = Grouping::By(vec![logql::DETECTED_LEVEL.into()]);
             reader.series(&reader.selector(request)?, &by, range)?.series
         }
         false => Vec::new(),
@@ -107,7 +111,7 @@ pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
 }
 
 /// Older clients call it `field_limit`.
-fn limit_of(request: &Request) -> Result<usize, ApiError> {
+fn requested_limit(request: &Request) -> Result<usize, ApiError> {
     Ok(request.count("limit", request.count("field_limit", LIMIT_DEFAULT)?)?.min(LOKI_LIST_MAX))
 }
 
@@ -120,7 +124,7 @@ struct Field {
 impl Field {
     /// The type that all of its values have.
     fn kind(&self) -> &'static str {
-        let kinds: BTreeSet<&str> = self.values.iter().map(|value| kind_of(value)).collect();
+        let kinds: BTreeSet<&str> = self.values.iter().map(|value| value_kind(value)).collect();
         match kinds.into_iter().collect::<Vec<_>>()[..] {
             [only] => only,
             ["float", "int"] => "float",
@@ -129,7 +133,7 @@ impl Field {
     }
 }
 
-fn kind_of(value: &str) -> &'static str {
+fn value_kind(value: &str) -> &'static str {
     match (Literal::number(value), Amount::parse(value).map(|amount| amount.kind)) {
         (Some(Literal::Int(_)), _) => "int",
         (Some(_), _) => "float",
@@ -151,7 +155,8 @@ fn sample(
     let plan = reader.plan(&reader.selector(request)?, range)?;
     let limit = request.count("line_limit", LOKI_SAMPLE_LINES)?.min(LIMIT_MAX);
     let newest = reader.lines(&LinesRequest { plan: &plan, range, limit, is_forward: false })?;
-    let (steps, guard) = (LineSteps::new(&plan)?, reader.guard.later(crate::limits::LOKI_WRITING_GRACE));
+    let steps = LineSteps::new(&plan)?;
+    let guard = reader.guard.later(crate::limits::LOKI_WRITING_GRACE);
     let mut fields: BTreeMap<String, Field> = BTreeMap::new();
     for record in &newest.records {
         let Some(mut entry) = steps.entry(record, &guard).map_err(stopped)? else { continue };

@@ -13,14 +13,15 @@ use logql::Grouping;
 use schemars::JsonSchema;
 use serde::Serialize;
 use service::ApiError;
-use service::json::labels_of;
+use service::json::labels_from_pairs;
 use std::collections::BTreeSet;
 
 /// The version of Loki whose API this follows. Clients choose their requests by it.
 const VERSION: &str = "3.5.0";
 
 pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
+    let mut reader = Reader::from_ctx(ctx);
+    let range = request.listing_range(ctx.state.clock.now())?;
     let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
     let names = streams.series.iter().flat_map(|(labels, _)| labels.iter().map(|(name, _)| &**name));
     list(ctx, reader, names.collect::<BTreeSet<&str>>().into_iter())
@@ -28,21 +29,25 @@ pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
 
 /// Also lists the values of structured metadata.
 pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
+    let mut reader = Reader::from_ctx(ctx);
+    let range = request.listing_range(ctx.state.clock.now())?;
     let name = logql::sanitized(&request.name);
     let found = reader.series(&reader.selector(request)?, &Grouping::By(vec![(*name).into()]), range)?;
     list(ctx, reader, found.series.iter().filter_map(|(labels, _)| labels.value(&name).map(|value| &**value)))
 }
 
 pub(super) fn series(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
+    let mut reader = Reader::from_ctx(ctx);
+    let range = request.listing_range(ctx.state.clock.now())?;
     let mut selectors: Vec<&str> = request.params.all("match[]").chain(request.params.all("match")).collect();
     selectors.retain(|selector| !selector.is_empty());
     selectors.extend(selectors.is_empty().then_some("{}"));
-    let each = |selector| reader.series(&reader.logs(selector)?, &Grouping::Streams, range);
-    let found: Vec<_> = selectors.into_iter().map(each).collect::<Result<_, _>>()?;
+    let found: Vec<_> = selectors
+        .into_iter()
+        .map(|selector| reader.series(&reader.logs(selector)?, &Grouping::Streams, range))
+        .collect::<Result<_, _>>()?;
     let streams: BTreeSet<_> = found.iter().flat_map(|found| &found.series).map(|(labels, _)| labels).collect();
-    list(ctx, reader, streams.into_iter().map(|labels| labels_of(labels.iter())))
+    list(ctx, reader, streams.into_iter().map(|labels| labels_from_pairs(labels.iter())))
 }
 
 fn list(
@@ -54,7 +59,7 @@ fn list(
     let warning =
         || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time range");
     reader.warnings.extend(items.next().map(|_| warning()));
-    ctx.json(&Success::of(listed).warning(reader.warnings))
+    ctx.json(&Success::from_data(listed).warning(reader.warnings))
 }
 
 #[derive(Serialize, JsonSchema)]

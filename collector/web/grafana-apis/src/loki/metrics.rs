@@ -47,20 +47,24 @@ fn answered(
     evaluate: fn(&Engine<'_>, &promql::Query, Steps) -> Result<promql::QueryOutput, PromqlError>,
 ) -> Result<BufferedResponse, ApiError> {
     let refused = |error| match error {
-        PromqlError::Text { place: Some(place), message } => {
-            invalid(LogqlError::at(&metric.promql, place.offset, message).to_string())
+        PromqlError::Text { position: Some(index), message } => {
+            invalid(LogqlError::at(&metric.promql, index.offset, message).to_string())
         }
         other => PrometheusError::from(other).into(),
     };
     let query = promql::Query::parse_under(&metric.promql, memory).map_err(refused)?;
-    let mut reader = Reader::of(ctx);
-    let count = |range: &RangeQuery| {
-        let counted = reader.count(RangeRequest::of(range, steps))?;
-        // An alert would judge partial counts, whatever warning came with them.
-        counted.cut_short.map_or(Ok(counted), |reason| Err(stopped(Stop::CutShort(reason))))
-    };
-    let counts = metric.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
-    let (first_ms, step_ms) = (steps.first_end.as_millis(), i64::try_from(steps.step.as_millis()).unwrap_or(1));
+    let mut reader = Reader::from_ctx(ctx);
+    let counts = metric
+        .ranges
+        .iter()
+        .map(|range| {
+            let counted = reader.count(RangeRequest::new(range, steps))?;
+            // An alert would judge partial counts, whatever warning came with them.
+            counted.cut_short.map_or(Ok(counted), |reason| Err(stopped(Stop::CutShort(reason))))
+        })
+        .collect::<Result<Vec<_>, _>>()?;
+    let first_ms = steps.first_end.as_millis();
+    let step_ms = i64::try_from(steps.step.as_millis()).unwrap_or(1);
     let steps = Steps { first_ms, last_ms: first_ms + step_ms * i64::from(steps.count - 1), step_ms };
     // A value must not outlast its step.
     let settings = Settings { lookback_ms: 1, ..Settings::default() };

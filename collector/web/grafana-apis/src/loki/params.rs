@@ -41,7 +41,7 @@ impl Request {
     pub(super) fn time(&self, name: &str) -> Result<Option<Timestamp>, ApiError> {
         let Some(text) = self.params.text(name) else { return Ok(None) };
         let allowed = "nanoseconds or seconds since 1970, or RFC 3339 such as 2026-12-24T18:00:00Z";
-        time_of(text).map(Some).ok_or_else(|| invalid(format!("{name} is not a time: {text:?}; allowed: {allowed}")))
+        parse_time(text).map(Some).ok_or_else(|| invalid(format!("{name} is not a time: {text:?}; allowed: {allowed}")))
     }
 
     /// `start`, `end` and `since`; the last hour without them.
@@ -80,7 +80,8 @@ impl Request {
 
     /// The step of a range, which it divides into a limited number of points.
     pub(super) fn step(&self, range: TimeRange) -> Result<Duration, ApiError> {
-        let (span, step) = (range.end.since(range.start), self.wanted_step(range)?);
+        let span = range.end.since(range.start);
+        let step = self.wanted_step(range)?;
         if span.as_nanos() / step.as_nanos() > u128::from(RANGE_STEPS_MAX.unsigned_abs()) {
             return Err(invalid(format!("a series can have at most {RANGE_STEPS_MAX} points; choose a longer step")));
         }
@@ -106,15 +107,17 @@ impl Request {
     }
 }
 
-pub(crate) fn time_of(text: &str) -> Option<Timestamp> {
+pub(crate) fn parse_time(text: &str) -> Option<Timestamp> {
     if let Ok(whole) = text.parse::<i64>() {
         let is_seconds = (-NANOS_FROM..NANOS_FROM).contains(&whole);
         return Some(if is_seconds { Timestamp::from_seconds(whole) } else { Timestamp(whole) });
     }
     // Read as digits, since a double cannot hold nanoseconds.
     let with_fraction = text.split_once('.').and_then(|(seconds, fraction)| {
-        let nanos =
-            format!("{fraction:0<9.9}").parse().ok().filter(|_| fraction.bytes().all(|byte| byte.is_ascii_digit()))?;
+        let nanos = format!("{fraction:0<9.9}").parse().ok()?;
+        if !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
         Some(Timestamp(0).saturating_add(Duration::new(seconds.parse().ok()?, nanos)))
     });
     with_fraction.or_else(|| Timestamp::parse_rfc3339(text))

@@ -25,7 +25,8 @@ pub(super) struct LokiPattern {
 }
 
 pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, now) = (Reader::of(ctx), ctx.state.clock.now());
+    let mut reader = Reader::from_ctx(ctx);
+    let now = ctx.state.clock.now();
     let range = request.range(now)?;
     let plan = reader.plan(&reader.selector(request)?, range)?;
     if plan.steps.iter().any(|step| matches!(step, Step::Filter(_))) {
@@ -48,18 +49,18 @@ pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<Buff
     let pattern = |facts: &PatternFacts| {
         let seconds = found.bucket_starts.iter().map(|start| start.0.div_euclid(1_000_000_000));
         let samples = seconds.zip(facts.trend.iter().copied()).filter(|(_, count)| *count > 0).collect();
-        LokiPattern { pattern: of_line(facts), samples }
+        LokiPattern { pattern: line_pattern(facts), samples }
     };
-    ctx.json(&Success::of(found.patterns.iter().map(pattern).collect::<Vec<_>>()).warning(reader.warnings))
+    ctx.json(&Success::from_data(found.patterns.iter().map(pattern).collect::<Vec<_>>()).warning(reader.warnings))
 }
 
 /// A pattern describes a message. Where that is only a part of its line, the rest of the line is a placeholder too.
-fn of_line(facts: &PatternFacts) -> String {
+fn line_pattern(facts: &PatternFacts) -> String {
     let pattern = &facts.pattern;
     let Some(record) = facts.record.as_ref().filter(|record| record.own_message().is_some()) else {
         return pattern.to_string();
     };
-    let line = logql::Entry::of(record).line;
+    let line = logql::Entry::from_record(record).line;
     let before = if line.starts_with(&*facts.example) || pattern.starts_with(PLACEHOLDER) { "" } else { PLACEHOLDER };
     let after = if line.ends_with(&*facts.example) || pattern.ends_with(PLACEHOLDER) { "" } else { PLACEHOLDER };
     format!("{before}{pattern}{after}")

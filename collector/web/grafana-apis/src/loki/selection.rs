@@ -20,12 +20,12 @@ pub(super) fn parse(text: &str, memory: &SeriesGuard) -> Result<Query, ApiError>
     hold_regexes(memory, parsed.regex_bytes).map(|()| parsed.query)
 }
 
-pub(super) fn parsed(text: &str) -> Result<logql::Parsed, ApiError> {
+pub(super) fn parsed(text: &str) -> Result<logql::ParsedQuery, ApiError> {
     logql::parse(text, promql::from_re2).map_err(|error| ApiError::new(error.class(), error.to_string()))
 }
 
 /// Refuses a metric query.
-pub(super) fn of_logs(query: Query) -> Result<LogQuery, ApiError> {
+pub(super) fn log_query(query: Query) -> Result<LogQuery, ApiError> {
     match query {
         Query::Logs(logs) => Ok(logs),
         Query::Metric(_) => Err(invalid("this endpoint requires a selector, such as {service_name=\"cart\"}")),
@@ -47,13 +47,13 @@ impl<'g> Reader<'g> {
         Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: DataGaps::default() }
     }
 
-    pub(super) fn of(ctx: &QueryContext<'g>) -> Reader<'g> {
+    pub(super) fn from_ctx(ctx: &QueryContext<'g>) -> Reader<'g> {
         Reader { lacks: ctx.lacks(), ..Reader::new(ctx.snapshot(), ctx.guard) }
     }
 
     /// Reads a log query.
     pub(super) fn logs(&self, text: &str) -> Result<LogQuery, ApiError> {
-        of_logs(parse(text, &self.memory)?)
+        log_query(parse(text, &self.memory)?)
     }
 
     /// The log query in the parameter `query`; every record without it.
@@ -87,7 +87,7 @@ impl<'g> Reader<'g> {
             logs,
             grouping: by,
             function: RangeFunction::Count,
-            windows: Windows::of(range),
+            windows: Windows::from_range(range),
             range,
         })
     }

@@ -3,7 +3,7 @@
 use super::params::{Request, invalid};
 use super::selection::{Reader, stopped};
 use crate::limits::LOKI_WRITING_GRACE;
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX};
 use api_core::query::QueryContext;
 use api_core::response::{BufferedResponse, JSON};
@@ -42,7 +42,7 @@ struct LokiStream {
     values: Vec<Vec<serde_json::Value>>,
 }
 
-pub(super) fn answer(
+pub(super) fn respond(
     ctx: &QueryContext<'_>,
     request: &Request,
     logs: &LogQuery,
@@ -53,7 +53,7 @@ pub(super) fn answer(
     }
     let is_forward = request.is_second("direction", ["backward", "forward"])?;
     let limit = request.count("limit", LIMIT_DEFAULT)?;
-    let mut reader = Reader::of(ctx);
+    let mut reader = Reader::from_ctx(ctx);
     let plan = reader.plan(logs, range)?;
     let found = reader.lines(&LinesRequest { plan: &plan, range, limit: limit.min(LIMIT_MAX), is_forward })?;
     if limit > LIMIT_MAX && found.records.len() == LIMIT_MAX {
@@ -61,7 +61,8 @@ pub(super) fn answer(
             .warnings
             .push(format!("a response is limited to {LIMIT_MAX} lines; continue from the timestamp of the last line"));
     }
-    let (steps, guard) = (LineSteps::new(&plan)?, ctx.guard.later(LOKI_WRITING_GRACE));
+    let steps = LineSteps::new(&plan)?;
+    let guard = ctx.guard.later(LOKI_WRITING_GRACE);
     let mut streams = Streams::new(request.is_categorized, &guard).map_err(stopped)?;
     if let Err(stop) = found.records.iter().try_for_each(|record| streams.add(record, &steps, &guard)) {
         reader.note(Some(stop.cut_short()?));
@@ -79,7 +80,7 @@ pub(super) fn answer(
     })?;
     let warnings = match &reader.warnings[..] {
         [] => String::new(),
-        warnings => format!(r#","warnings":{}"#, text_of(&warnings)),
+        warnings => format!(r#","warnings":{}"#, value_text(&warnings)),
     };
     Ok(text.finish(JSON, format!(r#","stats":{{"summary":{summary}}}}}{warnings}}}"#)))
 }
@@ -122,12 +123,14 @@ impl Streams {
             }
             None => drop(self.values.insert(labels.clone(), value.clone())),
         }
-        (self.bytes, self.lines) = (bytes, self.lines + 1);
+        self.bytes = bytes;
+        self.lines = self.lines + 1;
         Ok(())
     }
 
     fn write_current(&mut self, record: &Record, entry: &Entry<'_>) -> io::Result<()> {
-        let ((labels, value), is_categorized) = (&mut self.current, self.is_categorized);
+        let (labels, value) = &mut self.current;
+        let is_categorized = self.is_categorized;
         labels.clear();
         value.clear();
         let of_kind = |wanted: LabelKind| {

@@ -9,7 +9,7 @@ use super::streams::Streams;
 use super::{LokiError, QUERY, START, operation};
 use crate::prometheus::{Params, PrometheusError};
 use api_core::access::Access;
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX, TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_RECORDS};
 use api_core::missing::DataGaps;
 use api_core::query::hold_regexes;
@@ -58,19 +58,23 @@ async fn by_get(
     access.require(Scope::Query)?;
     let request = Request::new(params.map_err(ApiError::from)?, "", &headers);
     let slot = tail::admit(&state, access.tenant())?;
-    let (store, clock) = (state.store.clone(), state.clock.clone());
-    let read = move |guard: &QueryGuard| -> Result<(LokiTail, usize), ApiError> {
-        let parsed = selection::parsed(request.query()?)?;
-        let logs = selection::of_logs(parsed.query)?;
-        // What would fail in every poll is refused here, because such a stream would stay silent.
-        hold_regexes(&guard.for_series(), parsed.regex_bytes)?;
-        let mut reader = Reader::new(store.snapshot_of(None), guard);
-        let (start, limit) = (request.range(clock.now())?.start, request.count("limit", LIMIT_DEFAULT)?.min(LIMIT_MAX));
-        let plan = reader.plan(&logs, TimeRange::ALL)?;
-        reader.lines(&LinesRequest { plan: &plan, range: TimeRange::ALL, limit, is_forward: false })?;
-        Ok((LokiTail { logs, start, limit, is_categorized: request.is_categorized, clock }, parsed.regex_bytes))
-    };
-    let (tail, regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
+    let store = state.store.clone();
+    let clock = state.clock.clone();
+    let (tail, regex_bytes) = state
+        .pool
+        .run(state.pool.job_spec(access.tenant()), move |guard: &QueryGuard| -> Result<(LokiTail, usize), ApiError> {
+            let parsed = selection::parsed(request.query()?)?;
+            let logs = selection::log_query(parsed.query)?;
+            // What would fail in every poll is refused here, because such a stream would stay silent.
+            hold_regexes(&guard.for_series(), parsed.regex_bytes)?;
+            let mut reader = Reader::new(store.snapshot_for(None), guard);
+            let start = request.range(clock.now())?.start;
+            let limit = request.count("limit", LIMIT_DEFAULT)?.min(LIMIT_MAX);
+            let plan = reader.plan(&logs, TimeRange::ALL)?;
+            reader.lines(&LinesRequest { plan: &plan, range: TimeRange::ALL, limit, is_forward: false })?;
+            Ok((LokiTail { logs, start, limit, is_categorized: request.is_categorized, clock }, parsed.regex_bytes))
+        })
+        .await?;
     let messages = tail::follow(state, access, slot, Arc::new(tail), regex_bytes);
     let response = accept_websocket(&headers, messages.map_err(BoxError::from).boxed_unsync());
     let hint = "tail needs a WebSocket; /api/v1/logs/tail sends server-sent events";
@@ -93,12 +97,12 @@ impl TailProtocol for LokiTail {
         let TailContext { arrivals, memory, guard } = *ctx;
         let after = ArrivalCursor::at_end(&snapshot, arrivals.now).unwrap_or_default();
         let message = || {
-            let (mut reader, range) =
-                (Reader::new(snapshot, guard), TimeRange { start: self.start, end: Timestamp::MAX });
+            let mut reader = Reader::new(snapshot, guard);
+            let range = TimeRange { start: self.start, end: Timestamp::MAX };
             let plan = reader.plan(&self.logs, range)?;
             let found = reader.lines(&LinesRequest { plan: &plan, range, limit: self.limit, is_forward: false })?;
-            let (steps, mut streams) =
-                (LineSteps::new(&plan)?, Streams::new(self.is_categorized, guard).map_err(stopped)?);
+            let steps = LineSteps::new(&plan)?;
+            let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
             let added = found.records.iter().rev().try_for_each(|record| streams.add(record, &steps, guard));
             self.message(Some(&streams), found.cut_short.is_some() || added.is_err(), memory)
         };
@@ -120,7 +124,7 @@ impl TailProtocol for LokiTail {
 
     /// Loki's protocol cannot take a warning back.
     fn missing(&self, lacks: &DataGaps) -> Option<String> {
-        lacks.text().map(|text| format!(r#"{{"streams":[],"warnings":{}}}"#, text_of(&[text])))
+        lacks.text().map(|text| format!(r#"{{"streams":[],"warnings":{}}}"#, value_text(&[text])))
     }
 }
 
@@ -133,8 +137,8 @@ impl LokiTail {
         guard: &QueryGuard,
     ) -> Result<TailPoll, ApiError> {
         // Planned for each poll, since new records may bring new keys.
-        let plan =
-            Reader::new(after.news_in(snapshot, guard).map_err(stopped)?, guard).plan(&self.logs, TimeRange::ALL)?;
+        let plan = Reader::new(after.arrivals_in(snapshot, guard).map_err(stopped)?, guard)
+            .plan(&self.logs, TimeRange::ALL)?;
         let steps = LineSteps::new(&plan)?;
         let request = TailRequest {
             filter: plan.filter,
@@ -144,14 +148,17 @@ impl LokiTail {
         };
         let found = executor::tail(snapshot, &request, guard)?;
         let mut has_dropped = found.missed > 0 || found.flaw.is_some() || found.cut_short.is_some();
-        let (mut passed, mut next, mut has_more) = (found.start, found.next, found.has_more);
+        let mut passed = found.start;
+        let mut next = found.next;
+        let mut has_more = found.has_more;
         let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
         for record in &found.records {
             let is_added = streams.add(record, &steps, guard).is_ok();
             has_dropped |= !is_added;
             passed.pass(record.position);
             if !is_added || streams.bytes >= TAIL_CHUNK_BYTES as u64 {
-                (next, has_more) = (passed, true);
+                next = passed;
+                has_more = true;
                 break;
             }
         }

@@ -51,16 +51,18 @@ pub(super) struct LokiVolumeOverTime<'a> {
 }
 
 pub(super) fn stats(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
-    let (mut reader, range) = (Reader::of(ctx), request.range(ctx.state.clock.now())?);
+    let mut reader = Reader::from_ctx(ctx);
+    let range = request.range(ctx.state.clock.now())?;
     let logs = reader.selector(request)?;
-    let (entries, found) = sizes(&mut reader, &logs, &Grouping::Streams, Windows::of(range), range)?;
-    let (streams, bytes) = (found.series.len(), sum(&found));
+    let (entries, found) = sizes(&mut reader, &logs, &Grouping::Streams, Windows::from_range(range), range)?;
+    let streams = found.series.len();
+    let bytes = sum(&found);
     ctx.json(&LokiStats { streams, chunks: 0, entries, bytes, warnings: reader.warnings })
 }
 
 pub(super) fn total(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
     let range = request.range(ctx.state.clock.now())?;
-    volumes(ctx, request, Windows::of(range), range, |series| {
+    volumes(ctx, request, Windows::from_range(range), range, |series| {
         LokiVolumes::Vector(series.into_iter().filter_map(LokiVolumeOverTime::into_last).collect())
     })
 }
@@ -70,7 +72,7 @@ pub(super) fn over_time(ctx: &QueryContext<'_>, request: &Request) -> Result<Buf
     let range = request.range(ctx.state.clock.now())?;
     let step = request.step(range)?;
     let count = u32::try_from(range.end.since(range.start).as_nanos().div_ceil(step.as_nanos())).unwrap_or(u32::MAX);
-    let first = Windows::of(TimeRange { start: range.start, end: range.start.saturating_add(step) });
+    let first = Windows::from_range(TimeRange { start: range.start, end: range.start.saturating_add(step) });
     volumes(ctx, request, Windows { count, ..first }, range, |series| LokiVolumes::Matrix(series))
 }
 
@@ -87,7 +89,7 @@ fn volumes(
     range: TimeRange,
     shape: for<'a> fn(Vec<LokiVolumeOverTime<'a>>) -> LokiVolumes<'a>,
 ) -> Result<BufferedResponse, ApiError> {
-    let mut reader = Reader::of(ctx);
+    let mut reader = Reader::from_ctx(ctx);
     let logs = reader.selector(request)?;
     let is_by_name = request.is_second("aggregateBy", ["series", "labels"])?;
     let limit = request.count("limit", LIMIT_DEFAULT)?.min(LOKI_SERIES_MAX);
@@ -105,12 +107,14 @@ fn volumes(
         let metrics = match is_by_name {
             true => labels.iter().map(|(name, _)| Labels::from([((&**name).into(), "".into())])).collect(),
             false if labels.is_empty() || targets.iter().any(|name| labels.value(name).is_none()) => Vec::new(),
-            false => vec![service::json::labels_of(labels.iter())],
+            false => vec![service::json::labels_from_pairs(labels.iter())],
         };
         for metric in metrics {
             reader.hold(values.len() * POINT_BYTES)?;
             let sums = volumes.entry(metric).or_default();
-            values.iter().for_each(|(window, bytes)| *sums.entry(*window).or_default() += whole(*bytes));
+            for (window, bytes) in values.iter() {
+                *sums.entry(*window).or_default() += whole(*bytes);
+            }
         }
     }
     let mut volumes: Vec<_> = volumes.into_iter().collect();
@@ -123,7 +127,7 @@ fn volumes(
     let series = volumes.into_iter().take(limit);
     let series =
         series.map(|(metric, sums)| LokiVolumeOverTime { metric, values: sums.into_iter().map(sample).collect() });
-    ctx.json(&Success::of(shape(series.collect())).warning(reader.warnings))
+    ctx.json(&Success::from_data(shape(series.collect())).warning(reader.warnings))
 }
 
 /// The memory of a point of the response.
@@ -145,10 +149,12 @@ fn sizes(
     }
     let plan = reader.plan(logs, range)?;
     let newest = reader.lines(&LinesRequest { plan: &plan, range, limit: LOKI_SAMPLE_LINES, is_forward: false })?;
-    let bytes: usize = newest.records.iter().map(|record| Entry::of(record).line.len()).sum();
+    let bytes: usize = newest.records.iter().map(|record| Entry::from_record(record).line.len()).sum();
     #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     let mean = bytes as f64 / newest.records.len().max(1) as f64;
-    counted.series.iter_mut().flat_map(|(_, values)| values).for_each(|(_, lines)| *lines *= mean);
+    for (_, lines) in counted.series.iter_mut().flat_map(|(_, values)| values) {
+        *lines *= mean;
+    }
     Ok((lines, counted))
 }
 

@@ -70,7 +70,7 @@ struct Deletion {
 }
 
 /// The series that match, and the notes for the caller.
-type Matched = (BTreeSet<LabelSet>, Vec<String>);
+type MatchedSeries = (BTreeSet<LabelSet>, Vec<String>);
 
 pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     let operation = Operation::post(
@@ -125,7 +125,8 @@ async fn by_post(
     access.require(Scope::Admin)?;
     access.require_all_environments()?;
     let SeriesDeleteParams { q, since, start, end, tz, dry_run } = read_delete_params(&headers, request).await?;
-    let (started, present) = (state.query.clock.monotonic(), state.query.present(tz.as_deref())?);
+    let started = state.query.clock.monotonic();
+    let present = state.query.present(tz.as_deref())?;
     let range = match since.is_some() || start.is_some() || end.is_some() {
         true => parse_range(since.as_deref(), start.as_deref(), end.as_deref(), present)?,
         false => TimeRange::ALL,
@@ -162,15 +163,15 @@ async fn delete_series(
     }
     match notes.is_empty() {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
-        false => Ok(Json(Success::of(()).warning(notes)).into_response()),
+        false => Ok(Json(Success::from_data(()).warning(notes)).into_response()),
     }
 }
 
 async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> Result<StatusCode, PrometheusError> {
     access.require(Scope::Admin)?;
     access.require_all_environments()?;
-    let (store, tenant) =
-        (&state.query.metrics.history, state.query.ingest.tenants().find(access.tenant()).unwrap_or(TenantId::UNKNOWN));
+    let store = &state.query.metrics.history;
+    let tenant = state.query.ingest.tenants().find(access.tenant()).unwrap_or(TenantId::UNKNOWN);
     let removed = tokio::time::timeout(REMOVAL_WAIT, async {
         while store.hurry_removal(tenant) {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -181,7 +182,7 @@ async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> 
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<Matched, ApiError> {
+async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<MatchedSeries, ApiError> {
     wait_until_stored(&state.backup, &state.backup.target()).await?;
     if !deletion.dry_run {
         state.query.prepare_delete().await;
@@ -193,25 +194,29 @@ async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Resul
         }
     }
     access.require_still(Scope::Admin)?;
-    let (tenant_name, caller, peer) = (access.tenant().clone(), access.name().to_owned(), access.peer().to_string());
-    let (shared, tenant, name) =
-        (state.query.clone(), state.query.ingest.tenants().find(&tenant_name), tenant_name.to_string());
+    let tenant_name = access.tenant().clone();
+    let caller = access.name().to_owned();
+    let peer = access.peer().to_string();
+    let shared = state.query.clone();
+    let tenant = state.query.ingest.tenants().find(&tenant_name);
+    let name = tenant_name.to_string();
     let is_dry_run = deletion.dry_run;
-    let work = move |guard: &QueryGuard| {
-        let (query, (first_ms, last_ms)) = (deletion.selectors.join(" or "), deletion.range_ms);
-        let failed = |error: MetricStoreError| {
-            let (tenant, causes) = (name.as_str(), error_chain(&error));
+    let matched = state.query.pool.run(state.query.pool.job_spec(&tenant_name), move |guard: &QueryGuard| {
+        let query = deletion.selectors.join(" or ");
+let (first_ms, last_ms) = deletion.range_ms;
+        let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &|error: MetricStoreError| {
+            let tenant = name.as_str();
+let causes = error_chain(&error);
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, error = causes, "series could not be deleted");
             refused(&error)
-        };
-        let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &failed)?;
+        })?;
         if !is_dry_run {
-            let (tenant, series) = (name.as_str(), series.len());
+            let tenant = name.as_str();
+let series = series.len();
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
         Ok::<_, PrometheusError>((series, notes))
-    };
-    let matched = state.query.pool.run(state.query.pool.job_spec(&tenant_name), work).await?;
+    }).await?;
     if !is_dry_run {
         state.query.finish_delete().await;
         (state.on_series_deleted)(&tenant_name);
@@ -226,9 +231,10 @@ impl Deletion {
         tenant: Option<TenantId>,
         watch: &dyn QueryWatch,
         failed: &dyn Fn(MetricStoreError) -> PrometheusError,
-    ) -> Result<Matched, PrometheusError> {
+    ) -> Result<MatchedSeries, PrometheusError> {
         let (first_ms, last_ms) = self.range_ms;
-        let (mut selectors, mut notes) = (Vec::new(), Vec::new());
+        let mut selectors = Vec::new();
+        let mut notes = Vec::new();
         with_series(state, tenant, |source| {
             for matchers in promql::matchers(self.selectors.iter().map(String::as_str), watch)? {
                 let written = SeriesSelection { matchers, first_ms, last_ms };
@@ -242,7 +248,9 @@ impl Deletion {
             }
             Ok(())
         })?;
-        let (fleet, store, now) = (&state.metrics.latest, &state.metrics.history, state.clock.now());
+        let fleet = &state.metrics.latest;
+        let store = &state.metrics.history;
+        let now = state.clock.now();
         let Some(tenant) = tenant else { return Ok((BTreeSet::new(), notes)) };
         let delete = SeriesDelete { tenant, selectors, first_ms, last_ms };
         if self.dry_run {
@@ -250,7 +258,9 @@ impl Deletion {
         }
         // The newest values are dropped as the head is frozen: no point comes between the two, and its seal saves the rest.
         let without_deleted = |newest: &dyn Fn() -> Vec<u8>| {
-            delete.selections().for_each(|selection| fleet.forget(tenant, &selection, now));
+            for selection in delete.selections() {
+                fleet.forget(tenant, &selection, now);
+            }
             newest()
         };
         let between_writes =

@@ -1,6 +1,6 @@
 //! Errors in Prometheus' envelope: `{"status":"error","errorType":"bad_data","error":"…"}`.
 
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::response::{BufferedResponse, JSON};
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -67,7 +67,7 @@ impl PrometheusError {
         if self.kind == UNAVAILABLE {
             return Err(ApiError::new(ErrorClass::Overloaded, self.message));
         }
-        let text = text_of(&self.shown());
+        let text = value_text(&self.shown());
         Ok(BufferedResponse { status: self.status, content_type: JSON, chunks: vec![text.into()] })
     }
 

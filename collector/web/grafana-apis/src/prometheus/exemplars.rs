@@ -14,7 +14,7 @@ use axum::extract::State;
 use model::{LabelSet, SeriesSelection};
 use schemars::JsonSchema;
 use serde::Serialize;
-use service::json::{Labels, labels_of};
+use service::json::{Labels, labels_from_pairs};
 use std::collections::BTreeMap;
 
 #[derive(Serialize, JsonSchema)]
@@ -33,7 +33,7 @@ struct Exemplar<'a> {
     value: String,
 }
 
-type Found = BTreeMap<LabelSet, Vec<model::Exemplar>>;
+type ExemplarsBySeries = BTreeMap<LabelSet, Vec<model::Exemplar>>;
 
 /// `GET` and `POST /api/v1/query_exemplars`
 pub(super) async fn exemplars(
@@ -48,7 +48,7 @@ fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse,
     let (first_ms, last_ms) = params.range(ctx.state.clock.now())?;
     let limits = ctx.guard.for_series();
     let (query, _) = queries::read(params, None, &limits)?;
-    let mut found = Found::new();
+    let mut found = ExemplarsBySeries::new();
     with_series(&ctx.state, ctx.tenant, |source| {
         for matchers in query.selectors() {
             let selection =
@@ -63,7 +63,7 @@ fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse,
     });
     let shown = found.iter().map(|(labels, exemplars)| SeriesExemplars {
         exemplars: exemplars.iter().map(shown).collect(),
-        series_labels: labels_of(labels.iter()),
+        series_labels: labels_from_pairs(labels.iter()),
     });
     response::list_with_warning(ctx, shown, warning.as_deref())
 }
@@ -71,15 +71,15 @@ fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse,
 fn shown(exemplar: &model::Exemplar) -> Exemplar<'_> {
     let mut value = String::new();
     push_value(&mut value, exemplar.value);
-    Exemplar { labels: labels_of(exemplar.labels.iter()), timestamp: exemplar.time_ms as f64 / 1_000.0, value }
+    Exemplar { labels: labels_from_pairs(exemplar.labels.iter()), timestamp: exemplar.time_ms as f64 / 1_000.0, value }
 }
 
 /// Keeps the largest of each few neighbours, so that `count_max` and one for each series are left. False when all fit.
-fn keep_largest(found: &mut Found, count_max: usize) -> bool {
+fn keep_largest(found: &mut ExemplarsBySeries, count_max: usize) -> bool {
     let neighbours = found.values().map(Vec::len).sum::<usize>().div_ceil(count_max);
     for exemplars in found.values_mut().filter(|_| neighbours > 1) {
         let largest =
-            |some: &[model::Exemplar]| some.iter().max_by(|one, other| one.value.total_cmp(&other.value)).cloned();
+            |some: &[model::Exemplar]| some.iter().max_by(|left, right| left.value.total_cmp(&right.value)).cloned();
         *exemplars = exemplars.chunks(neighbours).filter_map(largest).collect();
     }
     neighbours > 1

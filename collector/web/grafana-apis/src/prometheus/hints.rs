@@ -1,13 +1,13 @@
 //! Hints for a query that returns nothing.
 
-use super::otel_names::names_of;
+use super::otel_names::sent_names;
 use api_core::advice::{overflows, series_limit};
 use api_core::limits::ADVICE_SERVICES_MAX;
 use api_core::query::QueryContext;
 use model::{LabelMatcher, LabelTest, NAME_LABEL};
 
 /// Notes that may explain why a query with these selectors has an empty result.
-pub(crate) fn of_empty_result(ctx: &QueryContext<'_>, selectors: &[&[LabelMatcher]]) -> Vec<String> {
+pub(crate) fn for_empty_result(ctx: &QueryContext<'_>, selectors: &[&[LabelMatcher]]) -> Vec<String> {
     let Some(tenant) = ctx.tenant else { return Vec::new() };
     let metrics = &ctx.state.metrics.latest;
     let names = selectors.iter().copied().flatten().filter_map(|matcher| match &matcher.test {
@@ -20,8 +20,10 @@ pub(crate) fn of_empty_result(ctx: &QueryContext<'_>, selectors: &[&[LabelMatche
     let mut notes: Vec<String> = advice.map(|advice| format!("{}; {}", advice.message, advice.remedy)).collect();
     // Names with dots find their series as they are.
     for name in names.into_iter().filter(|name| !name.contains('.')) {
-        let stored = names_of(name, &metrics.families_named(tenant, &|stored| stored.starts_with(name)));
-        if let Some(longer) = stored.first().filter(|_| !stored.iter().any(|stored| stored == name)) {
+        let stored = sent_names(name, &metrics.families_named(tenant, &|stored| stored.starts_with(name)));
+        if let Some(longer) = stored.first()
+            && !stored.iter().any(|stored| stored == name)
+        {
             notes.push(format!(
                 "did you mean {longer}? A metric sent by OTLP gets its unit and type appended to its name"
             ));

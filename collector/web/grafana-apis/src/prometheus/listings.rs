@@ -16,7 +16,7 @@ use model::{SeriesError, SeriesSelection, SeriesSource};
 use schemars::JsonSchema;
 use serde::Serialize;
 use service::Scope;
-use service::json::labels_of;
+use service::json::labels_from_pairs;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The Prometheus version whose API this is; tools read it to detect features.
@@ -35,14 +35,14 @@ pub(crate) async fn series(
             return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
         }
         let limit = params.limit()?;
-        let stored = source_of(ctx)?;
-        let source = ClassicView::of(&stored);
+        let stored = series_source(ctx)?;
+        let source = ClassicView::new(&stored);
         let mut found = BTreeSet::new();
         for selection in &selections {
             found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
         }
         found.retain(|labels| ctx.state.shows(labels));
-        response::list(ctx, found.iter().map(|labels| labels_of(labels.iter())), limit)
+        response::list(ctx, found.iter().map(|labels| labels_from_pairs(labels.iter())), limit)
     };
     run_query(&state, &access, "series", params, work).await
 }
@@ -53,10 +53,10 @@ pub(crate) async fn labels(
     access: Access,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
+    run_query(&state, &access, "labels", params, |ctx: &QueryContext<'_>, params: &Params| {
         listed(ctx, params, |source, selection, limits| source.label_names(selection, limits))
-    };
-    run_query(&state, &access, "labels", params, work).await
+    })
+    .await
 }
 
 /// `GET /api/v1/label/{name}/values`
@@ -66,12 +66,12 @@ pub(crate) async fn label_values(
     Path(name): Path<String>,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
+    // It precedes any caller's parameter with the same name.
+    run_query(&state, &access, "label values", params.with(LABEL, name), |ctx: &QueryContext<'_>, params: &Params| {
         let name = unescaped(params.text(LABEL).unwrap_or_default());
         listed(ctx, params, |source, selection, limits| source.label_values(&name, selection, limits))
-    };
-    // It precedes any caller's parameter with the same name.
-    run_query(&state, &access, "label values", params.with(LABEL, name), work).await
+    })
+    .await
 }
 
 /// Stands for the label that the path names.
@@ -81,19 +81,20 @@ const LABEL: &str = "label name";
 fn listed(
     ctx: &QueryContext<'_>,
     params: &Params,
-    look: impl Fn(&ClassicView<'_>, &SeriesSelection, &SeriesGuard) -> Result<BTreeSet<Box<str>>, SeriesError>,
+    check: impl Fn(&ClassicView<'_>, &SeriesSelection, &SeriesGuard) -> Result<BTreeSet<Box<str>>, SeriesError>,
 ) -> Result<BufferedResponse, PrometheusError> {
     let limits = ctx.guard.for_series();
     let selections = params.selections_or_all(ctx.state.clock.now(), &limits)?;
-    let (source, limit) = (source_of(ctx)?, params.limit()?);
+    let source = series_source(ctx)?;
+    let limit = params.limit()?;
     let mut texts: BTreeSet<Box<str>> = BTreeSet::new();
     for selection in &selections {
-        texts.extend(look(&ClassicView::of(&source), selection, &limits)?);
+        texts.extend(check(&ClassicView::new(&source), selection, &limits)?);
     }
     response::list(ctx, texts.iter(), limit)
 }
 
-fn source_of(ctx: &QueryContext<'_>) -> Result<SeriesSnapshot, PrometheusError> {
+fn series_source(ctx: &QueryContext<'_>) -> Result<SeriesSnapshot, PrometheusError> {
     Ok(ctx.state.metrics.history.snapshot(ctx.tenant.unwrap_or(TenantId::UNKNOWN)))
 }
 
@@ -113,8 +114,9 @@ pub(crate) async fn metadata(
     access: Access,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
-        let (limit, wanted) = (params.limit()?, params.text("metric"));
+    run_query(&state, &access, "metadata", params, |ctx: &QueryContext<'_>, params: &Params| {
+        let limit = params.limit()?;
+        let wanted = params.text("metric");
         let families = ctx.tenant.into_iter().flat_map(|tenant| ctx.state.metrics.latest.families(tenant));
         let mut families = families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name));
         let mut shown = MetadataByName::new();
@@ -122,9 +124,9 @@ pub(crate) async fn metadata(
             shown.insert(family.name, [Metadata { r#type: family.kind, help: family.help, unit: family.unit }]);
         }
         let warning = families.next().map(|_| "results truncated due to limit".to_owned());
-        Ok(ctx.json(&response::Success::of(shown).warning(warning.into_iter().collect()))?)
-    };
-    run_query(&state, &access, "metadata", params, work).await
+        Ok(ctx.json(&response::Success::from_data(shown).warning(warning.into_iter().collect()))?)
+    })
+    .await
 }
 
 // It has no `features`: those would make Grafana ask for more than there is.
@@ -145,7 +147,7 @@ pub(super) struct BuildInfo {
 pub(super) async fn build_info(access: Access) -> Result<Json<response::Success<BuildInfo>>, PrometheusError> {
     access.require(Scope::Query)?;
     let revision = concat!("outrigger-", env!("CARGO_PKG_VERSION"));
-    Ok(Json(response::Success::of(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
+    Ok(Json(response::Success::from_data(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
 }
 
 /// Unescapes a label name such as `U__http_2e_route`. Clients write each character that does not fit in a path as its

@@ -24,7 +24,8 @@ pub fn push_value(out: &mut String, value: f64) {
 
 /// Appends a time in seconds, with three decimals unless it is a whole second.
 pub(crate) fn push_time(out: &mut String, time_ms: i64) {
-    let (seconds, millis) = (time_ms.unsigned_abs() / 1_000, time_ms.unsigned_abs() % 1_000);
+    let seconds = time_ms.unsigned_abs() / 1_000;
+    let millis = time_ms.unsigned_abs() % 1_000;
     let sign = if time_ms < 0 { "-" } else { "" };
     let written = if millis == 0 { write!(out, "{sign}{seconds}") } else { write!(out, "{sign}{seconds}.{millis:03}") };
     written.expect("writing to a String does not fail");

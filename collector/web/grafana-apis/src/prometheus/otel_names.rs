@@ -36,7 +36,7 @@ pub fn with_series<T>(
     let series = state.metrics.history.snapshot(tenant.unwrap_or(TenantId::UNKNOWN));
     let families = || tenant.map(|tenant| state.metrics.latest.families(tenant)).unwrap_or_default();
     work(&NamedSeries {
-        series: ClassicView::of(&series),
+        series: ClassicView::new(&series),
         environment: state.environment.as_ref(),
         families: &families,
     })
@@ -49,7 +49,8 @@ impl NamedSeries<'_> {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<SeriesSelection, SeriesError> {
-        let translate = |one| watch.worked(0).map(|()| self.translated(one).unwrap_or_else(|| one.clone()));
+        let translate =
+            |selector| watch.worked(0).map(|()| self.translated(selector).unwrap_or_else(|| selector.clone()));
         Ok(SeriesSelection {
             matchers: selection.matchers.iter().map(translate).collect::<Result<_, _>>()?,
             ..*selection
@@ -62,22 +63,25 @@ impl NamedSeries<'_> {
         if &*matcher.name != NAME_LABEL || is_plain {
             return None;
         }
-        Some(LabelMatcher { test: LabelTest::Pattern(pattern_of(name, &(self.families)())?.into()), ..matcher.clone() })
+        Some(LabelMatcher {
+            test: LabelTest::Pattern(name_pattern(name, &(self.families)())?.into()),
+            ..matcher.clone()
+        })
     }
 }
 
 /// Matches the names that OTLP gave a metric, and the name itself, which remote write stores as it is.
-fn pattern_of(name: &str, families: &[FamilyView]) -> Option<Regex> {
+fn name_pattern(name: &str, families: &[FamilyView]) -> Option<Regex> {
     let (stem, part) = PARTS.into_iter().find_map(|part| Some((name.strip_suffix(part)?, part))).unwrap_or((name, ""));
     let parts = if part.is_empty() { "(_bucket|_sum|_count)?" } else { part };
     // The metadata of remote write may have any characters.
-    let translated = names_of(stem, families).into_iter().map(|name| regex::escape(&name) + parts);
+    let translated = sent_names(stem, families).into_iter().map(|name| regex::escape(&name) + parts);
     let names: Vec<String> = translated.chain([regex::escape(name)]).collect();
     Regex::new(&format!("^({})$", names.join("|"))).ok()
 }
 
 /// The metrics whose name is `sent` followed only by a unit or a counter suffix.
-pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
+pub(crate) fn sent_names(sent: &str, families: &[FamilyView]) -> Vec<String> {
     let begin: String = sent.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect();
     let is_meant = |family: &&FamilyView| {
         let Some(rest) = family.name.strip_prefix(&*begin) else { return false };
@@ -89,8 +93,8 @@ pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
 
 impl SeriesSource for NamedSeries<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let own = SeriesOfEnvironment { source: &self.series, environment: self.environment, has_unlabelled: true };
-        own.find(&self.stored_names(selection, watch)?, watch)
+        let scoped = SeriesOfEnvironment { source: &self.series, environment: self.environment, has_unlabelled: true };
+        scoped.find(&self.stored_names(selection, watch)?, watch)
     }
 
     fn read(

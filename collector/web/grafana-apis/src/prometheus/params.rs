@@ -70,11 +70,10 @@ impl Params {
     /// A moment in milliseconds.
     pub(crate) fn time(&self, name: &str, now: Timestamp) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
-        let error = || {
+        time_ms(text, now).map(Some).ok_or_else(|| {
             let message = format!("\"{text}\" is not a time; allowed: seconds since 1970, or 2026-12-24T18:00:00Z");
             PrometheusError::parameter(name, message)
-        };
-        time_ms(text, now).map(Some).ok_or_else(error)
+        })
     }
 
     pub(crate) fn needed_time(&self, name: &str, now: Timestamp) -> Result<i64, PrometheusError> {
@@ -104,11 +103,10 @@ impl Params {
     /// A length of time in milliseconds.
     pub(crate) fn duration(&self, name: &str) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
-        let error = || {
+        duration_ms(text).map(Some).ok_or_else(|| {
             let message = format!("\"{text}\" is not a duration above 0; allowed: seconds, or a duration such as 5m");
             PrometheusError::parameter(name, message)
-        };
-        duration_ms(text).map(Some).ok_or_else(error)
+        })
     }
 
     /// The maximum number of results; 0 means no limit.

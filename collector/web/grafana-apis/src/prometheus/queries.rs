@@ -20,13 +20,13 @@ pub(crate) async fn instant(
     access: Access,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
+    run_query(&state, &access, "instant query", params, |ctx: &QueryContext<'_>, params: &Params| {
         let now = ctx.state.clock.now();
         let time_ms = params.time("time", now)?.unwrap_or(now.as_millis());
         ctx.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
         answered(ctx, params, None, |engine, query| engine.instant(query, time_ms))
-    };
-    run_query(&state, &access, "instant query", params, work).await
+    })
+    .await
 }
 
 /// `GET` and `POST /api/v1/query_range`
@@ -37,7 +37,8 @@ pub(crate) async fn range(
 ) -> Result<BufferedResponse, PrometheusError> {
     let work = |ctx: &QueryContext<'_>, params: &Params| {
         let now = ctx.state.clock.now();
-        let (first_ms, last_ms) = (params.needed_time("start", now)?, params.needed_time("end", now)?);
+        let first_ms = params.needed_time("start", now)?;
+        let last_ms = params.needed_time("end", now)?;
         if last_ms < first_ms {
             return Err(PrometheusError::parameter("end", "end must not be before start"));
         }
@@ -102,7 +103,7 @@ fn answered(
         Value::Scalar { .. } | Value::Text { .. } => false,
     };
     if is_empty && response.samples_read == 0 {
-        response.infos.extend(super::hints::of_empty_result(ctx, &query.selectors()));
+        response.infos.extend(super::hints::for_empty_result(ctx, &query.selectors()));
     }
     Ok(response::write(&response, ctx.text())?)
 }

@@ -2,7 +2,7 @@
 
 use super::error::PrometheusError;
 use super::numbers::{push_time, push_value};
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::query::QueryContext;
 use api_core::response::{BufferedResponse, JSON, ResponseWriter};
 use model::{LabelSet, NativeHistogram, Sample as SeriesSample, SampleValue};
@@ -30,7 +30,7 @@ pub(crate) struct Success<T> {
 }
 
 impl<T> Success<T> {
-    pub(crate) fn of(data: T) -> Success<T> {
+    pub(crate) fn from_data(data: T) -> Success<T> {
         Success { status: "success", data, warnings: Vec::new(), infos: Vec::new() }
     }
 
@@ -157,7 +157,7 @@ fn write_pieces(
     line.push('}');
     for (name, notes) in [("warnings", &response.warnings), ("infos", &response.infos)] {
         if !notes.is_empty() {
-            line.push_str(&format!(",\"{name}\":{}", text_of(notes)));
+            line.push_str(&format!(",\"{name}\":{}", value_text(notes)));
         }
     }
     line.push('}');
@@ -166,7 +166,7 @@ fn write_pieces(
 
 /// Some value as the response.
 pub(super) fn data(ctx: &QueryContext<'_>, data: impl Serialize) -> Result<BufferedResponse, PrometheusError> {
-    Ok(ctx.json(&Success::of(data))?)
+    Ok(ctx.json(&Success::from_data(data))?)
 }
 
 /// Writes a list, with a warning if it is truncated. Items are written one at a time, because a long list of JSON
@@ -187,7 +187,7 @@ pub(super) fn list_with_warning(
     warning: Option<&str>,
 ) -> Result<BufferedResponse, PrometheusError> {
     let warnings: Vec<String> = warning.map(str::to_owned).into_iter().chain(ctx.lacks().text()).collect();
-    let end = if warnings.is_empty() { "]}".to_owned() } else { format!("],\"warnings\":{}}}", text_of(&warnings)) };
+    let end = if warnings.is_empty() { "]}".to_owned() } else { format!("],\"warnings\":{}}}", value_text(&warnings)) };
     let mut text = ctx.text();
     let mut write = |before: &str, item: &str| {
         let written = text.piece(|text| {
@@ -198,7 +198,7 @@ pub(super) fn list_with_warning(
     };
     write("{\"status\":\"success\",\"data\":[", "")?;
     for (index, item) in items.enumerate() {
-        write(if index > 0 { "," } else { "" }, &text_of(&item))?;
+        write(if index > 0 { "," } else { "" }, &value_text(&item))?;
     }
     Ok(text.finish(JSON, end))
 }
@@ -238,7 +238,9 @@ fn push_histogram(line: &mut String, histogram: &NativeHistogram) {
             (false, false) => "[2",
             (true, true) => "[3",
         });
-        [range.lower, range.upper, range.count].into_iter().for_each(|number| push_quoted(line, ",", number));
+        for number in [range.lower, range.upper, range.count] {
+            push_quoted(line, ",", number);
+        }
         line.push(']');
     }
     line.push_str(if has_buckets { "]}" } else { "}" });
@@ -252,7 +254,7 @@ fn push_quoted(line: &mut String, before: &str, value: f64) {
 }
 
 fn push_text(line: &mut String, text: &str) {
-    line.push_str(&text_of(&text));
+    line.push_str(&value_text(&text));
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use model::LabelMatcher;
 use rules::{Alert, RuleKind, RuleView, Template};
 use schemars::JsonSchema;
 use serde::Serialize;
-use service::json::{Labels, Time, labels_of};
+use service::json::{Labels, Time, labels_from_pairs};
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct RuleGroups<'a> {
@@ -104,8 +104,10 @@ pub(crate) async fn rules(
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
     let tenant = access.tenant().clone();
-    let work = move |ctx: &QueryContext<'_>, params: &Params| shown_rules(ctx, &book, params, &tenant);
-    run_query(&state, &access, "rules", params, work).await
+    run_query(&state, &access, "rules", params, move |ctx: &QueryContext<'_>, params: &Params| {
+        shown_rules(ctx, &book, params, &tenant)
+    })
+    .await
 }
 
 fn shown_rules(
@@ -119,13 +121,14 @@ fn shown_rules(
         return Err(PrometheusError::parameter("type", "expected alert or record"));
     }
     let has_alerts = params.text("exclude_alerts") != Some("true");
-    let allows = |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|one| one == value);
+    let allows =
+        |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|candidate| candidate == value);
     let watch = ctx.guard.for_series();
     let selectors = promql::matchers(params.selectors(), &watch)?;
     let is_meant = |RuleView { rule, .. }: &&RuleView| {
         let other_kind = if matches!(rule.kind, RuleKind::Record(_)) { "alert" } else { "record" };
         let label = |wanted: &str| rule.labels.iter().find(|(name, _)| name == wanted).map_or("", |(_, of)| of.text());
-        let fits = |selector: &Vec<LabelMatcher>| selector.iter().all(|one| one.matches(label(&one.name)));
+        let fits = |selector: &Vec<LabelMatcher>| selector.iter().all(|matcher| matcher.matches(label(&matcher.name)));
         let has_labels = selectors.is_empty() || selectors.iter().any(fits);
         kind != Some(other_kind) && allows("rule_name[]", rule.name()) && has_labels
     };
@@ -135,7 +138,7 @@ fn shown_rules(
         evaluation_time: group.took.as_secs_f64(),
         file: &group.file,
         interval: group.interval.as_secs_f64(),
-        last_evaluation: Time::of_unix_ms(group.evaluated_ms),
+        last_evaluation: Time::from_unix_ms(group.evaluated_ms),
         limit: group.limit,
         name: &group.name,
         rules: group
@@ -157,12 +160,12 @@ pub(crate) async fn alerts(
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
     let tenant = access.tenant().clone();
-    let work = move |ctx: &QueryContext<'_>, _: &Params| {
+    run_query(&state, &access, "alerts", params, move |ctx: &QueryContext<'_>, _: &Params| {
         let groups = book.groups(&tenant);
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts).map(alert);
         response::data(ctx, ActiveAlerts { alerts: alerts.collect() })
-    };
-    run_query(&state, &access, "alerts", params, work).await
+    })
+    .await
 }
 
 fn shown<'a>(view: &'a RuleView, evaluated_ms: i64, alerts: &'a [Alert]) -> Rule<'a> {
@@ -186,7 +189,7 @@ fn shown<'a>(view: &'a RuleView, evaluated_ms: i64, alerts: &'a [Alert]) -> Rule
         health,
         labels: template_texts(&view.rule.labels),
         last_error: view.error.as_deref(),
-        last_evaluation: Time::of_unix_ms(evaluated_ms),
+        last_evaluation: Time::from_unix_ms(evaluated_ms),
         name: view.rule.name(),
         query: view.rule.query_text(),
         search: view.rule.search().map(|of| RuleSearch { signal: of.signal.name(), window: of.window.as_secs_f64() }),
@@ -202,9 +205,9 @@ fn alert(alert: &Alert) -> ActiveAlert<'_> {
     let mut value = String::new();
     push_value(&mut value, alert.value);
     ActiveAlert {
-        active_at: Time::of_unix_ms(alert.active_ms),
-        annotations: labels_of(alert.annotations.iter()),
-        labels: labels_of(alert.labels.iter()),
+        active_at: Time::from_unix_ms(alert.active_ms),
+        annotations: labels_from_pairs(alert.annotations.iter()),
+        labels: labels_from_pairs(alert.labels.iter()),
         state: alert.state.name(),
         value,
     }

@@ -6,7 +6,7 @@
 use super::search::{FILTER_COPIES, label};
 use super::{Progress, compile, progress, set};
 use crate::limits::{TEMPO_STEPS_DEFAULT, TEMPO_STEPS_MAX};
-use crate::loki::params::time_of;
+use crate::loki::params::parse_time;
 use api_core::query::{QueryContext, add_query};
 use api_core::response::{BufferedResponse, JSON, put_list};
 use api_core::state::Routes;
@@ -68,12 +68,12 @@ pub(super) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/tempo/api/metrics/query", "Tempo: TraceQL metrics, with one value for the range");
     let operation = operation.named("tempo", "query_tempo_metrics").json::<Found>(200, "The series.");
     add_query(routes, operation, "tempo metrics", |ctx, params: MetricParams| {
-        answer(ctx, &params, Windows::of(params.range(ctx)?), false)
+        respond(ctx, &params, Windows::from_range(params.range(ctx)?), false)
     });
     let operation = Operation::get("/tempo/api/metrics/query_range", "Tempo: TraceQL metrics over time");
     let operation = operation.named("tempo", "query_tempo_metrics_range").json::<Found>(200, "The series.");
     add_query(routes, operation, "tempo metrics", |ctx, params: MetricParams| {
-        answer(ctx, &params, params.steps(params.range(ctx)?)?, true)
+        respond(ctx, &params, params.steps(params.range(ctx)?)?, true)
     });
 }
 
@@ -82,7 +82,7 @@ impl MetricParams {
         let time = |name: &'static str, text: &Option<String>| {
             let invalid =
                 || ApiError::parameter(name, format!("{name} must be seconds or nanoseconds since 1970, or RFC 3339"));
-            set(text.as_ref()).map(|text| time_of(text).filter(|time| time.0 >= 0).ok_or_else(invalid)).transpose()
+            set(text.as_ref()).map(|text| parse_time(text).filter(|time| time.0 >= 0).ok_or_else(invalid)).transpose()
         };
         let end = time("end", &self.end)?.unwrap_or_else(|| ctx.state.clock.now());
         let since = duration("since", self.since.as_ref())?.unwrap_or(SINCE_DEFAULT);
@@ -95,7 +95,8 @@ impl MetricParams {
         let default = Duration::from_secs((range.end.since(range.start) / TEMPO_STEPS_DEFAULT).as_secs().max(1));
         let step = duration("step", self.step.as_ref())?.unwrap_or(default);
         let nanos = i64::try_from(step.as_nanos()).unwrap_or(i64::MAX);
-        let (first, last) = (range.start.0.div_euclid(nanos) + 1, (range.end.0 - 1).div_euclid(nanos) + 1);
+        let first = range.start.0.div_euclid(nanos) + 1;
+        let last = (range.end.0 - 1).div_euclid(nanos) + 1;
         let count = u32::try_from((last - first).max(0) + 1).ok().filter(|count| *count <= TEMPO_STEPS_MAX);
         let too_many = || {
             ApiError::parameter(
@@ -113,17 +114,19 @@ impl MetricParams {
 }
 
 fn duration(name: &'static str, text: Option<&String>) -> Result<Option<Duration>, ApiError> {
-    let read = |text: &str| {
-        let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
-        let seconds =
-            amount.map(|amount| amount.quantity / 1e9).or(text.parse().ok()).filter(|seconds| *seconds >= 1e-3);
-        let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-        duration.ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 30s")))
-    };
-    set(text).filter(|text| *text != "0s").map(read).transpose()
+    set(text)
+        .filter(|text| *text != "0s")
+        .map(|text| {
+            let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
+            let seconds =
+                amount.map(|amount| amount.quantity / 1e9).or(text.parse().ok()).filter(|seconds| *seconds >= 1e-3);
+            let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+            duration.ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 30s")))
+        })
+        .transpose()
 }
 
-fn answer(
+fn respond(
     ctx: &QueryContext<'_>,
     params: &MetricParams,
     windows: Windows,
@@ -144,21 +147,22 @@ fn answer(
     let time_ms = |step: u32| windows.first_end.saturating_add(windows.step.saturating_mul(step)).0 / 1_000_000;
     let shown = |TraceSeries { labels, values }: &TraceSeries| {
         let mut labels: Vec<_> = labels.iter().map(|(name, value)| label(name, value)).collect();
-        labels
-            .extend(labels.is_empty().then(|| label(model::NAME_LABEL, &Value::Str(name_of(&metric.function).into()))));
+        labels.extend(
+            labels.is_empty().then(|| label(model::NAME_LABEL, &Value::Str(function_name(&metric.function).into()))),
+        );
         let sample = |(step, value): (u32, &Option<f64>)| {
             Some(TempoSample { timestamp_ms: Text(time_ms(step)), value: (*value)? })
         };
         let samples = is_range.then(|| (0..).zip(values).filter_map(sample).collect());
-        TempoSeries { labels, samples, value: values[0].filter(|_| !is_range) }
+        TempoSeries { labels, samples, value: if !is_range { values[0] } else { None } }
     };
     let mut text = ctx.text();
     put_list(&mut text, r#"{"series":["#, result.series.iter().map(shown))?;
-    Ok(text.finish(JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
+    Ok(text.finish(JSON, format!(r#"],"metrics":{}}}"#, api_core::json::value_text(&metrics))))
 }
 
 /// The name of a series without labels.
-fn name_of(function: &MetricFunction) -> &'static str {
+fn function_name(function: &MetricFunction) -> &'static str {
     match function {
         MetricFunction::Rate => "rate",
         MetricFunction::Aggregate(Aggregate::Count) => "count_over_time",

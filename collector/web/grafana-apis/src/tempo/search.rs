@@ -1,6 +1,6 @@
 //! `GET /tempo/api/search`: the newest traces that match a TraceQL query, or tags and durations.
 
-use super::{Progress, compile, count_of, progress, range_of, set};
+use super::{Progress, compile, parse_count, parse_range, progress, set};
 use api_core::limits::{TRACES_DEFAULT, TRACES_MAX};
 use api_core::otlp_json::attribute;
 use api_core::query::{QueryContext, add_query};
@@ -125,18 +125,18 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
         let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
         let amount = amount
             .ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 100ms or 1.5s")))?;
-        let (operator, limit) =
-            (BinaryOperator::Compare(comparison), SpanExpr::Constant(Value::Double(amount.quantity)));
+        let operator = BinaryOperator::Compare(comparison);
+        let limit = SpanExpr::Constant(Value::Double(amount.quantity));
         stages.push(Spanset::Test(SpanExpr::binary(SpanExpr::TraceDuration, operator, limit)));
     }
     stages.extend(parts.into_iter().reduce(|left, right| Spanset::And(Box::new(left), Box::new(right))));
-    let limit = count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?;
+    let limit = parse_count("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?;
     let request = SpansetsRequest {
         query: Spanset::Pipeline(stages),
-        range: range_of(ctx, params.start.as_ref(), params.end.as_ref())?,
+        range: parse_range(ctx, params.start.as_ref(), params.end.as_ref())?,
         // One more shows whether the list is cut.
         limit: limit + 1,
-        spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
+        spans_max: parse_count("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
     };
     let mut response = executor::spansets(&ctx.snapshot(), &request, ctx.guard)?;
     let is_cut = response.traces.len() > limit || response.has_more_sets;
@@ -144,10 +144,11 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
     let metrics = progress(ctx, response.traces.len(), response.cut_short)?.cut_if(is_cut);
     // One trace at a time, because a query may name a long attribute of a resource for each span.
     let mut text = ctx.text();
-    let labels = ServiceLabels::of(response.traces.iter().flat_map(|(_, sets)| sets).flat_map(|set| &set.spans));
+    let labels =
+        ServiceLabels::from_records(response.traces.iter().flat_map(|(_, sets)| sets).flat_map(|set| &set.spans));
     let traces = response.traces.iter().map(|(trace, sets)| shown(trace, sets, &attributes, &labels));
     api_core::response::put_list(&mut text, r#"{"traces":["#, traces)?;
-    Ok(text.finish(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
+    Ok(text.finish(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::value_text(&metrics))))
 }
 
 fn tags(text: &str) -> Result<Vec<SpanExpr>, ApiError> {
@@ -204,7 +205,7 @@ fn shown<'a>(
         duration_nanos: record.span.map_or(0, |span| span.duration_nanos.max(0)).to_string(),
         attributes: attributes
             .iter()
-            .filter_map(|of| Some(attribute(&of.key, &value_of(record, &of.subject, labels)?)))
+            .filter_map(|of| Some(attribute(&of.key, &record_value(record, &of.subject, labels)?)))
             .collect(),
     };
     let span_set = |set: &MatchedSet| TempoSpanSet {
@@ -235,9 +236,10 @@ pub(super) fn label(name: &str, value: &Value) -> serde_json::Value {
 }
 
 /// `None` also for what every span or trace of the response shows anyway.
-fn value_of(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Option<Value> {
+fn record_value(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Option<Value> {
     let Subject::Span(field) = subject else { return None };
-    let (stream, span) = (&record.stream, record.span?);
+    let stream = &record.stream;
+    let span = record.span?;
     let text = match field {
         Field::Attribute(key) => {
             let in_lists = || model::path::in_entries(&record.attributes, key).first().copied();

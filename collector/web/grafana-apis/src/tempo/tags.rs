@@ -4,7 +4,7 @@
 //! newest spans, as at `/api/v1/spans/fields`. Values are the most frequent ones of the range.
 
 use super::search::{kind_name, status_name};
-use super::{Progress, compile, count_of, progress, range_of, set};
+use super::{Progress, compile, parse_count, parse_range, progress, set};
 use api_core::access::Access;
 use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT, ROWS_MAX};
 use api_core::params::{Params, given};
@@ -109,13 +109,12 @@ pub(super) fn declare(routes: &mut Routes) {
 }
 
 fn add_values(routes: &mut Routes, operation: Operation, name: &'static str, work: ValuesWork) {
-    let handler = move |State(state): State<QueryState>,
+    routes.add(operation.query::<TagParams>().errors(&[400, 503]), move |State(state): State<QueryState>,
                         access: Access,
                         Path(tag): Path<String>,
                         params: Params<TagParams>| async move {
         state.run_query(&access, name, (tag, given(params)?), work).await
-    };
-    routes.add(operation.query::<TagParams>().errors(&[400, 503]), handler);
+    });
 }
 
 /// A name in the first version of the API, which has no scopes and a few intrinsics of its own.
@@ -136,7 +135,7 @@ fn selection(ctx: &QueryContext<'_>, params: &TagParams) -> Result<(Filter, Time
         Some(Err(error)) if error.class().is_retryable() => return Err(error),
         Some(_) | None => Filter::All,
     };
-    Ok((filter, range_of(ctx, params.start.as_ref(), params.end.as_ref())?))
+    Ok((filter, parse_range(ctx, params.start.as_ref(), params.end.as_ref())?))
 }
 
 fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError> {
@@ -144,8 +143,9 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
     if wanted.is_some_and(|scope| !SCOPES.contains(&scope)) {
         return Err(ApiError::parameter("scope", format!("scope must be one of {}", SCOPES.join(", "))));
     }
-    let limit = count_of("limit", params.limit.as_ref(), FIELDS_MAX, FIELDS_MAX)?;
-    let ((filter, range), snapshot) = (selection(ctx, params)?, ctx.snapshot());
+    let limit = parse_count("limit", params.limit.as_ref(), FIELDS_MAX, FIELDS_MAX)?;
+    let (filter, range) = selection(ctx, params)?;
+    let snapshot = ctx.snapshot();
     let is_filtered = filter != Filter::All;
     let sample =
         executor::fields(&snapshot, &FieldsRequest { filter, range, records_max: FIELDS_SAMPLE_DEFAULT }, ctx.guard)?;
@@ -172,8 +172,12 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
             }
         }
     });
-    sampled.difference(&of_senders).filter_map(|key| scoped(key)).for_each(|(scope, key)| add(scope, key));
-    INTRINSICS.into_iter().chain(["traceDuration"]).for_each(|name| add("intrinsic", name));
+    for (scope, key) in sampled.difference(&of_senders).filter_map(|key| scoped(key)) {
+        add(scope, key);
+    }
+    for name in INTRINSICS.into_iter().chain(["traceDuration"]) {
+        add("intrinsic", name);
+    }
     let shown = SCOPES.into_iter().filter(|name| wanted.is_none_or(|wanted| wanted == *name));
     let is_cut = shown.clone().filter_map(|name| scopes.get(name)).any(|tags| tags.len() > limit.min(FIELDS_MAX - 1));
     let shown = shown
@@ -192,7 +196,7 @@ fn scoped(field: &str) -> Option<(&'static str, &str)> {
 }
 
 fn values(ctx: &QueryContext<'_>, attribute: &Attribute, params: &TagParams) -> Result<Values<TempoValue>, ApiError> {
-    let limit = count_of("limit", params.limit.as_ref(), VALUES_DEFAULT, ROWS_MAX)?;
+    let limit = parse_count("limit", params.limit.as_ref(), VALUES_DEFAULT, ROWS_MAX)?;
     let (filter, range) = selection(ctx, params)?;
     let keywords =
         |names: &[&str]| names.iter().map(|name| TempoValue { kind: "keyword", value: (*name).into() }).collect();

@@ -4,12 +4,12 @@
 //! are in base64, and kinds and statuses have names.
 
 use api_core::access::Access;
-use api_core::json::text_of;
+use api_core::json::value_text;
 use api_core::otlp_json;
 use api_core::otlp_json::{Dialect, warnings};
 use api_core::params::parse_trace_id;
 use api_core::query::QueryContext;
-use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, StopReason};
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -57,7 +57,7 @@ enum Version {
 }
 
 #[derive(Debug, Clone)]
-struct Wanted {
+struct TraceLookup {
     trace_id: String,
     version: Version,
     is_protobuf: bool,
@@ -71,24 +71,23 @@ pub(super) fn declare(routes: &mut Routes) {
         .named("tempo", "get_tempo_trace_v2")
         .json::<Wrapped>(200, "The spans of the trace.");
     for (operation, version) in [(v1, Version::V1), (v2, Version::V2)] {
-        let handler = move |State(state): State<QueryState>,
+        routes.add(
+            operation.text(200, PROTOBUF, "As protobuf, when `Accept` asks for it.").errors(&[400, 404, 503]),
+            move |State(state): State<QueryState>,
                             access: Access,
                             Path(trace_id): Path<String>,
                             headers: HeaderMap| async move {
             let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
             let is_protobuf = accepted.is_some_and(|types| types.contains("protobuf"));
-            state.run_query(&access, "tempo trace", Wanted { trace_id, version, is_protobuf }, write).await
-        };
-        routes.add(
-            operation.text(200, PROTOBUF, "As protobuf, when `Accept` asks for it.").errors(&[400, 404, 503]),
-            handler,
+            state.run_query(&access, "tempo trace", TraceLookup { trace_id, version, is_protobuf }, write).await
+        },
         );
     }
 }
 
 fn write(
     ctx: &QueryContext<'_>,
-    Wanted { trace_id, version, is_protobuf }: Wanted,
+    TraceLookup { trace_id, version, is_protobuf }: TraceLookup,
 ) -> Result<BufferedResponse, ApiError> {
     let id = parse_trace_id(&trace_id)?;
     let trace = ctx.trace(&ctx.snapshot(), id)?;
@@ -100,7 +99,7 @@ fn write(
         (trace.has_more || trace.cut_short.is_some() || trace.warning.is_some()).then(|| warnings(&trace).join("; "));
     if !is_protobuf {
         let status =
-            missing.map_or_else(String::new, |why| format!(r#","status":"PARTIAL","message":{}"#, text_of(&why)));
+            missing.map_or_else(String::new, |why| format!(r#","status":"PARTIAL","message":{}"#, value_text(&why)));
         let (begin, end) = match version {
             Version::V1 => (r#"{"batches":["#, "}".to_owned()),
             Version::V2 => (r#"{"trace":{"resourceSpans":["#, format!("}}{status}}}")),
@@ -110,7 +109,7 @@ fn write(
     let otlp = json(ctx, id, &trace, (r#"{"resourceSpans":["#, "]}"), OTLP)?;
     drop(trace);
     // The text in one piece, and its protobuf, which is shorter but grows by doubling.
-    let _memory = ctx.guard.reserve(3 * otlp.len() as u64).map_err(|_| Stopped::Memory)?;
+    let _memory = ctx.guard.reserve(3 * otlp.len() as u64).map_err(|_| StopReason::Memory)?;
     let message = protobuf(&Vec::from(otlp.into_chunks()).concat(), version, missing.as_deref())?;
     let mut text = ctx.text();
     text.piece(|text| text.write_all(&message))?;
@@ -123,7 +122,7 @@ fn json<'g>(
     trace: &TraceResult,
     (begin, end): (&str, &str),
     dialect: Dialect,
-) -> Result<ResponseWriter<'g>, Stopped> {
+) -> Result<ResponseWriter<'g>, StopReason> {
     let mut text = ctx.text();
     text.piece(|text| {
         text.write_all(begin.as_bytes())?;

@@ -23,7 +23,7 @@ fn token(header: &Value, changes: &Value, seed: u8) -> String {
 
 fn verdict(token: &str) -> Option<IdTokenError> {
     let expected =
-        Expected { issuer: "https://i", client_id: "us", nonce: Some("n"), now: Timestamp::from_seconds(NOW) };
+        ExpectedClaims { issuer: "https://i", client_id: "us", nonce: Some("n"), now: Timestamp::from_seconds(NOW) };
     verify(token, &json!({ "keys": [public(1)] }), expected).err()
 }
 

@@ -4,7 +4,9 @@ use std::cell::Cell;
 
 #[tokio::test]
 async fn unknown_keys_cannot_make_us_flood_the_provider() {
-    let (document, fetches, begun) = (Document::default(), Cell::new(0_u64), Instant::now());
+    let document = Document::default();
+    let fetches = Cell::new(0_u64);
+    let begun = Instant::now();
     let fetch = || async {
         fetches.set(fetches.get() + 1);
         Ok(json!({}))

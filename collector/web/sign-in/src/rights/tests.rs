@@ -1,6 +1,6 @@
 use super::*;
 use crate::config::OidcConfig;
-use crate::id_token::identity_of;
+use crate::id_token::resolve_identity;
 use serde_json::{Value, json};
 
 /// Checks what a person with these claims may do for the tenants `shop` and `bank`.
@@ -12,7 +12,7 @@ fn check(groups_claim: &str, sources: &[Value], want: &str) {
     ]);
     let config: OidcConfig = serde_json::from_value(json!({ "groups_claim": groups_claim, "roles": roles })).unwrap();
     let sources = [sources, &[json!({ "sub": "7" })]].concat();
-    let rights = Rights::of_person(&identity_of(&sources, &config).unwrap(), &config.roles);
+    let rights = Rights::for_person(&resolve_identity(&sources, &config).unwrap(), &config.roles);
     let got = ["shop", "bank"].map(|tenant| {
         let scopes = rights.scopes_for(&tenant.parse().unwrap()).unwrap_or_default();
         scopes.iter().map(Scope::name).collect::<Vec<_>>().join("+")
@@ -46,7 +46,8 @@ fn an_address_counts_only_whole_and_verified() {
     check("groups", &[json!({ "email": "kim@example.com", "email_verified": false })], "7:  / ");
     check("groups", &[json!({ "email": "kim@example.com" }), json!({ "email_verified": true })], "7:  / ");
     let after = |id_token: Value, email: &str| [&[id_token][..], &verified(email)].concat();
-    let (unmarked, kim) = (json!({ "email": "kim@example.com" }), "kim@example.com");
+    let unmarked = json!({ "email": "kim@example.com" });
+    let kim = "kim@example.com";
     check("groups", &after(unmarked.clone(), kim), "kim@example.com: query / query");
     check("groups", &after(unmarked, "kim@evil.example"), "kim@evil.example:  / ");
     check("groups", &after(json!({ "email": kim, "email_verified": false }), kim), "7:  / ");

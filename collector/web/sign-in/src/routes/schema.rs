@@ -36,7 +36,7 @@ pub(super) struct SignedIn {
 }
 
 impl SignedIn {
-    pub(super) fn of(rights: &Rights) -> SignedIn {
+    pub(super) fn from_rights(rights: &Rights) -> SignedIn {
         let tenants = rights.searchable_tenants().iter().map(|tenant| tenant.as_str().to_owned()).collect();
         SignedIn { name: rights.name.to_string(), tenants, any_tenant: rights.may_search_any_tenant() }
     }
@@ -62,7 +62,8 @@ pub(super) enum SignInFailure {
 
 impl SignInFailure {
     pub(super) fn no_role(Identity { name, mut groups, .. }: Identity) -> SignInFailure {
-        let (count, mut bytes) = (groups.len(), 3 * CLAIM_BYTES_MAX);
+        let count = groups.len();
+        let mut bytes = 3 * CLAIM_BYTES_MAX;
         groups.retain(|group| {
             bytes += serde_json::json!(group).to_string().len() + 1;
             bytes <= COOKIE_TEXT_BYTES_MAX
@@ -92,7 +93,7 @@ pub(super) struct LoginPage {
     pub(super) url: String,
 }
 
-/// Lists the operations that [`SignIn::answer`](crate::SignIn::answer) serves.
+/// Lists the operations that [`SignIn::respond`](crate::SignIn::answer) serves.
 pub fn operations() -> Vec<Operation> {
     const FOR_THE_PAGE: &str =
         "For the collector's web UI only: `Origin` must match. Other clients send a token instead.";

@@ -1,6 +1,6 @@
 use super::*;
 use service::Secret;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const DIR: &str = "/";
 
@@ -48,7 +48,7 @@ fn a_confirmed_sign_out_holds_whichever_write_fails_before_a_power_cut() {
         disk.fail_at(disk.call_count() + failing, Fault::Enospc);
         store.save().unwrap();
         disk.fail_no_more();
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         assert!(!is_open(&open(&disk), &key), "call {failing}");
     }
 }

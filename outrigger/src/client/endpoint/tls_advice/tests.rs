@@ -16,8 +16,8 @@ fn each_error_comes_with_advice() {
         (TlsError::InvalidMessage(InvalidMessage::InvalidContentType), "use an http:// URL"),
     ] {
         // As it comes: an I/O error within another.
-        let told = of(&io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error.clone())));
+        let told = for_error(&io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error.clone())));
         assert!(told.is_some_and(|told| told.contains(want)), "{error:?}: {told:?}");
     }
-    assert_eq!(of(&io::Error::from(io::ErrorKind::ConnectionRefused)), None);
+    assert_eq!(for_error(&io::Error::from(io::ErrorKind::ConnectionRefused)), None);
 }

@@ -3,7 +3,7 @@
 //! A stopped service is locked, and its own files are read. The files of a running one are first copied within its directory,
 //! where hard links make that quick: the collector does so itself on request, and a bridge pauses its maintenance for us.
 //!
-//! Start at [`Snapshot::of_collector`] and [`Snapshot::of_bridge`].
+//! Start at [`Snapshot::for_collector`] and [`Snapshot::for_bridge`].
 
 use super::BackupArgs;
 use crate::client::api::{ApiClient, decode};
@@ -33,10 +33,10 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
-    pub(super) async fn of_collector(data_dir: &Path, args: &BackupArgs) -> Result<Snapshot, Failure> {
+    pub(super) async fn for_collector(data_dir: &Path, args: &BackupArgs) -> Result<Snapshot, Failure> {
         // Only an explicit `--url` rules out a stopped collector; the variable may be meant for other calls.
         if args.connection.url.is_none()
-            && let Some(stopped) = Snapshot::of_stopped(data_dir.to_owned(), "")?
+            && let Some(stopped) = Snapshot::for_stopped(data_dir.to_owned(), "")?
         {
             return Ok(stopped);
         }
@@ -47,7 +47,7 @@ impl Snapshot {
         };
         let url = &connection.url;
         let backup: Backup =
-            ApiClient::of(&connection, "/api/v1/backup")?.post(&json!({}), "").await.and_then(decode)?;
+            ApiClient::from_connection(&connection, "/api/v1/backup")?.post(&json!({}), "").await.and_then(decode)?;
         let made = Some(Path::new(&backup.directory)).filter(|path| files::is_inside(path)).ok_or_else(|| {
             Failure::unavailable(format!("{url} did not return the location of the backup; is it a collector?"))
         })?;
@@ -69,13 +69,13 @@ impl Snapshot {
         Ok(snapshot)
     }
 
-    pub(super) fn of_bridge(data_dir: &Path, folder: &'static str) -> Result<Snapshot, Failure> {
+    pub(super) fn for_bridge(data_dir: &Path, folder: &'static str) -> Result<Snapshot, Failure> {
         let live = data_dir.join(folder);
-        if let Some(stopped) = Snapshot::of_stopped(live.clone(), folder)? {
+        if let Some(stopped) = Snapshot::for_stopped(live.clone(), folder)? {
             return Ok(stopped);
         }
         let snapshot = Snapshot::temporary(live.join(files::BACKUPS), folder)?;
-        let maintenance = MaintenanceLock::open(&live).map_err(|error| Failure::of(error.class(), &error))?;
+        let maintenance = MaintenanceLock::open(&live).map_err(|error| Failure::new(error.class(), &error))?;
         let _paused = maintenance.hold();
         copy_running(&live, folder, &snapshot.dir).map_err(|error| cannot_back_up(&live, &error))?;
         Ok(snapshot)
@@ -87,7 +87,7 @@ impl Snapshot {
             DataLockError::InUse { owner, .. } => {
                 Failure::unavailable(format!("{owner} is making a backup; try again when it is done"))
             }
-            error => Failure::of(error.class(), &error),
+            error => Failure::new(error.class(), &error),
         })?;
         files::remove_all_but_lock(&dir)
             .map_err(|error| Failure::unavailable(format!("cannot empty {}: {error}", dir.display())))?;
@@ -95,11 +95,11 @@ impl Snapshot {
     }
 
     /// `None` if the service is running.
-    fn of_stopped(dir: PathBuf, folder: &'static str) -> Result<Option<Snapshot>, Failure> {
+    fn for_stopped(dir: PathBuf, folder: &'static str) -> Result<Option<Snapshot>, Failure> {
         match DataLock::take(&dir) {
             Ok(lock) => Ok(Some(Snapshot { dir, folder, is_temporary: false, _lock: lock })),
             Err(DataLockError::InUse { .. }) => Ok(None),
-            Err(error) => Err(Failure::of(error.class(), &error)),
+            Err(error) => Err(Failure::new(error.class(), &error)),
         }
     }
 
@@ -110,7 +110,9 @@ impl Snapshot {
     /// Its folders and files, named as in a data directory.
     pub(super) fn entries(&self) -> io::Result<Vec<Entry>> {
         let mut entries = files::list(&self.dir, Path::new(self.folder), &files::BRIDGE_FOLDERS)?;
-        entries.iter_mut().for_each(|entry| entry.may_link |= self.is_temporary);
+        for entry in entries.iter_mut() {
+            entry.may_link |= self.is_temporary;
+        }
         Ok(entries)
     }
 }
@@ -128,7 +130,9 @@ fn cannot_back_up(dir: &Path, error: &io::Error) -> Failure {
 }
 
 fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
-    files::names(from)?.iter().try_for_each(|name| fs::rename(from.join(name), to.join(name)))?;
+    for name in files::names(from)?.iter() {
+        fs::rename(from.join(name), to.join(name))?;
+    }
     fs::remove_dir(from)
 }
 

@@ -32,7 +32,8 @@ fn a_path_that_leads_out_of_the_data_directory_is_not_followed() {
 #[test]
 fn files_that_never_change_get_a_second_name_and_all_others_are_copied() {
     let dir = tempfile::tempdir().unwrap();
-    let (from, to) = (dir.path().join("data"), dir.path().join("copy"));
+    let from = dir.path().join("data");
+    let to = dir.path().join("copy");
     write_directory(&entries_in(&from), &to).unwrap();
     let inode = |path: PathBuf| fs::metadata(path).unwrap().ino();
     for unchanging in ["logs/parts/01/index", "spans/parts/01/index"] {
@@ -49,7 +50,8 @@ fn files_that_never_change_get_a_second_name_and_all_others_are_copied() {
 #[test]
 fn a_backup_that_fails_half_way_leaves_nothing_and_an_interrupted_one_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let (from, to) = (dir.path().join("data"), dir.path().join("copy"));
+    let from = dir.path().join("data");
+    let to = dir.path().join("copy");
     let entries = entries_in(&from);
     fs::remove_file(from.join("tenants")).unwrap();
     let error = write_directory(&entries, &to).unwrap_err();

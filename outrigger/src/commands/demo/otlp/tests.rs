@@ -3,7 +3,8 @@ use super::*;
 
 #[test]
 fn a_body_names_the_sender_and_holds_real_times() {
-    let (mut shop, mut emitted) = (Shop::new(1, 4), Emitted::default());
+    let mut shop = Shop::new(1, 4);
+    let mut emitted = Emitted::default();
     assert!(shop.open_until(1_000_000_000, &mut emitted));
     let opened = Timestamp(1_700_000_000_000_000_000);
     let body = spans(&emitted.spans, opened);

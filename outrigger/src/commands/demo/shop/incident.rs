@@ -33,7 +33,7 @@ pub(in super::super) struct Incidents(u8);
 
 /// When the failing release is deployed, and when its fix is.
 const RELEASED: i64 = 30 * MINUTE;
-const MENDED: i64 = 38 * MINUTE;
+const REPAIRED: i64 = 38 * MINUTE;
 /// When the release that leaks is deployed.
 pub(super) const LEAK_RELEASED: i64 = 22 * MINUTE;
 /// The tenant whose invoices get slow.
@@ -48,7 +48,7 @@ impl Incident {
         match self {
             Incident::SlowDatabase => 12 * MINUTE..19 * MINUTE,
             // The first customers with such a card come a little later.
-            Incident::FailingRelease => RELEASED + 24 * SECOND..MENDED,
+            Incident::FailingRelease => RELEASED + 24 * SECOND..REPAIRED,
             Incident::RetryStorm => 48 * MINUTE..53 * MINUTE,
             Incident::SlowTenant => 36 * MINUTE..i64::MAX,
             Incident::MemoryLeak => LEAK_RELEASED..i64::MAX,
@@ -67,7 +67,7 @@ impl Incidents {
     pub(in super::super) const NONE: Incidents = Incidents(0);
 
     /// The named incidents, or the usual three if none is named.
-    pub(in super::super) fn of(named: &[Incident]) -> Incidents {
+    pub(in super::super) fn new(named: &[Incident]) -> Incidents {
         let usual = [Incident::SlowDatabase, Incident::FailingRelease, Incident::RetryStorm];
         let chosen = if named.is_empty() { &usual[..] } else { named };
         Incidents(chosen.iter().fold(0, |bits, incident| bits | 1 << *incident as u8))
@@ -93,11 +93,12 @@ impl Incidents {
 
 /// The release of the payment service at a moment.
 pub(super) fn payment_version(at: i64) -> String {
-    let (hour, within) = (at.div_euclid(HOUR), at.rem_euclid(HOUR));
+    let hour = at.div_euclid(HOUR);
+    let within = at.rem_euclid(HOUR);
     match within {
         ..RELEASED if hour == 0 => "2.13.4".to_owned(),
         ..RELEASED => format!("2.{}.1", 13 + hour),
-        RELEASED..MENDED => format!("2.{}.0", 14 + hour),
-        MENDED.. => format!("2.{}.1", 14 + hour),
+        RELEASED..REPAIRED => format!("2.{}.0", 14 + hour),
+        REPAIRED.. => format!("2.{}.1", 14 + hour),
     }
 }

@@ -73,7 +73,8 @@ impl Reading {
         };
         if service == Service::Thumbs && incidents.is_on(Incident::MemoryLeak, time) {
             let cycle = 9 * MINUTE + i64::from(host) * 15 * SECOND;
-            let (age, lifetime) = ((time - LEAK_RELEASED) % cycle, cycle - RESTART);
+            let age = (time - LEAK_RELEASED) % cycle;
+            let lifetime = cycle - RESTART;
             let leaked = (MEMORY_LIMIT_BYTES - usual_bytes) / (lifetime / SECOND) * (age / SECOND);
             let process = (age < lifetime).then(|| process(time - age, usual_bytes + leaked - noise));
             return Reading { instance, time, restarts: (time - LEAK_RELEASED) / cycle, process };

@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 
 /// How work ended.
 #[derive(Debug)]
-struct Ended {
+struct WorkOutcome {
     at: i64,
     /// The status and reason of a failure.
     failed: Option<(u16, String)>,
 }
 
-impl Ended {
-    fn well(at: i64) -> Ended {
-        Ended { at, failed: None }
+impl WorkOutcome {
+    fn well(at: i64) -> WorkOutcome {
+        WorkOutcome { at, failed: None }
     }
 
     fn status(&self) -> u16 {
@@ -152,41 +152,55 @@ impl<'s> Request<'s> {
 
     /// The queue delivers a message again, in the trace that published it.
     pub(super) fn redeliver(mut self, message: Message, at: i64) -> Option<Message> {
-        (self.trace_id, self.tenant) = (message.trace_id, message.tenant);
+        self.trace_id = message.trace_id;
+        self.tenant = message.tenant;
         self.consume(message, at);
         self.requeued
     }
 
     pub(super) fn list_invoices(&mut self, at: i64) {
-        self.serve("GET /invoices", "/invoices", "GET /invoices", at, |own, root, at| {
-            own.call(root, &GET_INVOICES, at, |own, span, at| {
-                if !(own.tenant == Some(SLOW_TENANT) && own.incidents.is_on(Incident::SlowTenant, at)) {
-                    return Ended::well(own.call_peer(span, &READ_INVOICES, at, 19 * MILLISECOND) + LATENCY);
+        self.serve("GET /invoices", "/invoices", "GET /invoices", at, |request, root, at| {
+            request.call(root, &GET_INVOICES, at, |request, span, at| {
+                if !(request.tenant == Some(SLOW_TENANT) && request.incidents.is_on(Incident::SlowTenant, at)) {
+                    return WorkOutcome::well(request.call_peer(span, &READ_INVOICES, at, 19 * MILLISECOND) + LATENCY);
                 }
-                let took = own.rng.i64(2_700..3_400) * MILLISECOND;
-                own.record_call(span, &READ_INVOICES, at, at + took, None);
+                let took = request.rng.i64(2_700..3_400) * MILLISECOND;
+                request.record_call(span, &READ_INVOICES, at, at + took, None);
                 let text = format!("slow query took {} ms: {INVOICES_QUERY}", milliseconds(took));
-                own.log(span, at + took, Severity::Warn, text, vec![("server.address", json!("orders-db"))]);
-                Ended::well(at + took + LATENCY)
+                request.log(span, at + took, Severity::Warn, text, vec![("server.address", json!("orders-db"))]);
+                WorkOutcome::well(at + took + LATENCY)
             })
         });
     }
 
-    pub(super) fn look_at_product(&mut self, at: i64) {
+    pub(super) fn view_product(&mut self, at: i64) {
         let sku = self.rng.u32(1_000..6_000);
-        self.serve("GET /products/{sku}", "/products/{sku}", &format!("GET /products/{sku}"), at, |own, root, at| {
-            let read = own.call(root, &GET_PRODUCT, at, |own, span, at| own.read_stock(span, at, sku));
-            if own.incidents.has(Incident::MemoryLeak) { own.fetch_thumbnail(root, read.at + LATENCY) } else { read }
-        });
+        self.serve(
+            "GET /products/{sku}",
+            "/products/{sku}",
+            &format!("GET /products/{sku}"),
+            at,
+            |request, root, at| {
+                let read = request.call(root, &GET_PRODUCT, at, |request, span, at| request.read_stock(span, at, sku));
+                if request.incidents.has(Incident::MemoryLeak) {
+                    request.fetch_thumbnail(root, read.at + LATENCY)
+                } else {
+                    read
+                }
+            },
+        );
     }
 
     /// The gateway calls an instance of `thumbs`, which refuses the connection while it restarts.
-    fn fetch_thumbnail(&mut self, root: SpanIndex, at: i64) -> Ended {
+    fn fetch_thumbnail(&mut self, root: SpanIndex, at: i64) -> WorkOutcome {
         let to = GET_THUMBNAIL.to;
-        if Reading::at(at, to, self.host_of(to), self.incidents).process.is_some() {
-            return self.call(root, &GET_THUMBNAIL, at, |own, _, at| Ended::well(at + own.about(12 * MILLISECOND)));
+        if Reading::at(at, to, self.host(to), self.incidents).process.is_some() {
+            return self.call(root, &GET_THUMBNAIL, at, |request, _, at| {
+                WorkOutcome::well(at + request.about(12 * MILLISECOND))
+            });
         }
-        let (end, why) = (at + 2 * LATENCY, "connect ECONNREFUSED thumbs:8080");
+        let end = at + 2 * LATENCY;
+        let why = "connect ECONNREFUSED thumbs:8080";
         let caller = self.open(Service::Gateway, SpanKind::Client, GET_THUMBNAIL.method, Some(root), at);
         self.set(caller, "http.request.method", GET_THUMBNAIL.method);
         self.set(caller, "server.address", to.name());
@@ -199,60 +213,71 @@ impl<'s> Request<'s> {
             format!("no thumbnail: {why}"),
             vec![("server.address", json!(to.name()))],
         );
-        Ended { at: end, failed: Some((502, why.to_owned())) }
+        WorkOutcome { at: end, failed: Some((502, why.to_owned())) }
     }
 
-    pub(super) fn look_at_cart(&mut self, at: i64) {
+    pub(super) fn view_cart(&mut self, at: i64) {
         let cart = self.rng.u32(10_000..99_999);
-        self.serve("GET /cart", "/cart", "GET /cart", at, |own, root, at| {
+        self.serve("GET /cart", "/cart", "GET /cart", at, |request, root, at| {
             let mut at = at;
             for attempt in 1..=ATTEMPTS {
-                let ended = own.call(root, &GET_CART, at, |own, span, at| own.read_cart(span, at, cart));
+                let ended = request.call(root, &GET_CART, at, |request, span, at| request.read_cart(span, at, cart));
                 let Some((status, _)) = &ended.failed else { return ended };
                 let text = format!("cart answered {status}, attempt {attempt} of {ATTEMPTS}");
-                own.log(root, ended.at, Severity::Warn, text, vec![("server.address", json!("cart"))]);
+                request.log(root, ended.at, Severity::Warn, text, vec![("server.address", json!("cart"))]);
                 if attempt == ATTEMPTS {
                     return ended;
                 }
                 at = ended.at + LATENCY;
             }
-            Ended::well(at)
+            WorkOutcome::well(at)
         });
     }
 
     pub(super) fn order(&mut self, at: i64, order: u64) {
         if self.is_poison(order) {
             // No other incident keeps this order from reaching the queue.
-            (self.tenant, self.incidents) = (Some(POISON_TENANT), Incidents::of(&[Incident::PoisonMessage]));
+            self.tenant = Some(POISON_TENANT);
+            self.incidents = Incidents::new(&[Incident::PoisonMessage]);
         }
-        let (cart, items) = (self.rng.u32(10_000..99_999), self.rng.u32(1..5));
+        let cart = self.rng.u32(10_000..99_999);
+        let items = self.rng.u32(1..5);
         let price = format!("{},{:03} KRW", self.rng.u32(9..240), self.rng.u32(1..10) * 100);
-        self.serve("POST /checkout", "/checkout", "POST /checkout", at, |own, root, at| {
-            own.call(root, &CHECKOUT, at, |own, span, at| {
+        self.serve("POST /checkout", "/checkout", "POST /checkout", at, |request, root, at| {
+            request.call(root, &CHECKOUT, at, |request, span, at| {
                 let about = || vec![("order.id", json!(order))];
-                own.log(span, at, Severity::Info, format!("order {order} opened with {items} items, {price}"), about());
-                let read = own.call(span, &GET_CART, at + LATENCY, |own, span, at| own.read_cart(span, at, cart));
+                request.log(
+                    span,
+                    at,
+                    Severity::Info,
+                    format!("order {order} opened with {items} items, {price}"),
+                    about(),
+                );
+                let read =
+                    request.call(span, &GET_CART, at + LATENCY, |request, span, at| request.read_cart(span, at, cart));
                 let steps = [(&RESERVE, "stock"), (&CHARGE, "payment")];
-                let mut ended =
-                    Ended { failed: read.failed.map(|(status, _)| (502, format!("cart answered {status}"))), ..read };
+                let mut ended = WorkOutcome {
+                    failed: read.failed.map(|(status, _)| (502, format!("cart answered {status}"))),
+                    ..read
+                };
                 for (route, name) in steps {
                     if ended.failed.is_some() {
                         break;
                     }
-                    ended = own.call(span, route, ended.at + LATENCY, |own, span, at| match route.to {
-                        Service::Stock => own.reserve(span, at, order, items),
-                        _ => own.charge(span, at, order, &price),
+                    ended = request.call(span, route, ended.at + LATENCY, |request, span, at| match route.to {
+                        Service::Stock => request.reserve(span, at, order, items),
+                        _ => request.charge(span, at, order, &price),
                     });
                     ended.failed = ended.failed.map(|(status, _)| (502, format!("{name} answered {status}")));
                 }
                 if let Some((_, why)) = &ended.failed {
-                    own.log(span, ended.at, Severity::Error, format!("order {order} not placed: {why}"), about());
+                    request.log(span, ended.at, Severity::Error, format!("order {order} not placed: {why}"), about());
                     return ended;
                 }
-                let written = own.call_peer(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
-                let published = own.publish(span, written + LATENCY, order);
-                own.log(span, published, Severity::Info, format!("order {order} placed"), about());
-                Ended::well(published + LATENCY)
+                let written = request.call_peer(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
+                let published = request.publish(span, written + LATENCY, order);
+                request.log(span, published, Severity::Info, format!("order {order} placed"), about());
+                WorkOutcome::well(published + LATENCY)
             })
         });
     }
@@ -264,11 +289,12 @@ impl<'s> Request<'s> {
         route: &'static str,
         request_line: &str,
         at: i64,
-        work: impl FnOnce(&mut Self, SpanIndex, i64) -> Ended,
+        work: impl FnOnce(&mut Self, SpanIndex, i64) -> WorkOutcome,
     ) {
         let root = self.open(Service::Gateway, SpanKind::Server, name, None, at);
         let ended = work(self, root, at + LATENCY);
-        let (status, end) = (ended.status(), ended.at + LATENCY);
+        let status = ended.status();
+        let end = ended.at + LATENCY;
         let client = self.client.clone();
         self.set(root, "http.route", route);
         self.set(root, "http.response.status_code", status);
@@ -285,8 +311,8 @@ impl<'s> Request<'s> {
         parent: SpanIndex,
         route: &Route,
         at: i64,
-        work: impl FnOnce(&mut Self, SpanIndex, i64) -> Ended,
-    ) -> Ended {
+        work: impl FnOnce(&mut Self, SpanIndex, i64) -> WorkOutcome,
+    ) -> WorkOutcome {
         let service = self.emitted.spans[parent].service;
         let caller = self.open(service, SpanKind::Client, route.method, Some(parent), at);
         let response = self.open(route.to, SpanKind::Server, route.name, Some(caller), at + LATENCY);
@@ -304,7 +330,7 @@ impl<'s> Request<'s> {
             ended.at + 2 * LATENCY,
             ended.failed.as_ref().map(|(status, _)| format!("answered {status}")),
         );
-        Ended { at: ended.at + 2 * LATENCY, ..ended }
+        WorkOutcome { at: ended.at + 2 * LATENCY, ..ended }
     }
 
     /// A service calls a dependency that sends no spans. Returns the time when the call ended.
@@ -317,25 +343,27 @@ impl<'s> Request<'s> {
     fn record_call(&mut self, parent: SpanIndex, peer: &Peer, at: i64, end: i64, error: Option<String>) -> SpanIndex {
         let service = self.emitted.spans[parent].service;
         let span = self.open(service, SpanKind::Client, peer.name, Some(parent), at);
-        peer.attributes.iter().for_each(|(key, value)| self.set(span, key, *value));
+        for (key, value) in peer.attributes.iter() {
+            self.set(span, key, *value);
+        }
         self.close(span, end, error);
         span
     }
 
-    fn read_stock(&mut self, span: SpanIndex, at: i64, sku: u32) -> Ended {
+    fn read_stock(&mut self, span: SpanIndex, at: i64, sku: u32) -> WorkOutcome {
         let end = self.query_stock(span, &READ_STOCK, at, 5 * MILLISECOND);
         if self.happens(10) {
             self.log(span, end, Severity::Warn, format!("item {sku} is sold out"), Vec::new());
         }
-        Ended::well(end + LATENCY)
+        WorkOutcome::well(end + LATENCY)
     }
 
-    fn reserve(&mut self, span: SpanIndex, at: i64, order: u64, items: u32) -> Ended {
+    fn reserve(&mut self, span: SpanIndex, at: i64, order: u64, items: u32) -> WorkOutcome {
         let read = self.query_stock(span, &READ_STOCK, at, 6 * MILLISECOND);
         let written = self.query_stock(span, &WRITE_STOCK, read + LATENCY, 9 * MILLISECOND);
         let text = format!("주문 {order}: 상품 {items}개 예약됨");
         self.log(span, written, Severity::Info, text, vec![("order.id", json!(order))]);
-        Ended::well(written + LATENCY)
+        WorkOutcome::well(written + LATENCY)
     }
 
     /// Queries one of the stock databases, and logs it if that was slow.
@@ -354,23 +382,23 @@ impl<'s> Request<'s> {
         at + took
     }
 
-    fn read_cart(&mut self, span: SpanIndex, at: i64, cart: u32) -> Ended {
+    fn read_cart(&mut self, span: SpanIndex, at: i64, cart: u32) -> WorkOutcome {
         if !(self.incidents.is_on(Incident::RetryStorm, at) && self.happens(850)) {
             let end = self.call_peer(span, &READ_CART, at, MILLISECOND);
             if self.happens(30) {
                 self.log(span, end, Severity::Debug, format!("cart {cart} is not in the cache"), Vec::new());
             }
-            return Ended::well(end + LATENCY);
+            return WorkOutcome::well(end + LATENCY);
         }
         let end = at + 250 * MILLISECOND;
         let why = "no connection to the cache in 250 ms: all 64 are in use";
         self.record_call(span, &READ_CART, at, end, Some(why.to_owned()));
         let about = vec![("server.address", json!("cache")), ("exception.type", json!("PoolExhausted"))];
         self.log(span, end, Severity::Error, format!("cart {cart} not read: {why}"), about);
-        Ended { at: end + LATENCY, failed: Some((503, why.to_owned())) }
+        WorkOutcome { at: end + LATENCY, failed: Some((503, why.to_owned())) }
     }
 
-    fn charge(&mut self, span: SpanIndex, at: i64, order: u64, price: &str) -> Ended {
+    fn charge(&mut self, span: SpanIndex, at: i64, order: u64, price: &str) -> WorkOutcome {
         let about = || vec![("order.id", json!(order))];
         if self.incidents.is_on(Incident::FailingRelease, at) && self.happens(900) {
             let end = at + self.about(3 * MILLISECOND);
@@ -380,7 +408,7 @@ impl<'s> Request<'s> {
             attributes.push(("exception.stacktrace", json!(STACK)));
             let text = format!("charge of {price} for order {order} failed: {why}");
             self.log(span, end, Severity::Error, text, attributes);
-            return Ended { at: end + LATENCY, failed: Some((500, why.to_owned())) };
+            return WorkOutcome { at: end + LATENCY, failed: Some((500, why.to_owned())) };
         }
         let mut at = at;
         if self.happens(5) {
@@ -401,7 +429,7 @@ impl<'s> Request<'s> {
             );
         }
         self.log(span, end, Severity::Info, format!("charged {price} for order {order}"), about());
-        Ended::well(end + LATENCY)
+        WorkOutcome::well(end + LATENCY)
     }
 
     /// Publishes an order to the queue, from which the mail service consumes it a little later.
@@ -417,12 +445,14 @@ impl<'s> Request<'s> {
     }
 
     fn consume(&mut self, message: Message, taken_at: i64) {
-        let (order, deliveries) = (message.order, message.deliveries + 1);
+        let order = message.order;
+        let deliveries = message.deliveries + 1;
         let taken = self.open(Service::Mail, SpanKind::Consumer, "process orders", None, taken_at);
         self.emitted.spans[taken].parent = Some(message.sent_by);
         self.set_queue(taken, order);
         if self.is_poison(order) {
-            let (end, why) = (taken_at + self.about(2 * MILLISECOND), "the address has no postal code");
+            let end = taken_at + self.about(2 * MILLISECOND);
+            let why = "the address has no postal code";
             let text = format!("confirmation of order {order} not sent, attempt {deliveries}: {why}");
             let about = vec![("order.id", json!(order)), ("exception.type", json!("TemplateError"))];
             self.log(taken, end, Severity::Error, text, about);
@@ -453,7 +483,7 @@ impl<'s> Request<'s> {
         }
     }
 
-    fn host_of(&self, service: Service) -> u8 {
+    fn host(&self, service: Service) -> u8 {
         (self.hosts >> (service as u8)) & 1
     }
 
@@ -466,7 +496,7 @@ impl<'s> Request<'s> {
         at: i64,
     ) -> SpanIndex {
         let parent = parent.map(|parent| self.emitted.spans[parent].id);
-        let Instance { version, host, .. } = Instance::at(at, service, self.host_of(service), self.incidents);
+        let Instance { version, host, .. } = Instance::at(at, service, self.host(service), self.incidents);
         // A service names the tenant where it takes a request or a message.
         let tenant = self.tenant.filter(|_| matches!(kind, SpanKind::Server | SpanKind::Consumer));
         self.emitted.spans.push(Span {
@@ -492,7 +522,8 @@ impl<'s> Request<'s> {
 
     fn close(&mut self, span: SpanIndex, end: i64, error: Option<String>) {
         let span = &mut self.emitted.spans[span];
-        (span.end, span.error) = (end, error);
+        span.end = end;
+        span.error = error;
     }
 
     fn log(

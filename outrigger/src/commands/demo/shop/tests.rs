@@ -3,7 +3,8 @@ use super::*;
 use std::collections::HashMap;
 
 fn hour(seed: u64) -> Emitted {
-    let (mut shop, mut emitted) = (Shop::new(seed, 2), Emitted::default());
+    let mut shop = Shop::new(seed, 2);
+    let mut emitted = Emitted::default();
     while shop.open_until(HOUR, &mut emitted) {}
     assert_eq!(shop.requests(), 7_200);
     emitted
@@ -86,7 +87,8 @@ fn each_hour_has_a_release_that_fails_and_one_that_mends_it() {
 }
 
 fn hour_with(incident: Incident) -> Emitted {
-    let (mut shop, mut emitted) = (Shop::new(5, 2).with(Incidents::of(&[incident])), Emitted::default());
+    let mut shop = Shop::new(5, 2).with(Incidents::new(&[incident]));
+    let mut emitted = Emitted::default();
     while shop.open_until(HOUR, &mut emitted) {}
     emitted
 }
@@ -112,7 +114,7 @@ fn calls_fail_while_an_instance_that_ran_out_of_memory_restarts() {
     let readings: Vec<&Reading> = emitted
         .readings
         .iter()
-        .filter(|one| (one.instance.service, one.instance.host) == (Service::Thumbs, 0))
+        .filter(|reading| (reading.instance.service, reading.instance.host) == (Service::Thumbs, 0))
         .collect();
     let kills = readings.windows(2).filter_map(|pair| pair[0].process.filter(|_| pair[1].process.is_none()));
     let fullness: Vec<i64> = kills.map(|process| process.memory_bytes * 100 / MEMORY_LIMIT_BYTES).collect();
@@ -126,16 +128,19 @@ fn calls_fail_while_an_instance_that_ran_out_of_memory_restarts() {
 #[test]
 fn one_order_is_delivered_again_and_again() {
     let emitted = hour_with(Incident::PoisonMessage);
-    let late = |span: &&Span| span.name == "process orders" && span.start > 45 * MINUTE;
-    let (failed, sent): (Vec<&Span>, Vec<&Span>) =
-        emitted.spans.iter().filter(late).partition(|span| span.error.is_some());
+    let (failed, sent): (Vec<&Span>, Vec<&Span>) = emitted
+        .spans
+        .iter()
+        .filter(|span| span.name == "process orders" && span.start > 45 * MINUTE)
+        .partition(|span| span.error.is_some());
     assert!((6..9).contains(&(failed.len() * 100 / (failed.len() + sent.len()))), "{} {}", failed.len(), sent.len());
     assert!(failed.iter().all(|span| has(span, "order.id", 88_421) && has(span, "tenant.id", "hanul")));
 }
 
 #[test]
 fn a_span_is_told_when_it_has_ended() {
-    let (mut shop, mut emitted) = (Shop::new(4, 50), Emitted::default());
+    let mut shop = Shop::new(4, 50);
+    let mut emitted = Emitted::default();
     while shop.open_until(SECOND, &mut emitted) {}
     let all = emitted.clone();
     let known = emitted.take_known(SECOND / 2);

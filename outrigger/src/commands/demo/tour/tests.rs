@@ -2,7 +2,7 @@ use super::*;
 
 fn text(typed_url: Option<&str>) -> String {
     let opened = Timestamp::parse_rfc3339("2026-12-22T02:00:30Z").unwrap();
-    Tour { opened, url: "http://127.0.0.1:7070/", typed_url }.text(Incidents::of(&[]))
+    Tour { opened, url: "http://127.0.0.1:7070/", typed_url }.text(Incidents::new(&[]))
 }
 
 #[test]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::notifier::tests::news;
+use crate::notifier::tests::batch;
 use crate::notifier::{retry_after, without_secrets};
 use model::LabelSet;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ fn templated(text: &str) -> ChatBody {
 }
 
 fn alert(job: &str) -> Alert {
-    let mut alert = news(&["cart"]).alerts.remove(0);
+    let mut alert = batch(&["cart"]).alerts.remove(0);
     alert.labels = LabelSet::new(vec![("alertname".into(), "Down".into()), ("job".into(), job.into())]);
     alert.annotations = vec![("summary".to_owned(), format!("{job} is down"))];
     alert
@@ -51,7 +51,7 @@ fn texts(value: &Value) -> String {
 fn a_message_names_its_alerts_and_links_to_their_minutes() {
     let mut ended = alert("stock");
     ended.state = AlertState::Resolved { at_ms: 120_000 };
-    let body: Value = serde_json::from_str(&ready("slack").1.of(&[alert("cart"), ended], URL).unwrap()).unwrap();
+    let body: Value = serde_json::from_str(&ready("slack").1.render(&[alert("cart"), ended], URL).unwrap()).unwrap();
     let chart = "in=metrics&amp;q=up&amp;start=1969-12-31T23:31:00Z&amp;end=1970-01-01T00:06:00Z";
     let [stock, cart] = ["stock", "cart"].map(|job| {
         format!("<https://o.example/ui/alerts?open={:016x}&amp;rule=Down&amp;{chart}|open>", alert(job).fingerprint())
@@ -63,7 +63,7 @@ fn a_message_names_its_alerts_and_links_to_their_minutes() {
 #[test]
 fn no_label_adds_markup_to_a_message() {
     for name in FORMATS {
-        let text = texts(&serde_json::from_str(&ready(name).1.of(&[alert(HOSTILE)], URL).unwrap()).unwrap());
+        let text = texts(&serde_json::from_str(&ready(name).1.render(&[alert(HOSTILE)], URL).unwrap()).unwrap());
         assert!(text.contains("everyone") && text.contains("/ui/alerts?open="), "{name}: {text}");
         for markup in ["<!", "<users", "@everyone", "](http://evil", "*x*", "<b>", "x∗`", "\n\\"] {
             assert!(!text.contains(markup), "{name} has {markup}: {text}");
@@ -76,11 +76,13 @@ fn a_message_fits_its_chat_and_counts_what_it_leaves_out() {
     for (name, link_bytes) in FORMATS.into_iter().flat_map(|name| [(name, 10), (name, 20_000)]) {
         let (format, body) = ready(name);
         let mut alerts: Vec<Alert> = (0..300).map(|number| alert(&format!("{number}{}", "<한&".repeat(900)))).collect();
-        alerts.iter_mut().for_each(|alert| alert.link = Some(format!("/ui/{}", "x".repeat(link_bytes))));
-        let body = body.of(&alerts, URL).unwrap();
+        for alert in alerts.iter_mut() {
+            alert.link = Some(format!("/ui/{}", "x".repeat(link_bytes)));
+        }
+        let body = body.render(&alerts, URL).unwrap();
         let text = texts(&serde_json::from_str(&body).unwrap());
-        let (listed, bytes_max) =
-            (text.matches('🔴').count(), if name == "teams" { 20_000 } else { format.bytes_max() + 10 });
+        let listed = text.matches('🔴').count();
+        let bytes_max = if name == "teams" { 20_000 } else { format.bytes_max() + 10 };
         assert!(listed > 0 && text.contains(&format!("and {} more", 300 - listed)), "{name}: {text}");
         assert!(text.len() <= bytes_max && body.len() < 28_000, "{name}: {}", text.len());
     }
@@ -93,20 +95,22 @@ fn a_template_has_the_data_of_alertmanager_and_cannot_be_broken_by_a_label() {
         "names": "{{ .CommonLabels.Names | join "," }}", "labels": {{ toJson .CommonLabels }},
         "pair": "{{ range .GroupLabels.SortedPairs }}{{ .Name }}={{ .Value }}{{ end }}", "safe": "{{ stripMarkup "`a`" }}",
         "bare": [{{ .CommonLabels.job }}, {{ "12" | toLower }}] }"#;
-    let body: Value = serde_json::from_str(&templated(text).of(&[alert(HOSTILE)], URL).unwrap()).unwrap();
+    let body: Value = serde_json::from_str(&templated(text).render(&[alert(HOSTILE)], URL).unwrap()).unwrap();
     let expected = json!({
         "title": "\"firing\" Down 1/0", "text": format!("{HOSTILE} at 00:01"), "names": "alertname,job",
         "labels": { "alertname": "Down", "job": HOSTILE }, "pair": "alertname=Down", "safe": "'a'", "bare": [HOSTILE, 12],
     });
     assert_eq!(body, expected);
-    assert!(templated("{ {{ .Status }} }").of(&[alert("cart")], URL).unwrap_err().contains("produced invalid JSON"));
+    assert!(
+        templated("{ {{ .Status }} }").render(&[alert("cart")], URL).unwrap_err().contains("produced invalid JSON")
+    );
 }
 
 #[test]
 fn a_template_gets_fewer_alerts_when_its_result_is_too_long() {
     let alerts: Vec<Alert> = (0..200).map(|number| alert(&format!("{number:1000}"))).collect();
     let body =
-        templated(r#"["{{ range .Alerts }}{{ .Labels.job }}{{ end }}", {{ .TruncatedAlerts }}]"#).of(&alerts, URL);
+        templated(r#"["{{ range .Alerts }}{{ .Labels.job }}{{ end }}", {{ .TruncatedAlerts }}]"#).render(&alerts, URL);
     assert_eq!(serde_json::from_str::<Value>(&body.unwrap()).unwrap()[1], 150);
 }
 
@@ -139,8 +143,9 @@ fn an_alert_without_a_summary_shows_its_value_rounded() {
         (f64::NAN, "NaN"),
     ] {
         let mut alert = alert("cart");
-        (alert.value, alert.annotations) = (value, Vec::new());
-        let body = ready("slack").1.of(&[alert], URL).unwrap();
+        alert.value = value;
+        alert.annotations = Vec::new();
+        let body = ready("slack").1.render(&[alert], URL).unwrap();
         assert!(body.contains(&format!("`value {shown}`")), "{body}");
     }
 }

@@ -19,7 +19,10 @@ fn deliver(unsent: &mut UnsentAlerts, minute: u32, start: Instant, heard: &mut V
 /// Runs a rule for 200 minutes. Each entry of `down` names the jobs that are down from its minute on.
 #[track_caller]
 fn check(route: Route, down: &[(u32, &'static [&'static str])], want: &str) {
-    let (mut group, mut unsent, mut heard, start) = (group(), routed(route), Vec::new(), Instant::now());
+    let mut group = group();
+    let mut unsent = routed(route);
+    let mut heard = Vec::new();
+    let start = Instant::now();
     for minute in 1..200 {
         let jobs = down.iter().rfind(|(from, _)| *from <= minute).map_or(&[][..], |(_, jobs)| jobs);
         unsent.add(&evaluated(&mut group, minute.into(), jobs), start + MINUTE * minute);
@@ -51,14 +54,14 @@ fn seconds_of_messages(interval: u32, repeat: u32, last_evaluation: u32) -> Vec<
     let mut wake = None;
     for second in 0..600 {
         let now = start + Duration::from_secs(second.into());
-        let has_news = second % interval == 0 && second <= last_evaluation;
-        if has_news {
+        let has_updates = second % interval == 0 && second <= last_evaluation;
+        if has_updates {
             let alert = Alert::raised(LabelSet::default(), 0, i64::from(second) * 1_000);
             let validity = Duration::from_secs(4 * u64::from(interval));
             unsent.add(&AlertBatch { alerts: vec![alert], validity, external_url: String::new() }, now);
         }
         // Like the receiver's task, this sleeps until there is news, or until the time that it was given.
-        while has_news || wake.is_some_and(|wake| wake <= now) {
+        while has_updates || wake.is_some_and(|wake| wake <= now) {
             match unsent.next_message(9, now) {
                 Ok(alerts) => unsent.note_delivered(&alerts, now),
                 Err(due) => {
@@ -96,7 +99,9 @@ fn a_group_waits_for_its_first_message_and_between_messages() {
 
 #[test]
 fn a_message_has_the_firing_alerts_of_other_rules_in_its_group() {
-    let (mut unsent, mut heard, start) = (routed(hourly()), Vec::new(), Instant::now());
+    let mut unsent = routed(hourly());
+    let mut heard = Vec::new();
+    let start = Instant::now();
     let mut groups = [(group(), &["a"], 1), (group(), &["b"], 5), (group(), &["a"], 9)];
     for minute in 1..30 {
         for (group, jobs, _) in groups.iter_mut().filter(|(.., begin)| minute >= *begin) {
@@ -110,7 +115,10 @@ fn a_message_has_the_firing_alerts_of_other_rules_in_its_group() {
 #[test]
 fn a_restart_repeats_only_what_was_not_delivered() {
     for (delivers_before, want) in [(true, "1+a+b 3+a-b 63+a"), (false, "4+a-b 64+a")] {
-        let (mut group, mut unsent, mut heard, start) = (group(), routed(hourly()), Vec::new(), Instant::now());
+        let mut group = group();
+        let mut unsent = routed(hourly());
+        let mut heard = Vec::new();
+        let start = Instant::now();
         for minute in 1..70 {
             if minute == 4 {
                 let bytes = log::encode(&[(7, unsent.router.unwrap().delivered())].into());
@@ -129,14 +137,16 @@ fn a_restart_repeats_only_what_was_not_delivered() {
 #[test]
 fn after_a_silence_a_receiver_hears_of_an_alert_unless_it_had_heard_of_it_before() {
     for was_delivered in [true, false] {
-        let (mut group, mut unsent, now) = (group(), routed(Route::default()), Instant::now());
+        let mut group = group();
+        let mut unsent = routed(Route::default());
+        let now = Instant::now();
         unsent.add(&evaluated(&mut group, 1, &["cart"]), now);
         if was_delivered {
             deliver(&mut unsent, 1, now, &mut Vec::new());
         }
         for minute in 2..120 {
-            let news = evaluated(&mut group, minute, &["cart"]);
-            unsent.withhold(&news.alerts, &news);
+            let batch = evaluated(&mut group, minute, &["cart"]);
+            unsent.withhold(&batch.alerts, &batch);
             assert!(unsent.alerts.is_empty());
         }
         unsent.add(&evaluated(&mut group, 120, &["cart"]), now);

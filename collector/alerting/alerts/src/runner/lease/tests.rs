@@ -25,19 +25,19 @@ impl Seconds {
 
 /// A document in memory, and what one collector knows of it. The suite `clickhouse` has the real one.
 #[derive(Clone, Default)]
-struct Shared {
+struct SharedMemoryDocument {
     stored: Arc<Mutex<(u64, Option<Bytes>)>>,
-    is_away: Arc<Mutex<bool>>,
+    is_unreachable: Arc<Mutex<bool>>,
     known: (u64, Option<Bytes>),
 }
 
-impl LeaseDocument for Shared {
+impl LeaseDocument for SharedMemoryDocument {
     fn newest(&self) -> (u64, Option<&Bytes>) {
         (self.known.0, self.known.1.as_ref())
     }
 
     async fn refresh(&mut self) -> Result<(), BoxError> {
-        if *self.is_away.lock() {
+        if *self.is_unreachable.lock() {
             return Err("away".into());
         }
         self.known = self.stored.lock().clone();
@@ -55,10 +55,10 @@ impl LeaseDocument for Shared {
     }
 }
 
-struct Contender(Lease, LeaseRenewer<Shared>, Runtime);
+struct Contender(Lease, LeaseRenewer<SharedMemoryDocument>, Runtime);
 
 impl Contender {
-    fn new(store: &Shared, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
+    fn new(store: &SharedMemoryDocument, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
         let runtime = Runtime::new().unwrap();
         let (lease, renewer) = runtime.block_on(async { Lease::new(store.clone(), CollectorId(id), clock.clone()) });
         lease.set_need(Need::Rank(rank));
@@ -73,7 +73,8 @@ impl Contender {
 
 #[test]
 fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not() {
-    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
     let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
     assert_eq!(a.step(), (Role::Holder, None));
     a.0.publish("of a".into());
@@ -92,7 +93,8 @@ fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not
 
 #[test]
 fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
-    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
     let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
     a.step();
     a.0.publish("last".into());
@@ -107,13 +109,14 @@ fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
 
 #[test]
 fn all_do_the_job_while_the_database_is_away_and_the_holder_alone_afterwards() {
-    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
     let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
     assert_eq!([a.step().0, b.step().0], [Role::Holder, Role::Follower]);
-    *store.is_away.lock() = true;
+    *store.is_unreachable.lock() = true;
     assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::Follower]);
     clock.pass(EXPIRY);
     assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::CutOff]);
-    *store.is_away.lock() = false;
+    *store.is_unreachable.lock() = false;
     assert_eq!([b.step().0, a.step().0, b.step().0], [Role::CutOff, Role::Holder, Role::Follower]);
 }

@@ -3,13 +3,15 @@ use std::cell::Cell;
 
 /// Runs tenants that always have work, with turns of these lengths. Returns each one's milliseconds within 100 s.
 fn busy_ms<const N: usize>(turns_ms: [u64; N]) -> [u64; N] {
-    let names: Vec<TenantName> = (0..N).map(|place| format!("tenant{place}").parse().unwrap()).collect();
-    let (now, mut rests, mut busy_ms) = (Cell::new(Duration::ZERO), Rests::default(), [0; N]);
+    let names: Vec<TenantName> = (0..N).map(|index| format!("tenant{index}").parse().unwrap()).collect();
+    let now = Cell::new(Duration::ZERO);
+    let mut rests = Rests::default();
+    let mut busy_ms = [0; N];
     while now.get() < Duration::from_secs(100) {
         let turn = |name: &TenantName| {
-            let place = names.iter().position(|one| one == name).unwrap();
-            now.set(now.get() + Duration::from_millis(turns_ms[place]));
-            busy_ms[place] += turns_ms[place];
+            let index = names.iter().position(|candidate| candidate == name).unwrap();
+            now.set(now.get() + Duration::from_millis(turns_ms[index]));
+            busy_ms[index] += turns_ms[index];
             Some(Duration::ZERO)
         };
         let pause = rests.take_turns(names.clone(), || now.get(), turn);

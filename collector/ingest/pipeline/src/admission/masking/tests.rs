@@ -94,8 +94,8 @@ fn requests_that_differ_only_in_a_secret_are_two() {
     let mut shop = shop(&[]);
     let first = record("password=one");
     let second = LogRecord { flags: first.flags, ..record("password=two") };
-    for one in [&first, &second, &first] {
-        shop.deliver(vec![one.clone()]);
+    for request in [&first, &second, &first] {
+        shop.deliver(vec![request.clone()]);
     }
     assert_eq!((shop.bodies().len(), shop.account().retries), (2, 1));
 }
@@ -107,8 +107,8 @@ fn a_retry_during_the_replay_or_after_a_trim_is_recognised_by_its_masked_form() 
     deliver(&mut shop, Coding::Zstd, &body).receipt();
     let saved = crate::retries::RetriesFile::in_dir(Arc::new(shop.setup.disk.clone()), Path::new("/data"));
     saved.save(&shop.log.retries, u64::MAX, crate::tests::NOW).unwrap();
-    let file = shop.setup.disk.bytes_of(Path::new("/data/retries"));
-    let hash_of = |body: &[u8]| RequestKey::of(TENANT, Telemetry::Logs, body).hash().to_le_bytes();
+    let file = shop.setup.disk.bytes(Path::new("/data/retries"));
+    let hash_of = |body: &[u8]| RequestKey::new(TENANT, Telemetry::Logs, body).hash().to_le_bytes();
     assert!(!holds(&file, &hash_of(&body)), "a guess of the secret could be checked against this hash");
 
     let mut shop = shop.crash();
@@ -118,9 +118,9 @@ fn a_retry_during_the_replay_or_after_a_trim_is_recognised_by_its_masked_form() 
     basics::Disk::sync_dir(&shop.setup.disk, Path::new("/data")).unwrap();
 
     let mut shop = shop.crash();
-    let doubtful = shop.admit(shop.request(Format::Protobuf, Coding::Identity, body));
+    let maybe_duplicate = shop.admit(shop.request(Format::Protobuf, Coding::Identity, body));
     shop.sync();
-    doubtful.receipt();
+    maybe_duplicate.receipt();
     shop.log_writer.replay().unwrap();
     shop.feed();
     assert_eq!((shop.bodies().len(), shop.account().retries), (1, 1));
@@ -152,12 +152,12 @@ fn rules_of_other_tenants_leave_the_request_as_it_came() {
     };
     let mut shop = shop_with(vec![rule], &[]);
     let body = encoded(vec![record("hunter2")]);
-    let own = shop.admit(IngestRequest {
+    let admitted = shop.admit(IngestRequest {
         tenant: TenantId::DEFAULT,
         ..shop.request(Format::Protobuf, Coding::Identity, body.clone())
     });
     shop.sync();
-    own.receipt();
+    admitted.receipt();
     assert!(!holds(&entries(&shop), b"hunter2"));
     deliver(&mut shop, Coding::Identity, &body).receipt();
     assert!(holds(&entries(&shop), &body));
@@ -172,7 +172,8 @@ fn a_request_may_grow_by_masking_but_only_within_its_limit_and_the_budget() {
 
     let mut shop = shop.crash_into(|setup| setup.memory_bytes = 16 << 20);
     shop.replay();
-    let (used, body) = (shop.budget.used_bytes(), encoded((0..1_000).map(|_| record(&"a ".repeat(500))).collect()));
+    let used = shop.budget.used_bytes();
+    let body = encoded((0..1_000).map(|_| record(&"a ".repeat(500))).collect());
     assert!(deliver(&mut shop, Coding::Identity, &body).take().is_err());
     assert_eq!((shop.wal.stats().entries, shop.budget.used_bytes()), (0, used));
 }

@@ -1,7 +1,7 @@
 use super::*;
 use model::Telemetry;
 use proptest::prelude::*;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000_000_000);
 
@@ -10,7 +10,7 @@ fn filled(requests: u64) -> Retries {
     for position in 1..=requests {
         let written = WrittenCounts { histograms: 2, exemplars: 5 };
         let receipt = Receipt { received: 3, rejected: 1, message: format!("odd {position}"), written };
-        let key = RequestKey::of(TenantId(16), Telemetry::Logs, &position.to_le_bytes());
+        let key = RequestKey::new(TenantId(16), Telemetry::Logs, &position.to_le_bytes());
         retries.remember(
             key,
             KnownRequest {
@@ -29,10 +29,10 @@ fn what_was_saved_is_known_after_a_power_cut_and_no_entry_that_the_log_still_has
     let disk = FaultyDisk::new(1);
     let file = RetriesFile::in_dir(Arc::new(disk.clone()), Path::new("/"));
     let retries = filled(3_000);
-    let last = RequestKey::of(TenantId(16), Telemetry::Logs, &3_000u64.to_le_bytes());
+    let last = RequestKey::new(TenantId(16), Telemetry::Logs, &3_000u64.to_le_bytes());
     assert!(retries.is_repeat(last, 5_000, NOW));
     file.save(&retries, 2_500, NOW).unwrap();
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     disk.start_again();
     let again = Retries::default();
     file.load(&again).unwrap();
@@ -53,7 +53,7 @@ fn a_disk_that_fails_leaves_a_whole_file() {
         let is_saved = file.save(&filled(2), u64::MAX, NOW).is_ok();
         let is_beyond = disk.call_count() <= begin + number;
         disk.fail_no_more();
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         disk.start_again();
         let again = Retries::default();
         file.load(&again).unwrap();

@@ -5,9 +5,9 @@
 
 use super::super::cell::CellRef;
 use super::super::view::MESSAGE;
-use super::{Column, span_of};
+use super::{Column, covering_range};
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray};
-use engine::{AttributeColumn, Batch, KeyPlace, RestColumn, Strings};
+use engine::{AttributeColumn, Batch, KeyLocation, RestColumn, Strings};
 use model::{Field, RecordField, Severity, Stream, Value, ValueKind};
 use record_store::RecordColumns;
 use std::borrow::Cow;
@@ -30,8 +30,8 @@ impl<'a> Column<'a> {
                     .or(rows, |rows| Column::coded(rows, |row| index(row) as u64, |row| values[index(row)]))
             }
             (Field::Body | Field::Record(RecordField::Name), _) => bodies(columns, rows),
-            (Field::Service, _) => of_streams(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
-            (Field::ScopeName, _) => of_streams(batch, rows, |stream| nonempty(&stream.scope_name)),
+            (Field::Service, _) => stream_column(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
+            (Field::ScopeName, _) => stream_column(batch, rows, |stream| nonempty(&stream.scope_name)),
             (Field::Level, _) => {
                 let severities = columns.severity();
                 named(severities, rows, |row| Severity(severities[row]).level().map_or("", |level| level.name()))
@@ -58,11 +58,11 @@ impl<'a> Column<'a> {
 }
 
 fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
-    let inherited = |rows: &[usize]| of_streams(batch, rows, |stream| stream_attribute(stream, key));
-    match batch.key_place(key) {
-        Some(KeyPlace::Column(number)) => typed(batch.typed_column(number), rows),
-        Some(KeyPlace::Streams) => inherited(rows),
-        Some(KeyPlace::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
+    let inherited = |rows: &[usize]| stream_column(batch, rows, |stream| stream_attribute(stream, key));
+    match batch.key_location(key) {
+        Some(KeyLocation::Column(number)) => typed(batch.typed_column(number), rows),
+        Some(KeyLocation::Streams) => inherited(rows),
+        Some(KeyLocation::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
             .or(rows, |rows| {
                 let rest = batch.rest();
                 Column::plain(rows.iter().map(|row| rest_attribute(&rest, key, *row)))
@@ -72,21 +72,24 @@ fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
 }
 
 fn rest_attribute<'a>(rest: &RestColumn<'a>, key: &str, row: usize) -> Option<CellRef<'a>> {
-    let may_enclose =
-        |entry| matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map) && key.starts_with(rest.key(entry));
     match rest.entries(row).find(|entry| rest.key(*entry) == key) {
         Some(entry) => (rest.kind(entry) == ValueKind::Str).then(|| CellRef::Str(rest.text(entry))),
-        None if rest.entries(row).any(may_enclose) => None,
+        None if rest.entries(row).any(|entry| {
+            matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map) && key.starts_with(rest.key(entry))
+        }) =>
+        {
+            None
+        }
         None => MISSING,
     }
 }
 
 fn stream_attribute<'a>(stream: &'a Stream, key: &'a str) -> Option<CellRef<'a>> {
     match stream.attribute_values(key).next() {
-        Some(value) => Some(CellRef::of(value)),
+        Some(value) => Some(CellRef::from_value(value)),
         None => match stream.values_at(key)[..] {
             [] => MISSING,
-            [value] => Some(CellRef::of(value)),
+            [value] => Some(CellRef::from_value(value)),
             _ => None,
         },
     }
@@ -128,9 +131,11 @@ pub(in crate::pipeline) fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]
 }
 
 fn bodies<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
-    let (bodies, kinds) = (columns.bodies_of(span_of(rows)), columns.body_kinds());
+    let bodies = columns.bodies(covering_range(rows));
+    let kinds = columns.body_kinds();
     let is_text = |row: usize| kinds.is_none_or(|kinds| kinds[row] == ValueKind::Str as u8);
-    let (mut column, mut last) = (Column { values: Vec::new(), indexes: Vec::with_capacity(rows.len()) }, None);
+    let mut column = Column { values: Vec::new(), indexes: Vec::with_capacity(rows.len()) };
+    let mut last = None;
     // Parts keep similar bodies together, so the names of spans come in runs.
     for row in rows {
         let text = is_text(*row).then(|| bodies.texts.value(row - bodies.first));
@@ -145,7 +150,7 @@ fn bodies<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
 fn messages<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
     if let Some(lines) = columns.batch().shredded()
         && let Some((number, _)) =
-            lines.message_columns().iter().find(|(_, own)| rows.iter().all(|row| own.value(*row)))
+            lines.message_columns().iter().find(|(_, column)| rows.iter().all(|row| column.value(*row)))
     {
         return typed(lines.values(*number), rows);
     }
@@ -155,7 +160,11 @@ fn messages<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
     }))
 }
 
-fn of_streams<'a>(batch: &'a Batch, rows: &[usize], value: impl Fn(&'a Stream) -> Option<CellRef<'a>>) -> Column<'a> {
+fn stream_column<'a>(
+    batch: &'a Batch,
+    rows: &[usize],
+    value: impl Fn(&'a Stream) -> Option<CellRef<'a>>,
+) -> Column<'a> {
     let indexes = batch.stream_indexes();
     Column::coded(rows, |row| indexes[row].into(), |row| value(&batch.streams()[indexes[row] as usize]))
 }
@@ -175,13 +184,15 @@ fn ids<'a, const BYTES: usize>(
 ) -> Column<'a> {
     let (ids, _) = ids.value_data().as_chunks();
     // The records of a trace often follow each other. The loop has no branch, because the runs are short.
-    let (mut firsts, mut indexes) = (vec![0; rows.len() + 1], vec![0; rows.len()]);
-    let (mut count, mut last) = (0, [0; BYTES]);
+    let mut firsts = vec![0; rows.len() + 1];
+    let mut indexes = vec![0; rows.len()];
+    let mut count = 0;
+    let mut last = [0; BYTES];
     for (row, index) in rows.iter().zip(&mut indexes) {
-        let own = ids[*row];
-        let is_present = own != [0; BYTES];
+        let id = ids[*row];
+        let is_present = id != [0; BYTES];
         firsts[count] = *row;
-        count += usize::from(is_present & (own != std::mem::replace(&mut last, own)));
+        count += usize::from(is_present & (id != std::mem::replace(&mut last, id)));
         *index = count * usize::from(is_present);
     }
     let present = firsts[..count].iter().map(|row| Some(id(ids[*row])));

@@ -4,7 +4,7 @@
 //! the columns that hold the values. A row that is in doubt is left unread, for [`Parse::run`].
 
 use super::super::cell::{Cell, CellRef};
-use super::super::column::{Classes, Column, pick, span_of, typed};
+use super::super::column::{Classes, Column, covering_range, pick, typed};
 use super::super::view::View;
 use super::{How, Parse};
 use engine::{BodyKind, ShreddedLines};
@@ -15,7 +15,7 @@ use record_store::RecordColumns;
 use std::sync::Arc;
 
 /// Fields that were made. A value is missing where the pipe made none.
-type Parsed<'a> = Vec<(&'a Field, Column<'a>)>;
+type ParsedFields<'a> = Vec<(&'a Field, Column<'a>)>;
 
 impl Parse {
     /// Makes at least the `wanted` fields of these rows; `None` if they must be parsed one by one.
@@ -25,7 +25,7 @@ impl Parse {
         rows: &[usize],
         wanted: &'a [Field],
         guard: &QueryGuard,
-    ) -> Result<Option<Parsed<'a>>, Stop> {
+    ) -> Result<Option<ParsedFields<'a>>, Stop> {
         let has_no_maps =
             || columns.body_kinds().is_none_or(|kinds| rows.iter().all(|row| kinds[*row] != ValueKind::Map as u8));
         // The deepest objects of a line are not shredded.
@@ -48,14 +48,17 @@ impl Parse {
         rows: &[usize],
         wanted: &'a [Field],
         guard: &QueryGuard,
-    ) -> Result<Parsed<'a>, Stop> {
+    ) -> Result<ParsedFields<'a>, Stop> {
         let skeletons = lines.skeletons();
-        let classes = Classes::of(
+        let classes = Classes::from_codes(
             rows.iter().map(|row| if skeletons.is_valid(*row) { skeletons.code(*row) as u64 } else { u64::MAX }),
         );
         let mut members = vec![Vec::new(); classes.firsts.len()];
-        classes.numbers.iter().enumerate().for_each(|(row, class)| members[*class].push(row));
-        let mut made: Parsed<'a> = wanted.iter().map(|field| (field, Column::constant(None, rows.len()))).collect();
+        for (row, class) in classes.numbers.iter().enumerate() {
+            members[*class].push(row);
+        }
+        let mut made: ParsedFields<'a> =
+            wanted.iter().map(|field| (field, Column::constant(None, rows.len()))).collect();
         for members in members.iter().filter(|members| skeletons.is_valid(rows[members[0]])) {
             let Some(line) = lines.marked_line(skeletons.value(rows[members[0]]), None) else { continue };
             let mut view = View::nothing();
@@ -90,7 +93,7 @@ impl Parse {
         columns: RecordColumns<'a>,
         rows: &[usize],
         guard: &QueryGuard,
-    ) -> Result<Parsed<'a>, Stop> {
+    ) -> Result<ParsedFields<'a>, Stop> {
         let empty = Column::constant(Some(CellRef::Missing), rows.len());
         let mut made: Vec<_> = named.iter().map(|(_, field)| (&**field, empty.clone())).collect();
         let candidates = self.candidates(regex, columns, rows, guard)?;
@@ -102,7 +105,11 @@ impl Parse {
         for (row, index) in candidates.into_iter().zip(&texts.indexes) {
             let first = *first_rows[*index].get_or_insert(row);
             match texts.values[*index] {
-                _ if first < row => made.iter_mut().for_each(|(_, column)| column.indexes[row] = column.indexes[first]),
+                _ if first < row => {
+                    for (_, column) in made.iter_mut() {
+                        column.indexes[row] = column.indexes[first];
+                    }
+                }
                 Some(CellRef::Missing) => {}
                 Some(CellRef::Str(text)) => {
                     guard.spend(text.len())?;
@@ -114,7 +121,11 @@ impl Parse {
                     }
                 }
                 // Its text would have to be built.
-                _ => made.iter_mut().for_each(|(_, column)| column.set(row, None)),
+                _ => {
+                    for (_, column) in made.iter_mut() {
+                        column.set(row, None);
+                    }
+                }
             }
         }
         Ok(made)
@@ -139,7 +150,7 @@ impl Parse {
         let Some(Some(filter)) = is_indexed.then(|| self.prefilter.get_or_init(compile)) else {
             return Ok((0..rows.len()).collect());
         };
-        let span = span_of(rows);
+        let span = covering_range(rows);
         let index_of = |row: usize| rows.binary_search_by(|known| (span.start + row).cmp(known)).ok();
         let mut wanted = RowBitmap::first(span.len());
         if rows.len() < span.len() {

@@ -4,9 +4,9 @@ use super::super::cell::{Cell, CellRef};
 use super::super::chunk::Chunk;
 use super::super::column::Column;
 use super::super::keys::{KeyMap, in_batches, prefetch};
-use super::figure::Figure;
-use super::measured::{Measured, add_column};
-use crate::scan::Held;
+use super::measured::{RunningStat, add_column};
+use super::statistic::Statistic;
+use crate::scan::HeldMemory;
 use filter::Stop;
 use model::{Field, StatFunction, Value};
 
@@ -16,7 +16,7 @@ pub(super) enum Aggregate {
     Count(Vec<u64>),
     Rate(Vec<u64>),
     Distinct(Vec<KeyMap<()>>),
-    Numeric { empty: Figure, figures: Vec<Measured> },
+    Numeric { empty: Statistic, stats: Vec<RunningStat> },
 }
 
 impl Aggregate {
@@ -25,13 +25,13 @@ impl Aggregate {
             StatFunction::Count(_) => return Aggregate::Count(Vec::new()),
             StatFunction::Rate => return Aggregate::Rate(Vec::new()),
             StatFunction::CountDistinct(_) => return Aggregate::Distinct(Vec::new()),
-            StatFunction::Sum(_) => Figure::Sum(Default::default()),
-            StatFunction::Average(_) => Figure::Average(Default::default()),
-            StatFunction::Min(_) => Figure::Min(None),
-            StatFunction::Max(_) => Figure::Max(None),
-            StatFunction::Quantile { share, .. } => Figure::Quantile { share: *share, numbers: Default::default() },
+            StatFunction::Sum(_) => Statistic::Sum(Default::default()),
+            StatFunction::Average(_) => Statistic::Average(Default::default()),
+            StatFunction::Min(_) => Statistic::Min(None),
+            StatFunction::Max(_) => Statistic::Max(None),
+            StatFunction::Quantile { share, .. } => Statistic::Quantile { share: *share, numbers: Default::default() },
         };
-        Aggregate::Numeric { empty, figures: Vec::new() }
+        Aggregate::Numeric { empty, stats: Vec::new() }
     }
 
     /// The memory of a group without values.
@@ -39,7 +39,7 @@ impl Aggregate {
         match self {
             Aggregate::Count(_) | Aggregate::Rate(_) => size_of::<u64>(),
             Aggregate::Distinct(_) => size_of::<KeyMap<()>>(),
-            Aggregate::Numeric { .. } => size_of::<Measured>(),
+            Aggregate::Numeric { .. } => size_of::<RunningStat>(),
         }
     }
 
@@ -48,7 +48,7 @@ impl Aggregate {
         match self {
             Aggregate::Count(counts) | Aggregate::Rate(counts) => counts.resize(group_count, 0),
             Aggregate::Distinct(sets) => sets.resize_with(group_count, KeyMap::default),
-            Aggregate::Numeric { empty, figures } => figures.resize_with(group_count, || Measured::new(empty)),
+            Aggregate::Numeric { empty, stats } => stats.resize_with(group_count, || RunningStat::new(empty)),
         }
     }
 
@@ -58,7 +58,7 @@ impl Aggregate {
         chunk: &Chunk<'_>,
         field: Option<&Field>,
         groups: &[usize],
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match (self, field.map(|field| chunk.column(field))) {
             (Aggregate::Count(counts) | Aggregate::Rate(counts), column) => {
@@ -77,7 +77,7 @@ impl Aggregate {
                     },
                 )?;
             }
-            (Aggregate::Numeric { empty, figures }, Some(column)) => add_column(figures, column, groups, empty, held)?,
+            (Aggregate::Numeric { empty, stats }, Some(column)) => add_column(stats, column, groups, empty, held)?,
             (Aggregate::Distinct(_) | Aggregate::Numeric { .. }, None) => unreachable!("these functions have a field"),
         }
         Ok(())
@@ -88,7 +88,7 @@ impl Aggregate {
         &mut self,
         group: usize,
         (other, from): (&Aggregate, usize),
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match (self, other) {
             (Aggregate::Count(counts), Aggregate::Count(more)) | (Aggregate::Rate(counts), Aggregate::Rate(more)) => {
@@ -96,10 +96,13 @@ impl Aggregate {
                 Ok(())
             }
             (Aggregate::Distinct(sets), Aggregate::Distinct(more)) => {
-                more[from].iter().try_for_each(|(key, ())| sets[group].insert(key, held))
+                for (key, ()) in more[from].iter() {
+                    sets[group].insert(key, held)?;
+                }
+                Ok(())
             }
-            (Aggregate::Numeric { empty, figures }, Aggregate::Numeric { figures: more, .. }) => {
-                figures[group].absorb(&more[from], empty, held)
+            (Aggregate::Numeric { empty, stats }, Aggregate::Numeric { stats: more, .. }) => {
+                stats[group].absorb(&more[from], empty, held)
             }
             (Aggregate::Count(_) | Aggregate::Rate(_) | Aggregate::Distinct(_) | Aggregate::Numeric { .. }, _) => {
                 unreachable!("both are of one function")
@@ -110,20 +113,22 @@ impl Aggregate {
     /// The figure of a group, which covers this many seconds.
     pub(super) fn finish(&mut self, group: usize, seconds: Option<f64>) -> Cell {
         match self {
-            Aggregate::Count(counts) => Cell::of_count(counts[group]),
+            Aggregate::Count(counts) => Cell::from_count(counts[group]),
             // Beyond 2^53 records a rate is rounded.
             Aggregate::Rate(counts) => {
                 seconds.map_or(Cell::Missing, |seconds| Cell::Value(Value::Double(counts[group] as f64 / seconds)))
             }
-            Aggregate::Distinct(sets) => Cell::of_count(sets[group].len() as u64),
-            Aggregate::Numeric { figures, .. } => figures[group].finish(),
+            Aggregate::Distinct(sets) => Cell::from_count(sets[group].len() as u64),
+            Aggregate::Numeric { stats, .. } => stats[group].finish(),
         }
     }
 }
 
 /// The rows that have a value, without most of those that repeat a value within its group.
 fn unrepeated(column: &Column<'_>, groups: &[usize]) -> Vec<usize> {
-    let (mut last_groups, mut rows, mut count) = (vec![usize::MAX; column.values.len()], vec![0; groups.len()], 0);
+    let mut last_groups = vec![usize::MAX; column.values.len()];
+    let mut rows = vec![0; groups.len()];
+    let mut count = 0;
     // Without branches, because neither condition is predictable.
     for (row, (group, index)) in groups.iter().zip(&column.indexes).enumerate() {
         let is_new = std::mem::replace(&mut last_groups[*index], *group) != *group;

@@ -5,7 +5,7 @@
 //! only the result is rounded. Very large doubles are summed apart and scaled down, so that nothing on the way becomes
 //! infinite.
 
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use filter::{Number, Stop};
 
 /// A sum so far.
@@ -37,7 +37,7 @@ struct Expansion(Vec<f64>);
 
 impl ExactSum {
     #[inline]
-    pub(super) fn add(&mut self, number: Number, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add(&mut self, number: Number, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         self.count += 1;
         match number {
             // 2^64 integers fit.
@@ -59,13 +59,19 @@ impl ExactSum {
     }
 
     /// Adds another sum.
-    pub(super) fn absorb(&mut self, other: &ExactSum, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn absorb(&mut self, other: &ExactSum, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         self.count += other.count;
         self.integers += other.integers;
         self.has_doubles |= other.has_doubles;
-        pieces(other.fixed).try_for_each(|piece| self.doubles.add(piece * FIXED_UNIT, held))?;
-        other.doubles.0.iter().copied().try_for_each(|double| self.doubles.add(double, held))?;
-        other.huge.0.iter().copied().try_for_each(|double| self.huge.add(double, held))?;
+        for piece in pieces(other.fixed) {
+            self.doubles.add(piece * FIXED_UNIT, held)?;
+        }
+        for double in other.doubles.0.iter().copied() {
+            self.doubles.add(double, held)?;
+        }
+        for double in other.huge.0.iter().copied() {
+            self.huge.add(double, held)?;
+        }
         if let Some(infinite) = other.infinite {
             self.infinite = Some(self.infinite.unwrap_or(0.0) + infinite);
         }
@@ -102,7 +108,9 @@ impl ExactSum {
         }
         let mut scaled = Expansion(self.huge.0.clone());
         // What is lost of these is far below the last digit of the result.
-        all.0.iter().for_each(|part| scaled.grow(part / SCALE));
+        for part in all.0.iter() {
+            scaled.grow(part / SCALE);
+        }
         scaled.rounded() * SCALE
     }
 }
@@ -136,7 +144,7 @@ fn pieces(integer: i128) -> impl Iterator<Item = f64> {
 }
 
 impl Expansion {
-    fn add(&mut self, number: f64, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add(&mut self, number: f64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let before = self.0.capacity();
         self.grow(number);
         // A list has at most about forty parts, so it may be charged afterwards.
@@ -147,8 +155,9 @@ impl Expansion {
     fn grow(&mut self, number: f64) {
         let mut sum = number;
         let mut kept = 0;
-        for place in 0..self.0.len() {
-            let (mut large, mut small) = (sum, self.0[place]);
+        for index in 0..self.0.len() {
+            let mut large = sum;
+            let mut small = self.0[index];
             if large.abs() < small.abs() {
                 std::mem::swap(&mut large, &mut small);
             }

@@ -5,8 +5,8 @@
 
 use super::super::cell::{Cell, CellRef};
 use super::super::column::Column;
-use super::figure::Figure;
-use crate::scan::Held;
+use super::statistic::Statistic;
+use crate::scan::HeldMemory;
 use basics::Timestamp;
 use filter::{Number, Stop};
 use model::{Amount, AmountKind, Value};
@@ -22,9 +22,9 @@ enum Measure {
 
 /// A figure so far.
 #[derive(Debug)]
-pub(super) struct Measured {
+pub(super) struct RunningStat {
     /// Of numbers or times.
-    plain: Figure,
+    plain: Statistic,
     numbers: u64,
     /// The numbers are times. A field that holds a time holds nothing else.
     is_of_times: bool,
@@ -36,30 +36,30 @@ pub(super) struct Measured {
 #[derive(Debug)]
 struct OfKind {
     kind: AmountKind,
-    figure: Figure,
+    statistic: Statistic,
     count: u64,
 }
 
 /// Adds the first rows of a column to the figures of their groups. `empty` is the function's figure without numbers.
 #[inline(never)]
 pub(super) fn add_column(
-    figures: &mut [Measured],
+    stats: &mut [RunningStat],
     column: &Column<'_>,
     groups: &[usize],
-    empty: &Figure,
-    held: &mut Held<'_>,
+    empty: &Statistic,
+    held: &mut HeldMemory<'_>,
 ) -> Result<(), Stop> {
     let mut parsed = vec![None; column.values.len()];
     for (group, index) in groups.iter().zip(&column.indexes) {
-        let figure = &mut figures[*group];
+        let statistic = &mut stats[*group];
         // With a call in each arm, each type gets its own code.
         match *column.value(*index) {
-            CellRef::Int(number) => figure.add(Measure::Number(Number::Int(number)), empty, held)?,
+            CellRef::Int(number) => statistic.add(Measure::Number(Number::Int(number)), empty, held)?,
             CellRef::Double(number) if !number.is_nan() => {
-                figure.add(Measure::Number(Number::Double(number)), empty, held)?
+                statistic.add(Measure::Number(Number::Double(number)), empty, held)?
             }
-            CellRef::Duration(nanos) => figure.add(Measure::Amount(Amount::of_nanos(nanos)), empty, held)?,
-            ref other => figure.add(*parsed[*index].get_or_insert_with(|| parse(other)), empty, held)?,
+            CellRef::Duration(nanos) => statistic.add(Measure::Amount(Amount::from_nanos(nanos)), empty, held)?,
+            ref other => statistic.add(*parsed[*index].get_or_insert_with(|| parse(other)), empty, held)?,
         }
     }
     Ok(())
@@ -79,41 +79,46 @@ fn parse(cell: &CellRef<'_>) -> Measure {
     }
 }
 
-impl Measured {
-    pub(super) fn new(empty: &Figure) -> Measured {
-        Measured { plain: empty.clone(), numbers: 0, is_of_times: false, amounts: None }
+impl RunningStat {
+    pub(super) fn new(empty: &Statistic) -> RunningStat {
+        RunningStat { plain: empty.clone(), numbers: 0, is_of_times: false, amounts: None }
     }
 
     #[inline(always)]
-    fn add(&mut self, measure: Measure, empty: &Figure, held: &mut Held<'_>) -> Result<(), Stop> {
-        let (figure, number) = match measure {
+    fn add(&mut self, measure: Measure, empty: &Statistic, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let (statistic, number) = match measure {
             Measure::Number(number) => {
                 self.numbers += 1;
                 (&mut self.plain, number)
             }
             Measure::Amount(Amount { kind, quantity }) => {
-                let of_kind = self.of_kind(kind, empty, held)?;
+                let of_kind = self.for_kind(kind, empty, held)?;
                 of_kind.count += 1;
-                (&mut of_kind.figure, Number::Double(quantity))
+                (&mut of_kind.statistic, Number::Double(quantity))
             }
-            Measure::Time(nanos) if !matches!(empty, Figure::Sum(_) | Figure::Average(_)) => {
+            Measure::Time(nanos) if !matches!(empty, Statistic::Sum(_) | Statistic::Average(_)) => {
                 self.is_of_times = true;
                 (&mut self.plain, Number::Int(nanos))
             }
             Measure::Time(_) | Measure::Nothing => return Ok(()),
         };
-        figure.add(number, held)
+        statistic.add(number, held)
     }
 
     /// Adds another figure of the same function.
-    pub(super) fn absorb(&mut self, other: &Measured, empty: &Figure, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn absorb(
+        &mut self,
+        other: &RunningStat,
+        empty: &Statistic,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         self.plain.absorb(&other.plain, held)?;
         self.numbers += other.numbers;
         self.is_of_times |= other.is_of_times;
         for other in other.amounts.iter().flat_map(|amounts| &**amounts) {
-            let own = self.of_kind(other.kind, empty, held)?;
-            own.count += other.count;
-            own.figure.absorb(&other.figure, held)?;
+            let total = self.for_kind(other.kind, empty, held)?;
+            total.count += other.count;
+            total.statistic.absorb(&other.statistic, held)?;
         }
         Ok(())
     }
@@ -121,8 +126,8 @@ impl Measured {
     pub(super) fn finish(&mut self) -> Cell {
         let amounts = self.amounts.iter_mut().flat_map(|amounts| &mut **amounts);
         let most = amounts.rev().max_by_key(|of_kind| of_kind.count).filter(|of_kind| of_kind.count > self.numbers);
-        let (figure, kind) = most.map_or((&mut self.plain, None), |most| (&mut most.figure, Some(most.kind)));
-        match (figure.finish(), kind) {
+        let (statistic, kind) = most.map_or((&mut self.plain, None), |most| (&mut most.statistic, Some(most.kind)));
+        match (statistic.finish(), kind) {
             (None, _) => Cell::Missing,
             (Some(Number::Int(nanos)), _) if self.is_of_times => Cell::Time(Timestamp(nanos)),
             (Some(Number::Int(number)), _) => Cell::Value(Value::Int(number)),
@@ -134,11 +139,16 @@ impl Measured {
     }
 
     #[inline]
-    fn of_kind(&mut self, kind: AmountKind, empty: &Figure, held: &mut Held<'_>) -> Result<&mut OfKind, Stop> {
+    fn for_kind(
+        &mut self,
+        kind: AmountKind,
+        empty: &Statistic,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<&mut OfKind, Stop> {
         if self.amounts.is_none() {
             held.take(size_of::<[OfKind; 2]>() as u64)?;
         }
-        let new = |kind| OfKind { kind, figure: empty.clone(), count: 0 };
+        let new = |kind| OfKind { kind, statistic: empty.clone(), count: 0 };
         let amounts = self.amounts.get_or_insert_with(|| Box::new([AmountKind::Duration, AmountKind::Size].map(new)));
         Ok(&mut amounts[usize::from(kind == AmountKind::Size)])
     }

@@ -5,13 +5,13 @@ use super::super::keys::{decode, in_batches};
 use super::super::rule::GroupTexts;
 use super::{Aggregate, Stats, by_number};
 use crate::limits::ENTRY_BYTES;
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use filter::{QueryGuard, Stop};
 use model::{Amount, Value};
 
 impl Stats {
     /// Replaces the values of all groups by their texts, and merges the groups that become equal. Times stay.
-    pub(crate) fn merge_by_text(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(crate) fn merge_by_text(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if self.keys.iter().all(|(key, _)| decode(key).all(|cell| as_text(&cell).is_none())) {
             return Ok(());
         }
@@ -20,20 +20,24 @@ impl Stats {
         for (from, key) in by_number(&keys) {
             let cells: Vec<Cell> = decode(key).map(|cell| as_text(&cell).unwrap_or(cell)).collect();
             let group = self.group_with(&cells, guard, held)?;
-            for (own, old) in self.aggregates.iter_mut().zip(&aggregates) {
-                own.absorb(group, (old, from), held)?;
+            for (aggregate, old) in self.aggregates.iter_mut().zip(&aggregates) {
+                aggregate.absorb(group, (old, from), held)?;
             }
         }
         Ok(())
     }
 
     /// The first groups, after [`Stats::merge_by_text`].
-    pub(crate) fn group_texts(&self, count: usize, held: &mut Held<'_>) -> Result<Vec<GroupTexts>, Stop> {
+    pub(crate) fn group_texts(&self, count: usize, held: &mut HeldMemory<'_>) -> Result<Vec<GroupTexts>, Stop> {
         let text = |cell| if let Cell::Value(Value::Str(text)) = cell { text } else { Box::default() };
-        let texts = |(_, key): (usize, &[u8])| {
-            held.take(ENTRY_BYTES + key.len() as u64).map(|()| decode(key).map(text).collect())
-        };
-        if count == 0 { Ok(Vec::new()) } else { by_number(&self.keys).take(count).map(texts).collect() }
+        if count == 0 {
+            Ok(Vec::new())
+        } else {
+            by_number(&self.keys)
+                .take(count)
+                .map(|(_, key)| held.take(ENTRY_BYTES + key.len() as u64).map(|()| decode(key).map(text).collect()))
+                .collect()
+        }
     }
 
     /// Adds these groups without rows, until there are `groups_max` in all.
@@ -42,24 +46,25 @@ impl Stats {
         groups: &[GroupTexts],
         groups_max: usize,
         guard: &QueryGuard,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         for texts in groups {
             if self.keys.len() < groups_max && texts.len() == self.groups.len() {
-                self.group_with(&texts.iter().map(|text| cell_of(text)).collect::<Vec<_>>(), guard, held)?;
+                self.group_with(&texts.iter().map(|text| cell_from_text(text)).collect::<Vec<_>>(), guard, held)?;
             }
         }
         Ok(())
     }
 
-    fn group_with(&mut self, cells: &[Cell], guard: &QueryGuard, held: &mut Held<'_>) -> Result<usize, Stop> {
-        let (borrowed, mut group): (Vec<_>, _) = (cells.iter().map(Cell::borrowed).collect(), 0);
-        in_batches(0..1, |_| &borrowed, |keys| self.group_of(keys[0].1, guard, held).map(|found| group = found))?;
+    fn group_with(&mut self, cells: &[Cell], guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
+        let borrowed: Vec<_> = cells.iter().map(Cell::borrowed).collect();
+        let mut group = 0;
+        in_batches(0..1, |_| &borrowed, |keys| self.group(keys[0].1, guard, held).map(|found| group = found))?;
         Ok(group)
     }
 }
 
-fn cell_of(text: &str) -> Cell {
+fn cell_from_text(text: &str) -> Cell {
     if text.is_empty() { Cell::Missing } else { Cell::Value(Value::Str(text.into())) }
 }
 
@@ -69,10 +74,10 @@ fn as_text(cell: &Cell) -> Option<Cell> {
     match cell {
         Cell::Missing | Cell::Time(_) => return None,
         Cell::Value(Value::Str(text)) if !text.is_empty() => return None,
-        Cell::Duration(nanos) => text = Amount::of_nanos(*nanos).to_string(),
+        Cell::Duration(nanos) => text = Amount::from_nanos(*nanos).to_string(),
         // Rust prints 500.0 as 500.
         Cell::Value(Value::Double(number)) if number.fract() == 0.0 && number.abs() < 1e15 => text = number.to_string(),
         Cell::Value(value) => value.plain_text(&mut text),
     }
-    Some(cell_of(&text))
+    Some(cell_from_text(&text))
 }

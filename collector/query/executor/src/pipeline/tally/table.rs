@@ -3,7 +3,7 @@
 //! Most texts are short, and a short one is its own [`Key`], stored in the table: finding it takes one memory access
 //! and a comparison of two words. The key of a longer text holds its hash and its offset.
 
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use basics::{Reservation, TextHash};
 use filter::Stop;
 use std::hint::black_box;
@@ -56,7 +56,7 @@ pub(super) struct Hash {
 
 /// A key, and the hash that chooses its table and its slot there.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Hashed<'a> {
+pub(super) struct HashedKey<'a> {
     /// A long text has no offset yet.
     key: Key,
     hash: u64,
@@ -72,7 +72,7 @@ impl Default for Hash {
     fn default() -> Self {
         let long = TextHash::default();
         // The seeds are as unpredictable as the hash of texts.
-        let seeds = ["low", "high", "both"].map(|name| long.of(name));
+        let seeds = ["low", "high", "both"].map(|name| long.hash(name));
         Hash { long, seeds }
     }
 }
@@ -80,26 +80,26 @@ impl Default for Hash {
 impl Hash {
     /// Hashes a text for counting; `None` if it is too long.
     #[inline]
-    pub(super) fn of<'a>(&self, text: &'a str) -> Option<Hashed<'a>> {
-        if let Some(key) = Key::of_short(text.as_bytes()) {
-            return Some(Hashed { key, hash: self.of_key(key), text });
+    pub(super) fn hash<'a>(&self, text: &'a str) -> Option<HashedKey<'a>> {
+        if let Some(key) = Key::from_short(text.as_bytes()) {
+            return Some(HashedKey { key, hash: self.for_key(key), text });
         }
         let length = u64::try_from(text.len()).ok().filter(|length| *length <= LENGTH_MAX)?;
-        let hash = self.long.of(text);
+        let hash = self.long.hash(text);
         let key = Key { low: hash, high: LONG << KIND_SHIFT | length << LENGTH_SHIFT };
-        Some(Hashed { key, hash, text })
+        Some(HashedKey { key, hash, text })
     }
 
     /// The key of a short text, and the number of its table; `None` for a long one.
     #[inline]
-    pub(super) fn of_short(&self, text: &str) -> Option<(Key, usize)> {
-        let key = Key::of_short(text.as_bytes())?;
-        Some((key, bin(self.of_key(key))))
+    pub(super) fn for_short(&self, text: &str) -> Option<(Key, usize)> {
+        let key = Key::from_short(text.as_bytes())?;
+        Some((key, bin(self.for_key(key))))
     }
 
     /// The hash of a text by its key.
     #[inline]
-    fn of_key(&self, key: Key) -> u64 {
+    fn for_key(&self, key: Key) -> u64 {
         if key.is_long() {
             return key.low;
         }
@@ -118,7 +118,7 @@ fn folded(left: u64, right: u64) -> u64 {
 
 impl Key {
     #[inline]
-    fn of_short(bytes: &[u8]) -> Option<Key> {
+    fn from_short(bytes: &[u8]) -> Option<Key> {
         let length = bytes.len();
         let word = |bytes: Option<&[u8; 8]>| bytes.map(|bytes| u64::from_le_bytes(*bytes));
         let half = |bytes: Option<&[u8; 4]>| bytes.map(|bytes| u64::from(u32::from_le_bytes(*bytes)));
@@ -128,7 +128,7 @@ impl Key {
             9..=SHORT_BYTES_MAX => (word(bytes.first_chunk())?, word(bytes.last_chunk())? >> ((16 - length) * 8)),
             4..8 => (half(bytes.first_chunk())? | half(bytes.last_chunk())? << ((length - 4) * 8), 0),
             1..4 => {
-                let at = |place: usize| u64::from(bytes[place]) << (place * 8);
+                let at = |index: usize| u64::from(bytes[index]) << (index * 8);
                 (at(0) | at(length / 2) | at(length - 1), 0)
             }
             0 => (0, 0),
@@ -160,7 +160,7 @@ impl Key {
     }
 }
 
-impl Hashed<'_> {
+impl HashedKey<'_> {
     /// The first bits of the hash, which are not used within a table.
     pub(super) fn bin(&self) -> usize {
         bin(self.hash)
@@ -180,8 +180,11 @@ impl Hashed<'_> {
         if !self.key.is_long() {
             return Some(self.key);
         }
-        let has_room = self.text.len() <= texts.capacity() - texts.len();
-        let key = self.key.beginning_at(texts.len()).filter(|_| has_room)?;
+        let has_capacity = self.text.len() <= texts.capacity() - texts.len();
+        let key = self.key.beginning_at(texts.len())?;
+        if !has_capacity {
+            return None;
+        }
         texts.push_str(self.text);
         Some(key)
     }
@@ -189,7 +192,7 @@ impl Hashed<'_> {
 
 /// A text as it is stored in a table.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Stored<'a> {
+pub(crate) struct StoredText<'a> {
     key: Key,
     texts: &'a str,
 }
@@ -197,7 +200,7 @@ pub(crate) struct Stored<'a> {
 /// A buffer for a text that is stored in a slot.
 pub(crate) type TextBuffer = [u8; 16];
 
-impl<'a> Stored<'a> {
+impl<'a> StoredText<'a> {
     /// Its length in bytes.
     pub(crate) fn len(&self) -> usize {
         self.key.length()
@@ -221,9 +224,10 @@ impl Table {
     }
 
     /// The texts and their counts, in no order.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (Stored<'_>, u64)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (StoredText<'_>, u64)> {
         let taken = self.slots.iter().filter(|slot| slot[COUNT] > 0);
-        taken.map(|slot| (Stored { key: Key { low: slot[LOW], high: slot[HIGH] }, texts: &self.texts }, slot[COUNT]))
+        taken
+            .map(|slot| (StoredText { key: Key { low: slot[LOW], high: slot[HIGH] }, texts: &self.texts }, slot[COUNT]))
     }
 
     /// Its memory.
@@ -232,7 +236,7 @@ impl Table {
     }
 
     /// Its memory with one more text.
-    pub(super) fn bytes_with(&self, hashed: Hashed<'_>) -> usize {
+    pub(super) fn bytes_with(&self, hashed: HashedKey<'_>) -> usize {
         let slots = if self.is_full() { self.slots.len() * 2 } else { self.slots.len() };
         let text_bytes = if hashed.is_long() { hashed.len() } else { 0 };
         slots * size_of::<Slot>() + self.texts.len() + text_bytes
@@ -240,7 +244,13 @@ impl Table {
 
     /// Counts a text. On failure nothing is counted.
     #[inline]
-    pub(super) fn add(&mut self, hashed: Hashed<'_>, count: u64, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add(
+        &mut self,
+        hashed: HashedKey<'_>,
+        count: u64,
+        hash: &Hash,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         if hashed.is_long() {
             self.add_long(hashed.key, hashed.text, count, hash, held)
         } else {
@@ -254,7 +264,7 @@ impl Table {
         noted: &[Key],
         texts: &str,
         hash: &Hash,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), (usize, Stop)> {
         if noted.len() * 4 >= self.slots.len() {
             // Most of the table will be needed, and it loads fastest in order. Two slots are smaller than a cache line.
@@ -280,21 +290,28 @@ impl Table {
         let mask = self.slots.len().saturating_sub(1);
         let mut seen = 0;
         for (key, key_hash) in noted.iter().zip(hashes) {
-            *key_hash = hash.of_key(*key);
-            seen ^= self.slots.get(place(*key_hash, mask)).map_or(0, |slot| slot[HIGH]);
+            *key_hash = hash.for_key(*key);
+            seen ^= self.slots.get(position(*key_hash, mask)).map_or(0, |slot| slot[HIGH]);
         }
         black_box(seen);
     }
 
     #[inline]
-    fn add_short(&mut self, key: Key, key_hash: u64, count: u64, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add_short(
+        &mut self,
+        key: Key,
+        key_hash: u64,
+        count: u64,
+        hash: &Hash,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         if self.is_full() {
             self.grow(hash, held)?;
         }
         let mask = self.slots.len() - 1;
-        let mut place = place(key_hash, mask);
+        let mut index = position(key_hash, mask);
         loop {
-            let slot = &mut self.slots[place];
+            let slot = &mut self.slots[index];
             if slot[LOW] == key.low && slot[HIGH] == key.high {
                 slot[COUNT] += count;
                 self.most = self.most.max(slot[COUNT]);
@@ -306,18 +323,25 @@ impl Table {
                 self.most = self.most.max(count);
                 return Ok(());
             }
-            place = (place + 1) & mask;
+            index = (index + 1) & mask;
         }
     }
 
-    fn add_long(&mut self, key: Key, text: &str, count: u64, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn add_long(
+        &mut self,
+        key: Key,
+        text: &str,
+        count: u64,
+        hash: &Hash,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
         if self.is_full() {
             self.grow(hash, held)?;
         }
         let mask = self.slots.len() - 1;
-        let mut place = place(key.low, mask);
+        let mut index = position(key.low, mask);
         loop {
-            let slot = &mut self.slots[place];
+            let slot = &mut self.slots[index];
             if slot[COUNT] == 0 {
                 break;
             }
@@ -328,11 +352,11 @@ impl Table {
                 self.most = self.most.max(slot[COUNT]);
                 return Ok(());
             }
-            place = (place + 1) & mask;
+            index = (index + 1) & mask;
         }
         let key = key.beginning_at(self.texts.len()).ok_or(Stop::OUT_OF_MEMORY)?;
-        self.make_room(text.len(), held)?;
-        self.slots[place] = [key.low, key.high, count];
+        self.free_capacity(text.len(), held)?;
+        self.slots[index] = [key.low, key.high, count];
         self.texts.push_str(text);
         self.used += 1;
         self.most = self.most.max(count);
@@ -345,23 +369,23 @@ impl Table {
 
     /// Doubles the table.
     #[cold]
-    fn grow(&mut self, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn grow(&mut self, hash: &Hash, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let count = (self.slots.len() * 2).max(SLOTS_MIN);
         self.charge(count * size_of::<Slot>(), held)?;
         let mut slots: Vec<Slot> = vec![[0; 3]; count];
         for slot in self.slots.iter().filter(|slot| slot[COUNT] > 0) {
-            let mut place = place(hash.of_key(Key { low: slot[LOW], high: slot[HIGH] }), count - 1);
-            while slots[place][COUNT] > 0 {
-                place = (place + 1) & (count - 1);
+            let mut index = position(hash.for_key(Key { low: slot[LOW], high: slot[HIGH] }), count - 1);
+            while slots[index][COUNT] > 0 {
+                index = (index + 1) & (count - 1);
             }
-            slots[place] = *slot;
+            slots[index] = *slot;
         }
         self.slots = slots;
         self.settle_charge();
         Ok(())
     }
 
-    fn make_room(&mut self, bytes: usize, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn free_capacity(&mut self, bytes: usize, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let needed = self.texts.len() + bytes;
         if needed > self.texts.capacity() {
             let old = self.texts.capacity();
@@ -374,7 +398,7 @@ impl Table {
     }
 
     /// Reserves memory that is about to be allocated, on top of the current amount.
-    fn charge(&mut self, bytes: usize, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn charge(&mut self, bytes: usize, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         held.take(bytes as u64)?;
         let taken = held.split(bytes as u64);
         match &mut self.memory {
@@ -402,6 +426,6 @@ fn bin(hash: u64) -> usize {
 /// The first slot to probe, under a mask.
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "the first bits choose the table")]
-fn place(hash: u64, mask: usize) -> usize {
+fn position(hash: u64, mask: usize) -> usize {
     hash as usize & mask
 }

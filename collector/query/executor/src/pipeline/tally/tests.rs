@@ -1,7 +1,7 @@
 use super::table::{Hash, Table};
-use super::waiting::Waiting;
+use super::waiting::PendingTexts;
 use super::{BINS, Tables, Tally, TextBuffer};
-use crate::scan::{Held, Sources};
+use crate::scan::{HeldMemory, Sources};
 use basics::{Clock, MemoryBudget, Reservation, Timestamp};
 use filter::QueryGuard;
 use proptest::prelude::*;
@@ -22,11 +22,11 @@ impl Clock for StandingClock {
     }
 }
 
-fn with_memory<R>(bytes: u64, run: impl FnOnce(&mut Held<'_>, &QueryGuard, &MemoryBudget) -> R) -> R {
+fn with_memory<R>(bytes: u64, run: impl FnOnce(&mut HeldMemory<'_>, &QueryGuard, &MemoryBudget) -> R) -> R {
     let memory = MemoryBudget::new(bytes);
     let guard = QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::default(), memory.clone());
     let sources = Sources::default();
-    run(&mut Held::new(&sources, &guard).unwrap(), &guard, &memory)
+    run(&mut HeldMemory::new(&sources, &guard).unwrap(), &guard, &memory)
 }
 
 proptest! {
@@ -62,7 +62,7 @@ fn numbers(most: usize) -> impl Strategy<Value = Vec<usize>> {
         .prop_flat_map(|(distinct, length)| prop::collection::vec(0..distinct, length))
 }
 
-fn text_of(number: usize) -> String {
+fn number_text(number: usize) -> String {
     // Some are long.
     format!("text-{number}{}", "-".repeat(if number % 97 == 5 { number * 3 } else { 0 }))
 }
@@ -88,9 +88,13 @@ proptest! {
             let mut tally = Tally::default();
             let mut known: HashMap<String, u64> = HashMap::new();
             for numbers in &turns {
-                let texts: Vec<String> = numbers.iter().map(|number| text_of(*number)).collect();
-                texts.iter().for_each(|text| *known.entry(text.clone()).or_default() += 1);
-                texts.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
+                let texts: Vec<String> = numbers.iter().map(|number| number_text(*number)).collect();
+                for text in texts.iter() {
+*known.entry(text.clone()).or_default() += 1;
+}
+                for text in texts.iter() {
+tally.add(text, 1, guard, held).unwrap();
+}
             }
             tally.settle(guard, held).unwrap();
             assert_eq!(counted(&tally), known);
@@ -105,7 +109,7 @@ proptest! {
             let mut all = Tally::in_tables(tables.clone());
             for (number, numbers) in workers.iter().enumerate() {
                 let mut worker = Tally::in_tables(tables.clone());
-                for text in numbers.iter().map(|number| text_of(*number)) {
+                for text in numbers.iter().map(|number| number_text(*number)) {
                     worker.add(&text, 3, guard, held).unwrap();
                     *known.entry(text).or_default() += 3;
                 }
@@ -131,7 +135,7 @@ proptest! {
             let mut tally = Tally::default();
             let mut known: HashMap<String, u64> = HashMap::new();
             let mut is_stopped = false;
-            for text in numbers.iter().map(|number| text_of(*number)) {
+            for text in numbers.iter().map(|number| number_text(*number)) {
                 if tally.add(&text, 1, guard, held).is_err() {
                     is_stopped = true;
                     break;
@@ -155,7 +159,7 @@ proptest! {
 }
 
 /// Takes all memory that is left, and says how much that was.
-fn exhaust(held: &mut Held<'_>) -> u64 {
+fn exhaust(held: &mut HeldMemory<'_>) -> u64 {
     let mut taken = 0;
     while held.take(16).is_ok() {
         taken += 16;
@@ -167,35 +171,42 @@ fn exhaust(held: &mut Held<'_>) -> u64 {
 fn what_was_counted_before_the_memory_ended_is_not_counted_again() {
     let mut partly = 0;
     // From no room for a larger table to room for all.
-    for room in (0..24_000).step_by(128) {
+    for available in (0..24_000).step_by(128) {
         with_memory(1 << 20, |held, _, _| {
             let hash = Hash::default();
             let texts: Vec<String> =
                 (0..100).map(|number| format!("a text that does not fit a slot, {number}")).collect();
-            let (mut table, mut waiting) = (Table::default(), Waiting::default());
+            let mut table = Table::default();
+            let mut waiting = PendingTexts::default();
             let (known, new) = texts.split_at(40);
-            known.iter().for_each(|text| table.add(hash.of(text).unwrap(), 1, &hash, held).unwrap());
-            waiting.count_and_put(hash.of(&new[0]).unwrap(), 1, &mut table, &hash, held).unwrap();
-            let noted = new[1..].iter().take_while(|text| waiting.note(hash.of(text).unwrap(), 1)).count() + 1;
+            for text in known.iter() {
+                table.add(hash.hash(text).unwrap(), 1, &hash, held).unwrap();
+            }
+            waiting.count_and_put(hash.hash(&new[0]).unwrap(), 1, &mut table, &hash, held).unwrap();
+            let noted = new[1..].iter().take_while(|text| waiting.note(hash.hash(text).unwrap(), 1)).count() + 1;
             assert_eq!(waiting.len(), noted);
             assert!(noted > 10, "{noted} wait");
             let taken = exhaust(held);
-            held.give_back(room.min(taken));
+            held.give_back(available.min(taken));
             if waiting.count(&mut table, &hash, held).is_err() {
                 partly += usize::from(waiting.len() < noted);
                 let counted = table.iter().count();
-                assert_eq!(waiting.len() + counted, known.len() + noted, "each is counted or waits, with {room} bytes");
+                assert_eq!(
+                    waiting.len() + counted,
+                    known.len() + noted,
+                    "each is counted or waits, with {available} bytes"
+                );
             }
-            held.give_back(taken - room.min(taken));
+            held.give_back(taken - available.min(taken));
             waiting.count(&mut table, &hash, held).unwrap();
             let mut counted: Vec<(String, u64)> = Vec::new();
-            table.iter().for_each(|(stored, count)| {
+            for (stored, count) in table.iter() {
                 counted.push((stored.text(&mut TextBuffer::default()).to_owned(), count));
-            });
+            }
             counted.sort_unstable();
             let mut want: Vec<(String, u64)> = texts.into_iter().take(40 + noted).map(|text| (text, 1)).collect();
             want.sort_unstable();
-            assert_eq!(counted, want, "with {room} bytes at first");
+            assert_eq!(counted, want, "with {available} bytes at first");
         });
     }
     assert!(partly > 0, "the memory never ended half way");
@@ -206,20 +217,26 @@ fn a_bin_that_is_counted_makes_room_for_the_table_of_another() {
     with_memory(1 << 22, |held, guard, _| {
         let mut tally = Tally::default();
         let known: Vec<String> = (0..9_000).map(|number| format!("text-{number}")).collect();
-        known.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
+        for text in known.iter() {
+            tally.add(text, 1, guard, held).unwrap();
+        }
         tally.settle(guard, held).unwrap();
         assert!(!tally.waiting.is_empty(), "so many texts are parted");
         // New texts for the bin that is counted first, whose table must grow for them; others wait that are known to their
         // tables, and are counted last.
         let first = tally.tables.0.settling.load(Ordering::Relaxed) % BINS;
         let tables = tally.tables.clone();
-        let turn = |text: &str| (tables.0.hash.of(text).unwrap().bin() + BINS - first) % BINS;
+        let turn = |text: &str| (tables.0.hash.hash(text).unwrap().bin() + BINS - first) % BINS;
         let new = (0..100_000).map(|number| format!("new-{number}")).filter(|text| turn(text) == 0);
         let new: Vec<String> = new.take(20).collect();
-        new.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
+        for text in new.iter() {
+            tally.add(text, 1, guard, held).unwrap();
+        }
         let old: Vec<&String> = known.iter().filter(|text| turn(text) >= BINS - 40).take(200).collect();
-        old.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
-        let waiting: usize = tally.waiting.iter().map(Waiting::len).sum();
+        for text in old.iter() {
+            tally.add(text, 1, guard, held).unwrap();
+        }
+        let waiting: usize = tally.waiting.iter().map(PendingTexts::len).sum();
         assert_eq!(waiting, new.len() + old.len());
         exhaust(held);
         tally.settle(guard, held).unwrap();
@@ -251,7 +268,8 @@ fn what_it_takes_is_charged_before_and_never_more_than_there_is() {
             texts
         })
     };
-    let (whole, parted) = (most_texts(true), most_texts(false));
+    let whole = most_texts(true);
+    let parted = most_texts(false);
     assert!(whole > 5_000 && parted >= whole, "{parted} in bins, {whole} in one table");
 }
 
@@ -263,7 +281,9 @@ fn short_and_long_texts_come_out_as_they_went_in() {
         let texts = (0..letters.len()).filter_map(|end| letters.get(..end)).chain(["\0", "\0\0", "aa", "a\0"]);
         let known: HashMap<String, u64> = texts.zip(1..).map(|(text, count)| (text.to_owned(), count)).collect();
         for (text, count) in &known {
-            (0..*count).for_each(|_| tally.add(text, 1, guard, held).unwrap());
+            for _ in 0..*count {
+                tally.add(text, 1, guard, held).unwrap();
+            }
         }
         assert_eq!(counted(&tally), known);
     });
@@ -275,16 +295,20 @@ fn tables_of_rare_texts_are_not_shown() {
         let mut tally = Tally::default();
         for number in 0..10_000 {
             let times = if number % 1_000 == 7 { 5 } else { 1 };
-            (0..times).for_each(|_| tally.add(&text_of(number), 1, guard, held).unwrap());
+            for _ in 0..times {
+                tally.add(&number_text(number), 1, guard, held).unwrap();
+            }
         }
         tally.settle(guard, held).unwrap();
-        let (mut shown, mut frequent) = (0, 0);
-        let show = |_: super::Stored<'_>, count| {
-            shown += 1;
-            frequent += u64::from(count == 5);
-            Ok(5)
-        };
-        tally.show_all(show).unwrap();
+        let mut shown = 0;
+        let mut frequent = 0;
+        tally
+            .show_all(|_: super::StoredText<'_>, count| {
+                shown += 1;
+                frequent += u64::from(count == 5);
+                Ok(5)
+            })
+            .unwrap();
         assert_eq!(frequent, 10);
         assert!(shown < 1_000, "{shown} of 10,000 were shown");
     });
@@ -297,11 +321,11 @@ fn workers_count_side_by_side() {
     let count = |worker: usize| {
         let guard = QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::default(), memory.clone());
         let sources = Sources::default();
-        let mut held = Held::new(&sources, &guard).unwrap();
+        let mut held = HeldMemory::new(&sources, &guard).unwrap();
         let mut tally = Tally::in_tables(tables.clone());
         // The last one has few, which stay in a table of its own.
         for number in 0..if worker == 3 { 10 } else { 20_000 } {
-            tally.add(&text_of(number % 5_000), 1, &guard, &mut held).unwrap();
+            tally.add(&number_text(number % 5_000), 1, &guard, &mut held).unwrap();
         }
         tally.settle(&guard, &mut held).unwrap();
         (tally, held.settle())
@@ -314,10 +338,12 @@ fn workers_count_side_by_side() {
     let guard = QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::default(), memory.clone());
     let sources = Sources::default();
     let mut tallies = tallies.into_iter();
-    let (mut all, own) = tallies.next().unwrap();
-    let mut held = Held::of(&sources, own);
-    tallies.for_each(|(tally, _)| all.absorb(tally, &guard, &mut held).unwrap());
-    let known = (0..5_000).map(|number| (text_of(number), if number < 10 { 13 } else { 12 })).collect();
+    let (mut all, own_memory) = tallies.next().unwrap();
+    let mut held = HeldMemory::from_sources(&sources, own_memory);
+    for (tally, _) in tallies {
+        all.absorb(tally, &guard, &mut held).unwrap();
+    }
+    let known = (0..5_000).map(|number| (number_text(number), if number < 10 { 13 } else { 12 })).collect();
     assert_eq!(counted(&all), known);
     assert!(all.bytes() <= memory.used_bytes());
     drop((all, held, tables));

@@ -1,13 +1,13 @@
 //! One worker's queue of texts whose hashes begin alike, waiting to be counted.
 
 use super::BINS;
-use super::table::{Hash, Hashed, Key, Table};
-use crate::scan::Held;
+use super::table::{Hash, HashedKey, Key, Table};
+use crate::scan::HeldMemory;
 use filter::Stop;
 
 /// Texts that will be counted in one table, one after the other.
 #[derive(Debug, Default)]
-pub(super) struct Waiting {
+pub(super) struct PendingTexts {
     /// Each to be counted once.
     notes: Vec<Key>,
     /// The long ones.
@@ -24,21 +24,21 @@ const TEXT_BYTES_MAX: usize = 16 * TEXT_BYTES_MIN;
 /// A text with a higher count is counted at once instead of being queued.
 const TIMES_MAX: u64 = 4;
 
-impl Waiting {
+impl PendingTexts {
     /// Queues a short text once, if it fits.
     #[inline]
     pub(super) fn note_key(&mut self, key: Key) -> bool {
-        let has_room = self.notes.len() < self.notes.capacity();
-        if has_room {
+        let has_capacity = self.notes.len() < self.notes.capacity();
+        if has_capacity {
             self.notes.push(key);
         }
-        has_room
+        has_capacity
     }
 
     /// Queues a text `count` times, if it fits.
-    pub(super) fn note(&mut self, hashed: Hashed<'_>, count: u64) -> bool {
-        let room = (self.notes.capacity() - self.notes.len()) as u64;
-        if count > room.min(TIMES_MAX) {
+    pub(super) fn note(&mut self, hashed: HashedKey<'_>, count: u64) -> bool {
+        let available = (self.notes.capacity() - self.notes.len()) as u64;
+        if count > available.min(TIMES_MAX) {
             return false;
         }
         let Some(key) = hashed.note(&mut self.texts) else { return false };
@@ -51,22 +51,22 @@ impl Waiting {
     /// Counts the queued texts, and then counts or queues this one. On failure it is not added.
     pub(super) fn count_and_put(
         &mut self,
-        hashed: Hashed<'_>,
+        hashed: HashedKey<'_>,
         count: u64,
         table: &mut Table,
         hash: &Hash,
-        held: &mut Held<'_>,
+        held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         if count > TIMES_MAX {
             return table.add(hashed, count, hash, held);
         }
         self.count(table, hash, held)?;
-        self.make_room(hashed, table.bytes(), held);
+        self.free_capacity(hashed, table.bytes(), held);
         if self.note(hashed, count) { Ok(()) } else { table.add(hashed, count, hash, held) }
     }
 
     /// Counts the queued texts. On failure the first ones are counted, and the rest stays queued.
-    pub(super) fn count(&mut self, table: &mut Table, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn count(&mut self, table: &mut Table, hash: &Hash, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if let Err((counted, stop)) = table.add_noted(&self.notes, &self.texts, hash, held) {
             self.notes.drain(..counted);
             return Err(stop);
@@ -87,13 +87,13 @@ impl Waiting {
     }
 
     /// Discards the queued texts and releases their memory.
-    pub(super) fn release(&mut self, held: &mut Held<'_>) {
+    pub(super) fn release(&mut self, held: &mut HeldMemory<'_>) {
         held.give_back(self.bytes() as u64);
-        *self = Waiting::default();
+        *self = PendingTexts::default();
     }
 
     /// Grows an empty queue to about the size of its table, if memory is free.
-    fn make_room(&mut self, hashed: Hashed<'_>, table_bytes: usize, held: &mut Held<'_>) {
+    fn free_capacity(&mut self, hashed: HashedKey<'_>, table_bytes: usize, held: &mut HeldMemory<'_>) {
         let wanted = (table_bytes / size_of::<Key>()).clamp(NOTES_MIN, NOTES_MAX);
         // The ends of all queues are written to in turn. If all had the same length, they would map to the same sets of
         // the L1 cache, which hold few lines each.

@@ -8,10 +8,10 @@ use model::{
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use query_testkit::{NOW, TENANT, dataset, exact, new_logs, record, sealed_snapshot_of};
+use query_testkit::{NOW, TENANT, build_sealed_snapshot, dataset, exact, new_logs, record};
 use record_store::{NewRecords, RecordStore, Snapshot};
 use testkit::generate;
-use testkit::spans::{failed, span, span_batch_of};
+use testkit::spans::{failed, span, to_span_batch};
 
 /// Groups, counts and sorts by two fields, after some steps.
 #[track_caller]
@@ -19,12 +19,13 @@ fn check(snapshot: &Snapshot, parse: Vec<Pipe>, [first, second]: [Field; 2], sli
     let sort = |fields: [&Field; 2]| {
         Pipe::Sort(fields.map(|field| SortKey { field: field.clone(), is_descending: *field == first }).into())
     };
-    let figures = [
+    let stats = [
         StatFunction::CountDistinct(second.clone()),
         StatFunction::Sum(second.clone()),
         StatFunction::Max(second.clone()),
     ];
-    let columns = figures.into_iter().zip(["n 1", "n 2", "n 3"]).map(|(figure, name)| column(figure, name)).collect();
+    let columns =
+        stats.into_iter().zip(["n 1", "n 2", "n 3"]).map(|(statistic, name)| column(statistic, name)).collect();
     let stats = Pipe::Stats { columns, groups: vec![unnamed(StatGroup::Field(first.clone()))] };
     for pipes in [
         vec![stats.clone()],
@@ -90,9 +91,9 @@ fn fields_of_spans_are_the_same_in_columns() {
         if id % 5 == 0 { failed(span) } else { span }
     });
     let store = RecordStore::new(Signal::Spans);
-    store.append(vec![NewRecords { batch: span_batch_of(&Vec::from_iter(spans)), ..new_logs(1, &[], None) }]);
-    let own = RecordField::of(Signal::Spans).iter().copied().map(Field::Record);
-    let fields: Vec<Field> = own.chain([Field::TraceId, Field::SpanId, Field::Level]).collect();
+    store.append(vec![NewRecords { batch: to_span_batch(&Vec::from_iter(spans)), ..new_logs(1, &[], None) }]);
+    let built_in = RecordField::from_signal(Signal::Spans).iter().copied().map(Field::Record);
+    let fields: Vec<Field> = built_in.chain([Field::TraceId, Field::SpanId, Field::Level]).collect();
     for (first, second) in fields.iter().zip(fields.iter().cycle().skip(1)) {
         check(&store.snapshot(TENANT), Vec::new(), [first.clone(), second.clone()], 16);
     }
@@ -101,7 +102,7 @@ fn fields_of_spans_are_the_same_in_columns() {
 #[test]
 fn pipes_on_shredded_fields_read_no_lines() {
     let line = |number| record(&format!(r#"{{"msg":"done","user":"u{}","took":{number}}}"#, number % 3));
-    let snapshot = sealed_snapshot_of(&Vec::from_iter((0..40).map(line)));
+    let snapshot = build_sealed_snapshot(&Vec::from_iter((0..40).map(line)));
     for query in [
         "| stats p99(body.took) by body.user",
         "| top 3 message",

@@ -7,7 +7,7 @@ use query_testkit::{NOW, TENANT, record_with, text, unlimited_guard};
 use record_store::{NewRecords, PartSettings, RecordStore};
 use std::path::Path;
 use std::sync::Arc;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::FaultyDisk;
 
 #[test]
@@ -25,7 +25,7 @@ fn a_changed_byte_is_reported_and_nothing_is_made_of_it() {
     let mut damaged = 0;
     let store =
         RecordStore::open_with(model::Signal::Logs, Arc::new(disk.clone()), Path::new("/data/logs"), settings).unwrap();
-    let batch = log_batch_of(&made);
+    let batch = to_log_batch(&made);
     store.append(vec![NewRecords {
         tenant: TENANT,
         position: 1,
@@ -38,7 +38,7 @@ fn a_changed_byte_is_reported_and_nothing_is_made_of_it() {
     store.seal().unwrap();
     drop(store);
     let file = disk.paths().into_iter().find(|path| path.ends_with("records.parquet")).expect("a part");
-    let bytes = disk.bytes_of(&file).len() as u64;
+    let bytes = disk.bytes(&file).len() as u64;
     for offset in (0..bytes).step_by(usize::try_from(bytes / 60).unwrap().max(1)) {
         for query in ["| stats sum(took) by user", "| patterns", "| sort by took", "| limit 40", "done | context 1"] {
             let disk = disk.copy();

@@ -8,7 +8,7 @@ use super::{PipelineRows, request, run, shown};
 use crate::pipeline::Cell;
 use basics::Timestamp;
 use model::{Record, Stream, Value};
-use query_testkit::{NOW, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
+use query_testkit::{NOW, build_sealed_snapshot, build_snapshot, record, unlimited_guard};
 use std::sync::Arc;
 
 const PAGE: &str = include_str!("../../../../../../docs/reference/query-language.md");
@@ -34,18 +34,21 @@ fn example(text: &str, number: usize) -> Record {
 }
 
 fn line(cells: &[Cell]) -> String {
-    let shown = |cell: &Cell| match cell {
-        Cell::Missing => "null".to_owned(),
-        Cell::Time(time) => time.to_string(),
-        Cell::Duration(_) | Cell::Value(_) => shown(cell),
-    };
-    cells.iter().map(shown).collect::<Vec<_>>().join(" ")
+    cells
+        .iter()
+        .map(|cell| match cell {
+            Cell::Missing => "null".to_owned(),
+            Cell::Time(time) => time.to_string(),
+            Cell::Duration(_) | Cell::Value(_) => shown(cell),
+        })
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Lines with `<` and `>` behind a query.
 fn check(query: &str, records: &[Record], want: &[&str]) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
-    for snapshot in [snapshot_of(records), sealed_snapshot_of(records)] {
+    for snapshot in [build_snapshot(records), build_sealed_snapshot(records)] {
         let result = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
         let got: Vec<String> = match &result.rows {
             PipelineRows::Table { columns, rows } => {
@@ -70,7 +73,8 @@ fn every_pipeline_of_the_page_does_what_it_says() {
     for block in blocks("pipes") {
         let mut lines = block.lines().peekable();
         while let Some(query) = lines.next() {
-            let (mut records, mut want) = (Vec::new(), Vec::new());
+            let mut records = Vec::new();
+            let mut want = Vec::new();
             while let Some(text) = lines.next_if(|line| line.starts_with("  ")) {
                 match text.strip_prefix("  < ") {
                     Some(text) => records.push(example(text, records.len())),
@@ -90,6 +94,6 @@ fn every_invalid_pipeline_of_the_page_is_refused() {
     assert!(lines.len() > 5);
     for line in lines {
         let Ok((filter, pipes)) = search_lang::parse_pipeline(line, NOW) else { continue };
-        assert!(crate::pipeline(&snapshot_of(&[]), &request(filter, pipes), &unlimited_guard()).is_err(), "{line}");
+        assert!(crate::pipeline(&build_snapshot(&[]), &request(filter, pipes), &unlimited_guard()).is_err(), "{line}");
     }
 }

@@ -1,6 +1,6 @@
 //! Queries against a damaged store, and when a result that lacks something is still right.
 
-use crate::tests::fixture::request_of;
+use crate::tests::fixture::search_request;
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use basics::Timestamp;
 use model::{Record, TimeRange};
@@ -23,7 +23,7 @@ enum Kind {
     /// Groups with figures that only grow with records.
     Counts,
     /// Figures that any record may change: only groups that exist, or none.
-    Figures,
+    Stats,
     /// Counts by time.
     Histogram,
 }
@@ -77,7 +77,7 @@ pub(super) fn all_probes() -> Vec<Probe> {
                 "body:timeout | stats count() as n by service",
             ],
         ),
-        of(Kind::Figures, &["| stats avg(took) as a, max(took) as m by service", "| patterns"]),
+        of(Kind::Stats, &["| stats avg(took) as a, max(took) as m by service", "| patterns"]),
         of(Kind::Histogram, &["NOT full", "took<9"]),
     ]
     .into_iter()
@@ -90,7 +90,7 @@ impl Probe {
         let snapshot = store.snapshot(TENANT);
         let (cut_short, things) = match self.kind {
             Kind::Records => self.records(&snapshot),
-            Kind::Counts | Kind::Figures => self.table(&snapshot),
+            Kind::Counts | Kind::Stats => self.table(&snapshot),
             Kind::Histogram => self.histogram(&snapshot),
         };
         ProbeResult { kind: self.kind, cut_short, things }
@@ -98,7 +98,7 @@ impl Probe {
 
     fn records(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
         let filter = search_lang::parse(self.text, NOW).unwrap_or_else(|error| panic!("{}: {error}", self.text));
-        let request = SearchRequest { limit: 10_000, ..request_of(filter) };
+        let request = SearchRequest { limit: 10_000, ..search_request(filter) };
         let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         (result.cut_short, Things::Records(result.records))
     }
@@ -110,12 +110,12 @@ impl Probe {
         let result = pipeline(snapshot, &request, &unlimited_guard()).unwrap();
         let PipelineRows::Table { columns, rows } = &result.rows else { panic!("{}: records", self.text) };
         // The first column is the group, or what `patterns` calls a pattern.
-        let figure = |cell: &crate::Cell| match cell {
+        let statistic = |cell: &crate::Cell| match cell {
             crate::Cell::Value(model::Value::Int(number)) => number.to_string().parse().unwrap(),
             crate::Cell::Value(model::Value::Double(number)) => *number,
             _ => 0.0,
         };
-        let rows = rows.iter().map(|row| (exact(&row[0]), row[1..columns.len()].iter().map(figure).collect()));
+        let rows = rows.iter().map(|row| (exact(&row[0]), row[1..columns.len()].iter().map(statistic).collect()));
         (result.cut_short, Things::Rows(rows.collect()))
     }
 
@@ -135,7 +135,7 @@ impl Probe {
 
 impl ProbeResult {
     /// Compares with the result of the whole store and with that of a store without the damaged part.
-    pub(super) fn judged(&self, whole: &ProbeResult, rest: &ProbeResult) -> Result<(), String> {
+    pub(super) fn evaluated(&self, whole: &ProbeResult, rest: &ProbeResult) -> Result<(), String> {
         match self.cut_short {
             None if self == whole => Ok(()),
             None => Err(format!("{:?} in place of {:?}", self.things, whole.things)),
@@ -153,7 +153,9 @@ impl ProbeResult {
 
     fn is_between(&self, mine: &[Row], all: &[Row], least: &[Row]) -> Result<(), String> {
         let by_key = |rows: &[Row]| rows.iter().cloned().collect::<BTreeMap<String, Vec<f64>>>();
-        let (found, all, least) = (by_key(mine), by_key(all), by_key(least));
+        let found = by_key(mine);
+        let all = by_key(all);
+        let least = by_key(least);
         if found.len() != mine.len() {
             return Err(format!("something is there twice: {mine:?}"));
         }
@@ -163,7 +165,7 @@ impl ProbeResult {
         if let Some(wrong) = found.keys().find(|key| !all.contains_key(*key)) {
             return Err(format!("{wrong} is nothing that was stored"));
         }
-        if self.kind == Kind::Figures {
+        if self.kind == Kind::Stats {
             return Ok(());
         }
         let nothing = Vec::new();

@@ -21,13 +21,13 @@ pub(super) struct QueryRun<'a> {
 }
 
 /// A snapshot, and how many records its tenant had sent by then.
-pub(super) struct Held {
+pub(super) struct HeldSnapshot {
     snapshot: Snapshot,
     sent: usize,
     range: TimeRange,
 }
 
-impl Held {
+impl HeldSnapshot {
     /// The snapshot holds what was there when it was taken.
     pub(super) fn check(self, tenant: &Tenant) {
         let request = SearchRequest {
@@ -63,10 +63,10 @@ impl<'a> QueryRun<'a> {
     }
 
     /// Keeps what the tenant has at this moment.
-    pub(super) fn hold(store: &RecordStore, tenant: &Tenant, now: Timestamp) -> Held {
+    pub(super) fn hold(store: &RecordStore, tenant: &Tenant, now: Timestamp) -> HeldSnapshot {
         // What is forgotten in this step was still kept in the one before.
         let range = TimeRange { start: now.saturating_sub(KEEP + STEP), end: Timestamp(i64::MAX) };
-        Held { snapshot: store.snapshot(tenant.id), sent: tenant.records.len(), range }
+        HeldSnapshot { snapshot: store.snapshot(tenant.id), sent: tenant.records.len(), range }
     }
 
     /// The time range that has not expired yet.

@@ -7,7 +7,7 @@ use query_testkit::{NOW, record};
 use record_store::NewRecords;
 use std::sync::Arc;
 use std::time::Duration;
-use testkit::decoded_records::log_batch_of;
+use testkit::decoded_records::to_log_batch;
 use testkit::faulty_disk::Chance;
 use testkit::naive;
 
@@ -23,7 +23,7 @@ pub(super) struct Tenant {
     pub(super) query: &'static str,
     pub(super) filter: Filter,
     /// In the order in which they arrived.
-    pub(super) records: Vec<Sent>,
+    pub(super) records: Vec<SentRecord>,
     pub(super) page: Option<Page>,
     /// Everything up to this sequence was followed.
     pub(super) followed: u64,
@@ -34,7 +34,7 @@ pub(super) struct Tenant {
 }
 
 /// A record, and whether it is asked for.
-pub(super) struct Sent {
+pub(super) struct SentRecord {
     pub(super) record: Record,
     pub(super) is_match: bool,
 }
@@ -100,9 +100,9 @@ impl Tenant {
                 let record = self.record(until, sequence, chance);
                 made.push(record.clone());
                 let is_match = naive::matches(&self.filter, &record);
-                self.records.push(Sent { record, is_match });
+                self.records.push(SentRecord { record, is_match });
             }
-            let batch = log_batch_of(&made);
+            let batch = to_log_batch(&made);
             logs.push(NewRecords {
                 tenant: self.id,
                 position,

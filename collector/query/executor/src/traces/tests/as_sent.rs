@@ -3,14 +3,14 @@
 use super::*;
 use model::SpanKind::{self, Client, Consumer, Internal, Producer, Server};
 use model::Stream;
-use testkit::spans::of_kind;
+use testkit::spans::with_kind;
 
 const MILLI: i64 = 1_000_000;
 const HOUR: i64 = 3_600_000;
 
 /// A span of trace 1 that is named after its service. Times are milliseconds.
 fn at(service: &str, kind: SpanKind, (id, parent): (u8, u8), start: i64, millis: i64) -> Record {
-    of_kind(kind, span(service, service, (1, id, parent), (HOUR + start) * MILLI, millis * MILLI))
+    with_kind(kind, span(service, service, (1, id, parent), (HOUR + start) * MILLI, millis * MILLI))
 }
 
 /// The trace, and its line in a list, with each span in a request of its own. They are the same in parts.
@@ -22,7 +22,7 @@ fn read(spans: &[Record]) -> (TraceResult, TraceSummary) {
         let listed =
             traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
         let whole = trace(&snapshot, listed.trace_id, 100, &unlimited_guard()).unwrap();
-        let of_whole = TraceSummary::of(listed.trace_id, &whole.records).unwrap();
+        let of_whole = TraceSummary::new(listed.trace_id, &whole.records).unwrap();
         assert_eq!(TraceSummary { matched: of_whole.spans, ..of_whole }, listed);
         assert_eq!(whole.clock_skews, listed.clock_skews);
         (whole, listed)
@@ -37,13 +37,16 @@ fn paths(spans: &[Record]) -> Vec<String> {
     let records = read(spans).0.records;
     let by_id: HashMap<_, _> = records.iter().map(|record| (record.span_id, record)).collect();
     assert_eq!(by_id.len(), records.len(), "each span has an id of its own");
-    let path = |record| {
-        let up = std::iter::successors(Some(record), |span: &&Record| by_id.get(&span.span?.parent_span_id).copied());
-        let mut names: Vec<String> = up.take(9).map(|span| span.message().into_owned()).collect();
-        names.reverse();
-        names.join(">")
-    };
-    records.iter().map(path).collect()
+    records
+        .iter()
+        .map(|record| {
+            let up =
+                std::iter::successors(Some(record), |span: &&Record| by_id.get(&span.span?.parent_span_id).copied());
+            let mut names: Vec<String> = up.take(9).map(|span| span.message().into_owned()).collect();
+            names.reverse();
+            names.join(">")
+        })
+        .collect()
 }
 
 fn named(name: &str, record: Record) -> Record {
@@ -52,7 +55,8 @@ fn named(name: &str, record: Record) -> Record {
 
 #[test]
 fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
-    let (root, child) = (at("shop", Server, (1, 0), 0, 9), at("pay", Server, (2, 1), 1, 5));
+    let root = at("shop", Server, (1, 0), 0, 9);
+    let child = at("pay", Server, (2, 1), 1, 5);
     let (whole, listed) =
         read(&[root.clone(), failed(child.clone()), failed(child.clone()), root.clone(), root.clone()]);
     assert_eq!((whole.records.len(), listed.spans, listed.errors), (2, 2, 1));
@@ -63,21 +67,23 @@ fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
     let nameless = at("pay", Internal, (0, 1), 1, 5);
     assert_eq!(read(&[root.clone(), nameless.clone(), nameless]).1.spans, 3);
     // Copies do not make a trace too long.
-    let twice = snapshot_of(&[vec![root.clone(), child.clone()], vec![root, child]]);
+    let twice = build_snapshot(&[vec![root.clone(), child.clone()], vec![root, child]]);
     let whole = trace(&twice, listed.trace_id, 2, &unlimited_guard()).unwrap();
     assert_eq!((whole.records.len(), whole.has_more), (2, false));
 }
 
 #[test]
 fn a_server_that_shares_the_id_of_its_client_becomes_its_child() {
-    let (root, call) = (at("shop", Server, (1, 0), 0, 90), named("call", at("shop", Client, (2, 1), 1, 80)));
-    let (result, query) = (at("pay", Server, (2, 1), 2, 30), named("query", at("pay", Client, (3, 2), 3, 5)));
+    let root = at("shop", Server, (1, 0), 0, 90);
+    let call = named("call", at("shop", Client, (2, 1), 1, 80));
+    let result = at("pay", Server, (2, 1), 2, 30);
+    let query = named("query", at("pay", Client, (3, 2), 3, 5));
     let spans = [root.clone(), call.clone(), result.clone(), query.clone(), result.clone()];
     assert_eq!(paths(&spans), ["shop", "shop>call", "shop>call>pay", "shop>call>pay>query"]);
 
     // A retry by a proxy reaches the server twice, and the client has a child of its own.
-    let (again, lookup) =
-        (named("again", at("pay", Server, (2, 1), 40, 30)), named("dns", at("shop", Internal, (5, 2), 4, 1)));
+    let again = named("again", at("pay", Server, (2, 1), 40, 30));
+    let lookup = named("dns", at("shop", Internal, (5, 2), 4, 1));
     let second = named("query", at("pay", Client, (4, 2), 41, 5));
     let found = paths(&[root, call, result, query, lookup, again, second]);
     assert_eq!(found[3..], ["shop>call>pay>query", "shop>call>dns", "shop>call>again", "shop>call>again>query"]);
@@ -147,7 +153,8 @@ fn one_instance_of_a_service_may_have_a_wrong_clock() {
 fn late_work_that_nothing_waited_for_is_no_wrong_clock() {
     let root = at("shop", Server, (1, 0), 0, 200);
     let check = |call: Record, child: Record, millis| check_clocks(&[root.clone(), call, child], &[], millis);
-    let (send, call) = (at("shop", Producer, (2, 1), 10, 20), at("shop", Client, (2, 1), 10, 20));
+    let send = at("shop", Producer, (2, 1), 10, 20);
+    let call = at("shop", Client, (2, 1), 10, 20);
     check(send.clone(), at("mail", Consumer, (3, 2), 5_000, 10), 5_010);
     // The consumer was already waiting.
     check(send, at("mail", Consumer, (3, 2), -3_000, 3_100), 3_200);
@@ -156,7 +163,8 @@ fn late_work_that_nothing_waited_for_is_no_wrong_clock() {
     check(call.clone(), at("mail", Internal, (3, 2), 5_000, 10), 5_010);
     check(failed(call.clone()), at("mail", Server, (3, 2), 5_000, 10), 5_010);
     // Another call shows that the clock is right.
-    let (late, other) = (at("mail", Server, (3, 2), 5_000, 10), at("shop", Client, (4, 1), 50, 20));
+    let late = at("mail", Server, (3, 2), 5_000, 10);
+    let other = at("shop", Client, (4, 1), 50, 20);
     check_clocks(&[root.clone(), call, late, other, at("mail", Server, (5, 4), 55, 10)], &[], 5_010);
 }
 
@@ -193,16 +201,16 @@ proptest::proptest! {
     fn any_spans_get_ids_of_their_own_and_the_same_summary_in_a_list(
         sent in proptest::collection::vec((0..3usize, 0..6u32, 1..4u8, 0..4u8, 0..4i64, 0..4usize), 1..12),
     ) {
-        let one = |(service, kind, id, parent, start, length): (usize, u32, u8, u8, i64, usize)| {
+        let build_span = |(service, kind, id, parent, start, length): (usize, u32, u8, u8, i64, usize)| {
             let mut record = at(["a", "b", "c"][service], SpanKind::from_number(kind), (id, parent), start * 900, 0);
             record.span.as_mut().unwrap().duration_nanos = [i64::MIN, 0, 700 * MILLI, i64::MAX][length];
             record
         };
-        let snapshot = snapshot_of(&[sent.into_iter().map(one).collect()]);
+        let snapshot = build_snapshot(&[sent.into_iter().map(build_span).collect()]);
         let listed = traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
         let whole = trace(&snapshot, listed.trace_id, 100, &unlimited_guard()).unwrap();
         let ids: std::collections::HashSet<_> = whole.records.iter().map(|record| record.span_id).collect();
-        let of_whole = TraceSummary::of(listed.trace_id, &whole.records).unwrap();
+        let of_whole = TraceSummary::new(listed.trace_id, &whole.records).unwrap();
         proptest::prop_assert_eq!((ids.len(), ids.len() as u64), (whole.records.len(), listed.spans));
         proptest::prop_assert_eq!((of_whole.start, of_whole.end, whole.clock_skews), (listed.start, listed.end, listed.clock_skews));
     }

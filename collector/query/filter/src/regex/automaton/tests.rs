@@ -5,14 +5,16 @@ use text_index::{ShapeForms, Splitter};
 /// What is told of the shape that all texts have, whose variables are known to be as in these.
 #[track_caller]
 fn told(regex: &str, texts: &[&str]) -> Option<bool> {
-    let (mut splitter, mut forms, mut shape) = (Splitter::new(), ShapeForms::default(), None);
+    let mut splitter = Splitter::new();
+    let mut forms = ShapeForms::default();
+    let mut shape = None;
     for text in texts {
         let split = splitter.split(text).unwrap();
         forms.widen(0, split.variables());
         let shape = shape.get_or_insert_with(|| split.shape.to_owned());
         assert_eq!(split.shape, shape, "texts of one shape");
     }
-    Automaton::new(regex).judge(ShapeText::new(&shape.unwrap(), forms.of(0)))
+    Automaton::new(regex).evaluate(ShapeText::new(&shape.unwrap(), forms.get(0)))
 }
 
 const TOOK: &[&str] = &["rejected by peer 7 took 27121ms", "rejected by peer 12 took 426ms"];
@@ -44,7 +46,7 @@ fn what_variables_have_in_common_is_read() {
 #[test]
 fn without_forms_a_variable_is_anything() {
     let shape = "rejected by peer \u{1a} took \u{1a}";
-    let told = |regex| Automaton::new(regex).judge(ShapeText::new(shape, None));
+    let told = |regex| Automaton::new(regex).evaluate(ShapeText::new(shape, None));
     assert_eq!(told("rejected by"), Some(true));
     assert_eq!(told("took [0-9]+ms"), None);
     assert_eq!(told("^peer"), Some(false));
@@ -63,20 +65,21 @@ fn a_walk_ends_with_its_steps_and_states() {
     let automaton = Automaton::new("[ab]*a[ab]{200}c");
     let long = format!("{} 1", "ab".repeat(500));
     let shape = ShapeText::new(&long, None);
-    assert_eq!(automaton.judge(shape), Some(false));
-    let (mut splitter, mut forms) = (Splitter::new(), ShapeForms::default());
+    assert_eq!(automaton.evaluate(shape), Some(false));
+    let mut splitter = Splitter::new();
+    let mut forms = ShapeForms::default();
     for text in ["x 1abab", "x 1bbaabb"] {
         forms.widen(0, splitter.split(text).unwrap().variables());
     }
-    let many = ShapeText::new("x \u{1a} c", forms.of(0));
-    assert_eq!(Automaton::new("a[ab1]{0,30}c|[ab1]*a[ab1]{25} c").judge(many), None, "too many states");
+    let many = ShapeText::new("x \u{1a} c", forms.get(0));
+    assert_eq!(Automaton::new("a[ab1]{0,30}c|[ab1]*a[ab1]{25} c").evaluate(many), None, "too many states");
     let automaton = Automaton::new("nowhere");
     for _ in 0..AUTOMATON_STEPS_MAX / long.len() + 2 {
-        automaton.judge(shape);
+        automaton.evaluate(shape);
     }
-    assert_eq!(automaton.judge(shape), None);
+    assert_eq!(automaton.evaluate(shape), None);
     automaton.begin_part();
-    assert_eq!(automaton.judge(shape), Some(false));
+    assert_eq!(automaton.evaluate(shape), Some(false));
 }
 
 fn text() -> impl Strategy<Value = String> {
@@ -114,7 +117,8 @@ proptest! {
         expressions in proptest::collection::vec(expression(), 1..4),
     ) {
         let mut splitter = Splitter::new();
-        let (mut shapes, mut forms): (Vec<String>, ShapeForms) = (Vec::new(), ShapeForms::default());
+        let mut shapes: Vec<String> = Vec::new();
+let mut forms: ShapeForms = ShapeForms::default();
         let mut numbers = Vec::new();
         for text in &texts {
             let split = splitter.split(text).unwrap();
@@ -129,9 +133,9 @@ proptest! {
             let automaton = Automaton::new(expression);
             let regex = super::super::compile(expression).unwrap();
             for (text, number) in texts.iter().zip(&numbers) {
-                let known = forms.of(u32::try_from(*number).unwrap());
+                let known = forms.get(u32::try_from(*number).unwrap());
                 for known in [None, known] {
-                    if let Some(all) = automaton.judge(ShapeText::new(&shapes[*number], known)) {
+                    if let Some(all) = automaton.evaluate(ShapeText::new(&shapes[*number], known)) {
                         prop_assert_eq!(all, regex.is_match(text), "{:?} in {:?}", expression, text);
                     }
                 }

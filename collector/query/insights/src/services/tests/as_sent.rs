@@ -9,21 +9,22 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
-use testkit::spans::of_proxy;
+use testkit::spans::with_proxy_role;
 
 const MINUTE: i64 = 60_000_000_000;
 
 /// Checks a result with the spans in memory, in one part and in a part each, also after merges and a restart.
 #[track_caller]
 fn check(spans: &[Record], result: impl Fn(&Snapshot) -> Vec<String>, wanted: &[&str]) {
-    assert_eq!(result(&snapshot_of(&[spans.to_vec()])), wanted, "in memory");
+    assert_eq!(result(&build_snapshot(&[spans.to_vec()])), wanted, "in memory");
     for per_part in [spans.len(), 1] {
         let disk = Arc::new(FaultyDisk::new(1));
         let open =
             || RecordStore::open_with(Signal::Spans, disk.clone(), Path::new("/spans"), PartSettings::SEALED).unwrap();
         let store = open();
         for (position, spans) in (1..).zip(spans.chunks(per_part)) {
-            let (batch, received) = (span_batch_of(spans), Timestamp(0));
+            let batch = to_span_batch(spans);
+            let received = Timestamp(0);
             store.append(vec![NewRecords {
                 tenant: TENANT,
                 position,
@@ -44,14 +45,20 @@ fn check(spans: &[Record], result: impl Fn(&Snapshot) -> Vec<String>, wanted: &[
 /// Edges as `from > to requests/errors`, then dependencies as `from : to calls`.
 fn calls(snapshot: &Snapshot) -> Vec<String> {
     let graph = service_graph(snapshot, &everything(), &unlimited_guard()).unwrap();
-    let edge = |edge: &Edge| format!("{} > {} {}/{}", edge.from, edge.to, edge.figures.requests, edge.figures.errors);
     let dependencies = graph.dependencies.iter().map(|pair| format!("{} : {} {}", pair.from, pair.to, pair.calls));
-    graph.edges.iter().map(edge).chain(dependencies).collect()
+    graph
+        .edges
+        .iter()
+        .map(|edge| format!("{} > {} {}/{}", edge.from, edge.to, edge.stats.requests, edge.stats.errors))
+        .chain(dependencies)
+        .collect()
 }
 
 fn added(mut record: Record, attribute: AddedAttribute, value: Value) -> Record {
     record.attributes.push((attribute.key().into(), value));
-    record.span.iter_mut().for_each(|span| span.added = span.added.with(attribute));
+    for span in record.span.iter_mut() {
+        span.added = span.added.with(attribute);
+    }
     record
 }
 
@@ -67,11 +74,11 @@ fn sampled(record: Record, state: &str) -> Record {
 }
 
 fn send(service: &str, trace: u8) -> Record {
-    of_kind(Producer, span(service, "send", (trace, 1, 0), 10, 5))
+    with_kind(Producer, span(service, "send", (trace, 1, 0), 10, 5))
 }
 
 fn take(service: &str, ids: (u8, u8, u8)) -> Record {
-    of_kind(Consumer, span(service, "take", ids, 20, 5))
+    with_kind(Consumer, span(service, "take", ids, 20, 5))
 }
 
 fn kafka(record: Record) -> Record {
@@ -84,7 +91,8 @@ fn a_message_is_the_same_call_by_parent_and_by_link() {
         [((1, 2, 1), &[][..]), ((2, 2, 0), &[1]), ((1, 2, 1), &[1, 1]), ((2, 2, 7), &[1]), ((1, 2, 1), &[8])]
     {
         let consumer = |record| if links.is_empty() { record } else { linked(record, links) };
-        let (order, bill) = (send("order", 1), take("bill", ids));
+        let order = send("order", 1);
+        let bill = take("bill", ids);
         check(&[order.clone(), consumer(bill.clone())], calls, &["order > bill 1/0", "order : bill 1"]);
         let through_queue = ["kafka > bill 1/0", "order > kafka 1/0", "order : bill 1"];
         check(&[kafka(order.clone()), consumer(kafka(bill.clone()))], calls, &through_queue);
@@ -115,11 +123,12 @@ fn other_links_are_no_calls() {
 }
 
 /// Requests, errors and the decade of the median of each service, then of the operations of `pay`, then its buckets.
-fn figures(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
-    let (request, guard) = (ServicesRequest { filter: Filter::All, range }, unlimited_guard());
+fn stats(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
+    let request = ServicesRequest { filter: Filter::All, range };
+    let guard = unlimited_guard();
     let groups = [services(snapshot, &request, &guard), operations(snapshot, "pay", &request, &guard)];
     let groups = groups.into_iter().flat_map(|result| result.unwrap().groups).map(|group| {
-        let Figures { requests, errors, p50_nanos, .. } = group.figures;
+        let Stats { requests, errors, p50_nanos, .. } = group.stats;
         let name = group.operation.map_or(group.service, |operation| operation.name);
         format!("{name} {requests}/{errors} {}", p50_nanos.unwrap_or(0).ilog10())
     });
@@ -133,7 +142,7 @@ fn figures(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
 
 #[test]
 fn a_sampled_span_counts_for_as_many_as_its_threshold_says() {
-    let all = |snapshot: &Snapshot| figures(snapshot, TimeRange::ALL);
+    let all = |snapshot: &Snapshot| stats(snapshot, TimeRange::ALL);
     let request = |trace, nanos| span("pay", "GET", (trace, 1, 0), 10, nanos);
     let quarter: Vec<Record> = (1..=10).map(|trace| sampled(request(trace, 5_000), "ot=th:c")).collect();
     check(&quarter, all, &["pay 40/0 3", "GET 40/0 3", "40/0"]);
@@ -144,8 +153,8 @@ fn a_sampled_span_counts_for_as_many_as_its_threshold_says() {
     let slow = |trace| failed(with(request(trace, 5_000_000), "trace_state", "ot=th:f"));
     let mixed = [slow(1), sampled(slow(2), "ot=th:zz"), sampled(request(3, 5_000), "ot=th:f")];
     check(&mixed, all, &["pay 18/2 3", "GET 18/2 3", "18/2"]);
-    let call = |id| of_kind(Client, span("shop", "call", (1, id, 9), 10, 50));
-    let spans = [call(1), of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5)), with(call(3), "db.system", "mysql")];
+    let call = |id| with_kind(Client, span("shop", "call", (1, id, 9), 10, 50));
+    let spans = [call(1), with_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5)), with(call(3), "db.system", "mysql")];
     check(&spans.map(|span| sampled(span, "ot=th:c")), calls, &["shop > mysql 4/0", "shop > pay 4/0", "shop : pay 4"]);
 }
 
@@ -155,7 +164,7 @@ fn a_long_job_counts_in_each_range_that_it_overlaps() {
         [failed(span("pay", "job", (1, 1, 0), MINUTE, 120 * MINUTE)), span("pay", "GET", (2, 1, 0), 2 * MINUTE, 5)];
     let from = |start: i64| {
         let range = TimeRange { start: Timestamp(start * MINUTE), end: Timestamp((start + 15) * MINUTE) };
-        move |snapshot: &Snapshot| figures(snapshot, range)
+        move |snapshot: &Snapshot| stats(snapshot, range)
     };
     check(&spans, from(107), &["pay 1/1 12", "job 1/1 12"]);
     check(&spans, from(30), &["pay 1/1 12", "job 1/1 12"]);
@@ -165,12 +174,12 @@ fn a_long_job_counts_in_each_range_that_it_overlaps() {
 #[test]
 fn a_404_that_a_proxy_passes_on_fails_only_if_its_server_says_so() {
     let call = |service, status| {
-        with(failed(of_kind(Client, span(service, "GET", (1, 1, 9), 10, 50))), "http.response.status_code", status)
+        with(failed(with_kind(Client, span(service, "GET", (1, 1, 9), 10, 50))), "http.response.status_code", status)
     };
-    let result = of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5));
+    let result = with_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5));
     let first = |snapshot: &Snapshot| calls(snapshot)[..1].to_vec();
     check(&[call("traefik", "404"), result.clone()], first, &["traefik > pay 1/0"]);
-    check(&[of_proxy(ProxyRole::Gateway, call("edge", "404")), result.clone()], first, &["edge > pay 1/0"]);
+    check(&[with_proxy_role(ProxyRole::Gateway, call("edge", "404")), result.clone()], first, &["edge > pay 1/0"]);
     check(&[call("traefik", "404"), failed(result.clone())], first, &["traefik > pay 1/1"]);
     check(&[call("traefik", "503"), result.clone()], first, &["traefik > pay 1/1"]);
     check(&[call("shop", "404"), result], first, &["shop > pay 1/1"]);
@@ -179,20 +188,22 @@ fn a_404_that_a_proxy_passes_on_fails_only_if_its_server_says_so() {
 #[test]
 fn a_request_is_slow_by_what_is_usual_for_its_own_operation() {
     // For two minutes both operations are as usual. In the third, five requests for the cart take as long as every report does.
-    let request = |place: u8| {
-        let (minute, is_report) = (i64::from(place / 80), place % 2 == 1 && place < 160);
-        let millis = if is_report || place >= 235 { 900 } else { 20 };
-        span(
-            "shop",
-            if is_report { "report" } else { "cart" },
-            (place + 1, 1, 0),
-            minute * MINUTE + 1,
-            millis * 1_000_000,
-        )
-    };
-    let spans: Vec<Record> = (0..240).map(request).collect();
+    let spans: Vec<Record> = (0..240)
+        .map(|index| {
+            let minute = i64::from(index / 80);
+            let is_report = index % 2 == 1 && index < 160;
+            let millis = if is_report || index >= 235 { 900 } else { 20 };
+            span(
+                "shop",
+                if is_report { "report" } else { "cart" },
+                (index + 1, 1, 0),
+                minute * MINUTE + 1,
+                millis * 1_000_000,
+            )
+        })
+        .collect();
     let shape = crate::SeriesShape { width: Duration::from_secs(60), service: Some("shop") };
-    let result = service_series(&snapshot_of(&[spans]), &everything(), shape, &unlimited_guard()).unwrap();
+    let result = service_series(&build_snapshot(&[spans]), &everything(), shape, &unlimited_guard()).unwrap();
     let slow = |buckets: &[crate::ServiceBucket]| buckets.iter().map(|bucket| bucket.slow).collect::<Vec<_>>();
     assert_eq!(slow(&result.services["shop"]), [0, 0, 5]);
     assert_eq!((slow(&result.operations["cart"]), slow(&result.operations["report"])), (vec![0, 0, 5], vec![0, 0]));

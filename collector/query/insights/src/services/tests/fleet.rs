@@ -7,35 +7,36 @@ use engine::MergeOutcome;
 use model::{Filter, ProxyRefusal, Record, Signal, SpanKind, TimeRange};
 use proptest::prelude::*;
 use query_testkit::fleet::{Counts, Fleet, MILLISECOND, SECOND, START, in_memory, in_parts, new_spans, open};
-use query_testkit::{NOW, TENANT, guard_of, unlimited_guard};
+use query_testkit::{NOW, TENANT, build_guard, unlimited_guard};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
-use testkit::spans::{of_kind, span, with};
+use testkit::spans::{span, with, with_kind};
 
 fn all_of(range: TimeRange) -> ServicesRequest {
     ServicesRequest { filter: Filter::All, range }
 }
 
-fn counts_of(snapshot: &Snapshot, range: TimeRange, memory_bytes: u64) -> Counts {
-    let graph = service_graph(snapshot, &all_of(range), &guard_of(u64::from(u32::MAX), memory_bytes)).unwrap();
+fn read_counts(snapshot: &Snapshot, range: TimeRange, memory_bytes: u64) -> Counts {
+    let graph = service_graph(snapshot, &all_of(range), &build_guard(u64::from(u32::MAX), memory_bytes)).unwrap();
     assert_eq!(graph.cut_short, None);
-    let nodes = graph.nodes.iter().map(|node| (node.name.to_string(), &node.figures, &node.proxy));
-    let edges = graph.edges.iter().map(|edge| (format!("{} > {}", edge.from, edge.to), &edge.figures, &edge.proxy));
-    let counted = nodes.chain(edges).map(|(what, figures, proxy)| {
+    let nodes = graph.nodes.iter().map(|node| (node.name.to_string(), &node.stats, &node.proxy));
+    let edges = graph.edges.iter().map(|edge| (format!("{} > {}", edge.from, edge.to), &edge.stats, &edge.proxy));
+    let counted = nodes.chain(edges).map(|(what, stats, proxy)| {
         let refused = proxy.iter().flat_map(|proxy| &proxy.refused).map(|(_, count)| count).sum();
-        (what, [figures.requests, figures.errors, refused])
+        (what, [stats.requests, stats.errors, refused])
     });
     counted.collect()
 }
 
 /// Every figure of services, their operations and their series, as text.
-fn figures_of(snapshot: &Snapshot, range: TimeRange) -> String {
-    let (request, guard) = (all_of(range), unlimited_guard());
+fn describe_stats(snapshot: &Snapshot, range: TimeRange) -> String {
+    let request = all_of(range);
+    let guard = unlimited_guard();
     let groups = services(snapshot, &request, &guard).unwrap().groups;
-    let groups: Vec<_> = groups.iter().map(|group| (&group.service, group.figures, group.spans, group.last)).collect();
+    let groups: Vec<_> = groups.iter().map(|group| (&group.service, group.stats, group.spans, group.last)).collect();
     let of = |service| operations(snapshot, service, &request, &guard).unwrap().groups;
     let series = [60, 45]
         .map(|seconds| service_series(snapshot, &request, SeriesShape::every(Duration::from_secs(seconds)), &guard));
@@ -52,15 +53,16 @@ proptest! {
         lag_seconds in prop_oneof![Just(0), 1..60i64, Just(4_000)],
         (from, until) in (0..1_800i64, 1_800..3_700i64),
     ) {
-        let fleet = Fleet::of(seed, 200);
-        let (read, store) = (in_memory(&fleet.spans), in_parts(&FaultyDisk::new(1), &fleet.spans, per_part, lag_seconds));
+        let fleet = Fleet::new(seed, 200);
+        let read = in_memory(&fleet.spans);
+let store = in_parts(&FaultyDisk::new(1), &fleet.spans, per_part, lag_seconds);
         let range = TimeRange { start: Timestamp(START + from * SECOND + 5 * MILLISECOND), end: Timestamp(START + until * SECOND) };
-        prop_assert_eq!(&counts_of(&read, TimeRange::ALL, 64 << 20), &fleet.counts);
+        prop_assert_eq!(&read_counts(&read, TimeRange::ALL, 64 << 20), &fleet.counts);
         for _ in 0..2 {
             let stored = store.snapshot(TENANT);
-            prop_assert_eq!(&counts_of(&stored, TimeRange::ALL, 64 << 20), &fleet.counts);
-            prop_assert_eq!(counts_of(&stored, range, 64 << 20), counts_of(&read, range, 64 << 20));
-            prop_assert_eq!(figures_of(&stored, range), figures_of(&read, range));
+            prop_assert_eq!(&read_counts(&stored, TimeRange::ALL, 64 << 20), &fleet.counts);
+            prop_assert_eq!(read_counts(&stored, range, 64 << 20), read_counts(&read, range, 64 << 20));
+            prop_assert_eq!(describe_stats(&stored, range), describe_stats(&read, range));
             let later = Timestamp(NOW.0 + 200_000 * SECOND);
             while matches!(store.parts().merge(later, &|| false).unwrap(), MergeOutcome::Merged(_)) {}
         }
@@ -69,10 +71,12 @@ proptest! {
 
 #[test]
 fn no_stored_span_is_read_for_a_range_that_holds_whole_parts() {
-    let fleet = Fleet::of(1, 300);
+    let fleet = Fleet::new(1, 300);
     let store = in_parts(&FaultyDisk::new(1), &fleet.spans, 700, 20);
     store.seal_all().unwrap();
-    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), unlimited_guard());
+    let snapshot = store.snapshot(TENANT);
+    let request = all_of(TimeRange::ALL);
+    let guard = unlimited_guard();
     let graph = service_graph(&snapshot, &request, &guard).unwrap();
     assert_eq!(graph.scanned, fleet.spans.len() as u64);
     let works = [
@@ -86,7 +90,7 @@ fn no_stored_span_is_read_for_a_range_that_holds_whole_parts() {
 
 #[test]
 fn a_sidecar_is_a_layer_of_its_service() {
-    let fleet = Fleet::of(2, 300);
+    let fleet = Fleet::new(2, 300);
     let graph = service_graph(&in_memory(&fleet.spans), &all_of(TimeRange::ALL), &unlimited_guard()).unwrap();
     let proxy = |name: &str| graph.nodes.iter().find(|node| *node.name == *name).unwrap().proxy.as_ref();
     let only_sources = ["cart.shop", "stock", "gateway", "pay"].map(|name| proxy(name).map(|of| of.is_only_source));
@@ -95,21 +99,22 @@ fn a_sidecar_is_a_layer_of_its_service() {
     let edge = graph.edges.iter().find(|edge| (&*edge.from, &*edge.to) == ("stock", "users")).unwrap();
     let on_edge = edge.proxy.as_ref().unwrap();
     assert_eq!(stock.refused, [(ProxyRefusal::CircuitBreaker, fleet.counts["stock"][2])]);
-    assert_eq!(stock.requests, fleet.counts["stock"][0] + edge.figures.requests);
+    assert_eq!(stock.requests, fleet.counts["stock"][0] + edge.stats.requests);
     assert!(stock.retries > 0 && stock.retries == on_edge.retries && on_edge.p95_nanos.is_some());
     // Each request of `users` is a call that was not refused, or a retry.
     let to_users = graph.edges.iter().filter(|edge| &*edge.to == "users");
     let attempts = to_users.map(|edge| {
         let proxy = edge.proxy.as_ref().unwrap();
-        edge.figures.requests + proxy.retries - proxy.refused.iter().map(|(_, count)| count).sum::<u64>()
+        edge.stats.requests + proxy.retries - proxy.refused.iter().map(|(_, count)| count).sum::<u64>()
     });
     assert_eq!(attempts.sum::<u64>(), fleet.counts["users"][0]);
 }
 
 #[test]
 fn a_call_whose_attempts_are_spans_counts_once_with_its_last_outcome() {
-    let mut fleet = Fleet::of(3, 0);
-    (fleet.trace, fleet.time) = (1, START);
+    let mut fleet = Fleet::new(3, 0);
+    fleet.trace = 1;
+    fleet.time = START;
     let record = fleet.span(SpanKind::Server, "ingress", false);
     let request = fleet.add(("gateway", ""), "gateway", 0, record);
     for (retries, is_error) in [("0", true), ("1", true), ("2", false)] {
@@ -120,7 +125,7 @@ fn a_call_whose_attempts_are_spans_counts_once_with_its_last_outcome() {
     }
     let wanted = [("gateway", [1, 0, 0]), ("gateway > pay", [1, 0, 0]), ("pay", [3, 2, 0])];
     assert_eq!(
-        counts_of(&in_memory(&fleet.spans), TimeRange::ALL, 1 << 20),
+        read_counts(&in_memory(&fleet.spans), TimeRange::ALL, 1 << 20),
         wanted.map(|(what, counts)| (what.into(), counts)).into()
     );
 }
@@ -134,17 +139,20 @@ fn names_with_ids_do_not_keep_a_part_from_being_summarized() {
         RecordStore::open_with(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans"), settings).unwrap();
     store.append(new_spans(1, &spans));
     store.seal_all().unwrap();
-    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), unlimited_guard());
+    let snapshot = store.snapshot(TENANT);
+    let request = all_of(TimeRange::ALL);
+    let guard = unlimited_guard();
     let all = services(&snapshot, &request, &guard).unwrap();
-    assert_eq!((all.groups[0].figures.requests, all.work.groups_opened), (600, 0));
+    assert_eq!((all.groups[0].stats.requests, all.work.groups_opened), (600, 0));
     assert_eq!(operations(&snapshot, "shop", &request, &guard).unwrap().groups.len(), 600);
 }
 
 #[test]
 fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
-    let mut fleet = Fleet::of(6, 0);
+    let mut fleet = Fleet::new(6, 0);
     for (trace, namespace) in (1u64..).zip(["shop", "shop", "admin"]) {
-        (fleet.trace, fleet.time) = (trace, START + trace.cast_signed() * 60 * SECOND);
+        fleet.trace = trace;
+        fleet.time = START + trace.cast_signed() * 60 * SECOND;
         let record = fleet.span(SpanKind::Server, "in", false);
         let inbound = fleet.add(("pay", namespace), "inbound", 0, record);
         let record = fleet.span(SpanKind::Server, "GET /", false);
@@ -154,7 +162,7 @@ fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
     store.seal_all().unwrap();
     let requests = |until: i64| {
         let range = TimeRange { start: Timestamp(START), end: Timestamp(START + until * SECOND) };
-        let counts = counts_of(&store.snapshot(TENANT), range, 1 << 20);
+        let counts = read_counts(&store.snapshot(TENANT), range, 1 << 20);
         counts.into_iter().map(|(what, [requests, ..])| format!("{what} {requests}")).collect::<Vec<_>>()
     };
     assert_eq!(requests(200), ["pay 3", "pay.admin 1", "pay.shop 2"]);
@@ -167,31 +175,32 @@ mod suite_properties {
 
     #[test]
     fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
-        let call = of_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
+        let call = with_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
         let of_host = |number: usize| with(call.clone(), "server.address", &format!("{number:0>300}"));
         let store = RecordStore::open(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans")).unwrap();
         for (position, count) in [(1, 10_000), (2, 3)] {
             store.append(new_spans(position, &(0..count).map(of_host).collect::<Vec<_>>()));
             store.seal_all().unwrap();
         }
-        let guard = guard_of(u64::from(u32::MAX), 256 << 20);
+        let guard = build_guard(u64::from(u32::MAX), 256 << 20);
         let graph = service_graph(&store.snapshot(TENANT), &all_of(TimeRange::ALL), &guard).unwrap();
         assert_eq!((graph.edges.len(), graph.cut_short, graph.work.groups_opened), (10_000, None, 1));
     }
 
     #[test]
     fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
-        let (fleet, disk) = (Fleet::of(4, 60), FaultyDisk::new(1));
+        let fleet = Fleet::new(4, 60);
+        let disk = FaultyDisk::new(1);
         in_parts(&disk, &fleet.spans, 300, 20).seal_all().unwrap();
         let index = disk.paths().into_iter().find(|path| path.ends_with("index")).unwrap();
         let mut whole = 0;
-        for offset in (0..disk.bytes_of(&index).len()).step_by(211) {
+        for offset in (0..disk.bytes(&index).len()).step_by(211) {
             let damaged = disk.copy();
             damaged.flip(&index, offset as u64, 3);
             let snapshot = open(&damaged).snapshot(TENANT);
             // Damage to what the spans themselves need is reported instead.
             if service_graph(&snapshot, &all_of(TimeRange::ALL), &unlimited_guard()).unwrap().cut_short.is_none() {
-                assert_eq!(counts_of(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
+                assert_eq!(read_counts(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
                 whole += 1;
             }
         }

@@ -164,7 +164,7 @@ fn no_part_of_a_literal_is_left_in_any_dialect_wherever_the_statement_is_cut() {
             statement += if is_minified { "AND b=" } else { JOINTS[chance.index(JOINTS.len())] };
         }
         let start = &statement[..chance.index(statement.len())];
-        for dialect in [Dialect::of_system(system), Dialect::of_system("")] {
+        for dialect in [Dialect::from_system(system), Dialect::from_system("")] {
             for form in
                 [normal_form(&statement, dialect), normal_form(start, dialect), normal_form_of_start(start, dialect)]
             {
@@ -177,8 +177,11 @@ fn no_part_of_a_literal_is_left_in_any_dialect_wherever_the_statement_is_cut() {
 proptest! {
     #[test]
     fn numbers_change_no_normal_form_that_has_none(statement in r#"(SAVEPOINT |[ ,()\[\]'"`\\$%:@?{*/.=e11é-]|\)s){0,20}"#) {
-        let (normal, mut other) = (normal_form(&statement, Dialect::Other).text, statement.clone());
-        Vec::from_iter(numbers_in(&statement)).into_iter().rev().for_each(|number| other.replace_range(number, "472"));
+        let normal = normal_form(&statement, Dialect::Other).text;
+let mut other = statement.clone();
+        for number in Vec::from_iter(numbers_in(&statement)).into_iter().rev() {
+other.replace_range(number, "472");
+}
         prop_assert!(numbers_in(&normal).next().is_some() || normal_form(&other, Dialect::Other).text == normal, "{other}");
     }
 

@@ -1,10 +1,10 @@
 //! The functions of templates on numbers. As in Loki, an argument that is no number counts as 0.
 
-use super::{Called, text_of};
+use super::{CallResult, value_text};
 use crate::change::Conversion;
 use go_template::{RunError, Value};
 
-pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
+pub(super) fn call(name: &str, arguments: &[Value]) -> CallResult {
     let integers = |join: fn(i64, i64) -> i64| arguments.iter().map(integer).reduce(join).map(Value::Int);
     let floats = |join: fn(f64, f64) -> f64| arguments.iter().map(float).reduce(join).map(Value::Float);
     Ok(match (name, arguments) {
@@ -38,8 +38,8 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
             Some(Value::Float(if is_up { scaled.ceil() } else { scaled.floor() } / scale))
         }
         ("bytes" | "duration" | "duration_seconds", [value]) => {
-            let (text, conversion) =
-                (text_of(value)?, if name == "bytes" { Conversion::Bytes } else { Conversion::Seconds });
+            let text = value_text(value)?;
+            let conversion = if name == "bytes" { Conversion::Bytes } else { Conversion::Seconds };
             Some(Value::Float(
                 conversion.read(&text).ok_or_else(|| RunError::Invalid(format!("cannot convert {text:?}")))?,
             ))

@@ -1,6 +1,6 @@
 //! The functions of templates that take a regular expression. It is compiled when it is first used.
 
-use super::{Called, text_of};
+use super::{CallResult, value_text};
 use crate::limits::{REGEX_CACHE_BYTES, TEMPLATE_REGEX_BYTES_MAX, TEMPLATE_REGEXES_MAX};
 use crate::parse::Re2;
 use go_template::{RunError, TextBuffer, Value};
@@ -28,11 +28,11 @@ impl Regexes {
         Regexes { re2, compiled: Mutex::default() }
     }
 
-    pub(super) fn call(&self, name: &str, arguments: &[Value], bytes_max: usize, spend: &mut Spend<'_>) -> Called {
+    pub(super) fn call(&self, name: &str, arguments: &[Value], bytes_max: usize, spend: &mut Spend<'_>) -> CallResult {
         let (pattern, text, replacement) = match (name, arguments) {
-            ("count", [pattern, text]) => (pattern, text_of(text)?, None),
+            ("count", [pattern, text]) => (pattern, value_text(text)?, None),
             ("regexReplaceAll" | "regexReplaceAllLiteral", [pattern, text, new]) => {
-                (pattern, text_of(text)?, Some(text_of(new)?))
+                (pattern, value_text(text)?, Some(value_text(new)?))
             }
             _ => return Ok(None),
         };
@@ -46,7 +46,9 @@ impl Regexes {
             )));
         }
         spend(steps / STEPS_PER_WORK)?;
-        let (mut out, mut behind, mut count) = (TextBuffer::new(bytes_max), 0, 0);
+        let mut out = TextBuffer::new(bytes_max);
+        let mut behind = 0;
+        let mut count = 0;
         for found in regex.plain().captures_iter(&text) {
             spend(steps / STEPS_PER_WORK + 1)?;
             count += 1;

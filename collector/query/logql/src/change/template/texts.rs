@@ -1,29 +1,30 @@
 //! The functions of templates on texts. Lengths and positions count characters.
 
 use super::numbers::integer;
-use super::{Called, text_of};
+use super::{CallResult, value_text};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use go_template::{RunError, TextBuffer, Value};
 use std::sync::Arc;
 
-pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
-    if let ("default", [fallback, value]) = (name, arguments) {
+pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallResult {
+    if let "default" = name
+        && let [fallback, value] = arguments
+    {
         return Ok(Some(if value.is_true() { value } else { fallback }.clone()));
     }
     // Labels are texts, so `eq` compares texts. But a float and an integer may be printed differently.
-    if let (
-        "eq" | "ne",
-        [one @ Value::Float(_), other @ Value::Int(_)] | [one @ Value::Int(_), other @ Value::Float(_)],
-    ) = (name, arguments)
+    if let "eq" | "ne" = name
+        && let [left @ Value::Float(_), right @ Value::Int(_)] | [left @ Value::Int(_), right @ Value::Float(_)] =
+            arguments
     {
         return Ok(Some(Value::Bool(
-            super::numbers::float(one).total_cmp(&super::numbers::float(other)).is_eq() == (name == "eq"),
+            super::numbers::float(left).total_cmp(&super::numbers::float(right)).is_eq() == (name == "eq"),
         )));
     }
-    let texts = arguments.iter().map(text_of).collect::<Result<Vec<_>, _>>()?;
+    let texts = arguments.iter().map(value_text).collect::<Result<Vec<_>, _>>()?;
     let texts: Vec<&str> = texts.iter().map(|text| &**text).collect();
-    let number = |place: usize| isize::try_from(integer(&arguments[place])).unwrap_or(isize::MAX);
+    let number = |index: usize| isize::try_from(integer(&arguments[index])).unwrap_or(isize::MAX);
     let repeated = |text: &str, count: isize| {
         let count = usize::try_from(count).map_err(|_| RunError::Invalid("the count is negative".to_owned()))?;
         TextBuffer::new(bytes_max).check_space(text.len().saturating_mul(count)).map(|()| text.repeat(count))
@@ -37,11 +38,11 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
         ("contains", [part, text]) => return truth(text.contains(part)),
         ("hasPrefix", [prefix, text]) => return truth(text.starts_with(prefix)),
         ("hasSuffix", [suffix, text]) => return truth(text.ends_with(suffix)),
-        ("eq", [one, others @ ..]) if !others.is_empty() => return truth(others.contains(one)),
-        ("ne", [one, other]) => return truth(one != other),
+        ("eq", [first, others @ ..]) if !others.is_empty() => return truth(others.contains(first)),
+        ("ne", [left, right]) => return truth(left != right),
         ("fromJson", [text]) => {
             let value = Some(text.trim()).filter(|text| model::json::is_value(text)).and_then(model::json::build);
-            return Ok(Some(value.as_ref().map_or(Value::text(""), of_json)));
+            return Ok(Some(value.as_ref().map_or(Value::text(""), from_json)));
         }
         ("lower" | "ToLower", [text]) => text.to_lowercase(),
         ("upper" | "ToUpper", [text]) => text.to_uppercase(),
@@ -101,17 +102,17 @@ fn truncated(text: &str, count: isize) -> String {
 
 /// As in Go, every number is a float, and the last value of a key counts.
 #[expect(clippy::cast_precision_loss, reason = "as in Go")]
-fn of_json(value: &model::Value) -> Value {
+fn from_json(value: &model::Value) -> Value {
     match value {
         model::Value::Empty | model::Value::Bytes(_) => Value::Nil,
         model::Value::Bool(truth) => Value::Bool(*truth),
         model::Value::Int(number) => Value::Float(*number as f64),
         model::Value::Double(number) => Value::Float(*number),
         model::Value::Str(text) => Value::text(text),
-        model::Value::Array(values) => Value::List(values.iter().map(of_json).collect()),
+        model::Value::Array(values) => Value::List(values.iter().map(from_json).collect()),
         model::Value::Map(entries) => {
             let sorted: std::collections::BTreeMap<Arc<str>, _> =
-                entries.iter().map(|(key, value)| ((**key).into(), of_json(value))).collect();
+                entries.iter().map(|(key, value)| ((**key).into(), from_json(value))).collect();
             Value::Map(sorted.into_iter().collect())
         }
     }

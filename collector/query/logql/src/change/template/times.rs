@@ -1,18 +1,18 @@
 //! The functions of templates on times. The local zone is UTC.
 
-use super::{Called, text_of};
+use super::{CallResult, value_text};
 use basics::Timestamp;
 use go_template::{RunError, Value};
 use model::Zone;
 
 const SECOND: i64 = 1_000_000_000;
 
-pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
+pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallResult {
     let in_units =
-        |time: &Value, unit: i64| Ok::<_, RunError>(Value::text(&nanos_of(time)?.div_euclid(unit).to_string()));
+        |time: &Value, unit: i64| Ok::<_, RunError>(Value::text(&to_nanos(time)?.div_euclid(unit).to_string()));
     Ok(Some(match (name, arguments) {
         ("date", [layout, time]) => {
-            Value::text(&go_template::format_time(nanos_of(time)?, layout.as_text()?, bytes_max)?)
+            Value::text(&go_template::format_time(to_nanos(time)?, layout.as_text()?, bytes_max)?)
         }
         ("toDate", [layout, text]) => parsed(layout, Zone::Utc, text)?,
         ("toDateInZone", [layout, zone, text]) => {
@@ -24,7 +24,7 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
         ("unixEpochMillis", [time]) => in_units(time, 1_000_000)?,
         ("unixEpochNanos", [time]) => in_units(time, 1)?,
         ("unixToTime", [text]) => {
-            let text = text_of(text)?;
+            let text = value_text(text)?;
             // The number of digits tells the unit.
             let units = [(5, 86_400 * SECOND), (10, SECOND), (13, 1_000_000), (16, 1_000), (19, 1)];
             let unit = units.into_iter().find(|(digits, _)| *digits == text.len());
@@ -36,7 +36,7 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
 }
 
 /// An integer is seconds since 1970.
-fn nanos_of(time: &Value) -> Result<i64, RunError> {
+fn to_nanos(time: &Value) -> Result<i64, RunError> {
     match time {
         Value::Time(nanos) => Ok(*nanos),
         Value::Int(seconds) => Ok(seconds.saturating_mul(SECOND)),
@@ -45,8 +45,9 @@ fn nanos_of(time: &Value) -> Result<i64, RunError> {
 }
 
 fn parsed(layout: &Value, zone: Zone, text: &Value) -> Result<Value, RunError> {
-    let (layout, text) = (layout.as_text()?, text_of(text)?);
+    let layout = layout.as_text()?;
+    let text = value_text(text)?;
     let time = go_template::parse_time(layout, &text)
         .ok_or_else(|| RunError::Invalid(format!("cannot read {text:?} as {layout:?}")))?;
-    Ok(Value::Time(time.offset_seconds.map_or(zone, Zone::Fixed).moment_of(Timestamp(time.shown_nanos)).0))
+    Ok(Value::Time(time.offset_seconds.map_or(zone, Zone::Fixed).moment(Timestamp(time.shown_nanos)).0))
 }

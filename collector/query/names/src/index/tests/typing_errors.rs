@@ -82,8 +82,8 @@ fn mistyped_korean(name: &str, numbers: &mut Numbers) -> String {
     let at = numbers.below(letters.len());
     if let Some(code) = (letters[at] as usize).checked_sub(0xac00) {
         let mut jamo = [code / 588, code / 28 % 21, code % 28];
-        let place = numbers.below(3);
-        jamo[place] = numbers.below([19, 21, 28][place]);
+        let index = numbers.below(3);
+        jamo[index] = numbers.below([19, 21, 28][index]);
         letters[at] = ('가'..='힣').nth(jamo[0] * 588 + jamo[1] * 28 + jamo[2]).unwrap();
     }
     letters.into_iter().collect()

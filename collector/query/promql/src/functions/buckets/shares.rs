@@ -49,10 +49,10 @@ pub(super) fn make_whole(buckets: &mut Vec<Bucket>) -> Option<Repair> {
     repair
 }
 
-fn is_nearly(one: f64, other: f64) -> bool {
-    let distance = (one - other).abs();
-    let size = one.abs() + other.abs();
-    if one == 0.0 || other == 0.0 { distance == 0.0 } else { distance / size.min(f64::MAX) < TOLERANCE }
+fn is_nearly(left: f64, right: f64) -> bool {
+    let distance = (left - right).abs();
+    let size = left.abs() + right.abs();
+    if left == 0.0 || right == 0.0 { distance == 0.0 } else { distance / size.min(f64::MAX) < TOLERANCE }
 }
 
 /// Of buckets that [`make_whole`] has seen.
@@ -71,9 +71,9 @@ pub(super) fn quantile(share: f64, buckets: &[Bucket]) -> f64 {
         return f64::NAN;
     }
     let rank = share * all.count;
-    let place = finite.partition_point(|bucket| bucket.count < rank);
-    let Some(bucket) = finite.get(place) else { return finite[finite.len() - 1].bound };
-    let before = place.checked_sub(1).map(|place| finite[place]);
+    let index = finite.partition_point(|bucket| bucket.count < rank);
+    let Some(bucket) = finite.get(index) else { return finite[finite.len() - 1].bound };
+    let before = index.checked_sub(1).map(|index| finite[index]);
     if before.is_none() && bucket.bound <= 0.0 {
         return bucket.bound;
     }
@@ -91,16 +91,16 @@ pub(super) fn fraction(lower: f64, upper: f64, buckets: &mut Vec<Bucket>) -> f64
     if lower >= upper {
         return 0.0;
     }
-    (rank_of(upper, buckets, all.count) - rank_of(lower, buckets, all.count)) / all.count
+    (rank_in_buckets(upper, buckets, all.count) - rank_in_buckets(lower, buckets, all.count)) / all.count
 }
 
 /// How many observations were below a value.
-fn rank_of(value: f64, buckets: &[Bucket], all: f64) -> f64 {
-    let place = buckets.partition_point(|bucket| bucket.bound <= value);
-    let Some(bucket) = buckets.get(place) else { return all };
+fn rank_in_buckets(value: f64, buckets: &[Bucket], all: f64) -> f64 {
+    let index = buckets.partition_point(|bucket| bucket.bound <= value);
+    let Some(bucket) = buckets.get(index) else { return all };
     let first_begin = if buckets[0].bound > 0.0 { 0.0 } else { f64::NEG_INFINITY };
-    let before = match place.checked_sub(1) {
-        Some(place) => buckets[place],
+    let before = match index.checked_sub(1) {
+        Some(index) => buckets[index],
         None => Bucket { bound: first_begin, count: 0.0 },
     };
     if value <= before.bound {

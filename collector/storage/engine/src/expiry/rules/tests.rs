@@ -24,7 +24,10 @@ fn rules() -> RetentionRules {
 fn check(tenant: u32, resource: &[(&str, &str)], severity: u8, want_days: u64) {
     let resource = resource.iter().map(|(key, text)| ((*key).into(), Value::Str((*text).into()))).collect();
     let stream = Stream { resource, ..Stream::default() };
-    assert_eq!(rules().of_tenant(TenantId(tenant)).of_stream(&stream).of_severity(Severity(severity)), days(want_days));
+    assert_eq!(
+        rules().for_tenant(TenantId(tenant)).for_stream(&stream).for_severity(Severity(severity)),
+        days(want_days)
+    );
 }
 
 #[test]
@@ -44,7 +47,7 @@ fn the_first_rule_that_matches_counts() {
 
 #[test]
 fn the_longest_retention_is_that_of_the_rules_that_can_apply() {
-    assert_eq!([0, 16].map(|tenant| rules().of_tenant(TenantId(tenant)).longest()), [days(730), days(7)]);
+    assert_eq!([0, 16].map(|tenant| rules().for_tenant(TenantId(tenant)).longest()), [days(730), days(7)]);
 }
 
 #[test]

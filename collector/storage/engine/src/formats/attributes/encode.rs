@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 /// The resulting columns.
-pub(crate) struct Encoded {
+pub(crate) struct EncodedColumns {
     pub(crate) order: ArrayRef,
     pub(crate) rest: ArrayRef,
     pub(crate) typed: Vec<(TypedKey, ArrayRef)>,
@@ -20,7 +20,7 @@ pub(crate) struct Encoded {
 }
 
 /// Puts the attributes into columns, which are chosen by frequency.
-pub(crate) fn encode(entries: &AttributeEntries<'_>) -> Encoded {
+pub(crate) fn encode(entries: &AttributeEntries<'_>) -> EncodedColumns {
     fill(entries, &plan(entries))
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn is_scalar(kind: ValueKind) -> bool {
     scalar(kind).is_some()
 }
 
-fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> Encoded {
+fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> EncodedColumns {
     let records = entries.ends.len();
     let mut columns: Vec<Vec<Cell<'_>>> =
         plan.columns.iter().map(|planned| Vec::with_capacity(planned.count)).collect();
@@ -38,7 +38,7 @@ fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> Encoded {
     let mut firsts = FirstOccurrences::new(entries.keys.len());
     for (row, record) in entries.records().enumerate() {
         for entry in record {
-            let number = if firsts.is_first(row, entry.key) { plan.number_of(entry) } else { IN_REST };
+            let number = if firsts.is_first(row, entry.key) { plan.number(entry) } else { IN_REST };
             order.push(number);
             match columns.get_mut(usize::from(number)) {
                 Some(column) => column.push((row, entry)),
@@ -54,10 +54,10 @@ fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> Encoded {
     });
     let strings = plan.columns.iter().filter(|planned| planned.kind == ValueKind::Str);
     let typed_text_bytes = strings.map(|planned| (planned.text_bytes + (records + 1) * size_of::<i32>()) as u64).sum();
-    Encoded { typed: typed.collect(), typed_text_bytes, order: Arc::new(order), rest: rest.finish() }
+    EncodedColumns { typed: typed.collect(), typed_text_bytes, order: Arc::new(order), rest: rest.finish() }
 }
 
-struct Planned {
+struct PlannedColumn {
     key: u32,
     kind: ValueKind,
     count: usize,
@@ -65,7 +65,7 @@ struct Planned {
 }
 
 struct Plan {
-    columns: Vec<Planned>,
+    columns: Vec<PlannedColumn>,
     /// For each key and scalar type the number of its column.
     numbers: Vec<[u8; SCALARS]>,
     rest: RestSize,
@@ -80,7 +80,7 @@ pub(crate) struct RestSize {
 }
 
 impl Plan {
-    fn number_of(&self, entry: &AttributeEntry<'_>) -> u8 {
+    fn number(&self, entry: &AttributeEntry<'_>) -> u8 {
         scalar(entry.kind).map_or(IN_REST, |scalar| self.numbers[entry.key as usize][scalar])
     }
 }
@@ -123,7 +123,7 @@ fn plan(entries: &AttributeEntries<'_>) -> Plan {
     for (key, kinds) in (0u32..).zip(&counts) {
         for (kind, (count, text_bytes)) in SCALAR_KINDS.into_iter().zip(*kinds) {
             if count >= count_min && count > 0 {
-                plan.columns.push(Planned { key, kind, count, text_bytes });
+                plan.columns.push(PlannedColumn { key, kind, count, text_bytes });
             } else {
                 plan.add_to_rest(entries.keys[key as usize], count, text_bytes);
             }

@@ -24,7 +24,7 @@ pub enum Strings<'a> {
 
 impl<'a> Strings<'a> {
     /// Wraps a column of either representation.
-    pub(crate) fn of(column: &'a dyn Array) -> Strings<'a> {
+    pub(crate) fn from_column(column: &'a dyn Array) -> Strings<'a> {
         match column.as_any().downcast_ref::<DictionaryArray<Int32Type>>() {
             Some(column) => Strings::Distinct { numbers: column.keys(), values: downcast(&**column.values()) },
             None => Strings::Each(downcast(column)),
@@ -58,7 +58,7 @@ impl<'a> Strings<'a> {
     pub fn code(&self, row: usize) -> usize {
         match *self {
             Strings::Each(_) => row,
-            Strings::Distinct { numbers, .. } => place(numbers.value(row)),
+            Strings::Distinct { numbers, .. } => position(numbers.value(row)),
         }
     }
 
@@ -67,7 +67,7 @@ impl<'a> Strings<'a> {
     pub fn value(&self, row: usize) -> &'a str {
         match *self {
             Strings::Each(column) => column.value(row),
-            Strings::Distinct { numbers, values } => values.value(place(numbers.value(row))),
+            Strings::Distinct { numbers, values } => values.value(position(numbers.value(row))),
         }
     }
 }
@@ -81,6 +81,6 @@ impl Strings<'_> {
 
 /// A record's index into the distinct strings. The reader of the file has checked its bounds.
 #[inline]
-fn place(number: i32) -> usize {
+fn position(number: i32) -> usize {
     usize::try_from(number).expect("places are counted from zero")
 }

@@ -19,7 +19,7 @@ fn check(all: Vec<Attributes>) -> Batch {
 }
 
 /// The value that answers for a key: of a column if one has it, else the first in the list.
-fn value_of(batch: &Batch, row: usize, key: &str) -> Option<Value> {
+fn read_value(batch: &Batch, row: usize, key: &str) -> Option<Value> {
     let in_column = batch.attribute_columns(key).find(|column| column.is_present(row)).map(|column| column.value(row));
     let rest = batch.rest();
     in_column.or_else(|| rest.entries(row).find(|entry| rest.key(*entry) == key).map(|entry| rest.value(entry)))
@@ -71,15 +71,18 @@ fn a_frequent_key_has_a_column_and_a_rare_one_stands_in_the_list() {
     assert_eq!(rare_in(2).attribute_columns("seldom").count(), 1);
     let batch = rare_in(1);
     assert_eq!((batch.attribute_columns("always").count(), batch.attribute_columns("seldom").count()), (1, 0));
-    assert_eq!(value_of(&batch, 0, "seldom"), Some(text("x")));
-    assert_eq!(value_of(&batch, 1, "seldom"), None);
+    assert_eq!(read_value(&batch, 0, "seldom"), Some(text("x")));
+    assert_eq!(read_value(&batch, 1, "seldom"), None);
 }
 
 #[test]
 fn an_integer_and_a_double_of_one_key_are_two_columns() {
     let batch = check(vec![vec![attribute("k", Value::Int(5))], vec![attribute("k", Value::Double(5.0))]]);
     assert_eq!(batch.attribute_columns("k").count(), 2);
-    assert_eq!((value_of(&batch, 0, "k"), value_of(&batch, 1, "k")), (Some(Value::Int(5)), Some(Value::Double(5.0))));
+    assert_eq!(
+        (read_value(&batch, 0, "k"), read_value(&batch, 1, "k")),
+        (Some(Value::Int(5)), Some(Value::Double(5.0)))
+    );
 }
 
 #[test]
@@ -89,9 +92,9 @@ fn of_a_key_given_twice_the_first_answers_and_both_come_back() {
         vec![attribute("k", Value::Array(vec![])), attribute("k", text("behind a list"))],
         vec![attribute("k", Value::Int(1)), attribute("k", text("behind a number"))],
     ]);
-    assert_eq!(value_of(&batch, 0, "k"), Some(text("one")));
-    assert_eq!(value_of(&batch, 1, "k"), Some(Value::Array(vec![])));
-    assert_eq!(value_of(&batch, 2, "k"), Some(Value::Int(1)));
+    assert_eq!(read_value(&batch, 0, "k"), Some(text("one")));
+    assert_eq!(read_value(&batch, 1, "k"), Some(Value::Array(vec![])));
+    assert_eq!(read_value(&batch, 2, "k"), Some(Value::Int(1)));
 }
 
 #[test]
@@ -108,7 +111,7 @@ fn beyond_the_most_columns_the_most_frequent_keys_keep_theirs() {
     let columns = |key: usize| batch.attribute_columns(&format!("key {key}")).count();
     assert_eq!((0..keys).map(columns).sum::<usize>(), ATTRIBUTE_COLUMNS_MAX);
     assert!((keys - ATTRIBUTE_COLUMNS_MAX..keys).all(|key| columns(key) == 1));
-    assert_eq!(value_of(&batch, 0, "key 0"), Some(Value::Int(0)), "from the list");
+    assert_eq!(read_value(&batch, 0, "key 0"), Some(Value::Int(0)), "from the list");
 }
 
 #[test]
@@ -154,7 +157,8 @@ fn strings_that_differ_where_the_hash_does_not_look_stay_apart() {
 #[test]
 fn a_key_has_one_number_however_often_it_is_requested() {
     let mut entries = AttributeEntries::default();
-    let (a, b) = (entries.key("a"), entries.key("b"));
+    let a = entries.key("a");
+    let b = entries.key("b");
     assert_ne!(a, b);
     assert_eq!((entries.key("a"), entries.key("b")), (a, b));
 }
@@ -189,7 +193,7 @@ proptest! {
         for (row, attributes) in all.iter().enumerate() {
             for key in testkit::generate::KEYS {
                 let first = attributes.iter().find(|(name, _)| **name == **key).map(|(_, value)| exact(value));
-                prop_assert_eq!(value_of(&batch, row, key).as_ref().map(exact), first, "record {} key {}", row, key);
+                prop_assert_eq!(read_value(&batch, row, key).as_ref().map(exact), first, "record {} key {}", row, key);
             }
         }
     }

@@ -39,14 +39,18 @@ fn nulls(records: usize, cells: &[Cell<'_>]) -> Option<NullBuffer> {
     (cells.len() < records).then(|| {
         let mut valid = BooleanBufferBuilder::new(records);
         valid.append_n(records, false);
-        cells.iter().for_each(|(row, _)| valid.set_bit(*row, true));
+        for (row, _) in cells.iter() {
+            valid.set_bit(*row, true);
+        }
         NullBuffer::new(valid.finish())
     })
 }
 
 fn spread<T: Copy + Default>(records: usize, cells: &[Cell<'_>], of_bits: impl Fn(u64) -> T) -> Vec<T> {
     let mut values = vec![T::default(); records];
-    cells.iter().for_each(|(row, entry)| values[*row] = of_bits(entry.bits));
+    for (row, entry) in cells.iter() {
+        values[*row] = of_bits(entry.bits);
+    }
     values
 }
 
@@ -76,7 +80,8 @@ fn with_dictionary(records: usize, cells: &[Cell<'_>]) -> Option<ArrayRef> {
     let mut distinct: Vec<(Ends, &str)> = Vec::with_capacity(DISTINCT_AT_FIRST);
     let mut numbers = vec![0; records];
     for (seen, (row, entry)) in cells.iter().enumerate() {
-        let (text, ends) = (entry.text, Ends::of(entry.text.as_bytes()));
+        let text = entry.text;
+        let ends = Ends::from_text(entry.text.as_bytes());
         let is_free_or_same = |slot: &usize| {
             slots[*slot].checked_sub(1).is_none_or(|number| {
                 let (known_ends, known) = &distinct[usize::from(number)];
@@ -95,7 +100,9 @@ fn with_dictionary(records: usize, cells: &[Cell<'_>]) -> Option<ArrayRef> {
         numbers[*row] = i32::from(slots[slot]) - 1;
     }
     let mut values = StringBuilder::with_capacity(distinct.len(), distinct.iter().map(|(_, text)| text.len()).sum());
-    distinct.iter().for_each(|(_, text)| values.append_value(text));
+    for (_, text) in distinct.iter() {
+        values.append_value(text);
+    }
     let numbers = Int32Array::new(numbers.into(), nulls(records, cells));
     Some(Arc::new(DictionaryArray::<Int32Type>::new(numbers, Arc::new(values.finish()))))
 }

@@ -76,7 +76,7 @@ impl Batch {
     pub fn typed_column(&self, number: usize) -> AttributeColumn<'_> {
         let column = self.column(self.attribute_layout().first_typed + number);
         match self.typed_keys()[number].kind {
-            ValueKind::Str => AttributeColumn::Str(Strings::of(column)),
+            ValueKind::Str => AttributeColumn::Str(Strings::from_column(column)),
             ValueKind::Bool => AttributeColumn::Bool(downcast(column)),
             ValueKind::Int => AttributeColumn::Int(downcast(column)),
             ValueKind::Double => AttributeColumn::Double(downcast(column)),

@@ -41,7 +41,9 @@ const _: () = assert!(crate::limits::BODY_COLUMNS_MAX <= u128::BITS as usize);
 impl Batch {
     /// Locates a field of the bodies. Its typed columns and the skeletons are not read yet.
     pub fn body_field<'a>(&'a self, path: &'a str) -> BodyField<'a> {
-        let (mut numbers, mut json, mut related) = (Vec::new(), None, 0);
+        let mut numbers = Vec::new();
+        let mut json = None;
+        let mut related = 0;
         let is_within = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
         if let Some(lines) = self.shredded() {
             for (number, key) in lines.keys().iter().enumerate() {
@@ -154,13 +156,17 @@ impl<'a> ShreddedLines<'a> {
             });
             // That choice assumes a plain sentence. An empty string, a template or a wrapped line can change the
             // message, so records with such a string are left to the ordinary parser.
-            let with_rows = |column: usize| {
-                let AttributeColumn::Str(strings) = self.values(column) else { return None };
-                let are_plain: Vec<bool> = strings.texts().iter().map(|text| text.is_some_and(is_sentence)).collect();
-                let has_it = |row| by_row[row] == Some(column) && strings.is_valid(row) && are_plain[strings.code(row)];
-                Some((column, BooleanBuffer::collect_bool(by_row.len(), has_it)))
-            };
-            columns.into_iter().filter_map(with_rows).collect()
+            columns
+                .into_iter()
+                .filter_map(|column| {
+                    let AttributeColumn::Str(strings) = self.values(column) else { return None };
+                    let are_plain: Vec<bool> =
+                        strings.texts().iter().map(|text| text.is_some_and(is_sentence)).collect();
+                    let has_it =
+                        |row| by_row[row] == Some(column) && strings.is_valid(row) && are_plain[strings.code(row)];
+                    Some((column, BooleanBuffer::collect_bool(by_row.len(), has_it)))
+                })
+                .collect()
         })
     }
 
@@ -230,5 +236,5 @@ fn is_sentence(text: &str) -> bool {
     !text.is_empty()
         && !text.contains('{')
         && !text.ends_with(['\n', '\r'])
-        && LineSyntax::of(text.as_bytes()) == LineSyntax::Plain
+        && LineSyntax::new(text.as_bytes()) == LineSyntax::Plain
 }

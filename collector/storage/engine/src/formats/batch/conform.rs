@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// A batch's attributes in the columns of a part.
 #[derive(Debug)]
-pub(crate) struct Conformed {
+pub(crate) struct ConformedAttributes {
     pub(crate) order: ArrayRef,
     pub(crate) rest: ArrayRef,
     /// For each column of the part; `None` where no record of the batch has a value.
@@ -33,7 +33,7 @@ struct KeyColumns {
 }
 
 impl<'a> PartColumns<'a> {
-    fn of(typed: &'a [TypedKey]) -> PartColumns<'a> {
+    fn new(typed: &'a [TypedKey]) -> PartColumns<'a> {
         let mut by_key: HashMap<&str, KeyColumns, TextHash> = HashMap::default();
         for (number, typed) in (0u8..).zip(typed) {
             let new = KeyColumns { key: number.into(), numbers: [IN_REST; SCALAR_COUNT] };
@@ -49,64 +49,74 @@ impl<'a> PartColumns<'a> {
         (Some(columns.key), scalar(kind).map_or(IN_REST, |scalar| columns.numbers[scalar]))
     }
 
-    /// See [`places_in`].
-    fn places_of(&self, batch: &Batch) -> Option<Vec<u8>> {
-        let places: Vec<u8> = batch.typed_keys().iter().map(|own| self.find(&own.key, own.kind).1).collect();
+    /// See [`positions_in`].
+    fn positions(&self, batch: &Batch) -> Option<Vec<u8>> {
+        let positions: Vec<u8> =
+            batch.typed_keys().iter().map(|typed_key| self.find(&typed_key.key, typed_key.kind).1).collect();
         let rest = batch.rest();
         let stays = |entry: usize| self.find(rest.key(entry), rest.kind(entry)).1 == IN_REST;
-        (!places.contains(&IN_REST) && (0..rest.len()).all(stays)).then_some(places)
+        (!positions.contains(&IN_REST) && (0..rest.len()).all(stays)).then_some(positions)
     }
 }
 
 /// Converts a batch's attributes to the columns of a part.
 ///
 /// A column that both have is shared. Only the values that move between a column and the list are copied.
-pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> Conformed {
-    let (columns, layout) = (PartColumns::of(typed), batch.attribute_layout());
-    let mut conformed = Conformed {
+pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> ConformedAttributes {
+    let columns = PartColumns::new(typed);
+    let layout = batch.attribute_layout();
+    let mut conformed = ConformedAttributes {
         order: batch.column_ref(layout.order),
         rest: batch.column_ref(layout.rest),
         typed: vec![None; typed.len()],
     };
-    let own: Vec<(Option<u32>, u8)> = batch.typed_keys().iter().map(|own| columns.find(&own.key, own.kind)).collect();
-    for (number, (_, place)) in own.iter().enumerate().filter(|(_, (_, place))| *place != IN_REST) {
-        conformed.typed[usize::from(*place)] = Some(batch.column_ref(layout.first_typed + number));
+    let batch_columns: Vec<(Option<u32>, u8)> =
+        batch.typed_keys().iter().map(|typed_key| columns.find(&typed_key.key, typed_key.kind)).collect();
+    for (number, (_, index)) in batch_columns.iter().enumerate().filter(|(_, (_, index))| *index != IN_REST) {
+        conformed.typed[usize::from(*index)] = Some(batch.column_ref(layout.first_typed + number));
     }
-    match columns.places_of(batch) {
-        Some(places) => conformed.order = renumbered(batch, &places).unwrap_or(conformed.order),
-        None => conformed.move_values(batch, typed, &columns, &own),
+    match columns.positions(batch) {
+        Some(positions) => conformed.order = renumbered(batch, &positions).unwrap_or(conformed.order),
+        None => conformed.move_values(batch, typed, &columns, &batch_columns),
     }
     conformed
 }
 
 /// Maps each of the batch's columns to one of the part; `None` when some value would have to move.
-pub(crate) fn places_in(batch: &Batch, typed: &[TypedKey]) -> Option<Vec<u8>> {
-    PartColumns::of(typed).places_of(batch)
+pub(crate) fn positions_in(batch: &Batch, typed: &[TypedKey]) -> Option<Vec<u8>> {
+    PartColumns::new(typed).positions(batch)
 }
 
 /// The column `order` with the part's column numbers; `None` when they equal the batch's.
-pub(crate) fn renumbered(batch: &Batch, places: &[u8]) -> Option<ArrayRef> {
-    if places.iter().enumerate().all(|(number, place)| usize::from(*place) == number) {
+pub(crate) fn renumbered(batch: &Batch, positions: &[u8]) -> Option<ArrayRef> {
+    if positions.iter().enumerate().all(|(number, index)| usize::from(*index) == number) {
         return None;
     }
     let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
-    Some(Arc::new(BinaryArray::new(order.offsets().clone(), placed(order, places).into(), None)))
+    Some(Arc::new(BinaryArray::new(order.offsets().clone(), placed(order, positions).into(), None)))
 }
 
 /// The bytes of `order` with other column numbers.
-fn placed(order: &BinaryArray, places: &[u8]) -> Vec<u8> {
-    let table: [u8; 1 << u8::BITS] = std::array::from_fn(|number| places.get(number).copied().unwrap_or(IN_REST));
+fn placed(order: &BinaryArray, positions: &[u8]) -> Vec<u8> {
+    let table: [u8; 1 << u8::BITS] = std::array::from_fn(|number| positions.get(number).copied().unwrap_or(IN_REST));
     order.value_data().iter().map(|number| table[usize::from(*number)]).collect()
 }
 
-impl Conformed {
+impl ConformedAttributes {
     /// Moves values from the batch's list into columns, and those of columns that the part lacks into the list. `own` is
     /// what [`PartColumns::find`] says of the batch's columns.
-    fn move_values(&mut self, batch: &Batch, typed: &[TypedKey], columns: &PartColumns<'_>, own: &[(Option<u32>, u8)]) {
-        let places: Vec<u8> = own.iter().map(|(_, place)| *place).collect();
+    fn move_values(
+        &mut self,
+        batch: &Batch,
+        typed: &[TypedKey],
+        columns: &PartColumns<'_>,
+        batch_columns: &[(Option<u32>, u8)],
+    ) {
+        let positions: Vec<u8> = batch_columns.iter().map(|(_, index)| *index).collect();
         let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
-        let (mut numbers, rest) = (placed(order, &places), batch.rest());
-        let own_columns: Vec<_> = (0..own.len()).map(|number| batch.typed_column(number)).collect();
+        let mut numbers = placed(order, &positions);
+        let rest = batch.rest();
+        let own_columns: Vec<_> = (0..batch_columns.len()).map(|number| batch.typed_column(number)).collect();
         let mut list = RestBuilder::new(batch.len(), RestSize::default());
         let mut moved: Vec<Vec<(usize, AttributeEntry<'_>)>> = vec![Vec::new(); typed.len()];
         let mut firsts = FirstOccurrences::new(typed.len());
@@ -116,24 +126,25 @@ impl Conformed {
             let may_move = numbers.contains(&IN_REST);
             // An entry or a value that `order` names is missing only in a damaged part.
             for (old, new) in order.value(row).iter().zip(numbers).take_while(|_| may_move) {
-                if let Some((key, place)) = own.get(usize::from(*old)) {
+                if let Some((key, index)) = batch_columns.get(usize::from(*old)) {
                     if let Some(key) = key {
                         firsts.is_first(row, *key);
                     }
-                    let (column, TypedKey { key, kind }) =
-                        (&own_columns[usize::from(*old)], &batch.typed_keys()[usize::from(*old)]);
-                    if *place == IN_REST && column.is_present(row) {
+                    let column = &own_columns[usize::from(*old)];
+                    let TypedKey { key, kind } = &batch.typed_keys()[usize::from(*old)];
+                    if *index == IN_REST && column.is_present(row) {
                         let (bits, text) = column.parts(row);
                         list.push(key, &AttributeEntry { key: 0, kind: *kind, bits, text });
                     }
                 } else if let Some(entry) = in_rest.next() {
-                    let (kind, (bits, text)) = (rest.kind(entry), rest.parts(entry));
-                    let (key, place) = columns.find(rest.key(entry), kind);
+                    let kind = rest.kind(entry);
+                    let (bits, text) = rest.parts(entry);
+                    let (key, index) = columns.find(rest.key(entry), kind);
                     let is_first = key.is_some_and(|key| firsts.is_first(row, key));
                     let value = AttributeEntry { key: 0, kind, bits, text };
-                    if is_first && matches!(self.typed.get(usize::from(place)), Some(None)) {
-                        *new = place;
-                        moved[usize::from(place)].push((row, value));
+                    if is_first && matches!(self.typed.get(usize::from(index)), Some(None)) {
+                        *new = index;
+                        moved[usize::from(index)].push((row, value));
                     } else {
                         list.push(rest.key(entry), &value);
                     }
@@ -159,24 +170,28 @@ pub(crate) struct RecordAttributes<'a> {
 }
 
 impl<'a> RecordAttributes<'a> {
-    pub(crate) fn of(batch: &'a Batch, entries: &mut AttributeEntries<'a>) -> RecordAttributes<'a> {
+    pub(crate) fn new(batch: &'a Batch, entries: &mut AttributeEntries<'a>) -> RecordAttributes<'a> {
         let keys = batch.typed_keys().iter().enumerate();
         RecordAttributes {
             order: downcast(batch.column(batch.attribute_layout().order)),
             rest: batch.rest(),
-            typed: keys.map(|(number, own)| (entries.key(&own.key), own.kind, batch.typed_column(number))).collect(),
+            typed: keys
+                .map(|(number, typed_key)| (entries.key(&typed_key.key), typed_key.kind, batch.typed_column(number)))
+                .collect(),
         }
     }
 
     /// Adds a record's attributes in the order sent.
     pub(crate) fn push(&self, row: usize, entries: &mut AttributeEntries<'a>) {
-        let (rest, mut in_rest) = (self.rest, self.rest.entries(row));
+        let rest = self.rest;
+        let mut in_rest = self.rest.entries(row);
         for number in self.order.value(row) {
             if let Some((key, kind, column)) = self.typed.get(usize::from(*number)) {
                 let (bits, text) = column.parts(row);
                 entries.push(AttributeEntry { key: *key, kind: *kind, bits, text });
             } else if let Some(entry) = in_rest.next() {
-                let ((bits, text), key) = (rest.parts(entry), entries.key(rest.key(entry)));
+                let (bits, text) = rest.parts(entry);
+                let key = entries.key(rest.key(entry));
                 entries.push(AttributeEntry { key, kind: rest.kind(entry), bits, text });
             }
         }
@@ -245,7 +260,9 @@ impl KeyCounts {
                     self.count(&typed.key, typed.kind, 1);
                 }
             }
-            rest.entries(row).for_each(|entry| self.count(rest.key(entry), rest.kind(entry), 1));
+            for entry in rest.entries(row) {
+                self.count(rest.key(entry), rest.kind(entry), 1);
+            }
             self.records += 1;
         }
         self.forget_rare();
@@ -255,7 +272,9 @@ impl KeyCounts {
     pub(crate) fn add(&mut self, batch: &Batch) {
         let mut by_column = [0_usize; 1 << u8::BITS];
         for row in 0..batch.len() {
-            batch.attribute_order(row).iter().for_each(|number| by_column[usize::from(*number)] += 1);
+            for number in batch.attribute_order(row).iter() {
+                by_column[usize::from(*number)] += 1;
+            }
         }
         for (typed, count) in batch.typed_keys().iter().zip(by_column) {
             self.count(&typed.key, typed.kind, count);
@@ -276,12 +295,12 @@ impl KeyCounts {
     }
 
     fn count(&mut self, key: &str, kind: ValueKind, count: usize) {
-        let Some(place) = SCALARS.iter().position(|scalar| *scalar == kind) else { return };
+        let Some(index) = SCALARS.iter().position(|scalar| *scalar == kind) else { return };
         match self.counts.get_mut(key) {
-            Some(counts) => counts[place] += count,
+            Some(counts) => counts[index] += count,
             None => {
                 let mut counts = [0; SCALARS.len()];
-                counts[place] = count;
+                counts[index] = count;
                 self.counts.insert(key.into(), counts);
             }
         }
@@ -290,8 +309,7 @@ impl KeyCounts {
     /// Like [`frequent`], over all counted batches.
     pub(crate) fn frequent(self, records_per_value_max: usize) -> Vec<TypedKey> {
         let pairs = self.counts.into_iter().flat_map(|(key, counts)| {
-            let of = move |(kind, count)| (TypedKey { key: key.clone(), kind }, count);
-            SCALARS.into_iter().zip(counts).map(of)
+            SCALARS.into_iter().zip(counts).map(move |(kind, count)| (TypedKey { key: key.clone(), kind }, count))
         });
         most_frequent(pairs, self.records, records_per_value_max)
     }

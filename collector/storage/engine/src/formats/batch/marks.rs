@@ -33,7 +33,8 @@ impl ShreddedLines<'_> {
         if format.contains([START, '\\']) {
             return None;
         }
-        let (mut skeleton, mut line) = (Skeleton::default(), Vec::new());
+        let mut skeleton = Skeleton::default();
+        let mut line = Vec::new();
         self.read_skeleton(format, &mut skeleton);
         skeleton.fill(&mut line, |Placeholder { column, decimals, .. }, out| match &self.keys()[column] {
             key if blank == Some(column) => put_blank(key, out),

@@ -5,12 +5,12 @@
 //!
 //! Start at [`ShreddedLines`].
 
-use super::{Batch, Columns, Stored};
+use super::{Batch, Columns, LoadedColumns};
 use crate::formats::attributes::{AttributeColumn, Strings, downcast};
 use crate::formats::layout::COMMON_COLUMNS;
 use crate::formats::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
 use crate::formats::shred::{
-    BodyKey, BodyKind, Placeholder, Referenced, Skeleton, Spelling, is_reference, may_spell, put_double,
+    BodyKey, BodyKind, Placeholder, ReferencedColumns, Skeleton, Spelling, is_reference, may_spell, put_double,
 };
 use arrow_array::builder::StringBuilder;
 use arrow_array::cast::AsArray;
@@ -42,14 +42,17 @@ pub(super) struct Shreds {
 #[derive(Debug, Clone, Copy)]
 pub struct ShreddedLines<'a> {
     pub(super) batch: &'a Batch,
-    stored: &'a Stored,
+    stored: &'a LoadedColumns,
     pub(super) shreds: &'a Shreds,
 }
 
 impl Shreds {
     /// `None` for a part without skeletons.
-    pub(super) fn of(group: &StoredGroup) -> Option<Shreds> {
-        let message = group.layout().message().filter(|_| !group.body_keys().is_empty())?;
+    pub(super) fn from_group(group: &StoredGroup) -> Option<Shreds> {
+        let message = group.layout().message()?;
+        if group.body_keys().is_empty() {
+            return None;
+        }
         Some(Shreds {
             body: COMMON_COLUMNS + message.text,
             skeletons: OnceLock::new(),
@@ -107,7 +110,7 @@ impl<'a> ShreddedLines<'a> {
             Strings::Distinct { values, .. } if !has_backslash(values) => self.written_array(column).clone(),
             Strings::Distinct { numbers, values } => Arc::new(DictionaryArray::new(numbers.clone(), unescaped(values))),
         });
-        AttributeColumn::Str(Strings::of(unescaped))
+        AttributeColumn::Str(Strings::from_column(unescaped))
     }
 
     /// False when no string of a column has all of these words. They must be words that no shape holds. Reads only the
@@ -140,7 +143,8 @@ impl<'a> ShreddedLines<'a> {
             BodyKind::Str | BodyKind::Json => false,
         };
         if is_possible {
-            let (values, mut text) = (self.written(column), Vec::new());
+            let values = self.written(column);
+            let mut text = Vec::new();
             (0..self.batch.len())
                 .filter(|row| values.is_present(*row) && may_spell(&values, *row, piece, &mut text))
                 .for_each(each);
@@ -149,7 +153,8 @@ impl<'a> ShreddedLines<'a> {
 
     /// The bodies of some records. They are not cached.
     pub fn render(self, rows: impl ExactSizeIterator<Item = usize>) -> StringArray {
-        let (mut renderer, skeletons) = (Renderer::new(self), self.skeletons());
+        let mut renderer = Renderer::new(self);
+        let skeletons = self.skeletons();
         self.texts(rows, None, |row, out| match skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
             true => renderer.put(row, out, |_| true),
             false => out.extend_from_slice(self.kept(row).as_bytes()),
@@ -166,12 +171,13 @@ impl<'a> ShreddedLines<'a> {
 
     /// Calls `judge` once for each distinct skeleton, and returns its result for each record. The result is `without` for
     /// a record that has no fields, and `kept` for one that may have fields but is stored as text.
-    pub(super) fn by_skeleton<T: Copy>(self, [without, kept]: [T; 2], mut judge: impl FnMut(&str) -> T) -> Vec<T> {
+    pub(super) fn by_skeleton<T: Copy>(self, [without, kept]: [T; 2], mut evaluate: impl FnMut(&str) -> T) -> Vec<T> {
         let skeletons = self.skeletons();
         let formats = skeletons.texts().iter().map(Option::unwrap_or_default);
-        let results: Vec<T> = formats.map(|format| if format.is_empty() { kept } else { judge(format) }).collect();
-        let of_row = |row| if skeletons.is_valid(row) { results[skeletons.code(row)] } else { without };
-        (0..self.batch.len()).map(of_row).collect()
+        let results: Vec<T> = formats.map(|format| if format.is_empty() { kept } else { evaluate(format) }).collect();
+        (0..self.batch.len())
+            .map(|row| if skeletons.is_valid(row) { results[skeletons.code(row)] } else { without })
+            .collect()
     }
 
     /// Reads a format string into `skeleton`, which is empty after damage.
@@ -184,8 +190,9 @@ impl<'a> ShreddedLines<'a> {
 
     /// The format string of each record: null without fields, and empty for a line that is stored as text.
     pub fn skeletons(self) -> Strings<'a> {
-        let load = || self.load(self.stored.group.skeleton_root(), &DataType::Utf8);
-        Strings::of(self.shreds.skeletons.get_or_init(load))
+        Strings::from_column(
+            self.shreds.skeletons.get_or_init(|| self.load(self.stored.group.skeleton_root(), &DataType::Utf8)),
+        )
     }
 
     pub(super) fn is_shredded(self, row: usize) -> bool {
@@ -199,9 +206,11 @@ impl<'a> ShreddedLines<'a> {
     }
 
     /// A bit for each column that the skeleton of one of these records uses.
-    pub fn columns_of(self, rows: impl Iterator<Item = usize>) -> u128 {
-        let (skeletons, mut skeleton) = (self.skeletons(), Skeleton::default());
-        let (mut columns, mut recent) = (0, [usize::MAX; RECENT_SKELETONS]);
+    pub fn columns(self, rows: impl Iterator<Item = usize>) -> u128 {
+        let skeletons = self.skeletons();
+        let mut skeleton = Skeleton::default();
+        let mut columns = 0;
+        let mut recent = [usize::MAX; RECENT_SKELETONS];
         for row in rows.filter(|row| skeletons.is_valid(*row)) {
             let code = skeletons.code(row);
             if std::mem::replace(&mut recent[code % RECENT_SKELETONS], code) != code {
@@ -224,8 +233,9 @@ impl<'a> ShreddedLines<'a> {
 
     /// All bodies. Columns that are loaded only for this are released afterwards, since a merge holds many row groups.
     pub(super) fn render_all(self) -> StringArray {
-        let mut shreds = Shreds::of(&self.stored.group).expect("it has skeletons");
-        (shreds.skeletons, shreds.columns) = (self.shreds.skeletons.clone(), self.shreds.columns.clone());
+        let mut shreds = Shreds::from_group(&self.stored.group).expect("it has skeletons");
+        shreds.skeletons = self.shreds.skeletons.clone();
+        shreds.columns = self.shreds.columns.clone();
         let lines = ShreddedLines { shreds: &shreds, ..self };
         // Otherwise the batch would keep the pages of the stored bodies.
         lines.all_kept();
@@ -239,22 +249,22 @@ impl<'a> ShreddedLines<'a> {
         }
         let pages = self.stored.text_pages.as_ref().filter(|_| self.shreds.kept.get().is_none());
         // Reading the whole column reports an error.
-        if let Some(Ok(Some((texts, first)))) = pages.map(|pages| pages.page_of(&(row..row + 1))) {
+        if let Some(Ok(Some((texts, first)))) = pages.map(|pages| pages.page_for(&(row..row + 1))) {
             return texts.value(row - first);
         }
         self.all_kept().value(row)
     }
 
     pub(super) fn all_kept(self) -> Strings<'a> {
-        let root = self.stored.group.file_layout().of_batch_column(self.shreds.body);
-        Strings::of(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
+        let root = self.stored.group.file_layout().for_batch_column(self.shreds.body);
+        Strings::from_column(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
     }
 
     /// The values of a column as the lines have them.
     pub fn written(self, column: usize) -> AttributeColumn<'a> {
         let values = self.written_array(column);
         match self.keys()[column].kind {
-            BodyKind::Str | BodyKind::Json => AttributeColumn::Str(Strings::of(values)),
+            BodyKind::Str | BodyKind::Json => AttributeColumn::Str(Strings::from_column(values)),
             BodyKind::Bool => AttributeColumn::Bool(downcast(values)),
             BodyKind::Int => AttributeColumn::Int(downcast(values)),
             BodyKind::Double => AttributeColumn::Double(downcast(values)),
@@ -265,7 +275,7 @@ impl<'a> ShreddedLines<'a> {
         self.shreds.columns[column].0.get_or_init(|| {
             let kind = self.keys()[column].kind;
             let stored = self.load(self.stored.group.body_root(column), &kind.data_type());
-            (kind == BodyKind::Str).then(|| self.expanded(Strings::of(&stored))).flatten().unwrap_or(stored)
+            (kind == BodyKind::Str).then(|| self.expanded(Strings::from_column(&stored))).flatten().unwrap_or(stored)
         })
     }
 
@@ -274,9 +284,11 @@ impl<'a> ShreddedLines<'a> {
         if !has_backslash(strings.texts()) || !strings.texts().iter().flatten().any(is_reference) {
             return None;
         }
-        let (batch, layout) = (self.batch, self.stored.group.layout());
-        let (times, ids) = (|| batch.times(), |width| layout.ids(width, |column| batch.own_column(column)));
-        let mut referenced = Referenced::new(&times, &ids);
+        let batch = self.batch;
+        let layout = self.stored.group.layout();
+let times = || batch.times();
+let ids = |width| layout.ids(width, |column| batch.own_column(column));
+let mut referenced = ReferencedColumns::new(&times, &ids);
         Some(Arc::new(self.texts(0..batch.len(), strings.nulls().cloned(), |row, out| {
             if strings.is_valid(row) {
                 referenced.expand(row, strings.value(row), out);
@@ -291,7 +303,9 @@ impl<'a> ShreddedLines<'a> {
         nulls: Option<NullBuffer>,
         mut put: impl FnMut(usize, &mut Vec<u8>),
     ) -> StringArray {
-        let (count, mut bytes, mut ends) = (rows.len(), Vec::new(), Vec::with_capacity(rows.len() + 1));
+        let count = rows.len();
+        let mut bytes = Vec::new();
+        let mut ends = Vec::with_capacity(rows.len() + 1);
         ends.push(0);
         for row in rows {
             put(row, &mut bytes);
@@ -353,7 +367,8 @@ impl<'a> Renderer<'a> {
     /// Appends the line of a shredded record. The values of columns that are not wanted are blank.
     #[inline]
     pub(super) fn put(&mut self, row: usize, out: &mut Vec<u8>, is_wanted: impl Fn(usize) -> bool) {
-        let (lines, code) = (self.lines, self.skeletons.code(row));
+        let lines = self.lines;
+        let code = self.skeletons.code(row);
         let (known, skeleton) = &mut self.recent[code % RECENT_SKELETONS];
         if known.replace(code) != Some(code) {
             lines.read_skeleton(self.skeletons.value(row), skeleton);

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::{Sample, attribute, batch, batch_with_streams_of, layout, read, sample, shown, stream, text};
+use crate::tests::{Sample, attribute, batch, batch_with_streams, layout, read, sample, shown, stream, text};
 use model::Value;
 use proptest::prelude::*;
 
@@ -58,13 +58,12 @@ fn a_batch_holds_no_more_than_it_says_and_not_much_less() {
     let wide = |count: u16| -> Vec<_> { (0..count).map(|key| attribute(&format!("key {key}"), text("v"))).collect() };
     check_memory(&[Sample { attributes: wide(100), ..sample(0, 0) }]);
     check_memory(&[Sample { attributes: wide(1_000), ..sample(0, 0) }]);
-    let other_streams = |sequence| Sample { stream: stream("s"), ..sample(0, sequence) };
-    check_memory(&(0..500).map(other_streams).collect::<Vec<_>>());
+    check_memory(&(0..500).map(|sequence| Sample { stream: stream("s"), ..sample(0, sequence) }).collect::<Vec<_>>());
 }
 
 #[test]
 fn a_stream_is_paid_for_by_the_batch_that_brought_it() {
-    let held = |stream_bytes| batch_with_streams_of(&[sample(1, 1)], stream_bytes).memory_bytes();
+    let held = |stream_bytes| batch_with_streams(&[sample(1, 1)], stream_bytes).memory_bytes();
     assert_eq!(held(700) - held(0), 700);
 }
 
@@ -86,7 +85,8 @@ fn empty_columns_take_no_memory() {
 
 /// The batch with the attribute columns of a part.
 fn conformed(mut batch: Batch, typed: &[TypedKey]) -> Batch {
-    let (new, records) = (crate::formats::batch::conform(&batch, typed), batch.len());
+    let new = crate::formats::batch::conform(&batch, typed);
+    let records = batch.len();
     let Columns::InMemory(memory) = &mut batch.columns else { unreachable!() };
     memory.columns.truncate(batch.attribute_layout.order);
     memory.columns.extend([new.order, new.rest]);
@@ -99,8 +99,10 @@ fn conformed(mut batch: Batch, typed: &[TypedKey]) -> Batch {
 
 fn typed_keys() -> impl Strategy<Value = Vec<TypedKey>> {
     let kinds = [ValueKind::Str, ValueKind::Bool, ValueKind::Int, ValueKind::Double];
-    let of_key = |key: &&str| kinds.map(|kind| TypedKey { key: (*key).into(), kind });
-    let all: Vec<TypedKey> = testkit::generate::KEYS.iter().flat_map(of_key).collect();
+    let all: Vec<TypedKey> = testkit::generate::KEYS
+        .iter()
+        .flat_map(|key| kinds.map(|kind| TypedKey { key: (*key).into(), kind }))
+        .collect();
     let count = all.len();
     proptest::sample::subsequence(all, 0..=count).prop_shuffle()
 }

@@ -22,7 +22,9 @@ const ADD_PART_WITH_OVERHANG: u8 = 9;
 /// Encodes a state: the number of its commit, then the edits that build it from nothing.
 pub(super) fn encode(state: &ManifestState) -> Vec<u8> {
     let mut out = state.commit_number().to_le_bytes().to_vec();
-    state.snapshot().for_each(|edit| put_edit(&mut out, &edit));
+    for edit in state.snapshot() {
+        put_edit(&mut out, &edit);
+    }
     out
 }
 
@@ -80,7 +82,9 @@ pub(super) fn put_edit(out: &mut Vec<u8>, edit: &Edit) {
         Edit::NextIds { part, tombstone, open_parts } => {
             put_u64(out, *part);
             put_u64(out, *tombstone);
-            open_parts.iter().for_each(|id| put_u64(out, *id));
+            for id in open_parts.iter() {
+                put_u64(out, *id);
+            }
             NEXT_IDS
         }
     };
@@ -144,7 +148,8 @@ fn read_edit(input: &mut ByteReader<'_>) -> Option<Edit> {
             Edit::Quarantine { part, reason: String::from_utf8(body.rest().to_vec()).ok()? }
         }
         NEXT_IDS => {
-            let (part, tombstone) = (body.u64()?, body.u64()?);
+            let part = body.u64()?;
+            let tombstone = body.u64()?;
             let mut open_parts = Vec::new();
             while !body.0.is_empty() {
                 open_parts.push(body.u64()?);

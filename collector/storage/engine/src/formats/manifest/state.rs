@@ -127,13 +127,13 @@ impl ManifestState {
     }
 
     /// Why a part is in quarantine; `None` when it is not.
-    pub fn quarantine_of(&self, id: PartId) -> Option<&str> {
+    pub fn quarantine_for(&self, id: PartId) -> Option<&str> {
         self.quarantined.get(&id).map(|reason| &**reason)
     }
 
     /// True for a part that exists and is not in quarantine.
     pub fn is_live(&self, id: PartId) -> bool {
-        self.part(id).is_some() && self.quarantine_of(id).is_none()
+        self.part(id).is_some() && self.quarantine_for(id).is_none()
     }
 
     /// The number of records that its tombstones hide.
@@ -362,8 +362,7 @@ impl ManifestState {
             return Err(BrokenRule::BadOpenIds("they are not ascending"));
         }
         let before = self.next_part_id;
-        let may_open = |id: &u64| (before..part).contains(id) || self.open_part_ids.contains(id);
-        if !open.iter().all(may_open) {
+        if !open.iter().all(|id| (before..part).contains(id) || self.open_part_ids.contains(id)) {
             return Err(BrokenRule::BadOpenIds("one of them is not free"));
         }
         rise("the next part id", &mut self.next_part_id, part)?;

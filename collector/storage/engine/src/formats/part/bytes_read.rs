@@ -22,7 +22,7 @@ pub struct BytesRead {
 
 impl BytesRead {
     /// All that the calling thread has read.
-    pub fn of_this_thread() -> BytesRead {
+    pub fn for_this_thread() -> BytesRead {
         READ.get()
     }
 

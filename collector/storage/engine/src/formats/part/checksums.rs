@@ -4,7 +4,7 @@
 //! single bit flips would return wrong data without any error.
 
 use crate::formats::part::error::PartError;
-use crate::formats::part::open::has_possible_places;
+use crate::formats::part::open::has_possible_positions;
 use crate::formats::part::thrift::is_whole_struct;
 use bytes::Bytes;
 use parquet::file::metadata::{KeyValue, ParquetMetaDataReader, RowGroupMetaData};
@@ -38,7 +38,7 @@ impl ChunkChecksums {
     }
 
     /// The checksum of a chunk.
-    pub(crate) fn of(&self, group: usize, column: usize) -> u32 {
+    pub(crate) fn get(&self, group: usize, column: usize) -> u32 {
         self.sums[group * self.columns + column]
     }
 
@@ -48,7 +48,9 @@ impl ChunkChecksums {
 
     pub(crate) fn entry(&self) -> KeyValue {
         let mut text = String::with_capacity(self.sums.len() * DIGITS);
-        self.sums.iter().for_each(|sum| text.push_str(&format!("{sum:08x}")));
+        for sum in self.sums.iter() {
+            text.push_str(&format!("{sum:08x}"));
+        }
         KeyValue { key: KEY.to_owned(), value: Some(text) }
     }
 
@@ -74,33 +76,35 @@ impl ChunkChecksums {
 }
 
 /// For fuzzing: makes the chunk checksums of any records file valid, as far as its footer locates the chunks.
-pub(crate) fn mend_chunk_checksums(records: &mut [u8]) {
-    if !footer_of(records).is_some_and(is_whole_struct) {
+pub(crate) fn repair_chunk_checksums(records: &mut [u8]) {
+    if !encode_footer(records).is_some_and(is_whole_struct) {
         return;
     }
     let bytes = Bytes::copy_from_slice(records);
     let Ok(metadata) = ParquetMetaDataReader::new().parse_and_finish(&bytes) else { return };
-    if !metadata.row_groups().iter().all(has_possible_places) {
+    if !metadata.row_groups().iter().all(has_possible_positions) {
         return;
     }
     let entries = metadata.file_metadata().key_value_metadata();
     let old = entries.and_then(|entries| entries.iter().find(|entry| entry.key == KEY)?.value.as_deref());
     let Some(old) = old else { return };
-    let place = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
+    let index = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
     let sums = metadata.row_groups().iter().flat_map(RowGroupMetaData::columns).map(|column| {
         let (start, length) = column.byte_range();
-        let chunk = bytes.get(place(start)..).and_then(|rest| rest.get(..place(length)));
+        let chunk = bytes.get(index(start)..).and_then(|rest| rest.get(..index(length)));
         format!("{:08x}", chunk.map_or(0, crc32c::crc32c))
     });
     let new: String = sums.collect();
     let at = bytes.windows(old.len().max(1)).rposition(|window| window == old.as_bytes());
-    if let Some(at) = at.filter(|_| new.len() == old.len()) {
+    if let Some(at) = at
+        && new.len() == old.len()
+    {
         records[at..at + new.len()].copy_from_slice(new.as_bytes());
     }
 }
 
 /// The bytes that the end of a file designates as its footer.
-fn footer_of(records: &[u8]) -> Option<&[u8]> {
+fn encode_footer(records: &[u8]) -> Option<&[u8]> {
     let (rest, end) = records.split_last_chunk::<8>()?;
     let length = u32::from_le_bytes(*end.first_chunk()?);
     rest.get(rest.len().checked_sub(usize::try_from(length).ok()?)?..)

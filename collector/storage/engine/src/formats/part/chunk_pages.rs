@@ -14,7 +14,7 @@ use zstd::bulk::Decompressor;
 
 /// How the bytes of a chunk's pages are packed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Packing {
+pub(crate) enum PagePacking {
     Plain,
     Zstd,
 }
@@ -47,7 +47,7 @@ pub(crate) struct PackedPage {
     /// The number of values, including nulls.
     pub(crate) values: usize,
     unpacked_bytes: usize,
-    packing: Packing,
+    packing: PagePacking,
     /// Its bytes in the chunk.
     range: Range<usize>,
 }
@@ -57,13 +57,13 @@ pub(crate) struct PackedPage {
 pub(crate) struct ChunkPages<'a> {
     chunk: &'a [u8],
     at: usize,
-    packing: Packing,
+    packing: PagePacking,
     unpacked_max: usize,
 }
 
 impl<'a> ChunkPages<'a> {
     /// `unpacked_max` is the longest that a page can be if the chunk's metadata is right.
-    pub(crate) fn new(chunk: &'a [u8], packing: Packing, unpacked_max: usize) -> ChunkPages<'a> {
+    pub(crate) fn new(chunk: &'a [u8], packing: PagePacking, unpacked_max: usize) -> ChunkPages<'a> {
         ChunkPages { chunk, at: 0, packing, unpacked_max }
     }
 
@@ -103,8 +103,8 @@ impl PackedPage {
     /// Unpacks the page. `chunk` is the chunk that it was found in.
     pub(crate) fn unpack(&self, chunk: &[u8]) -> Result<Vec<u8>, Unfamiliar> {
         let packed = chunk.get(self.range.clone()).ok_or(Unfamiliar)?;
-        if self.packing == Packing::Plain || self.unpacked_bytes == 0 {
-            return self.of_right_length(packed.to_vec());
+        if self.packing == PagePacking::Plain || self.unpacked_bytes == 0 {
+            return self.for_right_length(packed.to_vec());
         }
         UNPACKER.with_borrow_mut(|unpacker| {
             let unpacker = match unpacker {
@@ -113,11 +113,11 @@ impl PackedPage {
             };
             let mut unpacked = Vec::with_capacity(self.unpacked_bytes);
             unpacker.decompress_to_buffer(packed, &mut unpacked).map_err(|_| Unfamiliar)?;
-            self.of_right_length(unpacked)
+            self.for_right_length(unpacked)
         })
     }
 
-    fn of_right_length(&self, bytes: Vec<u8>) -> Result<Vec<u8>, Unfamiliar> {
+    fn for_right_length(&self, bytes: Vec<u8>) -> Result<Vec<u8>, Unfamiliar> {
         if bytes.len() == self.unpacked_bytes { Ok(bytes) } else { Err(Unfamiliar) }
     }
 }
@@ -128,7 +128,9 @@ pub(crate) fn has_whole_headers(chunk: &[u8]) -> bool {
     let mut rest = chunk;
     while !rest.is_empty() {
         let mut thrift = Thrift::new(rest);
-        let (mut packed, mut kind, mut fields) = (None, None, 0u32);
+        let mut packed = None;
+        let mut kind = None;
+        let mut fields = 0u32;
         let walked = thrift.each_field(&mut |thrift, field, wire| {
             fields |= u32::try_from(field).ok().and_then(|field| 1u32.checked_shl(field)).unwrap_or_default();
             match (field, wire) {
@@ -141,14 +143,14 @@ pub(crate) fn has_whole_headers(chunk: &[u8]) -> bool {
         let packed = packed.and_then(|packed| usize::try_from(packed).ok());
         let behind = packed.and_then(|packed| thrift.rest().get(packed..));
         // The header of each type of page is a field of its own.
-        let own = match kind {
+        let page_header = match kind {
             Some(DATA_PAGE) => 1 << 5,
             Some(DICTIONARY_PAGE) => 1 << 7,
             Some(DATA_PAGE_V2) => 1 << 8,
             _ => return false,
         };
         match behind {
-            Some(behind) if walked.is_ok() && fields & own != 0 => rest = behind,
+            Some(behind) if walked.is_ok() && fields & page_header != 0 => rest = behind,
             _ => return false,
         }
     }
@@ -170,8 +172,11 @@ const DATA_PAGE_V2: i64 = 3;
 
 impl Header {
     fn read(thrift: &mut Thrift<'_>) -> Result<Header, Unfamiliar> {
-        let (mut kind, mut unpacked, mut packed) = (None, None, None);
-        let (mut values, mut layout) = (None, None);
+        let mut kind = None;
+        let mut unpacked = None;
+        let mut packed = None;
+        let mut values = None;
+        let mut layout = None;
         thrift.each_field(&mut |thrift, field, wire| {
             match (field, wire) {
                 (1, Wire::Int) => kind = Some(thrift.int()?),

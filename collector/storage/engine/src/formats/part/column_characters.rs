@@ -25,7 +25,7 @@ const SET_BYTES: usize = 8;
 
 impl ColumnCharacters {
     /// Collects the characters of a row group that is about to be written, from its list and its typed columns.
-    pub(crate) fn of(rest: &ArrayRef, typed: &[ArrayRef]) -> ColumnCharacters {
+    pub(crate) fn new(rest: &ArrayRef, typed: &[ArrayRef]) -> ColumnCharacters {
         let entries = downcast::<StructArray>(downcast::<ListArray>(&**rest).values());
         let typed = typed.iter().map(|column| match column.data_type() {
             // Every dictionary value belongs to some record.
@@ -37,11 +37,11 @@ impl ColumnCharacters {
     }
 
     /// Rearranges the sets for another part. `places` maps each column to its number there.
-    pub(crate) fn placed(&self, places: &[u8], count: usize) -> ColumnCharacters {
+    pub(crate) fn placed(&self, positions: &[u8], count: usize) -> ColumnCharacters {
         let mut typed = vec![CharacterSet::default(); count];
-        for (own, place) in self.typed.iter().zip(places) {
-            if let Some(place) = typed.get_mut(usize::from(*place)) {
-                *place = *own;
+        for (characters, index) in self.typed.iter().zip(positions) {
+            if let Some(index) = typed.get_mut(usize::from(*index)) {
+                *index = *characters;
             }
         }
         ColumnCharacters { rest: self.rest, typed }
@@ -55,7 +55,8 @@ impl ColumnCharacters {
     pub(crate) fn decode(bytes: &[u8], typed: usize) -> Option<ColumnCharacters> {
         let (sets, []) = bytes.as_chunks::<SET_BYTES>() else { return None };
         let mut sets = sets.iter().map(|bits| CharacterSet::from_bits(u64::from_le_bytes(*bits)));
-        let (rest, typed_sets) = (sets.next()??, sets.collect::<Option<Vec<_>>>()?);
+        let rest = sets.next()??;
+        let typed_sets = sets.collect::<Option<Vec<_>>>()?;
         (typed_sets.len() == typed).then_some(ColumnCharacters { rest, typed: typed_sets })
     }
 }
@@ -63,8 +64,8 @@ impl ColumnCharacters {
 /// The characters of a column's texts, which are contiguous in memory.
 fn texts(column: &StringArray) -> CharacterSet {
     let ends = column.value_offsets();
-    let place = |end: Option<&i32>| end.and_then(|end| usize::try_from(*end).ok()).unwrap_or_default();
-    CharacterSet::of(&column.value_data()[place(ends.first())..place(ends.last())])
+    let index = |end: Option<&i32>| end.and_then(|end| usize::try_from(*end).ok()).unwrap_or_default();
+    CharacterSet::from_bytes(&column.value_data()[index(ends.first())..index(ends.last())])
 }
 
 /// A typed column of strings, which is read on first use.
@@ -85,13 +86,16 @@ impl<'a> StringColumn<'a> {
     /// each of the texts. `None` when the column is in memory, or must be read.
     pub fn equal_to(self, texts: &[Box<str>]) -> Option<BooleanBuffer> {
         let index = self.batch.attribute_layout().first_typed + self.number;
-        let group = self.batch.group().filter(|_| !self.batch.has_read(index))?;
-        group.equal_in(group.file_layout().of_batch_column(index), texts)
+        let group = self.batch.group()?;
+        if self.batch.has_read(index) {
+            return None;
+        }
+        group.equal_in(group.file_layout().for_batch_column(index), texts)
     }
 
     /// Its strings, by record.
     pub fn strings(self) -> Strings<'a> {
-        Strings::of(self.batch.column(self.batch.attribute_layout().first_typed + self.number))
+        Strings::from_column(self.batch.column(self.batch.attribute_layout().first_typed + self.number))
     }
 }
 

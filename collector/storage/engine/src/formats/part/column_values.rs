@@ -12,7 +12,7 @@ pub(crate) use prefixed::PREFIX_BYTES_MAX;
 pub(crate) use texts::{LENGTH_BYTES, plain_texts};
 
 use crate::formats::part::chunk_pages::{Layout, PackedPage};
-use crate::formats::part::packed_numbers::{read_deltas, read_places, read_values};
+use crate::formats::part::packed_numbers::{read_deltas, read_positions, read_values};
 use crate::formats::part::thrift::Unfamiliar;
 use crate::limits::GROUP_RECORDS;
 use arrow_array::types::{
@@ -25,7 +25,7 @@ use arrow_schema::{DataType, TimeUnit};
 use parquet::basic::Type;
 use std::cell::OnceCell;
 use std::sync::Arc;
-use texts::{DictionaryTexts, DistinctTexts, Texts, starts_of};
+use texts::{DictionaryTexts, DistinctTexts, Texts, value_starts};
 
 /// The records of a page that are wanted.
 #[derive(Debug, Clone, Copy)]
@@ -99,22 +99,24 @@ impl<'a> Dictionary<'a> {
     /// Locates the start of each text.
     fn texts(&self) -> Result<DictionaryTexts<'_>, Unfamiliar> {
         let (count, bytes) = self.values()?;
-        Ok(DictionaryTexts { bytes, starts: starts_of(bytes, count)? })
+        Ok(DictionaryTexts { bytes, starts: value_starts(bytes, count)? })
     }
 }
 
 impl PageValues<'_> {
     /// For each wanted record the index of its value among the non-null ones, ascending; `None` for a null.
-    fn places(&self, rows: Rows<'_>, only: &[usize]) -> Vec<Option<usize>> {
+    fn positions(&self, rows: Rows<'_>, only: &[usize]) -> Vec<Option<usize>> {
         let Some(nulls) = &self.nulls else { return only.iter().map(|row| Some(row - rows.first)).collect() };
-        let (mut passed, mut there) = (0, 0);
-        let place = |row: &usize| {
-            let row = row - rows.first;
-            there += nulls.inner().slice(passed, row - passed).count_set_bits();
-            passed = row;
-            nulls.is_valid(row).then_some(there)
-        };
-        only.iter().map(place).collect()
+        let mut passed = 0;
+        let mut there = 0;
+        only.iter()
+            .map(|row| {
+                let row = row - rows.first;
+                there += nulls.inner().slice(passed, row - passed).count_set_bits();
+                passed = row;
+                nulls.is_valid(row).then_some(there)
+            })
+            .collect()
     }
 
     fn dictionary(&self) -> Result<&Dictionary<'_>, Unfamiliar> {
@@ -168,7 +170,7 @@ pub(crate) fn gather(
         }
         (DataType::FixedSizeBinary(width), Type::FIXED_LEN_BYTE_ARRAY) => {
             let width = usize::try_from(*width).map_err(|_| Unfamiliar)?;
-            Box::new(Fixed { width, bytes: Vec::with_capacity(capacity.saturating_mul(width)) })
+            Box::new(FixedValues { width, bytes: Vec::with_capacity(capacity.saturating_mul(width)) })
         }
         _ => return Err(Unfamiliar),
     })
@@ -194,7 +196,9 @@ impl Nulls {
             (Some(valid), None, _) => valid.append_n(rows.len(), true),
             (Some(valid), Some(nulls), None) => valid.append_buffer(nulls.inner()),
             (Some(valid), Some(nulls), Some(only)) => {
-                only.iter().for_each(|row| valid.append(nulls.is_valid(row - rows.first)));
+                for row in only.iter() {
+                    valid.append(nulls.is_valid(row - rows.first));
+                }
             }
         }
     }
@@ -217,7 +221,8 @@ fn numbers<T: ArrowPrimitiveType>(
     capacity: usize,
     of: impl Fn(u64) -> T::Native + Copy + 'static,
 ) -> Box<dyn Gather> {
-    let (numbers, nulls) = (Vec::with_capacity(capacity), Nulls::default());
+    let numbers = Vec::with_capacity(capacity);
+    let nulls = Nulls::default();
     Box::new(Numbers::<T, _> { data_type: data_type.clone(), of, numbers, nulls })
 }
 
@@ -235,7 +240,10 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
 
     /// All non-null values.
     fn dense(&self, values: &PageValues<'_>) -> Result<Vec<T::Native>, Unfamiliar> {
-        let (bytes, there, of, width) = (values.bytes, values.there, self.of, Self::WIDTH);
+        let bytes = values.bytes;
+        let there = values.there;
+        let of = self.of;
+        let width = Self::WIDTH;
         Ok(match values.page.layout {
             Layout::Plain => Self::plain(bytes, there, of)?,
             Layout::Delta if width == 8 => read_deltas(bytes, there)?.into_iter().map(of).collect(),
@@ -250,30 +258,32 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
     }
 
     /// Adds only the wanted values.
-    fn take_only(&mut self, values: &PageValues<'_>, places: &[Option<usize>]) -> Result<(), Unfamiliar> {
-        let (bytes, of, width) = (values.bytes, self.of, Self::WIDTH);
+    fn take_only(&mut self, values: &PageValues<'_>, positions: &[Option<usize>]) -> Result<(), Unfamiliar> {
+        let bytes = values.bytes;
+        let of = self.of;
+        let width = Self::WIDTH;
         let mut take = |at: &dyn Fn(usize) -> Result<u64, Unfamiliar>| {
-            for place in places {
-                let number = place.map(at).transpose()?;
+            for index in positions {
+                let number = index.map(at).transpose()?;
                 self.numbers.push(number.map(of).unwrap_or_default());
             }
             Ok(())
         };
         match values.page.layout {
-            Layout::Plain => take(&|place| plain_number(bytes, width, place)),
+            Layout::Plain => take(&|index| plain_number(bytes, width, index)),
             Layout::Delta if width == 8 => {
                 let numbers = read_deltas(bytes, values.there)?;
-                take(&|place| numbers.get(place).copied().ok_or(Unfamiliar))
+                take(&|index| numbers.get(index).copied().ok_or(Unfamiliar))
             }
             Layout::Split => {
                 let numbers = SplitNumbers::new(bytes, values.there, width)?;
-                take(&|place| Ok(numbers.get(place)))
+                take(&|index| Ok(numbers.get(index)))
             }
             Layout::Delta | Layout::Prefixed => Err(Unfamiliar),
             Layout::Numbers => {
                 let (_, distinct) = values.dictionary()?.values()?;
-                let numbers = read_places(bytes, values.there)?;
-                take(&|place| plain_number(distinct, width, place_of(numbers.get(place))?))
+                let numbers = read_positions(bytes, values.there)?;
+                take(&|index| plain_number(distinct, width, to_index(numbers.get(index))?))
             }
         }
     }
@@ -291,7 +301,7 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Gather for Numbers<T
                 let dense = self.dense(values)?;
                 spread(&mut self.numbers, dense, rows.count, values.nulls.as_ref())
             }
-            Some(only) => self.take_only(values, &values.places(rows, only)),
+            Some(only) => self.take_only(values, &values.positions(rows, only)),
         }
     }
 
@@ -318,8 +328,8 @@ impl Gather for Flags {
         match rows.only {
             None => spread(&mut self.flags, dense.iter().collect(), rows.count, values.nulls.as_ref()),
             Some(only) => {
-                let places = values.places(rows, only);
-                self.flags.extend(places.iter().map(|place| place.is_some_and(|place| dense.value(place))));
+                let positions = values.positions(rows, only);
+                self.flags.extend(positions.iter().map(|index| index.is_some_and(|index| dense.value(index))));
                 Ok(())
             }
         }
@@ -331,22 +341,23 @@ impl Gather for Flags {
 }
 
 #[derive(Debug)]
-struct Fixed {
+struct FixedValues {
     width: usize,
     bytes: Vec<u8>,
 }
 
-impl Gather for Fixed {
+impl Gather for FixedValues {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        let (width, bytes) = (self.width, values.bytes);
+        let width = self.width;
+        let bytes = values.bytes;
         if values.page.layout == Layout::Numbers && values.nulls.is_none() {
             let (count, distinct) = values.dictionary()?.values()?;
             if width.checked_mul(count) != Some(distinct.len()) {
                 return Err(Unfamiliar);
             }
-            let numbers = read_places(bytes, rows.count)?;
-            let mut take = |place: usize| {
-                let number = place_of(numbers.get(place)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
+            let numbers = read_positions(bytes, rows.count)?;
+            let mut take = |index: usize| {
+                let number = to_index(numbers.get(index)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
                 // Trace ids have this width, and a copy of a known length needs no call.
                 match distinct[number * width..].first_chunk::<16>() {
                     Some(id) if width == id.len() => self.bytes.extend_from_slice(id),
@@ -366,8 +377,10 @@ impl Gather for Fixed {
         match rows.only {
             None => self.bytes.extend_from_slice(bytes),
             Some(only) => {
-                let place = |row: &usize| (row - rows.first) * width;
-                only.iter().for_each(|row| self.bytes.extend_from_slice(&bytes[place(row)..][..width]));
+                let index = |row: &usize| (row - rows.first) * width;
+                for row in only.iter() {
+                    self.bytes.extend_from_slice(&bytes[index(row)..][..width]);
+                }
             }
         }
         Ok(())
@@ -381,12 +394,12 @@ impl Gather for Fixed {
 }
 
 /// An index into the dictionary.
-fn place_of(number: Option<&i32>) -> Result<usize, Unfamiliar> {
+fn to_index(number: Option<&i32>) -> Result<usize, Unfamiliar> {
     number.and_then(|number| usize::try_from(*number).ok()).ok_or(Unfamiliar)
 }
 
-fn plain_number(bytes: &[u8], width: usize, place: usize) -> Result<u64, Unfamiliar> {
-    let rest = place.checked_mul(width).and_then(|start| bytes.get(start..)).ok_or(Unfamiliar)?;
+fn plain_number(bytes: &[u8], width: usize, index: usize) -> Result<u64, Unfamiliar> {
+    let rest = index.checked_mul(width).and_then(|start| bytes.get(start..)).ok_or(Unfamiliar)?;
     rest.get(..width).map(widened).ok_or(Unfamiliar)
 }
 
@@ -411,8 +424,7 @@ impl SplitNumbers<'_> {
     /// All numbers, which have four bytes each.
     fn all_short(self) -> impl Iterator<Item = u64> {
         let [a, b, c, d] = [0, 1, 2, 3].map(|byte| &self.bytes[byte * self.count..][..self.count]);
-        let joined = |(((a, b), c), d): (((&u8, &u8), &u8), &u8)| u64::from(u32::from_le_bytes([*a, *b, *c, *d]));
-        a.iter().zip(b).zip(c).zip(d).map(joined)
+        a.iter().zip(b).zip(c).zip(d).map(|(((a, b), c), d)| u64::from(u32::from_le_bytes([*a, *b, *c, *d])))
     }
 
     fn all(self) -> Vec<u64> {
@@ -420,15 +432,17 @@ impl SplitNumbers<'_> {
         for (byte, bytes) in self.bytes.chunks_exact(self.count.max(1)).enumerate() {
             // The high bytes of most integers are zero.
             if bytes.iter().fold(0, |any, byte| any | byte) != 0 {
-                numbers.iter_mut().zip(bytes).for_each(|(number, own)| *number |= u64::from(*own) << (8 * byte));
+                for (number, number_bytes) in numbers.iter_mut().zip(bytes) {
+                    *number |= u64::from(*number_bytes) << (8 * byte);
+                }
             }
         }
         numbers
     }
 
     /// `place` is less than the count.
-    fn get(self, place: usize) -> u64 {
-        u64::from_le_bytes(std::array::from_fn(|byte| self.bytes.get(byte * self.count + place).copied().unwrap_or(0)))
+    fn get(self, index: usize) -> u64 {
+        u64::from_le_bytes(std::array::from_fn(|byte| self.bytes.get(byte * self.count + index).copied().unwrap_or(0)))
     }
 }
 
@@ -451,7 +465,9 @@ fn spread<V: Copy + Default>(
     };
     let first = all.len();
     all.resize(first + count, V::default());
-    let places = &mut all[first..];
-    nulls.valid_indices().zip(dense).for_each(|(place, value)| places[place] = value);
+    let positions = &mut all[first..];
+    for (index, value) in nulls.valid_indices().zip(dense) {
+        positions[index] = value;
+    }
     Ok(())
 }

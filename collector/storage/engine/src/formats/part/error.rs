@@ -93,8 +93,9 @@ impl PartError {
         path: &std::path::Path,
         read: impl FnOnce() -> parquet::errors::Result<T>,
     ) -> Result<T, PartError> {
-        let panicked = || Err(ParquetError::General("a page does not match its header".to_owned()));
-        contain_panic(read).unwrap_or_else(panicked).map_err(PartError::parquet(action, path))
+        contain_panic(read)
+            .unwrap_or_else(|| Err(ParquetError::General("a page does not match its header".to_owned())))
+            .map_err(PartError::parquet(action, path))
     }
 
     pub(crate) fn malformed(path: &std::path::Path, what: impl Into<String>) -> PartError {

@@ -3,7 +3,7 @@
 //! The result equals that of the Parquet library; forms that are unknown here are left to the library ([`Unfamiliar`]).
 //! Only the pages that hold wanted records are unpacked.
 
-use crate::formats::part::chunk_pages::{ChunkPages, Layout, PackedPage, Packing, PageKind};
+use crate::formats::part::chunk_pages::{ChunkPages, Layout, PackedPage, PageKind, PagePacking};
 use crate::formats::part::column_values::{Dictionary, EqualTexts, Gather, PageValues, Rows, gather};
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
@@ -30,7 +30,7 @@ impl FlatColumn<'_> {
     /// The values of the wanted records. `distinct` is the result of [`FlatColumn::distinct`], if that was called.
     pub(crate) fn read(&self, distinct: Option<&StringArray>) -> Result<ArrayRef, Unfamiliar> {
         let has_dictionary =
-            pages_of(self.chunk, self.column)?.next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
+            chunk_pages(self.chunk, self.column)?.next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
         let data_type = match self.data_type {
             // Strings that nearly all differ are stored without a dictionary, and are returned that way.
             DataType::Dictionary(_, text) if !has_dictionary => text,
@@ -50,7 +50,7 @@ impl FlatColumn<'_> {
     }
 
     fn decode(&self, mut values: Box<dyn Gather + '_>) -> Result<ArrayRef, Unfamiliar> {
-        let mut pages = pages_of(self.chunk, self.column)?;
+        let mut pages = chunk_pages(self.chunk, self.column)?;
         let described = self.column.column_descr();
         let is_nullable = match (described.max_rep_level(), described.max_def_level()) {
             (0, levels @ (0 | 1)) => levels == 1,
@@ -68,8 +68,8 @@ impl FlatColumn<'_> {
             }
             let end = first.checked_add(page.values).filter(|end| *end <= self.records).ok_or(Unfamiliar)?;
             let only = self.only.map(|only| {
-                let place = |row: usize| only.partition_point(|wanted| *wanted < row);
-                &only[place(first)..place(end)]
+                let index = |row: usize| only.partition_point(|wanted| *wanted < row);
+                &only[index(first)..index(end)]
             });
             let rows = Rows { first, count: page.values, only };
             first = end;
@@ -92,7 +92,7 @@ impl FlatColumn<'_> {
         if described.physical_type() != Type::BYTE_ARRAY || !matches!(levels, (0, 0 | 1)) {
             return Err(Unfamiliar);
         }
-        let mut pages = pages_of(self.chunk, self.column)?;
+        let mut pages = chunk_pages(self.chunk, self.column)?;
         let first = pages.next()?.filter(|page| page.kind == PageKind::Dictionary);
         let Some(first) = first else { return Ok(None) };
         while let Some(page) = pages.next()? {
@@ -124,10 +124,10 @@ fn page_values<'a>(
 }
 
 /// The pages of a chunk.
-pub(crate) fn pages_of<'a>(chunk: &'a [u8], column: &ColumnChunkMetaData) -> Result<ChunkPages<'a>, Unfamiliar> {
+pub(crate) fn chunk_pages<'a>(chunk: &'a [u8], column: &ColumnChunkMetaData) -> Result<ChunkPages<'a>, Unfamiliar> {
     let packing = match column.compression() {
-        Compression::ZSTD(_) => Packing::Zstd,
-        Compression::UNCOMPRESSED => Packing::Plain,
+        Compression::ZSTD(_) => PagePacking::Zstd,
+        Compression::UNCOMPRESSED => PagePacking::Plain,
         _ => return Err(Unfamiliar),
     };
     let unpacked_max = usize::try_from(column.uncompressed_size()).map_err(|_| Unfamiliar)?;

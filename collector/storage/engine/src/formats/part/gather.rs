@@ -1,7 +1,7 @@
 //! The columns of one row group, gathered from batches.
 
 use crate::formats::attributes::{Strings, TypedKey, downcast};
-use crate::formats::batch::{Batch, Conformed, conform, typed_field};
+use crate::formats::batch::{Batch, ConformedAttributes, conform, typed_field};
 use crate::formats::layout::Layout;
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::pack::varied::are_varied;
@@ -37,7 +37,7 @@ pub(crate) struct Group {
 pub(crate) struct Gatherer<'a> {
     layout: &'a Layout,
     /// By the batch's address. Holding the batch keeps its address from being reused.
-    conformed: HashMap<*const Batch, (Arc<Batch>, Conformed)>,
+    conformed: HashMap<*const Batch, (Arc<Batch>, ConformedAttributes)>,
 }
 
 impl<'a> Gatherer<'a> {
@@ -54,7 +54,7 @@ impl<'a> Gatherer<'a> {
         streams: &mut StreamNumbers,
         shapes: Vec<u32>,
     ) -> Group {
-        let used = UsedBatches::of(batches.len(), rows);
+        let used = UsedBatches::new(batches.len(), rows);
         let batches: Vec<&Arc<Batch>> = used.batches.iter().map(|batch| &batches[*batch]).collect();
         let mut before = std::mem::take(&mut self.conformed);
         for batch in &batches {
@@ -63,21 +63,23 @@ impl<'a> Gatherer<'a> {
                 .insert(Arc::as_ptr(batch), known.unwrap_or_else(|| ((*batch).clone(), conform(batch, typed))));
         }
         drop(before);
-        let conformed: Vec<&Conformed> = batches.iter().map(|batch| &self.conformed[&Arc::as_ptr(batch)].1).collect();
+        let conformed: Vec<&ConformedAttributes> =
+            batches.iter().map(|batch| &self.conformed[&Arc::as_ptr(batch)].1).collect();
         let time = used.values(|batch| batches[batch].times());
         let sequence = used.values(|batch| batches[batch].sequences());
         let stream = stream_numbers(&batches, &used, streams);
-        let own_column = |index| {
-            let own: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(index)).collect();
-            match own[0].data_type() {
-                DataType::FixedSizeBinary(8) => pick_ids::<8>(&own, &used),
-                DataType::FixedSizeBinary(16) => pick_ids::<16>(&own, &used),
-                _ => pick(&own, &used.places),
-            }
-        };
-        let own: Vec<ArrayRef> = (0..self.layout.own_columns()).map(own_column).collect();
+        let own_columns: Vec<ArrayRef> = (0..self.layout.own_columns())
+            .map(|index| {
+                let arrays: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(index)).collect();
+                match arrays[0].data_type() {
+                    DataType::FixedSizeBinary(8) => pick_ids::<8>(&arrays, &used),
+                    DataType::FixedSizeBinary(16) => pick_ids::<16>(&arrays, &used),
+                    _ => pick(&arrays, &used.positions),
+                }
+            })
+            .collect();
         let mut facts = GroupFacts {
-            overhang: self.layout.overhang(&time, |column| &*own[column]),
+            overhang: self.layout.overhang(&time, |column| &*own_columns[column]),
             records: u32::try_from(rows.len()).expect("a row group has fewer than 2^32 records"),
             first_time: time.iter().copied().min().unwrap_or_default(),
             last_time: time.iter().copied().max().unwrap_or_default(),
@@ -92,14 +94,14 @@ impl<'a> Gatherer<'a> {
             Arc::new(UInt32Array::from(stream)),
         ];
         columns.extend(described);
-        columns.extend(own);
+        columns.extend(own_columns);
         if self.layout.message().is_some() {
             let shapes = shapes.into_iter().map(|shape| Some(shape).filter(|shape| *shape != UNSHAPED));
             columns.push(Arc::new(UInt32Array::from_iter(shapes)));
         }
         let orders: Vec<&dyn Array> = conformed.iter().map(|conformed| &*conformed.order).collect();
         let rests: Vec<&dyn Array> = conformed.iter().map(|conformed| &*conformed.rest).collect();
-        columns.extend([pick(&orders, &used.places), pick(&rests, &used.places)]);
+        columns.extend([pick(&orders, &used.positions), pick(&rests, &used.positions)]);
         let longest = batches.iter().map(|batch| batch.len()).max().unwrap_or_default();
         let mut nulls: HashMap<DataType, ArrayRef> = HashMap::new();
         let mut distinct_bytes = 0;
@@ -113,19 +115,20 @@ impl<'a> Gatherer<'a> {
             columns.push(if is_absent {
                 null.slice(0, rows.len())
             } else if key.kind == ValueKind::Str {
-                let of_batch = |conformed: &&'_ Conformed| conformed.typed[number].clone();
-                let arrays: Vec<Option<ArrayRef>> = conformed.iter().map(of_batch).collect();
+                let arrays: Vec<Option<ArrayRef>> =
+                    conformed.iter().map(|conformed| conformed.typed[number].clone()).collect();
                 let strings: Vec<Option<Strings<'_>>> =
-                    arrays.iter().map(|array| array.as_deref().map(Strings::of)).collect();
+                    arrays.iter().map(|array| array.as_deref().map(Strings::from_column)).collect();
                 let (picked, bytes) = pick_strings(&strings, &used);
                 distinct_bytes += bytes;
                 picked
             } else {
-                let of_batch =
-                    |conformed: &&'_ Conformed| conformed.typed[number].clone().unwrap_or_else(|| null.clone());
-                let arrays: Vec<ArrayRef> = conformed.iter().map(of_batch).collect();
+                let arrays: Vec<ArrayRef> = conformed
+                    .iter()
+                    .map(|conformed| conformed.typed[number].clone().unwrap_or_else(|| null.clone()))
+                    .collect();
                 let arrays: Vec<&dyn Array> = arrays.iter().map(|array| &**array).collect();
-                pick(&arrays, &used.places)
+                pick(&arrays, &used.positions)
             });
         }
         facts.text_bytes = columns.iter().skip(DESCRIBED_END).map(text_bytes).sum::<u64>() + distinct_bytes;
@@ -144,7 +147,7 @@ const DESCRIBED_END: usize = 6;
 /// The batches that some records are in, and each record's position in them.
 struct UsedBatches {
     batches: Vec<usize>,
-    places: Vec<(usize, usize)>,
+    positions: Vec<(usize, usize)>,
     /// The same by batch, so that a column is looked at once for each batch.
     moves: Vec<Vec<Move>>,
 }
@@ -157,10 +160,10 @@ struct Move {
 }
 
 impl UsedBatches {
-    fn of(count: usize, rows: &[RowAt]) -> UsedBatches {
+    fn new(count: usize, rows: &[RowAt]) -> UsedBatches {
         let mut numbers: Vec<Option<usize>> = vec![None; count];
         let mut batches = Vec::new();
-        let places: Vec<(usize, usize)> = rows
+        let positions: Vec<(usize, usize)> = rows
             .iter()
             .map(|at| {
                 let number = *numbers[at.batch()].get_or_insert_with(|| {
@@ -171,18 +174,20 @@ impl UsedBatches {
             })
             .collect();
         let mut moves = vec![Vec::new(); batches.len()];
-        for (to, (batch, row)) in (0..).zip(&places) {
+        for (to, (batch, row)) in (0..).zip(&positions) {
             moves[*batch].push(Move { from: u32::try_from(*row).expect("a batch has fewer than 2^32 records"), to });
         }
-        UsedBatches { batches, places, moves }
+        UsedBatches { batches, positions, moves }
     }
 
     /// The values of the records, from the column of each batch.
     fn values<'c, T: Copy + Default + 'c>(&self, column_of: impl Fn(usize) -> &'c [T]) -> Vec<T> {
-        let mut values = vec![T::default(); self.places.len()];
+        let mut values = vec![T::default(); self.positions.len()];
         for (batch, moves) in self.moves.iter().enumerate() {
             let column = column_of(batch);
-            moves.iter().for_each(|at| values[at.to as usize] = column[at.from as usize]);
+            for at in moves.iter() {
+                values[at.to as usize] = column[at.from as usize];
+            }
         }
         values
     }
@@ -202,8 +207,8 @@ impl UsedBatches {
     }
 }
 
-fn pick(columns: &[&dyn Array], places: &[(usize, usize)]) -> ArrayRef {
-    interleave(columns, places)
+fn pick(columns: &[&dyn Array], positions: &[(usize, usize)]) -> ArrayRef {
+    interleave(columns, positions)
         .expect("columns of one layout have one type, and a row group's texts stay far below what offsets can count")
 }
 
@@ -222,7 +227,8 @@ const KNOWN_REPEATS_MIN: usize = 4;
 /// Picks strings from columns with or without a dictionary. The result has a dictionary unless nearly all differ, so
 /// few strings are copied. For a dictionary, also returns the bytes that the strings would take without it.
 fn pick_strings(columns: &[Option<Strings<'_>>], used: &UsedBatches) -> (ArrayRef, u64) {
-    let (columns, records) = (used.with_strings(columns), used.places.len());
+    let columns = used.with_strings(columns);
+    let records = used.positions.len();
     let count: usize = columns.iter().map(|(_, moves)| moves.len()).sum();
     let distinct_max = columns.iter().map(|(column, moves)| match column {
         Strings::Distinct { values, .. } => values.len().min(moves.len()),
@@ -234,7 +240,8 @@ fn pick_strings(columns: &[Option<Strings<'_>>], used: &UsedBatches) -> (ArrayRe
     {
         return distinct;
     }
-    let (mut texts, mut bytes) = (vec![None; records], 0);
+    let mut texts = vec![None; records];
+    let mut bytes = 0;
     for (column, moves) in &columns {
         for at in moves.iter() {
             let text = column.value(at.from as usize);
@@ -243,7 +250,9 @@ fn pick_strings(columns: &[Option<Strings<'_>>], used: &UsedBatches) -> (ArrayRe
         }
     }
     let mut picked = StringBuilder::with_capacity(records, bytes);
-    texts.into_iter().for_each(|text| picked.append_option(text));
+    for text in texts {
+        picked.append_option(text);
+    }
     (Arc::new(picked.finish()), 0)
 }
 
@@ -253,16 +262,19 @@ fn distinct_strings<'c>(
     records: usize,
     count: usize,
 ) -> Option<(ArrayRef, u64)> {
-    let (mut known, mut distinct, mut distinct_bytes) = (TextNumbers::default(), Vec::new(), 0);
+    let mut known = TextNumbers::default();
+    let mut distinct = Vec::new();
+    let mut distinct_bytes = 0;
     let mut number_of = |text: &'c str| {
         let (number, is_new) = known.number(text.as_bytes());
         if is_new {
             distinct.push(text);
             distinct_bytes += text.len() + size_of::<i32>();
         }
-        i32::try_from(number).ok().filter(|_| distinct_bytes <= DICTIONARY_BYTES)
+        if distinct_bytes <= DICTIONARY_BYTES { i32::try_from(number).ok() } else { None }
     };
-    let (mut numbers, mut bytes) = (vec![0; records], (records + 1) * size_of::<i32>());
+    let mut numbers = vec![0; records];
+    let mut bytes = (records + 1) * size_of::<i32>();
     for (column, moves) in columns {
         match *column {
             Strings::Each(texts) => {
@@ -272,14 +284,15 @@ fn distinct_strings<'c>(
                     numbers[at.to as usize] = number_of(text)?;
                 }
             }
-            Strings::Distinct { numbers: own, values } => {
+            Strings::Distinct { numbers: source_numbers, values } => {
                 // The new number and the length of each string that some record has.
                 let mut renumbered: Vec<Option<(i32, usize)>> = vec![None; values.len()];
                 for at in moves.iter() {
-                    let own = own.values()[at.from as usize].cast_unsigned() as usize;
-                    let (number, length) = match renumbered[own] {
+                    let source_number = source_numbers.values()[at.from as usize].cast_unsigned() as usize;
+                    let (number, length) = match renumbered[source_number] {
                         Some(known) => known,
-                        None => *renumbered[own].insert((number_of(values.value(own))?, values.value(own).len())),
+                        None => *renumbered[source_number]
+                            .insert((number_of(values.value(source_number))?, values.value(source_number).len())),
                     };
                     bytes += length;
                     numbers[at.to as usize] = number;
@@ -290,7 +303,9 @@ fn distinct_strings<'c>(
     let nulls = (count < records).then(|| {
         let mut valid = BooleanBufferBuilder::new(records);
         valid.append_n(records, false);
-        columns.iter().flat_map(|(_, moves)| moves.iter()).for_each(|at| valid.set_bit(at.to as usize, true));
+        for at in columns.iter().flat_map(|(_, moves)| moves.iter()) {
+            valid.set_bit(at.to as usize, true);
+        }
         NullBuffer::new(valid.finish())
     });
     let values = Arc::new(StringArray::from_iter_values(distinct));
@@ -298,11 +313,13 @@ fn distinct_strings<'c>(
 }
 
 fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &mut StreamNumbers) -> Vec<u32> {
-    let mut numbers = vec![0; used.places.len()];
+    let mut numbers = vec![0; used.positions.len()];
     for (batch, moves) in batches.iter().zip(&used.moves) {
         let map: Vec<u32> = batch.streams().iter().map(|stream| streams.number(stream)).collect();
         let indexes = batch.stream_indexes();
-        moves.iter().for_each(|at| numbers[at.to as usize] = map[indexes[at.from as usize] as usize]);
+        for at in moves.iter() {
+            numbers[at.to as usize] = map[indexes[at.from as usize] as usize];
+        }
     }
     numbers
 }
@@ -310,14 +327,16 @@ fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &mut Str
 /// The columns `service`, `resource` and `scope`: each distinct stream of the row group once, and an index into that
 /// list for each record.
 fn describe(numbers: &[u32], streams: &StreamNumbers) -> [ArrayRef; 3] {
-    let mut places: HashMap<u32, i32> = HashMap::new();
-    let (mut services, mut resources, mut scopes) = (StringBuilder::new(), StringBuilder::new(), StringBuilder::new());
+    let mut positions: HashMap<u32, i32> = HashMap::new();
+    let mut services = StringBuilder::new();
+    let mut resources = StringBuilder::new();
+    let mut scopes = StringBuilder::new();
     let mut has_service = Vec::new();
     let mut keys: Vec<i32> = Vec::with_capacity(numbers.len());
     // Records of one stream follow each other.
     for run in numbers.chunk_by(|left, right| left == right) {
-        let next = i32::try_from(places.len()).expect("a row group has few streams");
-        let key = *places.entry(run[0]).or_insert_with(|| {
+        let next = i32::try_from(positions.len()).expect("a row group has few streams");
+        let key = *positions.entry(run[0]).or_insert_with(|| {
             let texts = streams.texts(run[0]);
             services.append_value(streams.service(run[0]).unwrap_or_default());
             has_service.push(streams.service(run[0]).is_some());

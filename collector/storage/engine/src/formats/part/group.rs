@@ -11,7 +11,7 @@ use crate::formats::part::index_file::Section;
 use crate::formats::part::list_column::ListColumn;
 use crate::formats::part::open::{Contents, OpenFile, Ranges};
 use crate::formats::part::records_file::PackedChunk;
-use crate::formats::part::rollup::KeyPlace;
+use crate::formats::part::rollup::KeyLocation;
 use crate::formats::part::schema::FileLayout;
 use crate::formats::part::text_pages::TextPages;
 use crate::formats::part::thrift::Unfamiliar;
@@ -64,7 +64,8 @@ impl StoredGroup {
     /// Opens some of its records as a batch, by their ascending numbers. Pages that hold none of them are not unpacked.
     pub fn open_only(mut self, rows: &[usize]) -> Batch {
         debug_assert!(
-            rows.is_sorted_by(|one, next| one < next) && rows.last().is_none_or(|last| *last < self.all_records())
+            rows.is_sorted_by(|current, next| current < next)
+                && rows.last().is_none_or(|last| *last < self.all_records())
         );
         self.only = Some(rows.into());
         self.open()
@@ -110,8 +111,8 @@ impl StoredGroup {
     }
 
     /// Where its part stores the values of an attribute key.
-    pub fn key_place(&self, key: &str) -> KeyPlace {
-        self.contents.key_place(key).unwrap_or(KeyPlace::Anywhere)
+    pub fn key_location(&self, key: &str) -> KeyLocation {
+        self.contents.key_location(key).unwrap_or(KeyLocation::Anywhere)
     }
 
     /// False when no record of its part has an attribute of its own whose key passes the test.
@@ -124,7 +125,7 @@ impl StoredGroup {
     /// True when all values of a key are strings in one column, so that the word set of values covers them.
     pub fn has_strings_in_column_only(&self, key: &str) -> bool {
         let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
-        matches!(self.key_place(key), KeyPlace::Column(number) if is_of_strings(number))
+        matches!(self.key_location(key), KeyLocation::Column(number) if is_of_strings(number))
     }
 
     /// For each record the number of its message's shape; null when it has none.
@@ -182,11 +183,11 @@ impl StoredGroup {
     pub(crate) fn may_hold_characters(&self, typed: Option<usize>, folded: CharacterSet) -> bool {
         let Ok(characters) = self.contents.characters(self.number) else { return true };
         characters.as_ref().as_ref().is_none_or(|characters| {
-            let own = match typed {
+            let characters = match typed {
                 Some(number) => characters.typed.get(number).copied(),
                 None => Some(characters.rest),
             };
-            own.is_none_or(|own| own.may_fold_to(folded))
+            characters.is_none_or(|characters| characters.may_fold_to(folded))
         })
     }
 
@@ -211,7 +212,7 @@ impl StoredGroup {
     /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
     /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
-        let (leaf, column) = self.whole_leaf(self.file_layout().of_batch_column(index))?;
+        let (leaf, column) = self.whole_leaf(self.file_layout().for_batch_column(index))?;
         column.dictionary_page_offset()?;
         let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
         let records = self.all_records();
@@ -236,7 +237,7 @@ impl StoredGroup {
 
     /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
     pub(crate) fn load(&self, index: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
-        let column = self.read(self.contents.file_layout.of_batch_column(index), distinct)?;
+        let column = self.read(self.contents.file_layout.for_batch_column(index), distinct)?;
         let column = if index == TIME { plain_times(&column) } else { Some(column) };
         let expected = self.data_type(index);
         match column.filter(|column| is_same_type(column.data_type(), &expected) && column.len() == self.records()) {
@@ -294,21 +295,22 @@ impl StoredGroup {
         let contents = &*self.contents;
         let leaves = contents.leaves.get(root).cloned();
         let leaves = leaves.ok_or_else(|| PartError::malformed(&contents.path, format!("it has no column {root}")))?;
-        let chunk = |leaf| {
-            let ranges = vec![contents.read_chunk(&self.file, self.number, leaf)?];
-            let bytes = Ranges { file_bytes: contents.bytes, ranges };
-            let metadata = contents.metadata.metadata().row_group(self.number).column(leaf).clone();
-            Ok(PackedChunk { bytes, metadata, records: self.all_records() as u64 })
-        };
-        leaves.map(chunk).collect()
+        leaves
+            .map(|leaf| {
+                let ranges = vec![contents.read_chunk(&self.file, self.number, leaf)?];
+                let bytes = Ranges { file_bytes: contents.bytes, ranges };
+                let metadata = contents.metadata.metadata().row_group(self.number).column(leaf).clone();
+                Ok(PackedChunk { bytes, metadata, records: self.all_records() as u64 })
+            })
+            .collect()
     }
 
     /// The pages of its messages; `None` where there are no messages, or when only some records are read.
     pub(crate) fn text_pages(&self) -> Option<TextPages> {
         let text = COMMON_COLUMNS + self.layout.message()?.text;
-        let leaf = self.contents.leaves.get(self.contents.file_layout.of_batch_column(text))?.start;
+        let leaf = self.contents.leaves.get(self.contents.file_layout.for_batch_column(text))?.start;
         let pages = TextPages::new(self.contents.clone(), self.file.clone(), self.number, leaf, self.records());
-        Some(pages).filter(|_| self.only.is_none())
+        if self.only.is_none() { Some(pages) } else { None }
     }
 
     /// A column of empty values.
@@ -327,10 +329,15 @@ impl StoredGroup {
     /// Reads a column of the file.
     pub(crate) fn read(&self, root: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
         let contents = &*self.contents;
-        let missing = || PartError::malformed(&contents.path, format!("it has no column {root}"));
-        let leaves = contents.leaves.get(root).cloned().ok_or_else(missing)?;
-        let read = |leaf| contents.read_chunk(&self.file, self.number, leaf);
-        let ranges = leaves.clone().map(read).collect::<Result<Vec<(u64, Bytes)>, _>>()?;
+        let leaves = contents
+            .leaves
+            .get(root)
+            .cloned()
+            .ok_or_else(|| PartError::malformed(&contents.path, format!("it has no column {root}")))?;
+        let ranges = leaves
+            .clone()
+            .map(|leaf| contents.read_chunk(&self.file, self.number, leaf))
+            .collect::<Result<Vec<(u64, Bytes)>, _>>()?;
         // The library reads the forms that this program does not write, and reports damage.
         if let Ok(column) = self.read_by_hand(root, leaves, &ranges, distinct) {
             return Ok(column);
@@ -408,8 +415,8 @@ impl StoredGroup {
 
     /// Reads a column of the file that must have this type.
     pub(crate) fn read_as(&self, root: usize, expected: &DataType) -> Result<ArrayRef, PartError> {
-        let is_right = |column: &ArrayRef| is_same_type(column.data_type(), expected) && column.len() == self.records();
-        let column = Some(self.read(root, None)?).filter(is_right);
+        let column = Some(self.read(root, None)?)
+            .filter(|column| is_same_type(column.data_type(), expected) && column.len() == self.records());
         column.ok_or_else(|| self.malformed(&format!("column {root} is not of type {expected}")))
     }
 
@@ -422,11 +429,11 @@ impl StoredGroup {
     }
 
     fn value_count(&self, root: usize) -> Option<u64> {
-        let nulls = self.chunk_of(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
+        let nulls = self.chunk(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
         (self.all_records() as u64).checked_sub(nulls?)
     }
 
-    fn chunk_of(&self, root: usize) -> Option<&ColumnChunkMetaData> {
+    fn chunk(&self, root: usize) -> Option<&ColumnChunkMetaData> {
         self.contents.metadata.metadata().row_group(self.number).columns().get(self.contents.leaves.get(root)?.start)
     }
 }
@@ -443,7 +450,8 @@ impl StoredGroup {
         let metadata = &self.contents.metadata;
         let data_type = metadata.schema().fields().get(root).ok_or(Unfamiliar)?.data_type();
         let group = metadata.metadata().row_group(self.number);
-        let (records, only) = (self.all_records(), self.only.as_deref());
+        let records = self.all_records();
+        let only = self.only.as_deref();
         let leaves: Vec<(&[u8], &ColumnChunkMetaData)> =
             leaves.zip(chunks).map(|(leaf, (_, chunk))| (&chunk[..], group.column(leaf))).collect();
         match leaves.as_slice() {

@@ -36,16 +36,16 @@ struct Entry {
 
 /// A value that is read again when it is not in memory.
 #[derive(Debug)]
-pub(crate) struct Cached<T> {
+pub(crate) struct CachedValue<T> {
     last: Mutex<Last<T>>,
 }
 
 /// The value that was read last, and its mark of recent use, which the cache checks.
 type Last<T> = (Weak<T>, Arc<AtomicBool>);
 
-impl<T> Default for Cached<T> {
+impl<T> Default for CachedValue<T> {
     fn default() -> Self {
-        Cached { last: Mutex::new((Weak::new(), Arc::default())) }
+        CachedValue { last: Mutex::new((Weak::new(), Arc::default())) }
     }
 }
 
@@ -104,7 +104,7 @@ impl Entry {
     }
 }
 
-impl<T: Send + Sync + 'static> Cached<T> {
+impl<T: Send + Sync + 'static> CachedValue<T> {
     /// Returns the value, and reads it when it is not in memory. `read` also returns its size in bytes.
     ///
     /// Two concurrent callers may both read it; no lock is held while the disk is read.

@@ -96,14 +96,14 @@ struct SectionLocation {
 pub(crate) struct IndexWriter {
     path: PathBuf,
     file: Box<dyn DiskFile>,
-    places: Vec<SectionLocation>,
+    locations: Vec<SectionLocation>,
     written: u64,
 }
 
 impl IndexWriter {
     pub(crate) fn create(disk: &dyn Disk, path: &Path) -> Result<IndexWriter, PartError> {
         let file = disk.open(path, OpenMode::CreateNew).map_err(PartError::disk("create", path))?;
-        let mut writer = IndexWriter { path: path.to_path_buf(), file, places: Vec::new(), written: 0 };
+        let mut writer = IndexWriter { path: path.to_path_buf(), file, locations: Vec::new(), written: 0 };
         let mut header = MAGIC.to_vec();
         header.extend(VERSION.to_le_bytes());
         header.extend(0u32.to_le_bytes());
@@ -113,7 +113,7 @@ impl IndexWriter {
 
     /// Adds a section; `group` is 0 for those of the whole part.
     pub(crate) fn add(&mut self, section: Section, group: u32, bytes: &[u8]) -> Result<(), PartError> {
-        let place = SectionLocation {
+        let location = SectionLocation {
             section: section.number(),
             group,
             offset: self.written,
@@ -121,22 +121,22 @@ impl IndexWriter {
             crc32c: crc32c::crc32c(bytes),
         };
         self.append(bytes)?;
-        self.places.push(place);
+        self.locations.push(location);
         Ok(())
     }
 
     /// Writes the directory and makes the file durable.
     pub(crate) fn finish(mut self) -> Result<FileFacts, PartError> {
-        let mut tail = Vec::with_capacity(self.places.len() * ENTRY_BYTES + TRAILER_BYTES);
-        for place in &self.places {
-            tail.extend(place.section.to_le_bytes());
-            tail.extend(place.group.to_le_bytes());
-            tail.extend(place.offset.to_le_bytes());
-            tail.extend(place.bytes.to_le_bytes());
-            tail.extend(place.crc32c.to_le_bytes());
+        let mut tail = Vec::with_capacity(self.locations.len() * ENTRY_BYTES + TRAILER_BYTES);
+        for location in &self.locations {
+            tail.extend(location.section.to_le_bytes());
+            tail.extend(location.group.to_le_bytes());
+            tail.extend(location.offset.to_le_bytes());
+            tail.extend(location.bytes.to_le_bytes());
+            tail.extend(location.crc32c.to_le_bytes());
         }
         let sum = crc32c::crc32c(&tail);
-        let count = u32::try_from(self.places.len()).unwrap_or(u32::MAX);
+        let count = u32::try_from(self.locations.len()).unwrap_or(u32::MAX);
         tail.extend(count.to_le_bytes());
         tail.extend(sum.to_le_bytes());
         tail.extend(MAGIC);
@@ -158,12 +158,12 @@ impl IndexWriter {
 pub(crate) struct IndexReader {
     path: PathBuf,
     disk: Arc<dyn Disk>,
-    places: Vec<SectionLocation>,
+    locations: Vec<SectionLocation>,
 }
 
 impl std::fmt::Debug for IndexReader {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.debug_struct("IndexReader").field("path", &self.path).field("sections", &self.places.len()).finish()
+        out.debug_struct("IndexReader").field("path", &self.path).field("sections", &self.locations.len()).finish()
     }
 }
 
@@ -196,7 +196,8 @@ impl IndexReader {
         if trailer.last_chunk::<8>() != Some(MAGIC) {
             return Err(PartError::malformed(path, "it does not end with the magic bytes of an index"));
         }
-        let (count, expected) = (number(&trailer, 0), number(&trailer, 4));
+        let count = number(&trailer, 0);
+        let expected = number(&trailer, 4);
         let bytes = u64::from(count) * ENTRY_BYTES as u64;
         let offset = trailer_at.checked_sub(bytes).filter(|at| *at >= HEADER_BYTES);
         let offset = offset.ok_or_else(|| PartError::malformed(path, "its directory is longer than the file"))?;
@@ -204,7 +205,7 @@ impl IndexReader {
         check(path, "directory", offset, &directory, expected)?;
         // The directory of another index would pass its own checksum too.
         check(path, "directory", offset, &[&directory[..], &trailer[..]].concat(), facts.tail_crc32c)?;
-        let places: Vec<SectionLocation> = directory
+        let locations: Vec<SectionLocation> = directory
             .chunks_exact(ENTRY_BYTES)
             .map(|entry| SectionLocation {
                 section: number(entry, 0),
@@ -214,29 +215,33 @@ impl IndexReader {
                 crc32c: number(entry, 24),
             })
             .collect();
-        let fits = |place: &SectionLocation| place.offset.checked_add(place.bytes).is_some_and(|end| end <= offset);
-        if !places.iter().all(fits) {
+        if !locations
+            .iter()
+            .all(|location| location.offset.checked_add(location.bytes).is_some_and(|end| end <= offset))
+        {
             return Err(PartError::malformed(path, "a section extends beyond the file"));
         }
-        Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), places })
+        Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), locations })
     }
 
     /// The bytes of a section, checked; `None` when there is none.
     pub(crate) fn section(&self, section: Section, group: u32) -> Result<Option<Vec<u8>>, PartError> {
         let number = section.number();
-        let Some(place) = self.places.iter().find(|place| place.section == number && place.group == group) else {
+        let Some(location) =
+            self.locations.iter().find(|location| location.section == number && location.group == group)
+        else {
             return Ok(None);
         };
-        let length = usize::try_from(place.bytes).map_err(|_| PartError::malformed(&self.path, section.name()))?;
-        let bytes = open_and_read_at(&*self.disk, &self.path, place.offset, length)?;
-        check(&self.path, section.name(), place.offset, &bytes, place.crc32c)?;
+        let length = usize::try_from(location.bytes).map_err(|_| PartError::malformed(&self.path, section.name()))?;
+        let bytes = open_and_read_at(&*self.disk, &self.path, location.offset, length)?;
+        check(&self.path, section.name(), location.offset, &bytes, location.crc32c)?;
         Ok(Some(bytes))
     }
 
     /// Like `section`, for a section that every index has.
     pub(crate) fn required(&self, section: Section, group: u32) -> Result<Vec<u8>, PartError> {
-        let missing = || PartError::malformed(&self.path, format!("it has no {}", section.name()));
-        self.section(section, group)?.ok_or_else(missing)
+        self.section(section, group)?
+            .ok_or_else(|| PartError::malformed(&self.path, format!("it has no {}", section.name())))
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -245,10 +250,10 @@ impl IndexReader {
 
     /// Reads every section and compares its checksum.
     pub(crate) fn verify(&self) -> Result<(), PartError> {
-        for place in &self.places {
-            let length = usize::try_from(place.bytes).map_err(|_| PartError::malformed(&self.path, "a section"))?;
-            let bytes = open_and_read_at(&*self.disk, &self.path, place.offset, length)?;
-            check(&self.path, "section", place.offset, &bytes, place.crc32c)?;
+        for index in &self.locations {
+            let length = usize::try_from(index.bytes).map_err(|_| PartError::malformed(&self.path, "a section"))?;
+            let bytes = open_and_read_at(&*self.disk, &self.path, index.offset, length)?;
+            check(&self.path, "section", index.offset, &bytes, index.crc32c)?;
         }
         Ok(())
     }
@@ -268,15 +273,16 @@ pub(crate) fn read_at(file: &dyn DiskFile, path: &Path, offset: u64, bytes: usiz
 }
 
 /// For fuzzing: makes the checksums of arbitrary bytes valid, for the directory and for each section within bounds.
-pub(crate) fn mend_index_checksums(bytes: &mut [u8]) {
+pub(crate) fn repair_index_checksums(bytes: &mut [u8]) {
     let Some(trailer_at) = bytes.len().checked_sub(TRAILER_BYTES) else { return };
     let count = number(bytes, trailer_at) as usize;
     let Some(directory_at) = count.checked_mul(ENTRY_BYTES).and_then(|bytes| trailer_at.checked_sub(bytes)) else {
         return;
     };
     for at in (directory_at..trailer_at).step_by(ENTRY_BYTES) {
-        let place = |at: usize| usize::try_from(wide(bytes, at)).unwrap_or(usize::MAX);
-        let (offset, length) = (place(at + 8), place(at + 16));
+        let index = |at: usize| usize::try_from(wide(bytes, at)).unwrap_or(usize::MAX);
+        let offset = index(at + 8);
+        let length = index(at + 16);
         let section = bytes.get(offset..).and_then(|rest| rest.get(..length));
         if let Some(sum) = section.map(crc32c::crc32c) {
             bytes[at + 24..at + 28].copy_from_slice(&sum.to_le_bytes());

@@ -12,7 +12,7 @@ use arrow_array::Array;
 
 /// What is known of an input's deleted records.
 #[derive(Debug, Default)]
-pub(crate) struct LeftOut {
+pub(crate) struct DeletedRecords {
     /// How many there are.
     pub(crate) records: u64,
     /// All of its records.
@@ -23,18 +23,18 @@ pub(crate) struct LeftOut {
     left_shapes: Vec<bool>,
 }
 
-impl LeftOut {
+impl DeletedRecords {
     /// Examines an input. Reads a few columns of the row groups that may lose records; if some do, also the shapes of all row
     /// groups.
-    pub(crate) fn of(
+    pub(crate) fn new(
         number: usize,
         part: &Part,
         selection: Selection<'_>,
         layout: &Layout,
-    ) -> Result<LeftOut, MergeFailure> {
+    ) -> Result<DeletedRecords, MergeFailure> {
         let groups = part.groups().map_err(|error| MergeFailure::input(number, &error))?;
         let all = groups.iter().map(|group| group.records() as u64).sum();
-        let mut left_out = LeftOut { all, ..LeftOut::default() };
+        let mut left_out = DeletedRecords { all, ..DeletedRecords::default() };
         for group in
             groups.iter().filter(|group| selection.window.is_some() || selection.hidden.meets(group.sequence_range()))
         {
@@ -44,7 +44,8 @@ impl LeftOut {
             left_out.records += stays.iter().filter(|stays| !**stays).count() as u64;
         }
         if left_out.records > 0 && layout.message().is_some() {
-            let (mut used, mut left) = (Vec::new(), Vec::new());
+            let mut used = Vec::new();
+            let mut left = Vec::new();
             for group in groups {
                 let batch = group.open();
                 mark_shapes(&batch, selection.staying(layout, &batch), &mut used, &mut left);

@@ -6,7 +6,7 @@
 
 use crate::formats::part::chunk_pages::{PackedPage, PageKind};
 use crate::formats::part::column_values::{Dictionary, PageValues, Rows, gather};
-use crate::formats::part::flat_column::pages_of;
+use crate::formats::part::flat_column::chunk_pages;
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
 use crate::limits::ENTRIES_PER_RECORD_MAX;
@@ -88,7 +88,7 @@ impl Leaf {
         if (described.max_rep_level(), described.max_def_level()) != (1, 1) {
             return Err(Unfamiliar);
         }
-        let mut pages = pages_of(chunk, column)?;
+        let mut pages = chunk_pages(chunk, column)?;
         let mut page = pages.next()?.ok_or(Unfamiliar)?;
         let mut dictionary = None;
         if page.kind == PageKind::Dictionary {

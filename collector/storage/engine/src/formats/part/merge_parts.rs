@@ -20,13 +20,13 @@ use crate::formats::layout::Layout;
 use crate::formats::part::error::PartError;
 use crate::formats::part::gather::Gatherer;
 use crate::formats::part::group::StoredGroup;
-use crate::formats::part::left_out::LeftOut;
+use crate::formats::part::left_out::DeletedRecords;
 use crate::formats::part::open::Part;
 use crate::formats::part::schema::ColumnKeys;
 use crate::formats::part::selection::Selection;
 use crate::formats::part::splice::spliced;
 use crate::formats::part::stream_numbers::StreamNumbers;
-use crate::formats::part::words::{Lettered, WordReader};
+use crate::formats::part::words::{LetteredShapes, WordReader};
 use crate::formats::part::write::{
     LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, WrittenPart, costs, next_group,
 };
@@ -64,7 +64,7 @@ impl MergeFailure {
 
 /// The result of a merge.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Merged {
+pub(crate) struct MergeOutput {
     /// The part; `None`, and no directory, when all records were deleted.
     pub(crate) written: Option<WrittenPart>,
     /// Records that were not selected.
@@ -83,13 +83,13 @@ pub(crate) fn merge_parts<'a>(
     selection: impl Into<Selection<'a>>,
     settings: &PartSettings,
     is_stopped: &dyn Fn() -> bool,
-) -> Result<Merged, MergeFailure> {
+) -> Result<MergeOutput, MergeFailure> {
     let selection = selection.into();
     verify(inputs, is_stopped)?;
     let left_out = left_out(inputs, selection, layout, is_stopped)?;
     let left_out_count = left_out.iter().map(|input| input.records).sum();
-    if left_out.iter().all(LeftOut::is_all) {
-        return Ok(Merged { written: None, left_out: left_out_count, spliced: 0 });
+    if left_out.iter().all(DeletedRecords::is_all) {
+        return Ok(MergeOutput { written: None, left_out: left_out_count, spliced: 0 });
     }
     let mut groups = groups_in_order(inputs)?;
     groups.retain(|source| !selection.skips(&source.group));
@@ -103,12 +103,12 @@ pub(crate) fn merge_parts<'a>(
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir)).map_err(MergeFailure::Output)?;
     let writer = PartWriter::create(disk, dir, layout, keys, &texts, settings).map_err(MergeFailure::Output)?;
-    let mut merging = Merging {
+    let mut merging = ActiveMerge {
         layout,
         settings,
         selection,
         writer,
-        lettered: Lettered::of(shapes.forms()),
+        lettered: LetteredShapes::from_forms(shapes.forms()),
         shapes,
         shape_numbers,
         streams: StreamNumbers::default(),
@@ -132,10 +132,10 @@ pub(crate) fn merge_parts<'a>(
             None => merging.write_all(is_stopped)?,
         }
     }
-    let Merging { writer, streams, shapes, spliced, .. } = merging;
+    let ActiveMerge { writer, streams, shapes, spliced, .. } = merging;
     let written = writer.finish(&streams, shapes.forms(), settings).map_err(MergeFailure::Output)?;
     disk.sync_dir(dir).map_err(PartError::disk("sync", dir)).map_err(MergeFailure::Output)?;
-    Ok(Merged { written: Some(written), left_out: left_out_count, spliced })
+    Ok(MergeOutput { written: Some(written), left_out: left_out_count, spliced })
 }
 
 fn go_on(is_stopped: &dyn Fn() -> bool) -> Result<(), MergeFailure> {
@@ -156,11 +156,11 @@ fn left_out(
     selection: Selection<'_>,
     layout: &Layout,
     is_stopped: &dyn Fn() -> bool,
-) -> Result<Vec<LeftOut>, MergeFailure> {
+) -> Result<Vec<DeletedRecords>, MergeFailure> {
     let mut all = Vec::with_capacity(inputs.len());
     for (number, part) in inputs.iter().enumerate() {
         go_on(is_stopped)?;
-        all.push(LeftOut::of(number, part, selection, layout)?);
+        all.push(DeletedRecords::new(number, part, selection, layout)?);
     }
     Ok(all)
 }
@@ -192,7 +192,8 @@ fn column_keys(
     selection: Selection<'_>,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<ColumnKeys, MergeFailure> {
-    let (mut counts, mut body_counts) = (KeyCounts::default(), BodyKeyCounts::default());
+    let mut counts = KeyCounts::default();
+    let mut body_counts = BodyKeyCounts::default();
     for source in sources {
         go_on(is_stopped)?;
         let batch = source.group.clone().open();
@@ -210,7 +211,9 @@ fn column_keys(
         let is_tiny = source.group.body_keys().is_empty() && batch.len() <= TINY_GROUP_RECORDS;
         if let Some(bodies) = is_tiny.then(|| layout.bodies(|column| batch.own_column(column))).flatten() {
             let rows = (0..batch.len()).filter(|row| stays.as_ref().is_none_or(|stays| stays[*row]));
-            rows.for_each(|row| count_keys(bodies, row, &mut body_counts));
+            for row in rows {
+                count_keys(bodies, row, &mut body_counts);
+            }
         }
         match stays {
             Some(stays) => counts.add_some(&batch, &|row| stays[row]),
@@ -230,7 +233,7 @@ fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {
 }
 
 /// The shapes of all inputs, numbered in the order of their texts, in a table that accepts no others.
-fn shapes(inputs: &[&Part], left_out: &[LeftOut], limits: ShapeLimits) -> Result<ShapeTable, MergeFailure> {
+fn shapes(inputs: &[&Part], left_out: &[DeletedRecords], limits: ShapeLimits) -> Result<ShapeTable, MergeFailure> {
     let mut all = ShapeTable::new(limits);
     for ((number, part), left_out) in inputs.iter().enumerate().zip(left_out) {
         let mut shape_number = 0;
@@ -273,16 +276,18 @@ fn shape_numbers(inputs: &[&Part], table: &mut ShapeTable) -> Result<Vec<Vec<Opt
 /// shape that a deleted record had are discarded.
 fn join_forms(
     inputs: &[&Part],
-    left_out: &[LeftOut],
+    left_out: &[DeletedRecords],
     shape_numbers: &[Vec<Option<u32>>],
     table: &mut ShapeTable,
 ) -> Result<(), MergeFailure> {
     for (number, part) in inputs.iter().enumerate() {
         let forms = part.forms().map_err(|error| MergeFailure::input(number, &error))?;
-        for (shape, own) in (0..).zip(&shape_numbers[number]) {
-            if let Some(own) = own.filter(|_| left_out[number].has_shape(shape as usize)) {
+        for (shape, mapped) in (0..).zip(&shape_numbers[number]) {
+            if let Some(mapped) = *mapped
+                && left_out[number].has_shape(shape as usize)
+            {
                 let forms = forms.as_ref().as_ref().filter(|_| !left_out[number].had_shape(shape as usize));
-                table.join_forms(own, forms.and_then(|forms| forms.of(shape)));
+                table.join_forms(mapped, forms.and_then(|forms| forms.get(shape)));
             }
         }
     }
@@ -294,13 +299,13 @@ fn join_forms(
 const WAITING_SHARE: usize = 4;
 
 /// A merge in progress.
-struct Merging<'a> {
+struct ActiveMerge<'a> {
     layout: &'a Layout,
     settings: &'a PartSettings,
     selection: Selection<'a>,
     writer: PartWriter<'a>,
     shapes: ShapeTable,
-    lettered: Lettered,
+    lettered: LetteredShapes,
     /// By input.
     shape_numbers: Vec<Vec<Option<u32>>>,
     streams: StreamNumbers,
@@ -316,7 +321,7 @@ struct Merging<'a> {
     spliced: u64,
 }
 
-impl Merging<'_> {
+impl ActiveMerge<'_> {
     /// Copies a row group without repacking if it is large, loses no records, and overlaps nothing in time: no
     /// pending record is newer than its start, and no unopened one (from `next_start` on) is older than its end.
     /// Otherwise does nothing and returns false.
@@ -328,7 +333,8 @@ impl Merging<'_> {
     ) -> Result<bool, MergeFailure> {
         let InputGroup { input, group } = source;
         let is_large = is_share(group.records(), group.text_bytes(), LARGE_SHARE, self.settings);
-        let (start, last) = (group.time_range().start.0, group.time_range().end.0.saturating_sub(1));
+        let start = group.time_range().start.0;
+        let last = group.time_range().end.0.saturating_sub(1);
         let waiting = self.rows.last().map(|(newest, _, _)| *newest);
         let is_before = next_start.is_none_or(|next| last <= next);
         let is_behind = waiting.is_none_or(|newest| newest <= start && self.are_many_waiting());
@@ -363,9 +369,9 @@ impl Merging<'_> {
         let batch = Arc::new(source.group.open());
         let number = self.open.len();
         let stays = self.selection.staying(self.layout, &batch);
-        let places = batch.times().iter().zip(batch.sequences()).enumerate();
-        let places = places.filter(|(row, _)| stays.as_ref().is_none_or(|stays| stays[*row]));
-        self.rows.extend(places.map(|(row, (time, sequence))| (*time, *sequence, RowAt::new(number, row))));
+        let positions = batch.times().iter().zip(batch.sequences()).enumerate();
+        let positions = positions.filter(|(row, _)| stays.as_ref().is_none_or(|stays| stays[*row]));
+        self.rows.extend(positions.map(|(row, (time, sequence))| (*time, *sequence, RowAt::new(number, row))));
         sound(source.input, &batch)?;
         self.rows.sort_unstable_by_key(|(time, sequence, _)| (*time, *sequence));
         self.open.push(batch);
@@ -418,9 +424,11 @@ impl Merging<'_> {
     /// Releases the row groups whose records are all written.
     fn close_written(&mut self) {
         let mut is_left = vec![false; self.open.len()];
-        self.rows.iter().for_each(|(_, _, at)| is_left[at.batch()] = true);
-        let number = |batch: usize| is_left[..batch].iter().filter(|is_left| **is_left).count();
-        let numbers: Vec<usize> = (0..is_left.len()).map(number).collect();
+        for (_, _, at) in self.rows.iter() {
+            is_left[at.batch()] = true;
+        }
+        let numbers: Vec<usize> =
+            (0..is_left.len()).map(|batch| is_left[..batch].iter().filter(|is_left| **is_left).count()).collect();
         for (_, _, at) in &mut self.rows {
             *at = RowAt::new(numbers[at.batch()], at.row());
         }

@@ -11,9 +11,9 @@ use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
 use crate::formats::part::group::StoredGroup;
 use crate::formats::part::group_facts::{self, GroupFacts};
-use crate::formats::part::index_cache::{Cached, IndexCache};
+use crate::formats::part::index_cache::{CachedValue, IndexCache};
 use crate::formats::part::index_file::{IndexReader, Section, check, number, read_at};
-use crate::formats::part::rollup::{KeyPlace, OtherKeys, Rollup};
+use crate::formats::part::rollup::{KeyLocation, OtherKeys, Rollup};
 use crate::formats::part::schema::{ColumnKeys, FileLayout, reading_schema};
 use crate::formats::part::stream_numbers;
 use crate::formats::part::summary::{StoredPiece, decode_pieces};
@@ -43,7 +43,7 @@ pub struct Part {
     layout: Arc<Layout>,
     files: PartFiles,
     cache: Arc<IndexCache>,
-    contents: Cached<Contents>,
+    contents: CachedValue<Contents>,
     /// Damage to a section of the index that queries can do without.
     index_damage: Arc<OnceLock<String>>,
 }
@@ -66,27 +66,27 @@ pub(crate) struct Contents {
     /// The cache may hold this value, so a strong reference would form a cycle.
     cache: Weak<IndexCache>,
     index_damage: Arc<OnceLock<String>>,
-    shapes: Cached<ShapeIndex>,
-    shape_list: Cached<ShapeList>,
-    forms: Cached<Option<ShapeForms>>,
+    shapes: CachedValue<ShapeIndex>,
+    shape_list: CachedValue<ShapeList>,
+    forms: CachedValue<Option<ShapeForms>>,
     /// By stream, then for each typed column.
-    rollups: Vec<Cached<Option<Rollup>>>,
-    other_keys: Cached<Option<OtherKeys>>,
-    summary_pieces: Cached<Vec<StoredPiece>>,
+    rollups: Vec<CachedValue<Option<Rollup>>>,
+    other_keys: CachedValue<Option<OtherKeys>>,
+    summary_pieces: CachedValue<Vec<StoredPiece>>,
     /// The locations of the keys that were looked up.
-    key_places: Mutex<HashMap<Box<str>, KeyPlace>>,
+    key_locations: Mutex<HashMap<Box<str>, KeyLocation>>,
     group_words: Vec<GroupWords>,
 }
 
 /// The cached word sets of a row group.
 #[derive(Default)]
 struct GroupWords {
-    messages: Cached<Option<WordSet>>,
-    values: Cached<Option<WordSet>>,
-    letters: Cached<Option<LetterTrigrams>>,
-    value_letters: Cached<Option<LetterTrigrams>>,
-    characters: Cached<Option<ColumnCharacters>>,
-    spellings: Cached<Vec<u8>>,
+    messages: CachedValue<Option<WordSet>>,
+    values: CachedValue<Option<WordSet>>,
+    letters: CachedValue<Option<LetterTrigrams>>,
+    value_letters: CachedValue<Option<LetterTrigrams>>,
+    characters: CachedValue<Option<ColumnCharacters>>,
+    spellings: CachedValue<Vec<u8>>,
 }
 
 impl std::fmt::Debug for Part {
@@ -113,7 +113,7 @@ impl Part {
         files: PartFiles,
         cache: Arc<IndexCache>,
     ) -> Part {
-        Part { disk, dir, layout, files, cache, contents: Cached::default(), index_damage: Arc::default() }
+        Part { disk, dir, layout, files, cache, contents: CachedValue::default(), index_damage: Arc::default() }
     }
 
     /// The directory.
@@ -153,14 +153,16 @@ impl Part {
     }
 
     /// Where the values of an attribute key are stored.
-    pub fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
-        self.contents()?.key_place(key)
+    pub fn key_location(&self, key: &str) -> Result<KeyLocation, PartError> {
+        self.contents()?.key_location(key)
     }
 
     /// Passes the keys of its records' own attributes to `each`. False when they were too many to be listed, so that
     /// some are missing.
     pub fn for_each_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
-        self.contents()?.typed.iter().for_each(|typed| each(&typed.key));
+        for typed in self.contents()?.typed.iter() {
+            each(&typed.key);
+        }
         self.for_each_rest_key(each)
     }
 
@@ -267,10 +269,11 @@ impl Part {
     /// How many records each row group has, by the records' own footer.
     pub(crate) fn record_counts(&self) -> Result<Vec<u32>, PartError> {
         let (_, metadata) = self.read_metadata(&self.dir.join(RECORDS_FILE))?;
-        let malformed = || PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length");
         let count = |rows: i64| u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX);
         let counts = metadata.metadata().row_groups().iter().map(|group| count(group.num_rows()));
-        counts.collect::<Option<Vec<u32>>>().ok_or_else(malformed)
+        counts
+            .collect::<Option<Vec<u32>>>()
+            .ok_or_else(|| PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length"))
     }
 
     /// The length of the records file, and its footer, which is compared with the manifest.
@@ -288,12 +291,12 @@ impl Part {
         }
         let ranges = Ranges { file_bytes: length, ranges: vec![(tail_at, tail.into())] };
         let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
-        let load = || ArrowReaderMetadata::load(&ranges, options);
-        let metadata = PartError::guard_parquet("read the footer of", path, load)?;
-        if !metadata.metadata().row_groups().iter().all(has_possible_places) {
+        let metadata =
+            PartError::guard_parquet("read the footer of", path, || ArrowReaderMetadata::load(&ranges, options))?;
+        if !metadata.metadata().row_groups().iter().all(has_possible_positions) {
             return Err(PartError::malformed(path, "a column chunk has a negative offset or length"));
         }
-        let schema = reading_schema(metadata.schema(), FileLayout::of(&self.layout).first_typed());
+        let schema = reading_schema(metadata.schema(), FileLayout::new(&self.layout).first_typed());
         let options = ArrowReaderOptions::new().with_schema(Arc::new(schema));
         let metadata = ArrowReaderMetadata::try_new(metadata.metadata().clone(), options)
             .map_err(PartError::parquet("read the footer of", path))?;
@@ -303,14 +306,14 @@ impl Part {
     fn read_contents(&self) -> Result<Contents, PartError> {
         let path = self.dir.join(RECORDS_FILE);
         let (length, metadata) = self.read_metadata(&path)?;
-        let file_layout = FileLayout::of(&self.layout);
+        let file_layout = FileLayout::new(&self.layout);
         let leaves = leaves(&metadata);
         let group_count = metadata.metadata().num_row_groups();
         let leaf_count = metadata.parquet_schema().num_columns();
         let entries = metadata.metadata().file_metadata().key_value_metadata();
         let entries = entries.map(Vec::as_slice).unwrap_or_default();
         let checksums = ChunkChecksums::read(entries, group_count, leaf_count, &path)?;
-        let keys = metadata.schema().fields().get(file_layout.first_typed()..).and_then(ColumnKeys::of);
+        let keys = metadata.schema().fields().get(file_layout.first_typed()..).and_then(ColumnKeys::from_fields);
         let ColumnKeys { typed, body } =
             keys.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
         let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
@@ -329,7 +332,7 @@ impl Part {
         }
         let streams = stream_numbers::decode(&index.required(Section::Streams, 0)?)
             .map_err(|what| PartError::malformed(index.path(), what))?;
-        let rollups = std::iter::repeat_with(Cached::default).take(typed.len() + 1).collect();
+        let rollups = std::iter::repeat_with(CachedValue::default).take(typed.len() + 1).collect();
         Ok(Contents {
             path,
             disk: self.disk.clone(),
@@ -346,19 +349,19 @@ impl Part {
             index,
             cache: Arc::downgrade(&self.cache),
             index_damage: self.index_damage.clone(),
-            shapes: Cached::default(),
-            shape_list: Cached::default(),
-            forms: Cached::default(),
+            shapes: CachedValue::default(),
+            shape_list: CachedValue::default(),
+            forms: CachedValue::default(),
             rollups,
-            other_keys: Cached::default(),
-            summary_pieces: Cached::default(),
-            key_places: Mutex::default(),
+            other_keys: CachedValue::default(),
+            summary_pieces: CachedValue::default(),
+            key_locations: Mutex::default(),
         })
     }
 }
 
 /// False when a chunk's offset or length is negative, which the library cannot handle.
-pub(crate) fn has_possible_places(group: &RowGroupMetaData) -> bool {
+pub(crate) fn has_possible_positions(group: &RowGroupMetaData) -> bool {
     group.columns().iter().all(|column| {
         let start = column.dictionary_page_offset().unwrap_or_else(|| column.data_page_offset());
         start >= 0 && column.data_page_offset() >= 0 && column.compressed_size() >= 0
@@ -379,7 +382,7 @@ fn read_footer(file: &dyn DiskFile, path: &Path, length: u64) -> Result<(u64, Ve
 const FOOTER_END_BYTES: u64 = 8;
 
 /// Most cached key locations; beyond it, all are forgotten.
-const KEY_PLACES_MAX: usize = 256;
+const KEY_LOCATIONS_MAX: usize = 256;
 
 impl Contents {
     /// The cache for further reads; one without capacity when the store is gone.
@@ -396,20 +399,18 @@ impl Contents {
         let length =
             usize::try_from(length).map_err(|_| PartError::malformed(&self.path, "a column chunk is too long"))?;
         let bytes = read_at(file.get(self)?, &self.path, start, length)?;
-        check(&self.path, "column chunk", start, &bytes, self.checksums.of(group, leaf))?;
+        check(&self.path, "column chunk", start, &bytes, self.checksums.get(group, leaf))?;
         Ok((start, bytes.into()))
     }
 
     /// The words of a row group's messages that are in no shape; `None` when there are too many to be kept.
     pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
-        let read = || self.read_words(Section::MessageWordSet, group);
-        self.group_words[group].messages.get(&self.cache(), read)
+        self.group_words[group].messages.get(&self.cache(), || self.read_words(Section::MessageWordSet, group))
     }
 
     /// The words of a row group's attributes and ids; `None` when there are too many to be kept.
     pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
-        let read = || self.read_words(Section::ValueWordSet, group);
-        self.group_words[group].values.get(&self.cache(), read)
+        self.group_words[group].values.get(&self.cache(), || self.read_words(Section::ValueWordSet, group))
     }
 
     fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
@@ -526,8 +527,8 @@ impl Contents {
     }
 
     /// Where the values of a key are stored. The result is cached, since each row group asks.
-    pub(crate) fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
-        if let Some(known) = self.key_places.lock().get(key) {
+    pub(crate) fn key_location(&self, key: &str) -> Result<KeyLocation, PartError> {
+        if let Some(known) = self.key_locations.lock().get(key) {
             return Ok(*known);
         }
         let other_keys = self.other_keys()?;
@@ -535,18 +536,18 @@ impl Contents {
         let has_it = |stream: &Arc<Stream>| stream.attribute(key).is_some() || !stream.values_at(key).is_empty();
         let mut columns =
             self.typed.iter().enumerate().filter(|(_, typed)| *typed.key == *key).map(|(number, _)| number);
-        let place = match (columns.next(), columns.next()) {
-            _ if is_elsewhere => KeyPlace::Anywhere,
-            (None, _) => KeyPlace::Streams,
-            (Some(number), None) if !self.streams.iter().any(has_it) => KeyPlace::Column(number),
-            (Some(_), _) => KeyPlace::Anywhere,
+        let index = match (columns.next(), columns.next()) {
+            _ if is_elsewhere => KeyLocation::Anywhere,
+            (None, _) => KeyLocation::Streams,
+            (Some(number), None) if !self.streams.iter().any(has_it) => KeyLocation::Column(number),
+            (Some(_), _) => KeyLocation::Anywhere,
         };
-        let mut known = self.key_places.lock();
-        if known.len() >= KEY_PLACES_MAX {
+        let mut known = self.key_locations.lock();
+        if known.len() >= KEY_LOCATIONS_MAX {
             known.clear();
         }
-        known.insert(key.into(), place);
-        Ok(place)
+        known.insert(key.into(), index);
+        Ok(index)
     }
 
     /// The keys without a column; `None` when they were too many to be listed.

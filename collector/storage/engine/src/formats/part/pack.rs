@@ -87,7 +87,7 @@ impl ColumnPacker {
     ) -> Result<PackedChunk> {
         let path = described.path();
         let refused = |why: &str| ParquetError::General(format!("cannot encode column {path}: {why}"));
-        let values = Values::of(&**column).ok_or_else(|| refused("its type is not supported"))?;
+        let values = Values::from_column(&**column).ok_or_else(|| refused("its type is not supported"))?;
         let is_nullable = described.max_def_level() > 0;
         if values.has_nulls() && !is_nullable {
             return Err(refused("it has nulls, but its field is not nullable"));
@@ -95,7 +95,7 @@ impl ColumnPacker {
         let Compression::ZSTD(level) = properties.compression(path) else {
             return Err(refused("its compression is not zstd"));
         };
-        let usual = Form::of(&values, properties.dictionary_enabled(path), properties.encoding(path))
+        let usual = Form::new(&values, properties.dictionary_enabled(path), properties.encoding(path))
             .ok_or_else(|| refused("its encoding is not supported for these values"))?;
         self.compressor.set_compression_level(level.compression_level())?;
         let records = column.len() as u64;
@@ -104,7 +104,7 @@ impl ColumnPacker {
                 self.compressor.set_parameter(parameter)?;
             }
             let page_records = properties.column_data_page_row_count_limit(path).max(1);
-            let packing = Packing {
+            let packing = PackState {
                 values,
                 is_nullable,
                 page_records: if form.repeats == Repeats::Distant { usize::MAX } else { page_records },
@@ -136,7 +136,7 @@ impl ColumnPacker {
 type PutValues<'p> = &'p dyn Fn(&mut Vec<u8>, Range<usize>, Range<usize>) -> Option<usize>;
 
 /// A column that is being packed.
-struct Packing<'a, 'c> {
+struct PackState<'a, 'c> {
     values: Values<'a>,
     is_nullable: bool,
     page_records: usize,
@@ -145,9 +145,10 @@ struct Packing<'a, 'c> {
     chunk: Chunk<'c>,
 }
 
-impl<'c> Packing<'_, 'c> {
+impl<'c> PackState<'_, 'c> {
     fn pack(mut self, form: Form) -> Result<Chunk<'c>> {
-        let (values, encoding) = (self.values, form.encoding);
+        let values = self.values;
+        let encoding = form.encoding;
         if encoding == Encoding::RLE_DICTIONARY {
             let Some(numbered) = numbered(&values, self.dictionary_bytes_max)? else {
                 return self.pack(Form { encoding: Encoding::PLAIN, ..form });
@@ -168,8 +169,9 @@ impl<'c> Packing<'_, 'c> {
             }
             Encoding::BYTE_STREAM_SPLIT => {
                 let numbers = &numbers[there];
-                (0..if matches!(values.kind, Kind::Numbers(Numbers::Short(_))) { 4 } else { 8 })
-                    .for_each(|byte| page.extend(numbers.iter().map(|number| (number >> (8 * byte)).to_le_bytes()[0])));
+                for byte in 0..if matches!(values.kind, Kind::Numbers(Numbers::Short(_))) { 4 } else { 8 } {
+                    page.extend(numbers.iter().map(|number| (number >> (8 * byte)).to_le_bytes()[0]));
+                }
                 Some(numbers.len())
             }
             Encoding::DELTA_BYTE_ARRAY => {
@@ -190,7 +192,8 @@ impl<'c> Packing<'_, 'c> {
     /// Puts all records into pages.
     fn put_pages(mut self, encoding: Encoding, put: PutValues<'_>) -> Result<Chunk<'c>> {
         let is_dictionary = encoding == Encoding::RLE_DICTIONARY;
-        let (mut first, mut first_there) = (0, 0);
+        let mut first = 0;
+        let mut first_there = 0;
         while first < self.values.len() {
             let mut end = self.values.len().min(first.saturating_add(self.page_records));
             if !is_dictionary {
@@ -198,7 +201,8 @@ impl<'c> Packing<'_, 'c> {
             }
             let rows = first..end;
             let there = first_there..first_there + self.values.count_there(rows.clone());
-            (first, first_there) = (rows.end, there.end);
+            first = rows.end;
+            first_there = there.end;
             self.page.clear();
             if self.is_nullable {
                 put_levels(self.page, self.values.nulls(), rows.clone());
@@ -225,15 +229,19 @@ impl<'c> Packing<'_, 'c> {
 fn put_prefixed(page: &mut Vec<u8>, texts: &[&[u8]]) -> usize {
     let first = texts[0];
     let shared = texts.iter().fold(first.len().min(PREFIX_BYTES_MAX), |shared, text| {
-        first[..shared].iter().zip(*text).take_while(|(one, other)| one == other).count()
+        first[..shared].iter().zip(*text).take_while(|(left, right)| left == right).count()
     });
     let mut lengths = vec![shared as u64; texts.len()];
     lengths[0] = 0;
     put_aligned_deltas(page, &lengths);
-    lengths.iter_mut().zip(texts).for_each(|(length, text)| *length = text.len() as u64 - *length);
+    for (length, text) in lengths.iter_mut().zip(texts) {
+        *length = text.len() as u64 - *length;
+    }
     put_aligned_deltas(page, &lengths);
     let start = page.len();
     page.extend_from_slice(&first[..shared]);
-    texts.iter().for_each(|text| page.extend_from_slice(&text[shared..]));
+    for text in texts.iter() {
+        page.extend_from_slice(&text[shared..]);
+    }
     page.len() - start
 }

@@ -31,13 +31,15 @@ fn each_piece(
             let (number, rest) = rest.split_at_checked(width.div_ceil(8)).ok_or(Unfamiliar)?;
             let length = length.min(left);
             each(HybridPiece::Run(little_endian(number), length))?;
-            (bytes, left) = (rest, left - length);
+            bytes = rest;
+            left = left - length;
         } else {
             let packed = length.checked_mul(width).ok_or(Unfamiliar)?;
             let (packed, rest) = rest.split_at_checked(packed).ok_or(Unfamiliar)?;
             let length = length.checked_mul(GROUP).ok_or(Unfamiliar)?.min(left);
             each(HybridPiece::Bits(packed, length))?;
-            (bytes, left) = (rest, left - length);
+            bytes = rest;
+            left = left - length;
         }
     }
     Ok(())
@@ -64,8 +66,8 @@ pub(crate) fn read_levels(page: &[u8], count: usize) -> Result<(BooleanBuffer, &
 }
 
 /// `count` dictionary indexes: a byte with their width in bits, then the hybrid.
-pub(crate) fn read_places(bytes: &[u8], count: usize) -> Result<Vec<i32>, Unfamiliar> {
-    read_through(bytes, count, i32::MAX, |place| place)
+pub(crate) fn read_positions(bytes: &[u8], count: usize) -> Result<Vec<i32>, Unfamiliar> {
+    read_through(bytes, count, i32::MAX, |index| index)
 }
 
 /// The dictionary values that such indexes refer to.
@@ -75,8 +77,8 @@ pub(crate) fn read_values<V: Copy + Default>(
     dictionary: &[V],
 ) -> Result<Vec<V>, Unfamiliar> {
     let limit = i32::try_from(dictionary.len()).unwrap_or(i32::MAX);
-    read_through(bytes, count, limit, |place| {
-        usize::try_from(place).ok().and_then(|place| dictionary.get(place)).copied().unwrap_or_default()
+    read_through(bytes, count, limit, |index| {
+        usize::try_from(index).ok().and_then(|index| dictionary.get(index)).copied().unwrap_or_default()
     })
 }
 
@@ -93,22 +95,22 @@ fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32
     let mut highest = 0;
     each_piece(bytes, width, count, |piece| {
         match piece {
-            HybridPiece::Run(place, length) => {
-                let place = i32::try_from(place).map_err(|_| Unfamiliar)?;
-                highest = highest.max(place);
-                values.resize(values.len() + length, of(place));
+            HybridPiece::Run(index, length) => {
+                let index = i32::try_from(index).map_err(|_| Unfamiliar)?;
+                highest = highest.max(index);
+                values.resize(values.len() + length, of(index));
             }
             HybridPiece::Bits(_, length) if width == 0 => values.resize(values.len() + length, of(0)),
             HybridPiece::Bits(bits, length) => {
                 let mut left = length;
                 let mut buffer = [0; GROUPS_AT_ONCE * GROUP];
                 for bits in bits.chunks(GROUPS_AT_ONCE * width) {
-                    UNPACK_PLACES[width](bits, &mut buffer);
+                    UNPACK_SLOTS[width](bits, &mut buffer);
                     // The padding after the last number need not be a valid index.
-                    let places = &buffer[..left.min(bits.len() / width * GROUP)];
-                    highest = places.iter().fold(highest, |highest, place| highest.max(*place));
-                    values.extend(places.iter().map(|place| of(*place)));
-                    left -= places.len();
+                    let positions = &buffer[..left.min(bits.len() / width * GROUP)];
+                    highest = positions.iter().fold(highest, |highest, index| highest.max(*index));
+                    values.extend(positions.iter().map(|index| of(*index)));
+                    left -= positions.len();
                 }
             }
         }
@@ -130,8 +132,10 @@ pub(crate) fn read_leading_deltas(bytes: &[u8], count: usize) -> Result<(Vec<u64
     let (minis, bytes) = read_varint(bytes)?;
     let (total, bytes) = read_varint(bytes)?;
     let (first, mut bytes) = read_varint(bytes)?;
-    let (block, minis) = (usize::try_from(block), usize::try_from(minis));
-    let (block, minis) = (block.map_err(|_| Unfamiliar)?, minis.map_err(|_| Unfamiliar)?);
+    let block = usize::try_from(block);
+    let minis = usize::try_from(minis);
+    let block = block.map_err(|_| Unfamiliar)?;
+    let minis = minis.map_err(|_| Unfamiliar)?;
     if usize::try_from(total) != Ok(count) || count == 0 || minis == 0 || block > BLOCK_MAX || block % minis != 0 {
         return Err(Unfamiliar);
     }
@@ -204,7 +208,7 @@ static UNPACK: [Unpack<u64>; 65] = {
 };
 
 /// Like `UNPACK`, for numbers of less than 32 bits, which can be compared several at a time in that type.
-static UNPACK_PLACES: [Unpack<i32>; 32] = {
+static UNPACK_SLOTS: [Unpack<i32>; 32] = {
     macro_rules! of_each {
         ($($width:literal)*) => { [|_, _| (), $(|packed, numbers| unpack_groups::<$width, _>(packed, numbers, low_half)),*] };
     }
@@ -231,20 +235,20 @@ fn unpacked_group(bytes: &[u8], width: usize) -> [u64; GROUP] {
     let mut numbers = [0; GROUP];
     if width < 8 {
         let word = little_endian(bytes);
-        for (place, number) in numbers.iter_mut().enumerate() {
-            *number = word >> (place * width) & mask;
+        for (index, number) in numbers.iter_mut().enumerate() {
+            *number = word >> (index * width) & mask;
         }
     } else if width <= 56 {
         // A number is read with all bytes around it; the window of the last ones ends with the group.
-        for (place, number) in numbers.iter_mut().enumerate() {
-            let bit = place * width;
+        for (index, number) in numbers.iter_mut().enumerate() {
+            let bit = index * width;
             let start = (bit / 8).min(width - 8);
             let window = bytes[start..].first_chunk::<8>().expect("it begins eight bytes before the end");
             *number = u64::from_le_bytes(*window) >> (bit - start * 8) & mask;
         }
     } else {
-        for (place, number) in numbers.iter_mut().enumerate() {
-            let bit = place * width;
+        for (index, number) in numbers.iter_mut().enumerate() {
+            let bit = index * width;
             let start = (bit / 8).min(width - 16);
             let window = bytes[start..].first_chunk::<16>().expect("it begins sixteen bytes before the end");
             let window = (u128::from_le_bytes(*window) >> (bit - start * 8)).to_le_bytes();

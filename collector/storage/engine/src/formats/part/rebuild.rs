@@ -56,12 +56,12 @@ const SCOPE: usize = 5;
 /// parent directory.
 pub(crate) fn rebuild(
     disk: &Arc<dyn Disk>,
-    places: &RebuildDirs<'_>,
+    positions: &RebuildDirs<'_>,
     records: FileFacts,
     layout: &Arc<Layout>,
     settings: &PartSettings,
 ) -> Result<WrittenPart, RebuildFailure> {
-    let RebuildDirs { from, scratch, to } = places;
+    let RebuildDirs { from, scratch, to } = positions;
     let index_path = scratch.join(INDEX_FILE);
     let records_path = from.join(RECORDS_FILE);
     disk.create_dir_all(scratch).map_err(PartError::disk("create", scratch)).map_err(RebuildFailure::Output)?;
@@ -69,7 +69,8 @@ pub(crate) fn rebuild(
         .map_err(PartError::disk("create a hard link to", &records_path))
         .map_err(RebuildFailure::Records)?;
     let open = |index| {
-        let (files, cache) = (PartFiles { records, index }, Arc::new(IndexCache::new(settings.kept_bytes)));
+        let files = PartFiles { records, index };
+        let cache = Arc::new(IndexCache::new(settings.kept_bytes));
         Part::open(disk.clone(), scratch.clone(), layout.clone(), files, cache)
     };
     let counts = open(FileFacts::default()).record_counts().map_err(RebuildFailure::Records)?;
@@ -137,7 +138,7 @@ fn recover_index(part: &Part, layout: &Layout, settings: &PartSettings) -> Resul
         let facts = GroupFacts {
             has_other_messages: words.has_other_messages,
             has_unshaped: words.has_unshaped,
-            ..facts_of(&batch, layout, [words.message_words.count, words.value_words.count])
+            ..group_facts(&batch, layout, [words.message_words.count, words.value_words.count])
         };
         if let Some(damage) = batch.damage() {
             return Err(PartError::malformed(part.dir(), error_chain(damage)));
@@ -184,9 +185,10 @@ fn take_streams(
     Ok(())
 }
 
-fn facts_of(batch: &Batch, layout: &Layout, [message_keys, value_keys]: [usize; 2]) -> GroupFacts {
+fn group_facts(batch: &Batch, layout: &Layout, [message_keys, value_keys]: [usize; 2]) -> GroupFacts {
     let narrow = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-    let (times, sequences) = (batch.times(), batch.sequences());
+    let times = batch.times();
+    let sequences = batch.sequences();
     GroupFacts {
         records: narrow(batch.len()),
         first_time: times.iter().copied().min().unwrap_or_default(),
@@ -203,10 +205,10 @@ fn facts_of(batch: &Batch, layout: &Layout, [message_keys, value_keys]: [usize; 
 
 /// Bytes of texts: a merge cuts row groups by it.
 fn text_bytes(batch: &Batch, layout: &Layout) -> u64 {
-    let own =
+    let own_columns =
         (0..layout.own_columns()).filter_map(|index| batch.own_column(index).as_any().downcast_ref::<StringArray>());
     let typed = batch.string_attribute_columns().map(|column| column.text_bytes(batch.len()));
-    let columns = own.map(|column| column.value_data().len() as u64).chain(typed);
+    let columns = own_columns.map(|column| column.value_data().len() as u64).chain(typed);
     columns.sum::<u64>() + batch.rest().texts().value_data().len() as u64
 }
 

@@ -84,7 +84,7 @@ impl PackedChunk {
 
 /// The location and checksum of a column chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ChunkPlace {
+pub(crate) struct ChunkLocation {
     pub(crate) start: u64,
     pub(crate) bytes: u64,
     pub(crate) crc32c: u32,
@@ -129,7 +129,7 @@ impl RecordsWriter {
         let (_, library) = begin(Arc::new(Schema::new(others.collect::<Vec<FieldRef>>())))?;
         let (writer, _) = begin(schema.clone())?;
         let leaves = writer.schema_descr().columns().to_vec();
-        let choices = (0..schema.fields().len()).map(|place| adaptive.contains(&place).then(Choice::default)).collect();
+        let choices = (0..schema.fields().len()).map(|index| adaptive.contains(&index).then(Choice::default)).collect();
         Ok(RecordsWriter {
             path: path.to_path_buf(),
             file,
@@ -167,7 +167,7 @@ impl RecordsWriter {
         let mut leaf = 0;
         let mut twins = Twins::default();
         let mut group = self.writer.next_row_group()?;
-        for (place, (field, column)) in self.schema.fields().iter().zip(columns).enumerate() {
+        for (index, (field, column)) in self.schema.fields().iter().zip(columns).enumerate() {
             let is_by_hand = is_packed_by_hand(field.data_type());
             if twins.is_one(column, leaf, &self.leaves[leaf], &self.properties) {
                 group.append_column(&Bytes::new(), placeholder(&self.leaves[leaf], column.records())?.closed())?;
@@ -176,13 +176,14 @@ impl RecordsWriter {
             }
             match column {
                 Column::New(column) if is_by_hand => {
-                    let choice = self.choices[place].as_mut();
+                    let choice = self.choices[index].as_mut();
                     let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
                 }
                 Column::Sparse(values, present) => {
-                    let (column, choice) = (spread(values, present)?, self.choices[place].as_mut());
+                    let column = spread(values, present)?;
+                    let choice = self.choices[index].as_mut();
                     let chunk = self.packer.pack(&column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
@@ -216,11 +217,11 @@ impl RecordsWriter {
     }
 
     /// The locations of the chunks of a written row group.
-    pub(crate) fn chunks_of(&self, group: usize) -> Vec<ChunkPlace> {
+    pub(crate) fn chunks(&self, group: usize) -> Vec<ChunkLocation> {
         let columns = self.groups.get(group).map(|group| group.columns()).unwrap_or_default();
         let chunks = columns.iter().enumerate().map(|(number, column)| {
             let (start, bytes) = column.byte_range();
-            ChunkPlace { start, bytes, crc32c: self.checksums.of(group, number) }
+            ChunkLocation { start, bytes, crc32c: self.checksums.get(group, number) }
         });
         chunks.collect()
     }
@@ -272,7 +273,9 @@ fn spread(values: &ArrayRef, present: &NullBuffer) -> parquet::errors::Result<Ar
         return Ok(values.clone());
     }
     let mut indexes = vec![0; present.len()];
-    present.valid_indices().zip(0..).for_each(|(row, index)| indexes[row] = index);
+    for (row, index) in present.valid_indices().zip(0..) {
+        indexes[row] = index;
+    }
     Ok(arrow_select::take::take(values, &UInt32Array::new(indexes.into(), Some(present.clone())), None)?)
 }
 

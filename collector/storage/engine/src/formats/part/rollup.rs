@@ -63,7 +63,7 @@ pub struct RollupSlot {
 
 /// Where a part stores the values of an attribute key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KeyPlace {
+pub enum KeyLocation {
     /// In streams alone, if anywhere: no record has it itself.
     Streams,
     /// In the typed column of this number and nowhere else, streams included.
@@ -112,30 +112,30 @@ impl Rollup {
         let mut first = 0;
         for piece in &table.pieces {
             let end = first + piece.groups as usize;
-            let own = groups.get(first..end)?;
-            let slots = if piece.is_unknown { None } else { Some(slots_of(piece, own)?) };
+            let slot_groups = groups.get(first..end)?;
+            let slots = if piece.is_unknown { None } else { Some(piece_slots(piece, slot_groups)?) };
             pieces.push(RollupPiece { groups: first..end, slots });
             first = end;
         }
         if first != groups.len() {
             return None;
         }
-        let own = counted.iter().enumerate().map(|(place, column)| {
-            let values = table.rows.iter().map(|row| &*table.own[row.own as usize][place]);
+        let own_columns = counted.iter().enumerate().map(|(index, column)| {
+            let values = table.rows.iter().map(|row| &*table.own[row.own as usize][index]);
             own_column(layout, *column, values).map(|values| (*column, values))
         });
-        let own = own.collect::<Option<Vec<_>>>()?;
+        let own_columns = own_columns.collect::<Option<Vec<_>>>()?;
         let typed = match typed {
             None => None,
             Some(key) => Some((key.clone(), typed_column(key.kind, &table)?)),
         };
         let numbers = table.rows.iter().map(|row| row.stream).collect();
-        Some(Rollup { batch: Batch::of_rows(layout, streams.clone(), numbers, own, typed), pieces })
+        Some(Rollup { batch: Batch::from_rows(layout, streams.clone(), numbers, own_columns, typed), pieces })
     }
 }
 
 /// The slots of a piece of these row groups; `None` unless their counts add up to the number of records.
-fn slots_of(piece: &StoredPiece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
+fn piece_slots(piece: &StoredPiece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
     let records: u64 = groups.iter().map(|group| u64::from(group.records)).sum();
     let counts = || piece.slots.iter().flat_map(|slot| &slot.counts);
     if counts().map(|(_, count)| u64::from(*count)).sum::<u64>() != records {
@@ -178,8 +178,11 @@ fn typed_column(kind: ValueKind, table: &StoredRollup) -> Option<ArrayRef> {
         ValueKind::Str => {
             // With a dictionary, because a value has a row for each service and level.
             let texts: Option<Vec<&str>> = table.values.iter().map(|value| std::str::from_utf8(value).ok()).collect();
-            let number = |row: &Row| row.value.checked_sub(1).and_then(|number| i32::try_from(number).ok());
-            let numbers: Int32Array = table.rows.iter().map(number).collect();
+            let numbers: Int32Array = table
+                .rows
+                .iter()
+                .map(|row| row.value.checked_sub(1).and_then(|number| i32::try_from(number).ok()))
+                .collect();
             Arc::new(DictionaryArray::<Int32Type>::try_new(numbers, Arc::new(StringArray::from(texts?))).ok()?)
         }
         ValueKind::Int => {

@@ -40,12 +40,12 @@ pub(crate) struct FileLayout {
 }
 
 impl FileLayout {
-    pub(crate) fn of(layout: &Layout) -> FileLayout {
+    pub(crate) fn new(layout: &Layout) -> FileLayout {
         FileLayout { own: layout.own_columns(), has_shape: layout.message().is_some() }
     }
 
     /// The column of a file that a batch's column is read from.
-    pub(crate) fn of_batch_column(&self, index: usize) -> usize {
+    pub(crate) fn for_batch_column(&self, index: usize) -> usize {
         if index < COMMON_COLUMNS {
             index
         } else if index < COMMON_COLUMNS + self.own {
@@ -79,10 +79,10 @@ pub(crate) struct ColumnKeys {
 
 impl ColumnKeys {
     /// Reads the last columns of a file; `None` when they are not such as this program writes.
-    pub(crate) fn of(fields: &[FieldRef]) -> Option<ColumnKeys> {
+    pub(crate) fn from_fields(fields: &[FieldRef]) -> Option<ColumnKeys> {
         let mut halves = fields.splitn(2, |field| field.name() == SKELETON_COLUMN);
         let typed = typed_keys(halves.next()?)?;
-        let body: Vec<_> = halves.flatten().map(|field| BodyKey::of_column(field.name())).collect::<Option<_>>()?;
+        let body: Vec<_> = halves.flatten().map(|field| BodyKey::from_column(field.name())).collect::<Option<_>>()?;
         (body.len() <= BODY_COLUMNS_MAX).then_some(ColumnKeys { typed, body })
     }
 

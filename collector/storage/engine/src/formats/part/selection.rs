@@ -1,6 +1,6 @@
 //! Which records of its inputs a merge writes: those that are not deleted, and in a split only those that expire in one window.
 
-use crate::expiry::{ExpiryWindow, StreamRetention, TenantRetention, expiry_of};
+use crate::expiry::{ExpiryWindow, StreamRetention, TenantRetention, expiry_time};
 use crate::formats::batch::Batch;
 use crate::formats::hidden::HiddenSequences;
 use crate::formats::layout::Layout;
@@ -35,16 +35,15 @@ impl Selection<'_> {
         let mut stays = window.map(|window| match window.may_hold_any(batch.time_range()) {
             false => vec![false; batch.len()],
             true => {
-                let records = batch.times().iter().zip(keeps_of(layout, batch, window.retention));
-                records.map(|(time, keep)| window.expiries.contains(expiry_of(Timestamp(*time), keep))).collect()
+                let records = batch.times().iter().zip(row_retentions(layout, batch, window.retention));
+                records.map(|(time, keep)| window.expiries.contains(expiry_time(Timestamp(*time), keep))).collect()
             }
         });
         if self.hidden.meets(batch.sequence_range()) {
             let stays = stays.get_or_insert_with(|| vec![true; batch.len()]);
-            stays
-                .iter_mut()
-                .zip(batch.sequences())
-                .for_each(|(stays, sequence)| *stays &= !self.hidden.hides(*sequence));
+            for (stays, sequence) in stays.iter_mut().zip(batch.sequences()) {
+                *stays &= !self.hidden.hides(*sequence);
+            }
         }
         stays.filter(|stays| stays.contains(&false))
     }
@@ -62,28 +61,31 @@ impl ExpiryWindow<'_> {
     /// When records of these times expire, for each retention that the part has.
     fn spans(&self, times: TimeRange) -> impl Iterator<Item = (Timestamp, Timestamp)> {
         let last = Timestamp(times.end.0.saturating_sub(1));
-        self.part.classes().map(move |(keep, _)| (expiry_of(times.start, keep), expiry_of(last, keep)))
+        self.part.classes().map(move |(keep, _)| (expiry_time(times.start, keep), expiry_time(last, keep)))
     }
 }
 
 /// The retention of each row of a batch or rollup. The caller checks the batch for damage afterwards.
-pub(crate) fn keeps_of(layout: &Layout, batch: &Batch, retention: &TenantRetention<'_>) -> Vec<Duration> {
+pub(crate) fn row_retentions(layout: &Layout, batch: &Batch, retention: &TenantRetention<'_>) -> Vec<Duration> {
     if retention.is_uniform() {
         return vec![retention.default; batch.len()];
     }
-    let (streams, severities) = (batch.streams(), layout.severities(batch));
+    let streams = batch.streams();
+    let severities = layout.severities(batch);
     let mut known: HashMap<u32, Option<StreamRetention>> = HashMap::new();
     let mut keeps = Vec::with_capacity(batch.len());
-    for run in batch.stream_indexes().chunk_by(|one, next| one == next) {
+    for run in batch.stream_indexes().chunk_by(|current, next| current == next) {
         let of_stream =
-            *known.entry(run[0]).or_insert_with(|| Some(retention.of_stream(streams.get(run[0] as usize)?)));
+            *known.entry(run[0]).or_insert_with(|| Some(retention.for_stream(streams.get(run[0] as usize)?)));
         for row in keeps.len()..keeps.len() + run.len() {
             let severity = Severity(severities.get(row).copied().unwrap_or(0));
-            keeps.push(of_stream.map_or(retention.longest(), |of_stream| of_stream.of_severity(severity)));
+            keeps.push(of_stream.map_or(retention.longest(), |of_stream| of_stream.for_severity(severity)));
         }
     }
     if let Some(failed) = &retention.failed {
-        keeps.iter_mut().zip(layout.trace_ids(batch)).for_each(|(keep, id)| *keep = failed.keep_of(id, *keep));
+        for (keep, id) in keeps.iter_mut().zip(layout.trace_ids(batch)) {
+            *keep = failed.keep_for(id, *keep);
+        }
     }
     keeps
 }

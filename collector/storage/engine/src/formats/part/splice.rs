@@ -7,7 +7,7 @@
 //! Start at [`spliced`].
 
 use crate::formats::attributes::Strings;
-use crate::formats::batch::{Batch, places_in, renumbered, typed_field};
+use crate::formats::batch::{Batch, positions_in, renumbered, typed_field};
 use crate::formats::layout::{COMMON_COLUMNS, Layout};
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
@@ -24,7 +24,7 @@ use arrow_buffer::NullBuffer;
 use std::sync::Arc;
 
 /// A row group, ready to be written.
-pub(crate) struct Spliced {
+pub(crate) struct SplicedGroup {
     /// One for each field of the file's schema.
     pub(crate) columns: Vec<Column>,
     pub(crate) facts: GroupFacts,
@@ -52,9 +52,9 @@ pub(crate) fn spliced(
     writer: &PartWriter<'_>,
     shapes: &[Option<u32>],
     streams: &mut StreamNumbers,
-) -> Result<Option<Spliced>, PartError> {
+) -> Result<Option<SplicedGroup>, PartError> {
     let typed = &writer.typed;
-    let Some(places) = places_in(batch, typed) else { return Ok(None) };
+    let Some(positions) = positions_in(batch, typed) else { return Ok(None) };
     let shape_column = match layout.message() {
         None => None,
         Some(_) => match in_new_numbers(&group.shapes()?, shapes) {
@@ -64,7 +64,7 @@ pub(crate) fn spliced(
     };
     let Some((shredded, spellings)) = shredded_columns(group, batch, &writer.body)? else { return Ok(None) };
     let stream_column = stream_column(batch, streams);
-    let order = renumbered(batch, &places);
+    let order = renumbered(batch, &positions);
     if batch.damage().is_some() {
         // The caller that opened the batch reports the error.
         return Ok(None);
@@ -72,12 +72,12 @@ pub(crate) fn spliced(
     let file = group.file_layout();
     let mut columns: Vec<Column> = Vec::new();
     for root in 0..file.first_typed() {
-        let is_order = root == file.of_batch_column(batch.attribute_layout().order);
+        let is_order = root == file.for_batch_column(batch.attribute_layout().order);
         columns.push(if root == STREAM {
             Column::New(stream_column.clone())
         } else if Some(root) == file.shape() {
             Column::New(shape_column.clone().expect("a file has shapes where its layout has messages"))
-        } else if let (true, Some(order)) = (is_order, &order) {
+        } else if is_order && let Some(order) = &order {
             Column::New(order.clone())
         } else {
             Column::Packed(packed(group, root)?)
@@ -91,13 +91,13 @@ pub(crate) fn spliced(
         rest: batch.column_ref(batch.attribute_layout().rest),
     };
     for (number, key) in typed.iter().enumerate() {
-        let own = places.iter().position(|place| usize::from(*place) == number);
-        counted.typed.push(writer.counts(number).then(|| match own {
-            Some(own) => batch.column_ref(batch.attribute_layout().first_typed + own),
+        let source_index = positions.iter().position(|index| usize::from(*index) == number);
+        counted.typed.push(writer.counts(number).then(|| match source_index {
+            Some(source_index) => batch.column_ref(batch.attribute_layout().first_typed + source_index),
             None => new_null_array(typed_field(key).data_type(), batch.len()),
         }));
-        columns.push(match own {
-            Some(own) => Column::Packed(packed(group, file.first_typed() + own)?),
+        columns.push(match source_index {
+            Some(source_index) => Column::Packed(packed(group, file.first_typed() + source_index)?),
             None => Column::New(new_null_array(typed_field(key).data_type(), batch.len())),
         });
     }
@@ -107,11 +107,11 @@ pub(crate) fn spliced(
         words.extend(group.index_section(section)?.map(|bytes| (section, bytes)));
     }
     if let Some(bytes) = group.index_section(Section::Characters)?
-        && let Some(characters) = ColumnCharacters::decode(&bytes, places.len())
+        && let Some(characters) = ColumnCharacters::decode(&bytes, positions.len())
     {
-        words.push((Section::Characters, characters.placed(&places, typed.len()).encode()));
+        words.push((Section::Characters, characters.placed(&positions, typed.len()).encode()));
     }
-    Ok(Some(Spliced { columns, facts: group.facts(), words, counted, shapes: shape_column }))
+    Ok(Some(SplicedGroup { columns, facts: group.facts(), words, counted, shapes: shape_column }))
 }
 
 /// The skeletons and the columns of fields, and the spellings of the latter.
@@ -123,18 +123,22 @@ fn shredded_columns(
     batch: &Batch,
     keys: &[BodyKey],
 ) -> Result<Option<ShreddedColumns>, PartError> {
-    let places: Vec<Option<usize>> =
-        group.body_keys().iter().map(|own| keys.iter().position(|key| key == own)).collect();
-    if places.iter().enumerate().any(|(own, place)| place.is_none() && group.body_value_count(own) > 0) {
+    let positions: Vec<Option<usize>> =
+        group.body_keys().iter().map(|body_key| keys.iter().position(|key| key == body_key)).collect();
+    if positions
+        .iter()
+        .enumerate()
+        .any(|(source_index, index)| index.is_none() && group.body_value_count(source_index) > 0)
+    {
         return Ok(None);
     }
-    let mut columns = Vec::from_iter((!keys.is_empty()).then(|| Column::New(skeletons(batch, &places))));
+    let mut columns = Vec::from_iter((!keys.is_empty()).then(|| Column::New(skeletons(batch, &positions))));
     let mut spellings = Vec::new();
     for (number, key) in keys.iter().enumerate() {
-        let own = places.iter().position(|place| *place == Some(number));
-        spellings.push(own.map_or(Spelling::Literal, |own| group.spelling(own)) as u8);
-        columns.push(match own {
-            Some(own) => Column::Packed(packed(group, group.body_root(own))?),
+        let source_index = positions.iter().position(|index| *index == Some(number));
+        spellings.push(source_index.map_or(Spelling::Literal, |source_index| group.spelling(source_index)) as u8);
+        columns.push(match source_index {
+            Some(source_index) => Column::Packed(packed(group, group.body_root(source_index))?),
             None => Column::Sparse(new_null_array(&key.kind.data_type(), 0), NullBuffer::new_null(batch.len())),
         });
     }
@@ -142,14 +146,14 @@ fn shredded_columns(
 }
 
 /// The skeletons with the new numbers of their columns. Lines from a part without skeletons stay text.
-fn skeletons(batch: &Batch, places: &[Option<usize>]) -> ArrayRef {
+fn skeletons(batch: &Batch, positions: &[Option<usize>]) -> ArrayRef {
     let Some(lines) = batch.shredded() else { return Arc::new(StringArray::from(vec![""; batch.len()])) };
     let mut skeleton = Skeleton::default();
     let renumbered = lines.skeletons().texts().iter().map(|format| {
         lines.read_skeleton(format?, &mut skeleton);
         for placeholder in &mut skeleton.placeholders {
             // Only a damaged skeleton names a column without values, and it stays invalid.
-            placeholder.column = places[placeholder.column].unwrap_or(usize::MAX);
+            placeholder.column = positions[placeholder.column].unwrap_or(usize::MAX);
         }
         Some(skeleton.format())
     });
@@ -167,20 +171,22 @@ fn packed(group: &StoredGroup, root: usize) -> Result<Vec<PackedChunk>, PartErro
 
 /// Translates shape numbers to those of another part; `None` when one has no number there.
 fn in_new_numbers(numbers: &UInt32Array, shapes: &[Option<u32>]) -> Option<ArrayRef> {
-    let of = |number: Option<u32>| match number {
-        None => Some(None),
-        Some(number) => shapes.get(number as usize).copied().flatten().map(Some),
-    };
-    let numbers: Option<Vec<Option<u32>>> = numbers.iter().map(of).collect();
+    let numbers: Option<Vec<Option<u32>>> = numbers
+        .iter()
+        .map(|number| match number {
+            None => Some(None),
+            Some(number) => shapes.get(number as usize).copied().flatten().map(Some),
+        })
+        .collect();
     Some(Arc::new(UInt32Array::from(numbers?)))
 }
 
 /// Only the streams of these records get a number.
 fn stream_column(batch: &Batch, streams: &mut StreamNumbers) -> ArrayRef {
     let mut numbers: Vec<Option<u32>> = vec![None; batch.streams().len()];
-    let of = |own: &u32| {
-        let place = *own as usize;
-        *numbers[place].get_or_insert_with(|| streams.number(&batch.streams()[place]))
+    let of = |source_index: &u32| {
+        let index = *source_index as usize;
+        *numbers[index].get_or_insert_with(|| streams.number(&batch.streams()[index]))
     };
     Arc::new(UInt32Array::from_iter_values(batch.stream_indexes().iter().map(of)))
 }

@@ -132,10 +132,14 @@ impl SummaryWriter {
     }
 
     fn end_piece(&mut self, index: &mut IndexWriter) -> Result<(), PartError> {
-        let fit = |tables: &Vec<Vec<u8>>| {
-            tables.len() <= Activity::TABLE && tables.iter().all(|table| table.len() <= TABLE_BYTES_MAX)
-        };
-        let tables = self.summarizer.take().and_then(Summarizer::finish).filter(fit).unwrap_or_default();
+        let tables = self
+            .summarizer
+            .take()
+            .and_then(Summarizer::finish)
+            .filter(|tables| {
+                tables.len() <= Activity::TABLE && tables.iter().all(|table| table.len() <= TABLE_BYTES_MAX)
+            })
+            .unwrap_or_default();
         let activity = std::mem::take(&mut self.activity).encode().map(|table| (Activity::TABLE, table));
         self.list.number(std::mem::take(&mut self.groups) as u64);
         self.list.number((tables.len() + activity.iter().count()) as u64);
@@ -200,7 +204,9 @@ impl PieceSummary {
         match contents.small_shape_list()? {
             Some(list) => {
                 let texts = numbers.iter().filter_map(|number| Some((*number, list.get(*number as usize)?)));
-                texts.for_each(|(number, text)| each(number, text));
+                for (number, text) in texts {
+                    each(number, text);
+                }
             }
             None => contents.stored(contents.shapes()?.for_some(numbers, &mut each))?,
         }
@@ -244,7 +250,8 @@ impl PieceSummary {
 /// Decodes the list of pieces; `None` unless they cover exactly `group_count` row groups.
 pub(crate) fn decode_pieces(bytes: &[u8], group_count: usize) -> Option<Vec<StoredPiece>> {
     let mut reader = TableReader(bytes);
-    let (mut pieces, mut first) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut first = 0;
     while !reader.0.is_empty() {
         let groups = reader.narrow().map(|groups| groups as usize);
         let end = first + groups.filter(|groups| (1..=group_count - first).contains(groups))?;

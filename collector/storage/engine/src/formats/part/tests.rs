@@ -25,15 +25,18 @@ pub(super) fn cache() -> Arc<IndexCache> {
 
 /// A layout with messages.
 pub(super) fn message_layout() -> Arc<Layout> {
-    let own = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
-    let own = vec![own("text", DataType::Utf8, Storage::Text), own("kind", DataType::UInt8, Storage::Few)];
-    Arc::new(Layout::new(own, Some(Message { text: 0, kind: Some(1) })))
+    let column = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
+    let own_columns =
+        vec![column("text", DataType::Utf8, Storage::Text), column("kind", DataType::UInt8, Storage::Few)];
+    Arc::new(Layout::new(own_columns, Some(Message { text: 0, kind: Some(1) })))
 }
 
 /// A record for each message, with times and sequences from `first` on.
 pub(super) fn message_batch(layout: &Layout, first: i64, said: &[(String, ValueKind)]) -> Arc<Batch> {
     let mut attributes = AttributeEntries::default();
-    said.iter().for_each(|_| attributes.end_record());
+    for _ in said.iter() {
+        attributes.end_record();
+    }
     let times: Vec<i64> = (first..).take(said.len()).collect();
     let new = NewBatch {
         sequence: times.iter().map(|time| time.cast_unsigned()).collect(),
@@ -73,12 +76,21 @@ pub(super) fn read_groups(part: &Part) -> Vec<Vec<Sample>> {
 pub(super) fn lines(samples: impl IntoIterator<Item = Sample>) -> Vec<String> {
     let mut samples: Vec<Sample> = samples.into_iter().collect();
     samples.sort_by_key(|sample| (sample.time, sample.sequence));
-    let line = |sample: &Sample| {
-        let attributes: Vec<String> =
-            sample.attributes.iter().map(|(key, value)| format!("{key:?}={}", exact(value))).collect();
-        format!("{} {} {:?} {:?} {}", sample.time, sample.sequence, sample.stream, sample.text, attributes.join(" "))
-    };
-    samples.iter().map(line).collect()
+    samples
+        .iter()
+        .map(|sample| {
+            let attributes: Vec<String> =
+                sample.attributes.iter().map(|(key, value)| format!("{key:?}={}", exact(value))).collect();
+            format!(
+                "{} {} {:?} {:?} {}",
+                sample.time,
+                sample.sequence,
+                sample.stream,
+                sample.text,
+                attributes.join(" ")
+            )
+        })
+        .collect()
 }
 
 pub(super) fn streams() -> Vec<Arc<model::Stream>> {
@@ -146,7 +158,8 @@ fn what_a_part_says_of_its_row_groups_is_what_they_hold() {
     let said: Vec<(usize, i64, i64, u64, u64)> = groups
         .iter()
         .map(|group| {
-            let (times, sequences) = (group.time_range(), group.sequence_range());
+            let times = group.time_range();
+            let sequences = group.sequence_range();
             (group.records(), times.start.0, times.end.0, sequences.start, sequences.end)
         })
         .collect();
@@ -171,15 +184,17 @@ fn a_damaged_column_says_so_and_reads_as_empty() {
 
 #[test]
 fn a_message_has_a_shape_and_its_words_are_known() {
-    let own = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
+    let column = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
     let layout = Arc::new(Layout::new(
-        vec![own("text", DataType::Utf8, Storage::Text), own("kind", DataType::UInt8, Storage::Few)],
+        vec![column("text", DataType::Utf8, Storage::Text), column("kind", DataType::UInt8, Storage::Few)],
         Some(Message { text: 0, kind: Some(1) }),
     ));
     let texts = ["user 5 left", "user 17 left", "disk full"];
     let entries = {
         let mut entries = crate::AttributeEntries::default();
-        texts.iter().for_each(|_| entries.end_record());
+        for _ in texts.iter() {
+            entries.end_record();
+        }
         entries
     };
     let batch = Batch::build(
@@ -208,21 +223,22 @@ fn a_message_has_a_shape_and_its_words_are_known() {
 
 /// The footer as others see it.
 fn footer(disk: &FaultyDisk) -> parquet::file::metadata::ParquetMetaData {
-    let bytes = bytes::Bytes::from(disk.bytes_of(&Path::new(DIR).join(RECORDS_FILE)));
+    let bytes = bytes::Bytes::from(disk.bytes(&Path::new(DIR).join(RECORDS_FILE)));
     parquet::file::metadata::ParquetMetaDataReader::new().parse_and_finish(&bytes).unwrap()
 }
 
 #[test]
 fn the_footer_is_one_that_other_readers_take() {
     let disk = Arc::new(FaultyDisk::new(1));
-    let record = |number: u64| {
-        let attributes = match number % 2 {
-            0 => vec![attribute("share", Value::Double(f64::NAN)), attribute("list", Value::Array(vec![]))],
-            _ => vec![attribute("user", text("anna"))],
-        };
-        Sample { attributes, ..sample(5, number) }
-    };
-    let records: Vec<Sample> = (0..20).map(record).collect();
+    let records: Vec<Sample> = (0..20)
+        .map(|number| {
+            let attributes = match number % 2 {
+                0 => vec![attribute("share", Value::Double(f64::NAN)), attribute("list", Value::Array(vec![]))],
+                _ => vec![attribute("user", text("anna"))],
+            };
+            Sample { attributes, ..sample(5, number) }
+        })
+        .collect();
     write(&disk, &[Arc::new(batch(&records))], TimeRange::ALL).unwrap().verify().unwrap();
     let footer = footer(&disk);
     let file = footer.file_metadata();
@@ -239,13 +255,14 @@ fn the_footer_is_one_that_other_readers_take() {
     let (program, build) = created_by.split_once(" version ").unwrap();
     assert!(program == "outrigger" && build.contains(" (build ") && build.ends_with(')'), "{created_by}");
     for group in footer.row_groups() {
-        let nulls = |column: &parquet::file::metadata::ColumnChunkMetaData| column.statistics()?.null_count_opt();
-        let counts: Vec<Option<u64>> = group.columns().iter().map(nulls).collect();
+        let counts: Vec<Option<u64>> =
+            group.columns().iter().map(|column| column.statistics()?.null_count_opt()).collect();
         assert!(counts.iter().all(Option::is_some), "{counts:?}");
-        let place = |name: &str| names.iter().position(|found| found == name).unwrap();
-        let (users, shares) = (counts[place("str:user")].unwrap(), counts[place("double:share")].unwrap());
+        let index = |name: &str| names.iter().position(|found| found == name).unwrap();
+        let users = counts[index("str:user")].unwrap();
+        let shares = counts[index("double:share")].unwrap();
         assert_eq!(i64::try_from(users + shares).unwrap(), group.num_rows());
-        assert_eq!((counts[place("time")], counts[place("rest.list.element.key")]), (Some(0), Some(0)));
+        assert_eq!((counts[index("time")], counts[index("rest.list.element.key")]), (Some(0), Some(0)));
     }
 }
 
@@ -272,17 +289,19 @@ mod suite_proofs {
     #[test]
     fn a_flipped_bit_anywhere_is_found_by_a_check() {
         let disk = Arc::new(FaultyDisk::new(1));
-        let with_attributes = |sequence| Sample {
-            attributes: vec![attribute("user", text("anna")), attribute("n", Value::Int(5))],
-            ..sample(5, sequence)
-        };
-        let samples: Vec<Sample> = (0..10).map(with_attributes).collect();
+        let samples: Vec<Sample> = (0..10)
+            .map(|sequence| Sample {
+                attributes: vec![attribute("user", text("anna")), attribute("n", Value::Int(5))],
+                ..sample(5, sequence)
+            })
+            .collect();
         let files =
             write_part(&*disk, Path::new(DIR), &layout(), &[Arc::new(batch(&samples))], TimeRange::ALL, &SETTINGS)
                 .unwrap()
                 .unwrap()
                 .files;
-        let (mut found, mut flips) = (0, 0);
+        let mut found = 0;
+        let mut flips = 0;
         for (name, facts) in [(RECORDS_FILE, files.records), (INDEX_FILE, files.index)] {
             let path = Path::new(DIR).join(name);
             for offset in 0..facts.bytes {

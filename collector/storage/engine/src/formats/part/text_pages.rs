@@ -7,7 +7,7 @@
 use crate::formats::part::chunk_pages::{Layout, PackedPage, PageKind};
 use crate::formats::part::column_values::{LENGTH_BYTES, plain_texts};
 use crate::formats::part::error::PartError;
-use crate::formats::part::flat_column::pages_of;
+use crate::formats::part::flat_column::chunk_pages;
 use crate::formats::part::open::{Contents, OpenFile};
 use arrow_array::StringArray;
 use bytes::Bytes;
@@ -70,10 +70,13 @@ impl TextPages {
     }
 
     /// The page that holds all of these records, and the number of its first record. `None` when no page does.
-    pub(crate) fn page_of(&self, rows: &Range<usize>) -> Result<Option<(&StringArray, usize)>, PartError> {
+    pub(crate) fn page_for(&self, rows: &Range<usize>) -> Result<Option<(&StringArray, usize)>, PartError> {
         let number = rows.start / MESSAGE_PAGE_RECORDS;
         let is_inside = !rows.is_empty() && (rows.end - 1) / MESSAGE_PAGE_RECORDS == number;
-        let Some(page) = self.pages.get(number).filter(|_| is_inside) else { return Ok(None) };
+        let Some(page) = self.pages.get(number) else { return Ok(None) };
+        if !is_inside {
+            return Ok(None);
+        }
         if page.get().is_none() {
             let texts = self.read(number)?;
             // A thread that won the race has set the same texts.
@@ -130,7 +133,7 @@ impl TextPages {
         let (_, bytes) = self.contents.read_chunk(&self.file, self.group, self.leaf)?;
         let column = self.contents.metadata.metadata().row_group(self.group).column(self.leaf);
         let mut pages = Vec::with_capacity(self.pages.len());
-        if let Ok(mut found) = pages_of(&bytes, column)
+        if let Ok(mut found) = chunk_pages(&bytes, column)
             && column.column_descr().max_def_level() == 0
         {
             while let Ok(Some(page)) = found.next()

@@ -65,7 +65,7 @@ type EachField<'f, 'a> = &'f mut dyn FnMut(&mut Thrift<'a>, i64, Wire) -> Result
 
 impl Wire {
     /// The type of a field, or of the elements of a list.
-    fn of(type_number: u8) -> Result<Wire, Unfamiliar> {
+    fn from_type_number(type_number: u8) -> Result<Wire, Unfamiliar> {
         match type_number {
             1 | 2 => Ok(Wire::Bool),
             3 => Ok(Wire::Byte),
@@ -114,7 +114,7 @@ impl<'a> Thrift<'a> {
             let head = self.byte()?;
             let wire = match head & 0x0f {
                 0 => return Ok(()),
-                type_number => Wire::of(type_number)?,
+                type_number => Wire::from_type_number(type_number)?,
             };
             if wire == Wire::List && !self.has_lists {
                 return Err(Unfamiliar);
@@ -153,23 +153,26 @@ impl<'a> Thrift<'a> {
             15 => self.varint()?,
             count => u64::from(count),
         };
-        let wire = Wire::of(head & 0x0f)?;
+        let wire = Wire::from_type_number(head & 0x0f)?;
         // A bool in a list takes a byte, but the library skips none for it, so it would read different fields from
         // those walked here. No list of a footer has bools; other elements take at least a byte.
         if wire == Wire::Bool || count > self.rest.len() as u64 {
             return Err(Unfamiliar);
         }
-        (0..count).try_for_each(|_| self.skip(wire, depth))
+        for _ in 0..count {
+            self.skip(wire, depth)?;
+        }
+        Ok(())
     }
 }
 
 /// A number in groups of seven bits, lowest first, and the bytes after it.
 pub(crate) fn read_varint(bytes: &[u8]) -> Result<(u64, &[u8]), Unfamiliar> {
     let mut number = 0u64;
-    for (place, byte) in bytes.iter().enumerate().take(VARINT_BYTES_MAX) {
-        number |= u64::from(byte & 0x7f) << (7 * place);
+    for (index, byte) in bytes.iter().enumerate().take(VARINT_BYTES_MAX) {
+        number |= u64::from(byte & 0x7f) << (7 * index);
         if byte & 0x80 == 0 {
-            return Ok((number, &bytes[place + 1..]));
+            return Ok((number, &bytes[index + 1..]));
         }
     }
     Err(Unfamiliar)

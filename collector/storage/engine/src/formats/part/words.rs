@@ -49,13 +49,13 @@ pub(crate) struct PackedWords {
 /// Which shapes have a variable that may hold letters besides its known prefix and suffix: mostly ids. Their messages
 /// come last in a row group, so that a search for a piece of an id reads only their pages.
 #[derive(Debug)]
-pub(crate) struct Lettered(Vec<bool>);
+pub(crate) struct LetteredShapes(Vec<bool>);
 
-impl Lettered {
-    pub(crate) fn of(forms: &ShapeForms) -> Lettered {
-        let letters = CharacterSet::of(b"abcdefghijklmnopqrstuvwxyz");
+impl LetteredShapes {
+    pub(crate) fn from_forms(forms: &ShapeForms) -> LetteredShapes {
+        let letters = CharacterSet::from_bytes(b"abcdefghijklmnopqrstuvwxyz");
         let is_lettered = |shape| {
-            let forms = forms.of(shape);
+            let forms = forms.get(shape);
             // A single value does not show which of its characters are fixed.
             let open = |form: &VariableForm| match form.between().is_empty() {
                 true => form.characters(),
@@ -63,7 +63,7 @@ impl Lettered {
             };
             forms.is_none_or(|forms| forms.iter().any(|form| open(form).meets(letters)))
         };
-        Lettered((0..forms.count()).map(is_lettered).collect())
+        LetteredShapes((0..forms.count()).map(is_lettered).collect())
     }
 
     /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
@@ -185,14 +185,15 @@ impl WordReader {
                     used.filter(|text| seen.number(text.as_bytes()).1).for_each(&mut take);
                     continue;
                 }
-                let (mut looked_at, mut new) = (0, 0);
+                let mut examined = 0;
+                let mut new = 0;
                 for row in rows.iter().filter(|row| column.is_valid(**row)) {
                     let text = column.value(*row);
                     // When nearly all differ, detecting repeats costs more than reading them again.
-                    let are_varied = looked_at >= VARIED_AFTER && new * 8 >= looked_at * 7;
+                    let are_varied = examined >= VARIED_AFTER && new * 8 >= examined * 7;
                     let is_new = are_varied || seen.number(text.as_bytes()).1;
                     if !are_varied {
-                        looked_at += 1;
+                        examined += 1;
                         new += usize::from(is_new);
                     }
                     if is_new {
@@ -204,7 +205,7 @@ impl WordReader {
             for entry in rows.iter().flat_map(|row| rest.entries(*row)) {
                 match rest.kind(entry) {
                     ValueKind::Str => take(rest.text(entry)),
-                    ValueKind::Array | ValueKind::Map => strings_of(&rest.value(entry), &mut take),
+                    ValueKind::Array | ValueKind::Map => visit_strings(&rest.value(entry), &mut take),
                     ValueKind::Empty | ValueKind::Bool | ValueKind::Int | ValueKind::Double | ValueKind::Bytes => {}
                 }
             }
@@ -234,7 +235,9 @@ impl WordReader {
 /// The rows of each batch, as they come.
 fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {
     let mut all = vec![Vec::new(); batches];
-    rows.iter().for_each(|at| all[at.batch()].push(at.row()));
+    for at in rows.iter() {
+        all[at.batch()].push(at.row());
+    }
     all
 }
 
@@ -244,11 +247,19 @@ const VARIED_AFTER: usize = 128;
 const HEX: &[u8; 16] = b"0123456789abcdef";
 
 /// Calls `each` with every string in a value.
-fn strings_of(value: &Value, each: &mut dyn FnMut(&str)) {
+fn visit_strings(value: &Value, each: &mut dyn FnMut(&str)) {
     match value {
         Value::Str(text) => each(text),
-        Value::Array(values) => values.iter().for_each(|value| strings_of(value, each)),
-        Value::Map(entries) => entries.iter().for_each(|(_, value)| strings_of(value, each)),
+        Value::Array(values) => {
+            for value in values.iter() {
+                visit_strings(value, each);
+            }
+        }
+        Value::Map(entries) => {
+            for (_, value) in entries.iter() {
+                visit_strings(value, each);
+            }
+        }
         Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
     }
 }

@@ -12,12 +12,12 @@ use crate::formats::part::index_file::{IndexWriter, Section};
 use crate::formats::part::records_file::{Column, FileFacts, RecordsWriter};
 use crate::formats::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
 use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
-use crate::formats::part::splice::Spliced;
+use crate::formats::part::splice::SplicedGroup;
 use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::summary::SummaryWriter;
-use crate::formats::part::words::{GroupWords, Lettered, UNSHAPED, WordReader};
+use crate::formats::part::words::{GroupWords, LetteredShapes, UNSHAPED, WordReader};
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
-use crate::formats::shred::{BodyKey, BodyKeyCounts, Referenced, Shredded, count_keys, shred};
+use crate::formats::shred::{BodyKey, BodyKeyCounts, ReferencedColumns, ShreddedColumns, count_keys, shred};
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,
     KEPT_BYTES, KEPT_SHARE_OF_BUDGET, LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES,
@@ -182,7 +182,7 @@ pub fn write_part(
         })
         .collect();
     drop((rows, reader));
-    let lettered = Lettered::of(table.forms());
+    let lettered = LetteredShapes::from_forms(table.forms());
     let sorted = table.sorted();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir))?;
     let mut writer = PartWriter::create(disk, dir, layout, keys, &sorted.texts, settings)?;
@@ -203,8 +203,7 @@ pub fn write_part(
 
 /// The keys that are frequent among the records of the range, the most frequent first.
 fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
-    let is_within = |batch: &Arc<Batch>| batch.time_range().intersect(range) == batch.time_range();
-    if batches.iter().all(is_within) {
+    if batches.iter().all(|batch| batch.time_range().intersect(range) == batch.time_range()) {
         return frequent(batches, PART_RECORDS_PER_VALUE_MAX);
     }
     // Keys that only other records of the same request have get no column.
@@ -234,15 +233,16 @@ fn rows_in_order(batches: &[Arc<Batch>], range: TimeRange) -> Vec<RowAt> {
     let mut rows = Vec::with_capacity(batches.iter().map(|batch| batch.len()).sum());
     let mut by_start: Vec<(usize, &Arc<Batch>)> = batches.iter().enumerate().collect();
     by_start.sort_by_key(|(_, batch)| batch.time_range().start);
-    let (mut overlapping, mut end) = (Vec::with_capacity(rows.capacity()), i64::MIN);
-    for (place, (number, batch)) in by_start.iter().enumerate() {
+    let mut overlapping = Vec::with_capacity(rows.capacity());
+    let mut end = i64::MIN;
+    for (index, (number, batch)) in by_start.iter().enumerate() {
         for (row, (time, sequence)) in batch.times().iter().zip(batch.sequences()).enumerate() {
             if range.start.0 <= *time && *time < range.end.0 {
                 overlapping.push((*time, *sequence, RowAt::new(*number, row)));
             }
         }
         end = end.max(batch.time_range().end.0);
-        if by_start.get(place + 1).is_none_or(|(_, next)| next.time_range().start.0 >= end) {
+        if by_start.get(index + 1).is_none_or(|(_, next)| next.time_range().start.0 >= end) {
             // The stable sort merges the batches, which are sorted already.
             overlapping.sort_by_key(|(time, sequence, _)| (*time, *sequence));
             rows.extend(overlapping.drain(..).map(|(_, _, at)| at));
@@ -351,7 +351,7 @@ impl<'a> PartWriter<'a> {
         let schema = Arc::new(arrow_schema(layout, &keys));
         let properties = properties(layout, &keys, settings.zstd_level);
         let ColumnKeys { typed, body } = keys;
-        let file_layout = FileLayout::of(layout);
+        let file_layout = FileLayout::new(layout);
         let first_typed = file_layout.first_typed();
         // Nearly every query reads the times, and their differences are the fastest to unpack.
         let adaptive = TIME + 1..schema.fields().len();
@@ -383,13 +383,13 @@ impl<'a> PartWriter<'a> {
         for (section, letters) in [(Section::Letters, &words.letters), (Section::ValueLetters, &words.value_letters)] {
             self.index.add(section, number, &letters.encode())?;
         }
-        let (own, typed) = group.columns.split_at(self.first_typed);
-        if let Some(rest) = own.last() {
-            self.index.add(Section::Characters, number, &ColumnCharacters::of(rest, typed).encode())?;
+        let (untyped, typed) = group.columns.split_at(self.first_typed);
+        if let Some(rest) = untyped.last() {
+            self.index.add(Section::Characters, number, &ColumnCharacters::new(rest, typed).encode())?;
             let counted = CountedColumns {
-                time: own[TIME].clone(),
-                stream: own[STREAM].clone(),
-                own: self.counted.iter().map(|place| own[*place].clone()).collect(),
+                time: untyped[TIME].clone(),
+                stream: untyped[STREAM].clone(),
+                own: self.counted.iter().map(|index| untyped[*index].clone()).collect(),
                 typed: typed.iter().cloned().map(Some).collect(),
                 rest: rest.clone(),
             };
@@ -414,14 +414,17 @@ impl<'a> PartWriter<'a> {
 
     /// Writes the columns of a row group, with its lines shredded if some of their fields have columns.
     fn write_records(&mut self, group: &Group, number: u32) -> Result<(), PartError> {
-        let (layout, file) = (self.layout, FileLayout::of(self.layout));
-        let own = |column: usize| &*group.columns[file.own(column)];
-        let Some((bodies, message)) = layout.bodies(own).zip(layout.message()).filter(|_| !self.body.is_empty()) else {
+        let layout = self.layout;
+        let file = FileLayout::new(self.layout);
+        let own_column = |column: usize| &*group.columns[file.own(column)];
+        let Some((bodies, message)) = layout.bodies(own_column).zip(layout.message()).filter(|_| !self.body.is_empty())
+        else {
             return self.records.write_group(&group.columns);
         };
         let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
-        let ids = |width| layout.ids(width, own);
-        let Shredded { kept, skeletons, columns, spellings } = shred(bodies, &self.body, Referenced::new(&times, &ids));
+        let ids = |width| layout.ids(width, own_column);
+        let ShreddedColumns { kept, skeletons, columns, spellings } =
+            shred(bodies, &self.body, ReferencedColumns::new(&times, &ids));
         let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
         all[file.own(message.text)] = Column::New(kept);
         all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
@@ -438,7 +441,7 @@ impl<'a> PartWriter<'a> {
     /// numbers of this part, and the caller must check it for damage afterwards.
     pub(crate) fn add_spliced(
         &mut self,
-        group: &Spliced,
+        group: &SplicedGroup,
         batch: &mut Batch,
         streams: &StreamNumbers,
     ) -> Result<(), PartError> {
@@ -463,7 +466,8 @@ impl<'a> PartWriter<'a> {
         forms: &ShapeForms,
         settings: &PartSettings,
     ) -> Result<WrittenPart, PartError> {
-        let (records, shapes) = (self.records.finish()?, self.shapes);
+        let records = self.records.finish()?;
+        let shapes = self.shapes;
         if let Some(summaries) = self.summaries {
             summaries.finish(&mut self.index)?;
         }

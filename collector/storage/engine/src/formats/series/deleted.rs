@@ -22,10 +22,10 @@ pub struct PartDeletes(pub(crate) Vec<Arc<SeriesTombstone>>);
 
 /// The name of a series in a tombstone. Unlike [`super::LabelHash`], it is the same in every process.
 pub fn stored_hash(labels: &LabelSet) -> u128 {
-    hash_of(labels.iter().map(|(name, value)| (&**name, &**value)))
+    hash_labels(labels.iter().map(|(name, value)| (&**name, &**value)))
 }
 
-fn hash_of<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> u128 {
+fn hash_labels<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> u128 {
     let mut bytes = Vec::with_capacity(512);
     for text in labels.flat_map(<[&str; 2]>::from) {
         bytes.extend(text.as_bytes());
@@ -57,7 +57,7 @@ impl PartDeletes {
         if self.0.is_empty() {
             return None;
         }
-        let hash = hash_of(labels);
+        let hash = hash_labels(labels);
         let of_series = self.0.iter().filter(|tombstone| tombstone.series.binary_search(&hash).is_ok());
         let mut deleted: Vec<(i64, i64)> = of_series.map(|tombstone| tombstone.times_ms()).collect();
         deleted.retain(|(first_ms, last_ms)| *first_ms <= range.1 && range.0 <= *last_ms);
@@ -65,7 +65,8 @@ impl PartDeletes {
             return None;
         }
         deleted.sort_unstable();
-        let (mut left, mut next_ms) = (Vec::new(), range.0);
+        let mut left = Vec::new();
+        let mut next_ms = range.0;
         for (first_ms, last_ms) in deleted {
             left.push((next_ms, first_ms - 1));
             next_ms = next_ms.max(last_ms + 1);

@@ -50,7 +50,8 @@ pub(crate) fn put_row<'h>(
     lists: &mut GroupLists,
 ) -> (Vec<&'h NativeHistogram>, RowKind) {
     let first = samples[0].as_deref().expect("a row of histograms begins with one");
-    let (mut row, mut runs) = (Vec::new(), Runs::default());
+    let mut row = Vec::new();
+    let mut runs = Runs::default();
     for histogram in samples.iter().map_while(|sample| sample.as_deref().filter(|other| share_row(first, other))) {
         runs.add(row.len(), histogram);
         row.push(histogram);
@@ -79,21 +80,21 @@ pub(crate) fn put_row<'h>(
 }
 
 /// Whether two lists of bounds have the same bits.
-pub fn are_same_bounds(one: &[f64], other: &[f64]) -> bool {
-    std::ptr::eq(one, other) || one.iter().map(|bound| bound.to_bits()).eq(other.iter().map(|bound| bound.to_bits()))
+pub fn are_same_bounds(left: &[f64], right: &[f64]) -> bool {
+    std::ptr::eq(left, right) || left.iter().map(|bound| bound.to_bits()).eq(right.iter().map(|bound| bound.to_bits()))
 }
 
 /// The scale may change within a row, because senders of deltas choose it anew for each.
-fn share_row(one: &NativeHistogram, other: &NativeHistogram) -> bool {
-    let has_same_bounds = match (&one.layout, &other.layout) {
-        (BucketLayout::Custom(one), BucketLayout::Custom(other)) => are_same_bounds(one, other),
+fn share_row(histogram: &NativeHistogram, other: &NativeHistogram) -> bool {
+    let has_same_bounds = match (&histogram.layout, &other.layout) {
+        (BucketLayout::Custom(left), BucketLayout::Custom(right)) => are_same_bounds(left, right),
         (BucketLayout::Exponential { zero_threshold, .. }, BucketLayout::Exponential { zero_threshold: other, .. }) => {
             zero_threshold.to_bits() == other.to_bits()
         }
         (BucketLayout::Custom(_), BucketLayout::Exponential { .. })
         | (BucketLayout::Exponential { .. }, BucketLayout::Custom(_)) => false,
     };
-    has_same_bounds && (one.reset_hint == ResetHint::Delta) == (other.reset_hint == ResetHint::Delta)
+    has_same_bounds && (histogram.reset_hint == ResetHint::Delta) == (other.reset_hint == ResetHint::Delta)
 }
 
 /// The runs of a row that is being written.
@@ -108,7 +109,7 @@ struct Runs {
 }
 
 impl Runs {
-    fn add(&mut self, place: usize, histogram: &NativeHistogram) {
+    fn add(&mut self, index: usize, histogram: &NativeHistogram) {
         let negative = histogram.negative.iter().map(|bucket| ((NEGATIVE, bucket.index), bucket.count));
         let positive = histogram.positive.iter().map(|bucket| ((POSITIVE, bucket.index), bucket.count));
         let cells = negative.chain([((ZERO, 0), histogram.zero_count)]).chain(positive);
@@ -118,15 +119,16 @@ impl Runs {
             let slot = (key.1.cast_unsigned() as usize).wrapping_add(side_start) % RECENT_RUNS;
             let recent = Some(self.recent[slot]).filter(|run| self.all.get(*run).is_some_and(|run| run.key == key));
             let known = recent.or_else(|| self.latest.get(&key).copied());
-            let is_near = |run: &usize| place <= self.all[*run].first + self.all[*run].counts.len() + GAP_MAX;
-            let number = known.filter(is_near).unwrap_or_else(|| {
-                self.latest.insert(key, self.all.len());
-                self.all.push(Run { key, first: place, counts: Vec::new() });
-                self.all.len() - 1
-            });
+            let number = known
+                .filter(|run| index <= self.all[*run].first + self.all[*run].counts.len() + GAP_MAX)
+                .unwrap_or_else(|| {
+                    self.latest.insert(key, self.all.len());
+                    self.all.push(Run { key, first: index, counts: Vec::new() });
+                    self.all.len() - 1
+                });
             let run = &mut self.all[number];
-            self.counts += place + 1 - run.first - run.counts.len();
-            run.counts.resize(place - run.first, 0.0);
+            self.counts += index + 1 - run.first - run.counts.len();
+            run.counts.resize(index - run.first, 0.0);
             run.counts.push(count);
             self.recent[slot] = number;
         }
@@ -143,7 +145,7 @@ fn put_runs(mut runs: Vec<Run>, row: &[&NativeHistogram], lists: &mut GroupLists
         runs.push(Run { key: (TOTAL, 0), first: 0, counts });
     }
     let is_delta = row[0].reset_hint == ResetHint::Delta;
-    let signed = |place: usize| (place as u64).cast_signed();
+    let signed = |index: usize| (index as u64).cast_signed();
     let whole = |count: &f64| scaled(*count, 0).unwrap_or_default();
     for Run { key: (side, index), first, counts } in &runs {
         lists.push(List::RunSides, *side);
@@ -191,17 +193,20 @@ pub(crate) fn read_row(
     let mut totals = vec![0i64; row.len()];
     let mut previous = ((i64::MIN, 0), 0);
     for (number, side) in list(List::RunSides).iter().enumerate() {
-        let place = |of: List| usize::try_from(*list(of).get(number)?).ok();
-        let (first, length) = (place(List::RunFirsts)?, place(List::RunLengths)?);
+        let index = |of: List| usize::try_from(*list(of).get(number)?).ok();
+        let first = index(List::RunFirsts)?;
+        let length = index(List::RunLengths)?;
         let key = (side.cast_signed(), i32::try_from(list(List::RunIndexes).get(number)?.cast_signed()).ok()?);
         if (key, first) < previous {
             return None;
         }
-        let (run, end) = (cells.split_off(..length)?, first.checked_add(length)?);
+        let run = cells.split_off(..length)?;
+        let end = first.checked_add(length)?;
         previous = (key, end);
         let base = if is_whole { *list(List::RunBases).get(number)? } else { 0 };
-        for place in first.max(wanted.start)..end.min(wanted.end) {
-            let (cell, at) = (place - first, place - wanted.start);
+        for index in first.max(wanted.start)..end.min(wanted.end) {
+            let cell = index - first;
+            let at = index - wanted.start;
             let before = if is_delta && cell > 0 { run[cell - 1] } else { base.wrapping_neg() };
             let whole = run[cell].wrapping_sub(before).cast_signed();
             totals[at] = totals[at].wrapping_add(whole);
@@ -235,12 +240,12 @@ fn empty_histograms(
     let bounds: Arc<[f64]> = lists[List::Bounds as usize].iter().copied().map(f64::from_bits).collect();
     // Most runs span their row, so this is the usual number of buckets.
     let buckets = lists[List::Counts as usize].len().div_ceil(lists[List::Hints as usize].len().max(1));
-    let histograms = wanted.zip(sums).map(|(place, sum)| {
-        let reset_hint = *RESET_HINTS.get(usize::try_from(*lists[List::Hints as usize].get(place)?).ok()?)?;
+    let histograms = wanted.zip(sums).map(|(index, sum)| {
+        let reset_hint = *RESET_HINTS.get(usize::try_from(*lists[List::Hints as usize].get(index)?).ok()?)?;
         let layout = match kind == RowKind::CustomBounds {
             true => BucketLayout::Custom(bounds.clone()),
             false => BucketLayout::Exponential {
-                scale: i8::try_from(lists[List::Scales as usize].get(place)?.cast_signed()).ok()?,
+                scale: i8::try_from(lists[List::Scales as usize].get(index)?.cast_signed()).ok()?,
                 zero_threshold: *bounds.first()?,
             },
         };

@@ -2,7 +2,7 @@
 //! times and the location of its samples. Drawn in docs/formats/series-part.md.
 
 use crate::formats::part::pack::numbers::{put_varint, put_zigzag};
-use crate::formats::part::records_file::ChunkPlace;
+use crate::formats::part::records_file::ChunkLocation;
 use crate::formats::part::thrift::{read_varint, unzigzag};
 use crate::formats::series::labels::{LabelTexts, Pair};
 use crate::formats::series::lists::{BASIC_LISTS, LISTS, List, RowKind, RowKinds};
@@ -42,7 +42,7 @@ pub(crate) struct GroupFacts {
     /// Number of the name of the first row's metric, and of the last one's.
     pub(crate) names: (u32, u32),
     /// In the order of the leaves.
-    pub(crate) chunks: Vec<ChunkPlace>,
+    pub(crate) chunks: Vec<ChunkLocation>,
 }
 
 /// The rows of a row group.
@@ -119,13 +119,13 @@ impl NumberReader<'_> {
         u32::try_from(self.number()?).ok()
     }
 
-    fn place(&mut self) -> Option<usize> {
+    fn position(&mut self) -> Option<usize> {
         usize::try_from(self.number()?).ok()
     }
 
     /// A count of items, each of which takes at least a byte.
     fn count(&mut self) -> Option<usize> {
-        self.place().filter(|count| *count <= self.0.len())
+        self.position().filter(|count| *count <= self.0.len())
     }
 
     fn signed(&mut self) -> Option<i64> {
@@ -148,8 +148,12 @@ impl NumberReader<'_> {
 pub(crate) fn encode_texts(texts: &LabelTexts, zstd_level: i32) -> Vec<u8> {
     let mut plain = Vec::new();
     put_varint(&mut plain, texts.all().len() as u64);
-    texts.all().iter().for_each(|text| put_varint(&mut plain, text.len() as u64));
-    texts.all().iter().for_each(|text| plain.extend(text.as_bytes()));
+    for text in texts.all().iter() {
+        put_varint(&mut plain, text.len() as u64);
+    }
+    for text in texts.all().iter() {
+        plain.extend(text.as_bytes());
+    }
     packed(&plain, zstd_level)
 }
 
@@ -208,7 +212,9 @@ pub(crate) fn encode_groups(keys: &KeySets, groups: &[GroupFacts], zstd_level: i
     put_varint(&mut plain, keys.sets.len() as u64);
     for names in &keys.sets {
         put_varint(&mut plain, names.len() as u64);
-        names.iter().for_each(|name| put_varint(&mut plain, u64::from(*name)));
+        for name in names.iter() {
+            put_varint(&mut plain, u64::from(*name));
+        }
     }
     put_varint(&mut plain, groups.len() as u64);
     for group in groups {
@@ -241,14 +247,18 @@ pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>
     }
     let mut groups = Vec::new();
     for _ in 0..reader.count()? {
-        let (rows, kinds, samples) = (reader.short()?, RowKinds(reader.byte()?), reader.number()?);
-        let (least_ms, most_ms) = (reader.signed()?, reader.signed()?);
+        let rows = reader.short()?;
+        let kinds = RowKinds(reader.byte()?);
+        let samples = reader.number()?;
+        let least_ms = reader.signed()?;
+        let most_ms = reader.signed()?;
         // A series without a name has an empty one, which is a text too.
         let names = (text(&mut reader)?, text(&mut reader)?);
         let mut chunks = Vec::new();
         for _ in 0..reader.count()? {
-            let (start, bytes) = (reader.number()?, reader.number()?);
-            chunks.push(ChunkPlace { start, bytes, crc32c: reader.checksum()? });
+            let start = reader.number()?;
+            let bytes = reader.number()?;
+            chunks.push(ChunkLocation { start, bytes, crc32c: reader.checksum()? });
         }
         groups.push(GroupFacts { rows, kinds, samples, least_ms, most_ms, names, chunks });
     }
@@ -260,25 +270,35 @@ impl GroupRows {
         let mut plain = Vec::new();
         put_varint(&mut plain, self.rows.len() as u64);
         // Column by column, so that neighbouring numbers are alike.
-        self.keys.iter().for_each(|keys| put_varint(&mut plain, u64::from(*keys)));
-        self.values.iter().for_each(|value| put_varint(&mut plain, u64::from(*value)));
+        for keys in self.keys.iter() {
+            put_varint(&mut plain, u64::from(*keys));
+        }
+        for value in self.values.iter() {
+            put_varint(&mut plain, u64::from(*value));
+        }
         let mut last = 0i64;
         for row in &self.rows {
             put_zigzag(&mut plain, row.first_ms.wrapping_sub(last));
             put_zigzag(&mut plain, row.last_ms.wrapping_sub(row.first_ms));
             last = row.first_ms;
         }
-        self.rows.iter().for_each(|row| put_varint(&mut plain, u64::from(row.count)));
+        for row in self.rows.iter() {
+            put_varint(&mut plain, u64::from(row.count));
+        }
         plain.extend(self.rows.iter().map(|row| match row.form {
             ValueForm::Scaled(exponent) => exponent,
             ValueForm::Bits => BITS_FORM,
         }));
-        self.rows.iter().for_each(|row| put_zigzag(&mut plain, row.base));
+        for row in self.rows.iter() {
+            put_zigzag(&mut plain, row.base);
+        }
         if columns == SeriesColumns::Extended {
             plain.extend(self.rows.iter().map(|row| row.kind as u8));
             for lengths in &self.lengths {
                 plain.push(u8::from(!lengths.is_empty()));
-                lengths.iter().for_each(|length| put_varint(&mut plain, u64::from(*length)));
+                for length in lengths.iter() {
+                    put_varint(&mut plain, u64::from(*length));
+                }
             }
         }
         for pages in self.pages.iter().filter(|pages| !pages.is_empty()) {
@@ -360,12 +380,15 @@ impl GroupRows {
             if list.checked_sub(BASIC_LISTS).is_some_and(|further| self.lengths[further].is_empty()) {
                 continue;
             }
-            let (mut row, mut at) = (0usize, 0usize);
+            let mut row = 0usize;
+            let mut at = 0usize;
             for _ in 0..reader.count()? {
-                let (rows, bytes) = (reader.place()?, reader.place()?);
+                let rows = reader.position()?;
+                let bytes = reader.position()?;
                 let crc32c = reader.checksum()?;
                 let page = PageAt { rows: row..row.checked_add(rows)?, bytes: at..at.checked_add(bytes)?, crc32c };
-                (row, at) = (page.rows.end, page.bytes.end);
+                row = page.rows.end;
+                at = page.bytes.end;
                 pages.push(page);
             }
             if row != self.rows.len() {
@@ -400,7 +423,7 @@ impl GroupRows {
     }
 
     /// Numbers of the values of a row's labels.
-    pub(crate) fn values_of(&self, row: usize) -> &[u32] {
+    pub(crate) fn values(&self, row: usize) -> &[u32] {
         &self.values[self.starts[row] as usize..self.starts[row + 1] as usize]
     }
 }

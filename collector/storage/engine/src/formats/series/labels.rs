@@ -40,6 +40,6 @@ impl LabelTexts {
 }
 
 /// The order of series in a part: by the name of the metric, then by labels.
-pub fn compare_labels(one: &LabelSet, other: &LabelSet) -> Ordering {
-    one.get(NAME_LABEL).cmp(other.get(NAME_LABEL)).then_with(|| one.cmp(other))
+pub fn compare_labels(set: &LabelSet, other: &LabelSet) -> Ordering {
+    set.get(NAME_LABEL).cmp(other.get(NAME_LABEL)).then_with(|| set.cmp(other))
 }

@@ -34,7 +34,7 @@ pub struct MergedSeries {
 /// A row of the series that is being merged.
 struct SourceRow {
     input: usize,
-    place: (u32, u32),
+    position: (u32, u32),
     facts: RowFacts,
     /// See [`GroupRows::counts`].
     counts: usize,
@@ -43,7 +43,7 @@ struct SourceRow {
 }
 
 /// A merge in progress.
-struct Merging<'a> {
+struct ActiveMerge<'a> {
     inputs: Vec<Input>,
     writer: SeriesWriter,
     window: Option<&'a ExpiryWindow<'a>>,
@@ -79,10 +79,13 @@ pub fn merge_series(
     window: Option<&ExpiryWindow<'_>>,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<MergedSeries, MergeFailure> {
-    let open = |(number, (part, deletes)): (usize, &(&SeriesPart, PartDeletes))| {
-        Input::open(part, deletes.clone()).map_err(|error| MergeFailure::input(number, &error))
-    };
-    let mut inputs: Vec<Input> = inputs.iter().enumerate().map(open).collect::<Result<_, _>>()?;
+    let mut inputs: Vec<Input> = inputs
+        .iter()
+        .enumerate()
+        .map(|(number, (part, deletes))| {
+            Input::open(part, deletes.clone()).map_err(|error| MergeFailure::input(number, &error))
+        })
+        .collect::<Result<_, _>>()?;
     let columns = inputs.iter().filter_map(|input| Some(input.contents.groups.first()?.columns())).max();
     let mut writer = SeriesWriter::create(disk, dir, settings, columns.unwrap_or(SeriesColumns::Basic))
         .map_err(MergeFailure::Output)?;
@@ -90,31 +93,33 @@ pub fn merge_series(
         input.settle(writer.texts()).map_err(|error| MergeFailure::input(number, &error))?;
     }
     let (labels, rows, samples) = Default::default();
-    let mut merging = Merging { inputs, writer, window, is_stopped, labels, rows, samples, doubled: 0, unwanted: 0 };
+    let mut merging =
+        ActiveMerge { inputs, writer, window, is_stopped, labels, rows, samples, doubled: 0, unwanted: 0 };
     while merging.next_series()? {
         merging.merge_samples()?;
         merging.merge_exemplars()?;
     }
-    let Merging { writer, doubled, unwanted, .. } = merging;
+    let ActiveMerge { writer, doubled, unwanted, .. } = merging;
     Ok(MergedSeries { written: writer.finish(disk).map_err(MergeFailure::Output)?, doubled, unwanted })
 }
 
-impl Merging<'_> {
+impl ActiveMerge<'_> {
     /// Collects the rows of the next series. False when there is none.
     fn next_series(&mut self) -> Result<bool, MergeFailure> {
         let open = self.inputs.iter().filter(|input| !input.is_done());
-        let Some(least) = open.min_by(|one, other| one.compare(other)) else { return Ok(false) };
+        let Some(least) = open.min_by(|left, right| left.compare(right)) else { return Ok(false) };
         self.labels.clone_from(&least.labels);
         self.rows.clear();
         for (number, input) in self.inputs.iter_mut().enumerate() {
             while !input.is_done() && input.labels == self.labels {
                 let narrow = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-                let (facts, counts) = (input.rows.rows[input.row], input.rows.counts(input.row));
-                let place = (narrow(input.group), narrow(input.row));
-                let left = input.reader.left_of(place, (i64::MIN, i64::MAX));
+                let facts = input.rows.rows[input.row];
+                let counts = input.rows.counts(input.row);
+                let position = (narrow(input.group), narrow(input.row));
+                let left = input.reader.left_of(position, (i64::MIN, i64::MAX));
                 let has_deleted = left.map_err(|error| MergeFailure::input(number, &error))?.is_some();
                 self.unwanted += if has_deleted { facts.count.into() } else { 0 };
-                self.rows.push(SourceRow { input: number, place, facts, counts, has_deleted });
+                self.rows.push(SourceRow { input: number, position, facts, counts, has_deleted });
                 input.row += 1;
                 input.settle(self.writer.texts()).map_err(|error| MergeFailure::input(number, &error))?;
             }
@@ -136,7 +141,7 @@ impl Merging<'_> {
             let is_in_slice = |row: &&SourceRow| row.facts.first_ms <= last_ms && row.facts.last_ms >= first_ms;
             for row in self.rows.iter().filter(|row| row.facts.kind != RowKind::Exemplars).filter(is_in_slice) {
                 let before = self.samples.times_ms.len();
-                let read = self.inputs[row.input].reader.read(row.place, (first_ms, last_ms), &mut self.samples);
+                let read = self.inputs[row.input].reader.read(row.position, (first_ms, last_ms), &mut self.samples);
                 read.map_err(|error| MergeFailure::input(row.input, &error))?;
                 self.unwanted -= if row.has_deleted { (self.samples.times_ms.len() - before) as u64 } else { 0 };
             }
@@ -158,7 +163,7 @@ impl Merging<'_> {
         let mut exemplars = Vec::new();
         for row in self.rows.iter().filter(|row| row.facts.kind == RowKind::Exemplars) {
             let before = exemplars.len();
-            let read = self.inputs[row.input].reader.read_exemplars(row.place, (i64::MIN, i64::MAX), &mut exemplars);
+            let read = self.inputs[row.input].reader.read_exemplars(row.position, (i64::MIN, i64::MAX), &mut exemplars);
             read.map_err(|error| MergeFailure::input(row.input, &error))?;
             self.unwanted -= if row.has_deleted { (exemplars.len() - before) as u64 } else { 0 };
         }
@@ -176,7 +181,8 @@ impl Merging<'_> {
 fn slice_ends(rows: &[SourceRow]) -> Vec<i64> {
     let mut heavy: Vec<&SourceRow> = rows.iter().filter(|row| row.counts > 0).collect();
     heavy.sort_unstable_by_key(|row| row.facts.last_ms);
-    let (mut ends, mut counts) = (Vec::new(), 0);
+    let mut ends = Vec::new();
+    let mut counts = 0;
     for row in heavy {
         counts += row.counts;
         if counts >= SLICE_COUNTS {
@@ -206,7 +212,8 @@ impl Input {
     /// Advances to the next row group if this one is exhausted, and loads the labels of the next row.
     fn settle(&mut self, output: &mut LabelTexts) -> Result<(), PartError> {
         while self.row >= self.rows.rows.len() {
-            (self.group, self.row) = (self.group + 1, 0);
+            self.group = self.group + 1;
+            self.row = 0;
             if self.is_done() {
                 return Ok(());
             }
@@ -227,8 +234,8 @@ impl Input {
             return Ordering::Equal;
         }
         let name = self.contents.value(&self.rows, self.row, NAME_LABEL);
-        let texts = self.contents.texts_of(&self.rows, self.row);
+        let texts = self.contents.texts(&self.rows, self.row);
         let other_name = other.contents.value(&other.rows, other.row, NAME_LABEL);
-        name.cmp(other_name).then_with(|| texts.cmp(other.contents.texts_of(&other.rows, other.row)))
+        name.cmp(other_name).then_with(|| texts.cmp(other.contents.texts(&other.rows, other.row)))
     }
 }

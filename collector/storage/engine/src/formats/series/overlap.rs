@@ -16,13 +16,15 @@ const DOUBLING_EXEMPLARS_MAX: usize = 2;
 
 /// Sorts samples that are in order of arrival by time, and leaves one for each time.
 pub fn put_in_order(samples: &mut Samples) {
-    if samples.times_ms.is_sorted_by(|one, next| one < next) {
+    if samples.times_ms.is_sorted_by(|current, next| current < next) {
         return;
     }
     let arrived = std::mem::take(samples);
     let mut order: Vec<usize> = (0..arrived.times_ms.len()).collect();
-    order.sort_by_key(|place| arrived.times_ms[*place]);
-    order.into_iter().for_each(|place| push_arrival(samples, arrived.get(place)));
+    order.sort_by_key(|index| arrived.times_ms[*index]);
+    for index in order {
+        push_arrival(samples, arrived.get(index));
+    }
 }
 
 /// Adds a sample that is not earlier than the last one. At the same time it replaces that one, unless both are deltas:
@@ -49,7 +51,8 @@ pub fn push_arrival(samples: &mut Samples, sample: Sample<'_>) {
 }
 
 fn sum_of_deltas(earlier: SampleValue<'_>, later: SampleValue<'_>) -> Option<NativeHistogram> {
-    let (SampleValue::Histogram(earlier), SampleValue::Histogram(later)) = (earlier, later) else { return None };
+    let SampleValue::Histogram(earlier) = earlier else { return None };
+    let SampleValue::Histogram(later) = later else { return None };
     if earlier.reset_hint != ResetHint::Delta || later.reset_hint != ResetHint::Delta {
         return None;
     }
@@ -85,12 +88,12 @@ fn doubling(exemplar: &Exemplar) -> u64 {
 /// is the same whether exemplars are thinned out at once or in any steps.
 pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
     let window = |exemplar: &Exemplar| exemplar_window(exemplar.time_ms);
-    exemplars.sort_by(|one, other| {
-        (window(one), size(one), &one.labels, one.time_ms).cmp(&(
-            window(other),
-            size(other),
-            &other.labels,
-            other.time_ms,
+    exemplars.sort_by(|left, right| {
+        (window(left), size(left), &left.labels, left.time_ms).cmp(&(
+            window(right),
+            size(right),
+            &right.labels,
+            right.time_ms,
         ))
     });
     // A sender repeats an exemplar until it has a newer one, and may leave its time to the receiver.
@@ -98,8 +101,8 @@ pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
         (window(later), size(later), &later.labels) == (window(first), size(first), &first.labels)
     });
     let mut kept = Vec::new();
-    for of_window in exemplars.chunk_by(|one, next| window(one) == window(next)) {
-        let doublings = || of_window.chunk_by(|one, next| doubling(one) == doubling(next));
+    for of_window in exemplars.chunk_by(|current, next| window(current) == window(next)) {
+        let doublings = || of_window.chunk_by(|current, next| doubling(current) == doubling(next));
         let ranked = (0..DOUBLING_EXEMPLARS_MAX).flat_map(|rank| doublings().filter_map(move |alike| alike.get(rank)));
         kept.extend(ranked.take(WINDOW_EXEMPLARS_MAX).cloned());
     }

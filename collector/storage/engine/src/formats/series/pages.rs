@@ -6,7 +6,7 @@ use crate::formats::part::open::Ranges;
 use crate::formats::part::pack::chunk::{Chunk, PackedBytes};
 use crate::formats::part::pack::null_count;
 use crate::formats::part::pack::numbers::{
-    put_aligned_deltas, put_deltas, put_hybrid, put_narrow_deltas, put_varint, width_of,
+    number_width, put_aligned_deltas, put_deltas, put_hybrid, put_narrow_deltas, put_varint,
 };
 use crate::formats::part::records_file::PackedChunk;
 use crate::formats::series::labels::LabelTexts;
@@ -68,11 +68,14 @@ impl Lists<'_> {
     ) -> Result<(PackedChunk, Vec<PageAt>)> {
         let mut chunk = Chunk::new(compressor);
         let mut pages: Vec<PageAt> = Vec::new();
-        let (mut row, mut first, mut levels) = (0, 0, 0);
+        let mut row = 0;
+        let mut first = 0;
+        let mut levels = 0;
         let mut last: Option<LastPage> = None;
         while row < self.counts.len() {
             let (end, count) = self.end_of_page(row);
-            let (counts, numbers) = (&self.counts[row..end], &self.numbers[first..first + count]);
+            let counts = &self.counts[row..end];
+            let numbers = &self.numbers[first..first + count];
             let start = chunk.bytes().len();
             // A sender that measures all its series at once sends the same times for each.
             let same = last.take().filter(|last| {
@@ -88,12 +91,15 @@ impl Lists<'_> {
                     let levels = self.put_page(&mut chunk, counts, first..first + count, page)?;
                     let unpacked_bytes = chunk.unpacked_bytes() - before;
                     let crc32c = crc32c::crc32c(&chunk.bytes()[start..]);
-                    let (rows, numbers) = (row..end, first..first + count);
+                    let rows = row..end;
+                    let numbers = first..first + count;
                     LastPage { rows, numbers, bytes: start..chunk.bytes().len(), unpacked_bytes, levels, crc32c }
                 }
             };
             pages.push(PageAt { rows: row..end, bytes: start..chunk.bytes().len(), crc32c: packed.crc32c });
-            (row, first, levels) = (end, first + count, levels + packed.levels);
+            row = end;
+            first = first + count;
+            levels = levels + packed.levels;
             last = Some(packed);
         }
         Ok((end(chunk, described, levels, self.counts.len())?, pages))
@@ -101,13 +107,15 @@ impl Lists<'_> {
 
     /// The first row after the page that begins with `row`, and how many numbers the page has.
     fn end_of_page(&self, row: usize) -> (usize, usize) {
-        let (mut end, mut count) = (row, 0);
+        let mut end = row;
+        let mut count = 0;
         while end < self.counts.len() && end - row < PAGE_ROWS_MAX {
             let more = self.counts[end] as usize;
             if count > 0 && count + more > self.page_numbers {
                 break;
             }
-            (end, count) = (end + 1, count + more);
+            end = end + 1;
+            count = count + more;
         }
         (end, count)
     }
@@ -117,10 +125,10 @@ impl Lists<'_> {
         &self,
         chunk: &mut Chunk<'_>,
         counts: &[u32],
-        places: Range<usize>,
+        positions: Range<usize>,
         page: &mut Vec<u8>,
     ) -> Result<usize> {
-        let numbers = &self.numbers[places.clone()];
+        let numbers = &self.numbers[positions.clone()];
         page.clear();
         let levels = put_list_levels(page, counts);
         let encoding = match self.form {
@@ -138,12 +146,14 @@ impl Lists<'_> {
             }
             ListForm::Texts => {
                 let end_of = |count: usize| self.numbers[..count].last().and_then(|end| usize::try_from(*end).ok());
-                page.extend(&self.texts[end_of(places.start).unwrap_or(0)..end_of(places.end).unwrap_or(0)]);
+                page.extend(&self.texts[end_of(positions.start).unwrap_or(0)..end_of(positions.end).unwrap_or(0)]);
                 Encoding::PLAIN
             }
             ListForm::Split => {
                 let bytes: Vec<[u8; 8]> = numbers.iter().map(|number| number.to_le_bytes()).collect();
-                (0..8).for_each(|place| page.extend(bytes.iter().map(|bytes| bytes[place])));
+                for index in 0..8 {
+                    page.extend(bytes.iter().map(|bytes| bytes[index]));
+                }
                 Encoding::BYTE_STREAM_SPLIT
             }
         };
@@ -177,28 +187,29 @@ pub(crate) fn pack_texts(
     counts: Option<&[u32]>,
 ) -> Result<PackedChunk> {
     // The texts of this row group are renumbered for its dictionary.
-    let mut own = vec![u32::MAX; texts.all().len()];
-    let (mut plain, mut count) = (Vec::new(), 0u32);
-    let mut places = Vec::with_capacity(numbers.len());
+    let mut page_numbers = vec![u32::MAX; texts.all().len()];
+    let mut plain = Vec::new();
+    let mut count = 0u32;
+    let mut positions = Vec::with_capacity(numbers.len());
     for number in numbers {
-        let place = &mut own[*number as usize];
-        if *place == u32::MAX {
+        let index = &mut page_numbers[*number as usize];
+        if *index == u32::MAX {
             let text = texts.text(*number);
             let length = u32::try_from(text.len()).map_err(|_| too_long())?;
             plain.extend(length.to_le_bytes());
             plain.extend(text.as_bytes());
-            *place = count;
+            *index = count;
             count += 1;
         }
-        places.push(*place);
+        positions.push(*index);
     }
     let mut chunk = Chunk::new(compressor);
     chunk.put_dictionary(count as usize, &plain)?;
     let mut page = Vec::new();
     let levels = counts.map_or(numbers.len(), |counts| put_list_levels(&mut page, counts));
-    let width = width_of(u64::from(count.saturating_sub(1)));
+    let width = number_width(u64::from(count.saturating_sub(1)));
     page.push(width);
-    put_hybrid(&mut page, width, &places);
+    put_hybrid(&mut page, width, &positions);
     chunk.put_data(levels, Encoding::RLE_DICTIONARY, &page)?;
     end(chunk, described, levels, counts.map_or(numbers.len(), <[u32]>::len))
 }
@@ -229,7 +240,9 @@ fn put_list_levels(out: &mut Vec<u8>, counts: &[u32]) -> usize {
     // Of definition: 1 for a number, 0 for an empty list.
     put_behind_length(out, |out| {
         let mut runs = Runs::new(out);
-        counts.iter().for_each(|count| runs.put(u8::from(*count > 0), u64::from((*count).max(1))));
+        for count in counts.iter() {
+            runs.put(u8::from(*count > 0), u64::from((*count).max(1)));
+        }
         runs.end();
     });
     levels

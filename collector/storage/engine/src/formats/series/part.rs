@@ -4,7 +4,7 @@
 //!
 //! Start at [`SeriesPart::finder`].
 
-use crate::formats::part::index_cache::{Cached, IndexCache};
+use crate::formats::part::index_cache::{CachedValue, IndexCache};
 use crate::formats::part::index_file::{IndexReader, Section, check, read_at};
 use crate::formats::part::{PartError, PartFiles};
 use crate::formats::series::index::{GroupFacts, GroupRows, StoredTexts, decode_groups};
@@ -27,7 +27,7 @@ pub struct SeriesPart {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     files: PartFiles,
-    contents: Cached<Contents>,
+    contents: CachedValue<Contents>,
 }
 
 /// The contents of the index, without the rows.
@@ -38,7 +38,7 @@ pub(crate) struct Contents {
     pub(crate) sets: Vec<Vec<u32>>,
     pub(crate) groups: Vec<GroupFacts>,
     index: IndexReader,
-    rows: Vec<Cached<GroupRows>>,
+    rows: Vec<CachedValue<GroupRows>>,
 }
 
 impl std::fmt::Debug for SeriesPart {
@@ -55,12 +55,12 @@ impl SeriesContext {
 
     /// The hash that rows with these labels have.
     pub fn hash(&self, labels: &LabelSet) -> u64 {
-        self.hash.of(labels)
+        self.hash.hash(labels)
     }
 
     /// The part in a directory, whose files are as the manifest says.
     pub fn part(self: &Arc<Self>, disk: Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
-        SeriesPart { context: self.clone(), disk, dir, files, contents: Cached::default() }
+        SeriesPart { context: self.clone(), disk, dir, files, contents: CachedValue::default() }
     }
 }
 
@@ -113,7 +113,8 @@ impl SeriesPart {
     pub fn verify(&self) -> Result<u64, PartError> {
         let contents = self.contents()?;
         contents.index.verify()?;
-        let (file, path) = (self.open()?, &contents.path);
+        let file = self.open()?;
+        let path = &contents.path;
         let length = file.len().map_err(PartError::disk("measure", path))?;
         if read_at(&*file, path, 0, PARQUET_MARK.len())? != PARQUET_MARK {
             return Err(PartError::malformed(path, "it does not begin with the magic bytes of Parquet"));
@@ -121,7 +122,7 @@ impl SeriesPart {
         let mut end = 0;
         for chunk in contents.groups.iter().flat_map(|group| &group.chunks) {
             let fits = chunk.start.checked_add(chunk.bytes).is_some_and(|end| end <= length);
-            let bytes = usize::try_from(chunk.bytes).ok().filter(|_| fits);
+            let bytes = if fits { usize::try_from(chunk.bytes).ok() } else { None };
             let bytes = bytes.ok_or_else(|| PartError::malformed(path, "a column chunk extends beyond the file"))?;
             check(path, "column chunk", chunk.start, &read_at(&*file, path, chunk.start, bytes)?, chunk.crc32c)?;
             end = end.max(chunk.start + chunk.bytes);
@@ -138,7 +139,8 @@ impl SeriesPart {
     fn open(&self) -> Result<Box<dyn DiskFile>, PartError> {
         let path = self.dir.join(SERIES_FILE);
         let file = self.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
-        let (length, expected) = (file.len().map_err(PartError::disk("measure", &path))?, self.files.records.bytes);
+        let length = file.len().map_err(PartError::disk("measure", &path))?;
+        let expected = self.files.records.bytes;
         match length == expected {
             true => Ok(file),
             false => Err(PartError::malformed(&path, format!("it has {length} bytes, expected {expected}"))),
@@ -154,7 +156,7 @@ impl SeriesPart {
             let texts = texts.ok_or_else(|| malformed("its texts of labels are invalid"))?;
             let groups = decode_groups(&index.required(Section::SeriesGroups, 0)?, texts.len());
             let (sets, groups) = groups.ok_or_else(|| malformed("its list of row groups is invalid"))?;
-            let rows = groups.iter().map(|_| Cached::default()).collect();
+            let rows = groups.iter().map(|_| CachedValue::default()).collect();
             let path = self.dir.join(SERIES_FILE);
             let bytes = texts.memory_bytes() + groups.len() * GROUP_BYTES;
             Ok((Contents { path, texts, sets, groups, index, rows }, bytes as u64))
@@ -187,24 +189,24 @@ impl Contents {
 
     /// The text of a row's label; empty when it has none.
     pub(crate) fn value(&self, rows: &GroupRows, row: usize, name: &str) -> &str {
-        match self.place_of(rows.keys[row], name) {
-            Some(place) => self.texts.text(rows.values_of(row)[place]),
+        match self.position(rows.keys[row], name) {
+            Some(index) => self.texts.text(rows.values(row)[index]),
             None => "",
         }
     }
 
     /// The position of a name in a list of label names.
-    fn place_of(&self, set: u32, name: &str) -> Option<usize> {
+    fn position(&self, set: u32, name: &str) -> Option<usize> {
         self.sets[set as usize].iter().position(|label| self.texts.text(*label) == name)
     }
 
     /// The labels of a row, by name.
     pub(crate) fn pairs<'a>(&'a self, rows: &'a GroupRows, row: usize) -> impl Iterator<Item = (u32, u32)> + use<'a> {
-        self.sets[rows.keys[row] as usize].iter().copied().zip(rows.values_of(row).iter().copied())
+        self.sets[rows.keys[row] as usize].iter().copied().zip(rows.values(row).iter().copied())
     }
 
     /// Like `pairs`, as texts.
-    pub(crate) fn texts_of<'a>(&'a self, rows: &'a GroupRows, row: usize) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(crate) fn texts<'a>(&'a self, rows: &'a GroupRows, row: usize) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.pairs(rows, row).map(|(name, value)| (self.texts.text(name), self.texts.text(value)))
     }
 
@@ -217,7 +219,7 @@ impl Contents {
         deletes: &PartDeletes,
     ) -> Option<Vec<(i64, i64)>> {
         let facts = &rows.rows[row];
-        deletes.left_of(self.texts_of(rows, row), (range.0.max(facts.first_ms), range.1.min(facts.last_ms)))
+        deletes.left_of(self.texts(rows, row), (range.0.max(facts.first_ms), range.1.min(facts.last_ms)))
     }
 
     pub(crate) fn hash(&self, rows: &GroupRows, row: usize) -> u64 {
@@ -280,7 +282,7 @@ impl GroupFinder<'_> {
         found.clear();
         let facts = &self.contents.groups[group];
         let SeriesSelection { matchers, first_ms, last_ms } = self.selection;
-        let wanted = matchers.iter().find_map(name_of);
+        let wanted = matchers.iter().find_map(matcher_name);
         let texts = &self.contents.texts;
         let may_have_name =
             wanted.is_none_or(|name| texts.text(facts.names.0) <= name && name <= texts.text(facts.names.1));
@@ -288,11 +290,12 @@ impl GroupFinder<'_> {
             return Ok(Ok(()));
         }
         self.rows = self.contents.rows(group, &self.part.context.cache)?;
-        let (contents, rows) = (&self.contents, &self.rows);
+        let contents = &self.contents;
+        let rows = &self.rows;
         let mut tests_by_set: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
         let number = u32::try_from(group).unwrap_or(u32::MAX);
         let of_name = match wanted {
-            Some(wanted) => rows_of(contents, rows, wanted),
+            Some(wanted) => read_rows(contents, rows, wanted),
             None => 0..rows.rows.len(),
         };
         'rows: for row in of_name {
@@ -301,11 +304,12 @@ impl GroupFinder<'_> {
                 continue;
             }
             let set = rows.keys[row];
-            let tests = tests_by_set[set as usize].get_or_insert_with(|| label_tests_of(contents, set, matchers));
+            let tests = tests_by_set[set as usize].get_or_insert_with(|| build_label_tests(contents, set, matchers));
             let Some(tests) = tests else { continue };
-            let values = rows.values_of(row);
-            for (matcher, place) in tests.iter() {
-                let (value, known) = (values[*place], &mut self.known[*matcher]);
+            let values = rows.values(row);
+            for (matcher, index) in tests.iter() {
+                let value = values[*index];
+                let known = &mut self.known[*matcher];
                 if known.is_empty() {
                     known.resize(contents.texts.len(), TextVerdict::Nothing);
                 }
@@ -347,19 +351,19 @@ impl GroupFinder<'_> {
 
     /// Whether a row from the last search has these labels.
     pub fn has_labels(&self, found: &FoundRow, labels: &LabelSet) -> bool {
-        let pairs = self.contents.texts_of(&self.rows, found.row as usize);
+        let pairs = self.contents.texts(&self.rows, found.row as usize);
         pairs.eq(labels.iter().map(|(name, value)| (&**name, &**value)))
     }
 
     /// Calls `each` with the values of a label in rows from the last search. A finder reports each text only once.
     pub fn each_value(&mut self, found: &[FoundRow], label: &str, each: &mut dyn FnMut(&str)) {
         self.listed.resize(self.contents.texts.len(), false);
-        let places: Vec<Option<usize>> =
-            (0u32..).take(self.contents.sets.len()).map(|set| self.contents.place_of(set, label)).collect();
+        let positions: Vec<Option<usize>> =
+            (0u32..).take(self.contents.sets.len()).map(|set| self.contents.position(set, label)).collect();
         for found in found {
             let row = found.row as usize;
-            let Some(place) = places[self.rows.keys[row] as usize] else { continue };
-            let value = self.rows.values_of(row)[place];
+            let Some(index) = positions[self.rows.keys[row] as usize] else { continue };
+            let value = self.rows.values(row)[index];
             if !std::mem::replace(&mut self.listed[value as usize], true) {
                 each(self.contents.texts.text(value));
             }
@@ -385,7 +389,7 @@ impl GroupFinder<'_> {
 }
 
 /// The metric that a matcher selects, if it selects exactly one.
-fn name_of(matcher: &LabelMatcher) -> Option<&str> {
+fn matcher_name(matcher: &LabelMatcher) -> Option<&str> {
     match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
         LabelTest::Equal(_) | LabelTest::Pattern(_) => None,
@@ -393,9 +397,10 @@ fn name_of(matcher: &LabelMatcher) -> Option<&str> {
 }
 
 /// The rows of a metric, which are contiguous.
-fn rows_of(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range<usize> {
+fn read_rows(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range<usize> {
     let first_with = |is_before: &dyn Fn(&str) -> bool| {
-        let (mut from, mut to) = (0, rows.rows.len());
+        let mut from = 0;
+        let mut to = rows.rows.len();
         while from < to {
             let middle = from.midpoint(to);
             match is_before(contents.value(rows, middle, NAME_LABEL)) {
@@ -408,11 +413,11 @@ fn rows_of(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range
     first_with(&|other| other < name)..first_with(&|other| other <= name)
 }
 
-fn label_tests_of(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
+fn build_label_tests(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
     let mut tests = Vec::new();
     for (number, matcher) in matchers.iter().enumerate() {
-        match contents.place_of(set, &matcher.name) {
-            Some(place) => tests.push((number, place)),
+        match contents.position(set, &matcher.name) {
+            Some(index) => tests.push((number, index)),
             // A label that a series lacks is an empty text.
             None if matcher.matches("") => {}
             None => return None,

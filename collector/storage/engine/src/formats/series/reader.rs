@@ -1,7 +1,7 @@
 //! Reads the samples of rows, page by page.
 
 use crate::formats::part::PartError;
-use crate::formats::part::chunk_pages::{ChunkPages, Packing, PageKind};
+use crate::formats::part::chunk_pages::{ChunkPages, PageKind, PagePacking};
 use crate::formats::part::index_cache::IndexCache;
 use crate::formats::part::index_file::{check, read_at};
 use crate::formats::part::packed_numbers::read_deltas;
@@ -65,7 +65,8 @@ impl RowReader {
 
     /// About the most memory that reading a row of histograms or exemplars takes; 0 for a row of floats.
     pub fn row_bytes(&mut self, (group, row): (u32, u32)) -> Result<usize, PartError> {
-        let (rows, row) = (self.rows(group)?, row as usize);
+        let rows = self.rows(group)?;
+        let row = row as usize;
         Ok(match self.facts(&rows, row)?.kind {
             RowKind::Floats => 0,
             RowKind::Exponential | RowKind::CustomBounds => rows.counts(row) * (size_of::<Bucket>() + size_of::<u64>()),
@@ -96,7 +97,10 @@ impl RowReader {
     /// truncates `samples` to their former length.
     pub fn read(&mut self, row: (u32, u32), range: (i64, i64), samples: &mut Samples) -> Result<(), PartError> {
         let left = self.left_of(row, range)?;
-        left.as_deref().unwrap_or(&[range]).iter().try_for_each(|range| self.read_range(row, *range, samples))
+        for range in left.as_deref().unwrap_or(&[range]).iter() {
+            self.read_range(row, *range, samples)?;
+        }
+        Ok(())
     }
 
     /// Like [`RowReader::read`], for a row of exemplars.
@@ -107,10 +111,10 @@ impl RowReader {
         exemplars: &mut Vec<Exemplar>,
     ) -> Result<(), PartError> {
         let left = self.left_of(row, range)?;
-        left.as_deref()
-            .unwrap_or(&[range])
-            .iter()
-            .try_for_each(|range| self.read_exemplar_range(row, *range, exemplars))
+        for range in left.as_deref().unwrap_or(&[range]).iter() {
+            self.read_exemplar_range(row, *range, exemplars)?;
+        }
+        Ok(())
     }
 
     fn read_range(
@@ -119,7 +123,9 @@ impl RowReader {
         range: (i64, i64),
         samples: &mut Samples,
     ) -> Result<(), PartError> {
-        let (rows, row, before) = (self.rows(group)?, row as usize, samples.times_ms.len());
+        let rows = self.rows(group)?;
+        let row = row as usize;
+        let before = samples.times_ms.len();
         let kind = self.facts(&rows, row)?.kind;
         let wanted = self.read_values(&rows, group, row, range, samples)?;
         if wanted.is_empty() {
@@ -156,7 +162,9 @@ impl RowReader {
         range: (i64, i64),
         exemplars: &mut Vec<Exemplar>,
     ) -> Result<(), PartError> {
-        let (rows, row, mut points) = (self.rows(group)?, row as usize, Samples::default());
+        let rows = self.rows(group)?;
+        let row = row as usize;
+        let mut points = Samples::default();
         let wanted = self.read_values(&rows, group, row, range, &mut points)?;
         if wanted.is_empty() {
             return Ok(());
@@ -166,14 +174,14 @@ impl RowReader {
         let page = &self.pages[List::LabelTexts as usize];
         let end_of =
             |count: usize| page.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0);
-        let mut texts = page.at.1.clone().map(|place| &page.texts[end_of(place)..end_of(place + 1)]);
+        let mut texts = page.at.1.clone().map(|index| &page.texts[end_of(index)..end_of(index + 1)]);
         let counts = self.list(List::LabelCounts).get(..wanted.end).ok_or_else(|| self.mismatch())?;
-        for (place, count) in counts.iter().enumerate() {
+        for (index, count) in counts.iter().enumerate() {
             let pairs: Option<Vec<_>> = (0..*count).map(|_| Some((texts.next()?, texts.next()?))).collect();
             let pairs = pairs.ok_or_else(|| self.mismatch())?.into_iter();
-            if let Some(place) = place.checked_sub(wanted.start) {
+            if let Some(index) = index.checked_sub(wanted.start) {
                 let labels = LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect());
-                exemplars.push(Exemplar { time_ms: points.times_ms[place], value: points.values[place], labels });
+                exemplars.push(Exemplar { time_ms: points.times_ms[index], value: points.values[index], labels });
             }
         }
         Ok(())
@@ -231,7 +239,9 @@ impl RowReader {
                 let rows = self.contents.rows(group as usize, &self.cache)?;
                 self.group = Some((group, rows.clone()));
                 // The next row group may reuse the unpacked page.
-                self.pages.iter_mut().for_each(|list| list.rows = 0..0);
+                for list in self.pages.iter_mut() {
+                    list.rows = 0..0;
+                }
                 Ok(rows)
             }
         }
@@ -294,8 +304,11 @@ impl RowReader {
 
 /// The elements of a page; `None` unless there are exactly `count`.
 fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, String)> {
-    let page = ChunkPages::new(bytes, Packing::Zstd, PAGE_BYTES_MAX).next().ok()??;
-    let plain = page.unpack(bytes).ok().filter(|_| page.kind == PageKind::Data)?;
+    let page = ChunkPages::new(bytes, PagePacking::Zstd, PAGE_BYTES_MAX).next().ok()??;
+    let plain = page.unpack(bytes).ok()?;
+    if page.kind != PageKind::Data {
+        return None;
+    }
     // The levels of repetition and definition only repeat what the index says.
     let mut rest = behind_levels(behind_levels(&plain)?)?;
     let mut texts = String::new();
@@ -304,9 +317,9 @@ fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, Str
         ListForm::Split if rest.len() != count.checked_mul(8)? => return None,
         ListForm::Split => {
             let mut numbers = vec![0u64; count];
-            for (place, bytes) in rest.chunks_exact(count.max(1)).enumerate() {
+            for (index, bytes) in rest.chunks_exact(count.max(1)).enumerate() {
                 for (number, byte) in numbers.iter_mut().zip(bytes) {
-                    *number |= u64::from(*byte) << (8 * place);
+                    *number |= u64::from(*byte) << (8 * index);
                 }
             }
             numbers

@@ -15,17 +15,17 @@ use testkit::faulty_disk::FaultyDisk;
 
 const SETTINGS: SeriesSettings = SeriesSettings { zstd_level: 1, group_samples: 40, page_samples: 7 };
 /// By series, time and bits of the value.
-type Everything = BTreeMap<(String, String), Vec<(i64, u64)>>;
+type AllSamples = BTreeMap<(String, String), Vec<(i64, u64)>>;
 
 fn labels(name: &str, instance: &str) -> LabelSet {
     let pairs = [("__name__", name), ("instance", instance), ("Zone", "a")];
     LabelSet::new(pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect())
 }
 
-fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
+fn write(disk: &FaultyDisk, dir: &Path, all: &AllSamples) -> WrittenSeries {
     let mut writer = SeriesWriter::create(disk, dir, SETTINGS, SeriesColumns::Basic).unwrap();
     let mut series: Vec<_> = all.iter().map(|((name, instance), samples)| (labels(name, instance), samples)).collect();
-    series.sort_by(|one, other| compare_labels(&one.0, &other.0));
+    series.sort_by(|left, right| compare_labels(&left.0, &right.0));
     for (labels, samples) in series {
         let texts = writer.texts();
         let labels: Vec<_> = labels.iter().map(|(name, value)| (texts.number(name), texts.number(value))).collect();
@@ -37,16 +37,15 @@ fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
 }
 
 /// All rows by this crate's own reader.
-fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
+fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> AllSamples {
     let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
     let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), written.files);
     assert_eq!(part.verify().unwrap(), written.samples);
     let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-    let (mut finder, mut reader) = (
-        part.finder(&selection, RowKinds::ALL, PartDeletes::default()).unwrap(),
-        part.reader(PartDeletes::default()).unwrap(),
-    );
-    let (mut found, mut all) = (Vec::new(), Everything::new());
+    let mut finder = part.finder(&selection, RowKinds::ALL, PartDeletes::default()).unwrap();
+    let mut reader = part.reader(PartDeletes::default()).unwrap();
+    let mut found = Vec::new();
+    let mut all = AllSamples::new();
     for group in 0..finder.groups() {
         finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
         for row in &found {
@@ -63,22 +62,25 @@ fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
 }
 
 /// All rows as the Parquet library has them.
-fn read_by_library(disk: &FaultyDisk, dir: &Path) -> Everything {
-    let bytes = Bytes::from(disk.bytes_of(&dir.join(SERIES_FILE)));
+fn read_by_library(disk: &FaultyDisk, dir: &Path) -> AllSamples {
+    let bytes = Bytes::from(disk.bytes(&dir.join(SERIES_FILE)));
     let reader = ParquetRecordBatchReaderBuilder::try_new(bytes).unwrap().build().unwrap();
-    let mut all = Everything::new();
+    let mut all = AllSamples::new();
     for batch in reader {
         let batch = batch.unwrap();
-        (0..batch.num_rows()).for_each(|row| read_row(&batch, row, &mut all));
+        for row in 0..batch.num_rows() {
+            read_row(&batch, row, &mut all);
+        }
     }
     all
 }
 
-fn read_row(batch: &RecordBatch, row: usize, all: &mut Everything) {
+fn read_row(batch: &RecordBatch, row: usize, all: &mut AllSamples) {
     let column = |name| batch.column_by_name(name).unwrap();
     let pairs = column("labels").as_map().value(row);
-    let (keys, values) = (pairs.column(0).as_string::<i32>(), pairs.column(1).as_string::<i32>());
-    let label = |name| (0..pairs.len()).find(|place| keys.value(*place) == name).map(|place| values.value(place));
+    let keys = pairs.column(0).as_string::<i32>();
+    let values = pairs.column(1).as_string::<i32>();
+    let label = |name| (0..pairs.len()).find(|index| keys.value(*index) == name).map(|index| values.value(index));
     assert_eq!(label("Zone"), Some("a"));
     let times = column("times").as_list::<i32>().value(row);
     let times = times.as_primitive::<TimestampMillisecondType>().values().to_vec();
@@ -108,7 +110,7 @@ fn value() -> impl Strategy<Value = u64> {
     ]
 }
 
-fn everything() -> impl Strategy<Value = Everything> {
+fn everything() -> impl Strategy<Value = AllSamples> {
     let series = (prop::sample::select(vec!["", "a", "b", "requests"]), 0u8..12);
     let series = series.prop_map(|(name, instance)| (name.to_owned(), format!("host-{instance}")));
     let times = prop_oneof![9 => (0i64..200).prop_map(|step| step * 15_000), 1 => any::<i64>()];
@@ -121,7 +123,8 @@ proptest! {
 
     #[test]
     fn series_come_back_bit_for_bit_and_any_reader_of_parquet_finds_the_same(all in everything()) {
-        let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+        let disk = FaultyDisk::new(1);
+let dir = Path::new("/parts/1");
         let written = write(&disk, dir, &all);
         prop_assert_eq!(&read(&disk, dir, &written), &all);
         prop_assert_eq!(&read_by_library(&disk, dir), &all);
@@ -136,13 +139,15 @@ proptest! {
         for (number, part) in parts.iter().enumerate() {
             let dir = format!("/parts/{number}");
             inputs.push(context.part(Arc::new(disk.clone()), dir.clone().into(), write(&disk, Path::new(&dir), part).files));
-            part.iter().for_each(|(series, samples)| wanted.entry(series.clone()).or_default().extend(samples.iter().copied()));
+            for (series, samples) in part.iter() {
+wanted.entry(series.clone()).or_default().extend(samples.iter().copied());
+}
         }
-        let wanted: Everything = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
+        let wanted: AllSamples = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
         let inputs: Vec<_> = inputs.iter().map(|part| (part, PartDeletes::default())).collect();
         let dir = Path::new("/parts/merged");
         let merged = merge_series(&disk, dir, &inputs, SETTINGS, None, &|| false).unwrap();
-        let counted = |all: &Everything| all.values().map(|samples| samples.len() as u64).sum::<u64>();
+        let counted = |all: &AllSamples| all.values().map(|samples| samples.len() as u64).sum::<u64>();
         prop_assert_eq!(merged.written.as_ref().unwrap().samples, counted(&wanted));
         prop_assert_eq!(merged.doubled + merged.written.as_ref().unwrap().samples, parts.iter().map(counted).sum::<u64>());
         prop_assert_eq!(read(&disk, dir, merged.written.as_ref().unwrap()), wanted);
@@ -151,10 +156,11 @@ proptest! {
 
 #[test]
 fn a_series_of_decimals_is_one_row_and_its_stale_marker_another() {
-    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let disk = FaultyDisk::new(1);
+    let dir = Path::new("/parts/1");
     let decimals = (0..100).map(|step| (step * 15_000, (step as f64 / 4.0).to_bits()));
     let samples: Vec<(i64, u64)> = decimals.chain([(1_500_000, STALE.to_bits())]).collect();
-    let all = Everything::from([(("up".to_owned(), "host-1".to_owned()), samples)]);
+    let all = AllSamples::from([(("up".to_owned(), "host-1".to_owned()), samples)]);
     let written = write(&disk, dir, &all);
     assert_eq!((written.rows, written.samples), (2, 101));
     assert_eq!(read(&disk, dir, &written), all);
@@ -162,16 +168,17 @@ fn a_series_of_decimals_is_one_row_and_its_stale_marker_another() {
 
 #[test]
 fn an_index_of_any_bytes_is_read_without_harm() {
-    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
-    let all = Everything::from([(("up".to_owned(), "host-1".to_owned()), vec![(1, 2), (3, 4)])]);
+    let disk = FaultyDisk::new(1);
+    let dir = Path::new("/parts/1");
+    let all = AllSamples::from([(("up".to_owned(), "host-1".to_owned()), vec![(1, 2), (3, 4)])]);
     let written = write(&disk, dir, &all);
     let index = dir.join(SERIES_INDEX_FILE);
-    let sound = disk.bytes_of(&index);
+    let sound = disk.bytes(&index);
     for offset in 16..sound.len() {
         for bit in 0..8 {
             let mut bytes = sound.clone();
             bytes[offset] ^= 1 << bit;
-            crate::formats::part::index_file::mend_index_checksums(&mut bytes);
+            crate::formats::part::index_file::repair_index_checksums(&mut bytes);
             disk.put(&index, &bytes);
             let tail_at = bytes.len() - 16 - 28 * 3;
             let mut files = written.files;
@@ -179,11 +186,8 @@ fn an_index_of_any_bytes_is_read_without_harm() {
             let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
             let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), files);
             let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-            let (Ok(mut finder), Ok(mut reader)) =
-                (part.finder(&selection, RowKinds::ALL, PartDeletes::default()), part.reader(PartDeletes::default()))
-            else {
-                continue;
-            };
+            let Ok(mut finder) = part.finder(&selection, RowKinds::ALL, PartDeletes::default()) else { continue };
+            let Ok(mut reader) = part.reader(PartDeletes::default()) else { continue };
             let mut found = Vec::new();
             for group in 0..finder.groups() {
                 if finder.find(group, &mut found, &|_| Ok(())).is_err() {
@@ -202,7 +206,8 @@ fn an_index_of_any_bytes_is_read_without_harm() {
 
 #[test]
 fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
-    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let disk = FaultyDisk::new(1);
+    let dir = Path::new("/parts/1");
     let all = (0..9).map(|number| (("up".to_owned(), format!("host-{number}")), vec![(1, 0)])).collect();
     let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
     let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), write(&disk, dir, &all).files);
@@ -212,7 +217,8 @@ fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
         is_negated: true,
     }];
     let selection = SeriesSelection { matchers, first_ms: i64::MIN, last_ms: i64::MAX };
-    let (mut found, left) = (Vec::new(), std::cell::Cell::new(20_usize));
+    let mut found = Vec::new();
+    let left = std::cell::Cell::new(20_usize);
     let stopped = || model::SeriesError::Stopped("too long".to_owned());
     let worked = |bytes| left.get().checked_sub(bytes).map(|rest| left.set(rest)).ok_or_else(stopped);
     assert!(
@@ -227,12 +233,13 @@ fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
 
 #[test]
 fn long_rows_whose_pages_are_aligned_or_packed_in_pieces_come_back() {
-    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let disk = FaultyDisk::new(1);
+    let dir = Path::new("/parts/1");
     let series = |name: &str, value: fn(i64) -> f64| {
         ((name.to_owned(), "host-1".to_owned()), (0..3_001).map(|step| (step, value(step).to_bits())).collect())
     };
     let counter = series("counter", |step| (step * 20 + step * step % 19) as f64);
-    let all = Everything::from([counter, series("exact", |step| (step as f64 + 0.3).sqrt())]);
+    let all = AllSamples::from([counter, series("exact", |step| (step as f64 + 0.3).sqrt())]);
     let written = write(&disk, dir, &all);
     assert_eq!((read(&disk, dir, &written), read_by_library(&disk, dir)), (all.clone(), all));
 }

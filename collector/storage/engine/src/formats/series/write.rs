@@ -64,7 +64,8 @@ impl WrittenSeries {
     /// Describes the part for the manifest. `positions` are those of the write-ahead log that its samples came from.
     pub fn into_part(self, positions: Range<u64>) -> WrittenPart {
         let nanos = |time_ms: i64| time_ms.saturating_mul(NANOS_PER_MILLI);
-        let (start, end) = (Timestamp(nanos(self.least_ms)), Timestamp(nanos(self.most_ms).saturating_add(1)));
+        let start = Timestamp(nanos(self.least_ms));
+        let end = Timestamp(nanos(self.most_ms).saturating_add(1));
         WrittenPart {
             records: self.samples,
             text_bytes: self.raw_bytes,
@@ -143,7 +144,9 @@ impl Group {
             .into_iter()
             .chain(lengths)
             .for_each(Vec::clear);
-        lists.numbers.iter_mut().for_each(Vec::clear);
+        for number in lists.numbers.iter_mut() {
+            number.clear();
+        }
         lists.texts.clear();
     }
 
@@ -200,19 +203,21 @@ impl SeriesWriter {
 
     /// Adds the samples at some places of a series, whose labels are numbers of [`SeriesWriter::texts`], sorted by name.
     /// Times ascend, and are later than those the series has already.
-    pub fn push(&mut self, labels: &[(u32, u32)], samples: &Samples, places: Range<usize>) -> Result<(), PartError> {
+    pub fn push(&mut self, labels: &[(u32, u32)], samples: &Samples, positions: Range<usize>) -> Result<(), PartError> {
         assert!(samples.times_ms.len() == samples.values.len(), "each sample has a time and a value");
-        debug_assert!(samples.times_ms.is_sorted_by(|one, next| one < next), "times rise");
-        let (mut start, mut numbers, mut sums) = (places.start, Vec::new(), Vec::new());
-        while start < places.end {
-            let end = places.end.min(start + ROW_SAMPLES_MAX);
+        debug_assert!(samples.times_ms.is_sorted_by(|current, next| current < next), "times rise");
+        let mut start = positions.start;
+        let mut numbers = Vec::new();
+        let mut sums = Vec::new();
+        while start < positions.end {
+            let end = positions.end.min(start + ROW_SAMPLES_MAX);
             let histograms = samples.histograms.get(start..end).unwrap_or_default();
             let (kind, values, form) = match histograms.iter().position(Option::is_some).unwrap_or(end - start) {
                 0 => {
                     let (row, kind) = put_row(histograms, &mut self.group.lists);
                     sums.clear();
                     sums.extend(row.iter().map(|histogram| histogram.sum));
-                    (kind, &sums[..], form_of(&sums, &mut numbers))
+                    (kind, &sums[..], choose_form(&sums, &mut numbers))
                 }
                 floats => {
                     let (length, form) = stretch(&samples.values[start..start + floats], &mut numbers);
@@ -222,7 +227,8 @@ impl SeriesWriter {
             let row = start..start + values.len();
             start = row.end;
             let starts_ms = samples.starts_ms.get(row.clone()).filter(|starts| starts.iter().any(|start| *start != 0));
-            let (times_ms, starts_ms) = (&samples.times_ms[row], starts_ms.unwrap_or_default());
+            let times_ms = &samples.times_ms[row];
+            let starts_ms = starts_ms.unwrap_or_default();
             self.push_row(labels, &Row { kind, times_ms, starts_ms, values, form, numbers: &numbers })?;
         }
         Ok(())
@@ -237,9 +243,11 @@ impl SeriesWriter {
                 lists.push_text(name);
                 lists.push_text(value);
             }
-            let (times_ms, values): (Vec<i64>, Vec<f64>) = some.iter().map(|one| (one.time_ms, one.value)).unzip();
+            let (times_ms, values): (Vec<i64>, Vec<f64>) =
+                some.iter().map(|exemplar| (exemplar.time_ms, exemplar.value)).unzip();
             let mut numbers = Vec::new();
-            let (kind, form) = (RowKind::Exemplars, form_of(&values, &mut numbers));
+            let kind = RowKind::Exemplars;
+            let form = choose_form(&values, &mut numbers);
             let row = Row { kind, times_ms: &times_ms, starts_ms: &[], values: &values, form, numbers: &numbers };
             self.push_row(labels, &row)?;
         }
@@ -276,7 +284,8 @@ impl SeriesWriter {
                 0
             }
         };
-        let (first_ms, last_ms) = (times_ms[0], times_ms[times_ms.len() - 1]);
+        let first_ms = times_ms[0];
+        let last_ms = times_ms[times_ms.len() - 1];
         group.rows.rows.push(RowFacts { first_ms, last_ms, count, kind, form, base });
         if self.columns == SeriesColumns::Extended {
             group.lists.extend(List::Starts, starts_ms.iter().copied());
@@ -304,7 +313,7 @@ impl SeriesWriter {
             least_ms: rows.iter().map(|row| row.first_ms).min().unwrap_or_default(),
             most_ms: rows.iter().map(|row| row.last_ms).max().unwrap_or_default(),
             names: (group.names[0], group.names[group.names.len() - 1]),
-            chunks: self.records.chunks_of(number),
+            chunks: self.records.chunks(number),
         };
         let number = u32::try_from(number).expect("a part has few row groups");
         self.index.add(Section::SeriesRows, number, &group.rows.encode(self.columns, self.settings.zstd_level))?;
@@ -335,16 +344,18 @@ impl SeriesWriter {
             ValueForm::Scaled(exponent) => exponent,
             ValueForm::Bits => 0,
         });
-        let (page_numbers, page) = (self.settings.page_samples, &mut self.page);
+        let page_numbers = self.settings.page_samples;
+        let page = &mut self.page;
         let mut pages: [_; LISTS] = Default::default();
         let mut list = |list: List| -> ParquetResult<Column> {
-            let length = |row| u32::try_from(group.rows.length(row, list)).unwrap_or(u32::MAX);
-            let counts: Vec<u32> = (0..rows.len()).map(length).collect();
-            let (numbers, texts) = (&group.lists.numbers[list as usize], &group.lists.texts);
+            let counts: Vec<u32> =
+                (0..rows.len()).map(|row| u32::try_from(group.rows.length(row, list)).unwrap_or(u32::MAX)).collect();
+            let numbers = &group.lists.numbers[list as usize];
+            let texts = &group.lists.texts;
             let lists = Lists { counts: &counts, numbers, texts, form: list.form(), page_numbers };
-            let (chunk, places) = lists.pack(compressor, &leaves[list.leaf()], page)?;
+            let (chunk, positions) = lists.pack(compressor, &leaves[list.leaf()], page)?;
             if (list as usize) < BASIC_LISTS || !numbers.is_empty() {
-                pages[list as usize] = places;
+                pages[list as usize] = positions;
             }
             Ok(Column::Packed(vec![chunk]))
         };
@@ -415,7 +426,8 @@ fn stretch(values: &[f64], numbers: &mut Vec<i64>) -> (usize, ValueForm) {
         return (length, ValueForm::Scaled(exponent));
     }
     // The row extends to the next run of decimals that is worth a row of its own.
-    let (mut at, mut found) = (length, 0);
+    let mut at = length;
+    let mut found = 0;
     while at < values.len() && found < STRETCH_MIN {
         let is_decimal = (0..=EXPONENT_MAX).any(|exponent| scaled(values[at], exponent).is_some());
         found = if is_decimal { found + 1 } else { 0 };
@@ -425,7 +437,7 @@ fn stretch(values: &[f64], numbers: &mut Vec<i64>) -> (usize, ValueForm) {
 }
 
 /// The form of values that share a row whatever they are.
-fn form_of(values: &[f64], numbers: &mut Vec<i64>) -> ValueForm {
+fn choose_form(values: &[f64], numbers: &mut Vec<i64>) -> ValueForm {
     let (length, exponent) = decimals(values, numbers);
     if length == values.len() { ValueForm::Scaled(exponent) } else { ValueForm::Bits }
 }
@@ -436,19 +448,19 @@ fn decimals(values: &[f64], numbers: &mut Vec<i64>) -> (usize, u8) {
     'again: loop {
         numbers.clear();
         numbers.reserve(values.len());
-        for (place, value) in values.iter().enumerate() {
+        for (index, value) in values.iter().enumerate() {
             if let Some(number) = scaled(*value, exponent) {
                 numbers.push(number);
                 continue;
             }
             // With a higher exponent the earlier values may be too large.
-            let fits = |higher: &u8| values[..=place].iter().all(|value| scaled(*value, *higher).is_some());
+            let fits = |higher: &u8| values[..=index].iter().all(|value| scaled(*value, *higher).is_some());
             match (exponent + 1..=EXPONENT_MAX).find(|higher| scaled(*value, *higher).is_some()).filter(fits) {
                 Some(higher) => {
                     exponent = higher;
                     continue 'again;
                 }
-                None => return (place, exponent),
+                None => return (index, exponent),
             }
         }
         return (values.len(), exponent);

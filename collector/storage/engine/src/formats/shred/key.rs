@@ -80,7 +80,7 @@ impl BodyKey {
     }
 
     /// Reverses [`BodyKey::column_name`].
-    pub fn of_column(name: &str) -> Option<BodyKey> {
+    pub fn from_column(name: &str) -> Option<BodyKey> {
         let (kind, path) = name.strip_prefix("body:")?.split_once(':')?;
         let mut marked = path.chars();
         let path = std::iter::from_fn(|| marked.next().filter(|character| *character != '^').or_else(|| marked.next()));

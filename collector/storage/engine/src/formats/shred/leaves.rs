@@ -7,7 +7,7 @@ use super::numbers::read_double;
 use crate::limits::BODY_PATH_BYTES_MAX;
 use basics::TextHash;
 use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
-use model::logfmt::{self, Written};
+use model::logfmt::{self, RawValue};
 use model::{ValueKind, json};
 use std::collections::HashMap;
 use std::ops::Range;
@@ -44,9 +44,9 @@ pub(super) fn find_leaves(kind: ValueKind, line: &str, leaves: &mut Vec<Leaf>) -
         // String columns are read with the escapes of JSON, so a value fits only if JSON gives it the same meaning. The
         // unquoted `C:\new` would get a line break. A bare key means true, and has no text to store.
         let (text, fits) = match value {
-            Written::Nothing => (&key[key.len()..], false),
-            Written::Plain(text) => (text, !text.bytes().any(|byte| byte < b' ' || byte == b'\\')),
-            Written::Quoted(text) => (text, reads_as_json(text)),
+            RawValue::Nothing => (&key[key.len()..], false),
+            RawValue::Plain(text) => (text, !text.bytes().any(|byte| byte < b' ' || byte == b'\\')),
+            RawValue::Quoted(text) => (text, reads_as_json(text)),
         };
         leaves.push(Leaf { bytes: range_in(line, text), kind: fits.then_some(BodyKind::Str), bits: 0, decimals: 0 });
     })
@@ -106,9 +106,10 @@ fn range_in(line: &str, piece: &str) -> Range<usize> {
 }
 
 /// The path of each leaf of a line; `None` where it may name another value, or cannot name a column.
-pub(super) fn paths_of(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
+pub(super) fn line_paths(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
     // Objects get no column, but their paths are collected too, because they can collide with those of values.
-    let (mut paths, mut objects) = (Vec::with_capacity(leaves.len()), Vec::new());
+    let mut paths = Vec::with_capacity(leaves.len());
+    let mut objects = Vec::new();
     if is_json(line) {
         json_paths(line, Some(""), 1, &mut paths, &mut objects);
     } else {

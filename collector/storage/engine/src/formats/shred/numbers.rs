@@ -15,7 +15,8 @@ const LONG_DIGITS_END: f64 = 9.999e16;
 const SHORTEST_MIN: f64 = 1e-4;
 /// The powers of ten up to 10^22, the largest that a double holds exactly.
 const POWERS: [f64; 23] = {
-    let (mut powers, mut exponent) = ([1.0; 23], 1);
+    let mut powers = [1.0; 23];
+    let mut exponent = 1;
     while exponent < powers.len() {
         powers[exponent] = powers[exponent - 1] * 10.0;
         exponent += 1;
@@ -26,7 +27,8 @@ const POWERS: [f64; 23] = {
 /// Reads a JSON value as a double, with the decimals that make [`put_double`] write the same text.
 pub(super) fn read_double(text: &str) -> Option<(f64, u8)> {
     let unsigned = text.strip_prefix('-').unwrap_or(text);
-    let (mut digits, mut decimals) = (0.0, 0);
+    let mut digits = 0.0;
+    let mut decimals = 0;
     for (index, byte) in unsigned.bytes().enumerate() {
         match byte {
             b'0'..=b'9' => digits = digits * 10.0 + f64::from(byte - b'0'),
@@ -77,8 +79,10 @@ pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
     };
     // The digits are written from the right, up to at least one before the point. The buffer is filled with minus
     // signs, so a negative number just starts one byte earlier.
-    let (mut text, mut digits) = ([b'-'; 32], digits.unsigned_abs());
-    let (mut start, point) = (text.len(), text.len() - decimals - 1);
+    let mut text = [b'-'; 32];
+    let mut digits = digits.unsigned_abs();
+    let mut start = text.len();
+    let point = text.len() - decimals - 1;
     while digits > 0 || start >= point {
         start -= 1;
         (text[start], digits) = if start == point { (b'.', digits) } else { (b'0' + (digits % 10) as u8, digits / 10) };
@@ -90,7 +94,7 @@ pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
 #[inline]
 pub(crate) fn may_spell(values: &AttributeColumn<'_>, row: usize, piece: &str, text: &mut Vec<u8>) -> bool {
     let holds = |text: &[u8], piece: &str| {
-        piece.is_empty() || text.windows(piece.len()).any(|own| own.iter().copied().eq(piece.bytes()))
+        piece.is_empty() || text.windows(piece.len()).any(|window| window.iter().copied().eq(piece.bytes()))
     };
     match values {
         AttributeColumn::Int(numbers) => holds(itoa::Buffer::new().format(numbers.value(row)).as_bytes(), piece),

@@ -17,7 +17,7 @@ pub(crate) fn is_reference(stored: &str) -> bool {
 }
 
 /// The columns that references stand for. Each is loaded when it is first needed.
-pub(crate) struct Referenced<'a> {
+pub(crate) struct ReferencedColumns<'a> {
     load_times: &'a dyn Fn() -> &'a [i64],
     /// The concatenated ids of this width; empty if there is no such column.
     load_ids: &'a dyn Fn(usize) -> &'a [u8],
@@ -30,12 +30,12 @@ pub(crate) struct Referenced<'a> {
     id: [u8; 32],
 }
 
-impl<'a> Referenced<'a> {
+impl<'a> ReferencedColumns<'a> {
     pub(crate) fn new(
         load_times: &'a dyn Fn() -> &'a [i64],
         load_ids: &'a dyn Fn(usize) -> &'a [u8],
-    ) -> Referenced<'a> {
-        Referenced {
+    ) -> ReferencedColumns<'a> {
+        ReferencedColumns {
             load_times,
             load_ids,
             times: None,
@@ -52,7 +52,7 @@ impl<'a> Referenced<'a> {
         // A time must equal the record's up to the second. The reference also covers the digits of the fraction that
         // match. The rest, such as the zone, stays text, so the string comes back exactly.
         if text.len() >= SECONDS_BYTES && text.as_bytes()[DATE_BYTES] == b'T' {
-            let same = self.time(row).iter().zip(text.bytes()).take_while(|(own, other)| **own == *other).count();
+            let same = self.time(row).iter().zip(text.bytes()).take_while(|(byte, other)| **byte == *other).count();
             let digits = same.checked_sub(SECONDS_BYTES)?.saturating_sub(1);
             return Some((TIME_REFERENCES[digits], &text[time_bytes(digits)..]));
         }

@@ -66,7 +66,8 @@ impl Skeleton {
     /// Appends the line in which `put` writes each value.
     #[inline]
     pub(crate) fn fill(&self, out: &mut Vec<u8>, mut put: impl FnMut(Placeholder, &mut Vec<u8>)) {
-        let (text, mut start) = (self.text.as_bytes(), 0);
+        let text = self.text.as_bytes();
+        let mut start = 0;
         for placeholder in &self.placeholders {
             out.extend_from_slice(&text[std::mem::replace(&mut start, placeholder.offset)..placeholder.offset]);
             put(*placeholder, out);

@@ -15,12 +15,15 @@ const TIME: i64 = 1_798_401_662_003_000_000;
 fn check(line: &str, skeleton: &str, want: &[&str]) {
     let bodies = Bodies { texts: &StringArray::from(vec![line; 2]), kinds: &[ValueKind::Str as u8; 2] };
     let mut counts = BodyKeyCounts::default();
-    (0..2).for_each(|row| count_keys(bodies, row, &mut counts));
+    for row in 0..2 {
+        count_keys(bodies, row, &mut counts);
+    }
     let keys = counts.frequent(1);
-    let Shredded { skeletons, columns, .. } = shred(bodies, &keys, Referenced::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
-    assert_eq!(if skeletons.is_valid(1) { Strings::of(&skeletons).value(1) } else { "null" }, skeleton);
+    let ShreddedColumns { skeletons, columns, .. } =
+        shred(bodies, &keys, ReferencedColumns::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
+    assert_eq!(if skeletons.is_valid(1) { Strings::from_column(&skeletons).value(1) } else { "null" }, skeleton);
     let shown = keys.iter().zip(&columns).map(|(key, (column, _))| match key.kind {
-        BodyKind::Str | BodyKind::Json => format!("{}={}", key.column_name(), Strings::of(column).value(1)),
+        BodyKind::Str | BodyKind::Json => format!("{}={}", key.column_name(), Strings::from_column(column).value(1)),
         BodyKind::Bool | BodyKind::Int | BodyKind::Double => key.column_name(),
     });
     assert_eq!(shown.collect::<Vec<String>>(), want);
@@ -47,7 +50,7 @@ fn a_value_whose_path_may_name_another_stays_in_the_skeleton() {
 #[test]
 fn the_names_of_columns_differ_in_more_than_case() {
     check("A=1 ^a=2 a=3", "A={0} ^a={1} a={2}", &["body:str:^A=1", "body:str:^^a=2", "body:str:a=3"]);
-    assert_eq!(BodyKey::of_column("body:str:^^^Ab^^").unwrap().path, "^Ab^".into());
+    assert_eq!(BodyKey::from_column("body:str:^^^Ab^^").unwrap().path, "^Ab^".into());
 }
 
 #[test]

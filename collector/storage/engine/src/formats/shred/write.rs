@@ -4,8 +4,8 @@
 //! looked up once for each outline.
 
 use super::key::{BodyKey, BodyKeyCounts, BodyKind, Spelling};
-use super::leaves::{Leaf, find_leaves, paths_of};
-use super::references::Referenced;
+use super::leaves::{Leaf, find_leaves, line_paths};
+use super::references::ReferencedColumns;
 use super::skeleton::{Placeholder, Skeleton};
 use crate::limits::{OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
 use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
@@ -27,7 +27,7 @@ pub(crate) struct Bodies<'a> {
 }
 
 /// The columns of shredded bodies.
-pub(crate) struct Shredded {
+pub(crate) struct ShreddedColumns {
     /// The bodies that stay text; empty for the others.
     pub(crate) kept: ArrayRef,
     pub(crate) skeletons: ArrayRef,
@@ -45,11 +45,12 @@ impl<'a> Bodies<'a> {
 
 /// Counts the keys of one record.
 pub(crate) fn count_keys(bodies: Bodies<'_>, row: usize, counts: &mut BodyKeyCounts) {
-    let ((kind, line), mut leaves) = (bodies.get(row), Vec::new());
+    let (kind, line) = bodies.get(row);
+    let mut leaves = Vec::new();
     counts.records += 1;
     if find_leaves(kind, line, &mut leaves).is_some() {
         for (path, kind) in
-            paths_of(line, &leaves).into_iter().zip(&leaves).filter_map(|(path, leaf)| path.zip(leaf.kind))
+            line_paths(line, &leaves).into_iter().zip(&leaves).filter_map(|(path, leaf)| path.zip(leaf.kind))
         {
             counts.add(&path, kind, 1);
         }
@@ -57,11 +58,12 @@ pub(crate) fn count_keys(bodies: Bodies<'_>, row: usize, counts: &mut BodyKeyCou
 }
 
 /// Moves the values of these keys into columns.
-pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Referenced<'_>) -> Shredded {
+pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: ReferencedColumns<'_>) -> ShreddedColumns {
     let records = bodies.texts.len();
     let mut outlines = Outlines::new(keys);
     let mut builders: Vec<Builder> = keys.iter().map(|key| Builder::new(key.kind)).collect();
-    let (mut kept, mut codes) = (StringBuilder::with_capacity(records, 0), Int32Builder::with_capacity(records));
+    let mut kept = StringBuilder::with_capacity(records, 0);
+    let mut codes = Int32Builder::with_capacity(records);
     let mut present: Vec<_> = keys.iter().map(|_| MutableBuffer::new_null(records)).collect();
     let mut leaves = Vec::new();
     for row in 0..records {
@@ -84,7 +86,9 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
         kept.append_value(if code == KEPT { line } else { "" });
         codes.append_value(code);
     }
-    let (codes, mut formats, mut kept) = (codes.finish(), outlines.formats.finish(), kept.finish());
+    let codes = codes.finish();
+    let mut formats = outlines.formats.finish();
+    let mut kept = kept.finish();
     formats.shrink_to_fit();
     kept.shrink_to_fit();
     // Large sets of skeletons are stored as plain strings. Reading one record unpacks a whole dictionary, but only one
@@ -95,7 +99,7 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
     };
     let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
     let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));
-    Shredded { kept: Arc::new(kept), skeletons, columns: values.into_iter().zip(present).collect(), spellings }
+    ShreddedColumns { kept: Arc::new(kept), skeletons, columns: values.into_iter().zip(present).collect(), spellings }
 }
 
 /// The code of the empty skeleton, for lines that have no value in a column.
@@ -157,11 +161,13 @@ impl<'k> Outlines<'k> {
             return (code, &plan.columns);
         }
         // Only values with a column become placeholders. The others stay in the skeleton as text.
-        let (skeleton, mut start) = (&mut self.skeleton, 0);
+        let skeleton = &mut self.skeleton;
+        let mut start = 0;
         skeleton.clear();
         for (leaf, column) in leaves.iter().zip(&plan.columns).filter_map(|(leaf, column)| Some((leaf, (*column)?))) {
             skeleton.text.push_str(&line[std::mem::replace(&mut start, leaf.bytes.end)..leaf.bytes.start]);
-            let (offset, column) = (skeleton.text.len(), column.into());
+            let offset = skeleton.text.len();
+            let column = column.into();
             skeleton.placeholders.push(Placeholder { offset, column, decimals: leaf.decimals });
         }
         skeleton.text.push_str(&line[start..]);
@@ -179,10 +185,12 @@ impl<'k> Outlines<'k> {
         if self.known_bytes > OUTLINE_BYTES_MAX {
             (self.known, self.plans, self.known_bytes) = Default::default();
         }
-        let paths = paths_of(line, leaves);
-        let column =
-            |(path, leaf): (&Option<String>, &Leaf)| self.columns.get(&(path.as_deref()?, leaf.kind?)).copied();
-        let columns: Vec<Option<u8>> = paths.iter().zip(leaves).map(column).collect();
+        let paths = line_paths(line, leaves);
+        let columns: Vec<Option<u8>> = paths
+            .iter()
+            .zip(leaves)
+            .map(|(path, leaf)| self.columns.get(&(path.as_deref()?, leaf.kind?)).copied())
+            .collect();
         self.known_bytes += self.outline.len() + 2 * size_of::<Plan>();
         self.known.insert(self.outline.clone(), self.plans.len());
         self.plans.push(Plan { code: columns.iter().all(Option::is_none).then_some(KEPT), columns });
@@ -215,35 +223,36 @@ impl Builder {
     }
 
     #[inline]
-    fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: &mut Referenced<'_>) {
+    fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: &mut ReferencedColumns<'_>) {
         match self {
-            Builder::Str(own, spelling) => {
+            Builder::Str(builder, spelling) => {
                 if let Some((reference, rest)) = referenced.shorten(row, text) {
-                    own.write_str(reference).expect("writing to memory does not fail");
-                    (text, *spelling) = (rest, Spelling::Referring.max(*spelling));
+                    builder.write_str(reference).expect("writing to memory does not fail");
+                    text = rest;
+                    *spelling = Spelling::Referring.max(*spelling);
                 }
                 // Escapes can make a value's words differ from the line's, so queries must not rule out this column by
                 // the text index. The test comes after the reference is split off, whose backslash is no escape.
                 if text.as_bytes().contains(&b'\\') || text.starts_with(LONG_SOLIDUS) {
                     *spelling = Spelling::Escaped;
                 }
-                own.append_value(text);
+                builder.append_value(text);
             }
-            Builder::Json(own) => own.append_value(text),
-            Builder::Bool(own) => own.append_value(bits != 0),
-            Builder::Int(own) => own.append_value(bits.cast_signed()),
-            Builder::Double(own) => own.append_value(f64::from_bits(bits)),
+            Builder::Json(builder) => builder.append_value(text),
+            Builder::Bool(builder) => builder.append_value(bits != 0),
+            Builder::Int(builder) => builder.append_value(bits.cast_signed()),
+            Builder::Double(builder) => builder.append_value(f64::from_bits(bits)),
         }
     }
 
     /// The values, and the number of their spelling.
     fn finish(mut self) -> (ArrayRef, u8) {
         let (builder, spelling): (&mut dyn ArrayBuilder, _) = match &mut self {
-            Builder::Str(own, spelling) => (own, *spelling),
-            Builder::Json(own) => (own, Spelling::Escaped),
-            Builder::Bool(own) => (own, Spelling::Literal),
-            Builder::Int(own) => (own, Spelling::Literal),
-            Builder::Double(own) => (own, Spelling::Literal),
+            Builder::Str(builder, spelling) => (builder, *spelling),
+            Builder::Json(builder) => (builder, Spelling::Escaped),
+            Builder::Bool(builder) => (builder, Spelling::Literal),
+            Builder::Int(builder) => (builder, Spelling::Literal),
+            Builder::Double(builder) => (builder, Spelling::Literal),
         };
         let mut column = builder.finish();
         column.shrink_to_fit();

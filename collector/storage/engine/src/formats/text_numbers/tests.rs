@@ -3,9 +3,9 @@ use proptest::prelude::*;
 
 /// Texts that are alike at their ends, of every length around those that are seen at a glance.
 fn texts() -> impl Strategy<Value = Vec<Vec<u8>>> {
-    let alike = (0..40usize, 0..3u8, 0..40usize).prop_map(|(length, byte, place)| {
+    let alike = (0..40usize, 0..3u8, 0..40usize).prop_map(|(length, byte, index)| {
         let mut text = vec![b'a'; length];
-        if let Some(other) = text.get_mut(place) {
+        if let Some(other) = text.get_mut(index) {
             *other += byte;
         }
         text

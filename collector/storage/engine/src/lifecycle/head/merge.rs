@@ -53,7 +53,7 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
         sources.sort_by_key(position);
     }
     let (streams, stream_maps) = join_streams(batches);
-    let own = (0..layout.own_columns()).map(|column| {
+    let own_columns = (0..layout.own_columns()).map(|column| {
         let columns: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(column)).collect();
         gather(&columns, &sources, is_concatenation)
     });
@@ -66,7 +66,7 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
             .collect(),
         streams,
         stream_bytes: batches.iter().map(|batch| batch.stream_bytes()).sum(),
-        own: own.collect(),
+        own: own_columns.collect(),
         attributes: join_attributes(batches, &sources),
     };
     Batch::build(layout, new)
@@ -103,8 +103,10 @@ fn join_streams(batches: &[&Batch]) -> (Vec<Arc<Stream>>, Vec<Vec<u32>>) {
 
 fn join_attributes<'a>(batches: &[&'a Batch], sources: &[SourceRow]) -> AttributeEntries<'a> {
     let mut joined = AttributeEntries::with_capacity(sources.len(), sources.len() * 4);
-    let attributes: Vec<_> = batches.iter().map(|batch| RecordAttributes::of(batch, &mut joined)).collect();
-    sources.iter().for_each(|source| attributes[source.batch].push(source.row, &mut joined));
+    let attributes: Vec<_> = batches.iter().map(|batch| RecordAttributes::new(batch, &mut joined)).collect();
+    for source in sources.iter() {
+        attributes[source.batch].push(source.row, &mut joined);
+    }
     joined
 }
 

@@ -130,12 +130,15 @@ fn acknowledged_records_are_kept_when_the_budget_is_used_up_and_show_as_uncharge
 #[test]
 fn whoever_takes_snapshots_while_records_come_sees_each_once_and_none_vanish() {
     let head = Head::new(Arc::new(new_layout()));
-    let (appended, is_done) = (AtomicU64::new(0), AtomicBool::new(false));
+    let appended = AtomicU64::new(0);
+    let is_done = AtomicBool::new(false);
     // Each snapshot is read whole, so the work grows with the square of this.
     let records = if cfg!(debug_assertions) { 3 * BATCH_RECORDS_FULL as u64 } else { 5_000 };
     std::thread::scope(|scope| {
         for tenant in [TENANT, OTHER] {
-            let (head, appended, is_done) = (&head, &appended, &is_done);
+            let head = &head;
+            let appended = &appended;
+            let is_done = &is_done;
             scope.spawn(move || {
                 let mut seen = 0;
                 while !is_done.load(Ordering::Acquire) {

@@ -37,11 +37,14 @@ fn parts(day: i32, sizes: &[u64]) -> Vec<MergeCandidate> {
 }
 
 fn told(merges: &[Merge]) -> String {
-    let told = |merge: &Merge| {
-        let ids: Vec<String> = merge.parts.iter().map(PartId::to_string).collect();
-        format!("{:?} tenant {} day {}: {}", merge.reason, merge.tenant, merge.day - DAY, ids.join(" "))
-    };
-    merges.iter().map(told).collect::<Vec<_>>().join("; ")
+    merges
+        .iter()
+        .map(|merge| {
+            let ids: Vec<String> = merge.parts.iter().map(PartId::to_string).collect();
+            format!("{:?} tenant {} day {}: {}", merge.reason, merge.tenant, merge.day - DAY, ids.join(" "))
+        })
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 #[track_caller]
@@ -161,8 +164,8 @@ fn parts_in_quarantine_are_left_out() {
 
 /// Replaces the inputs of a merge by its output, and checks the rules that every merge keeps.
 fn apply(parts: &mut Vec<MergeCandidate>, merge: &Merge, policy: MergePolicy, output: u64) {
-    let find = |id: &PartId| *parts.iter().find(|part| part.id == *id).unwrap();
-    let inputs: Vec<MergeCandidate> = merge.parts.iter().map(find).collect();
+    let inputs: Vec<MergeCandidate> =
+        merge.parts.iter().map(|id| *parts.iter().find(|part| part.id == *id).unwrap()).collect();
     let is_of_day = |part: &MergeCandidate| (part.tenant, part.day) == (merge.tenant, merge.day);
     assert!((2..=MERGE_PARTS_MAX).contains(&inputs.len()) && inputs.iter().all(is_of_day), "{inputs:?}");
     let raw_bytes: u64 = inputs.iter().map(|part| part.raw_bytes).sum();
@@ -175,14 +178,18 @@ fn apply(parts: &mut Vec<MergeCandidate>, merge: &Merge, policy: MergePolicy, ou
         let covered = inputs[0].sequence_min..=inputs[inputs.len() - 1].sequence_min;
         assert!(!parts.iter().any(|part| is_of_day(part) && covered.contains(&part.sequence_min)), "{merge:?}");
     }
-    let (tenant, sequence_min) = (merge.tenant, inputs[0].sequence_min);
+    let tenant = merge.tenant;
+    let sequence_min = inputs[0].sequence_min;
     parts.push(MergeCandidate { tenant, sequence_min, ..part(output, merge.day, raw_bytes) });
 }
 
 /// Seals a day of series and then late parts, with all due merges after each. Returns how often a sample was rewritten on
 /// average, and how many parts are left.
 fn day_of_series(seals: usize, late: &[u64]) -> (f64, usize) {
-    let (mut parts, mut ids, mut sealed_bytes, mut merged_bytes) = (Vec::new(), 1.., 0, 0);
+    let mut parts = Vec::new();
+    let mut ids = 1..;
+    let mut sealed_bytes = 0;
+    let mut merged_bytes = 0;
     let in_time = std::iter::repeat_n((Some(1_000), at(23)), seals);
     for (seal, now) in in_time.chain(late.iter().map(|bytes| (Some(*bytes), at(72)))).chain([(None, at(72))]) {
         parts.extend(seal.map(|bytes| part(ids.next().unwrap(), DAY, bytes)));
@@ -223,9 +230,12 @@ proptest! {
             let mut parts: Vec<MergeCandidate> = (1..).zip(&sizes).map(|(id, (tenant, day, power, size))| {
                 MergeCandidate { tenant: TenantId(*tenant), ..part(id, DAY + day, (size << power) / 1000 * scale) }
             }).collect();
-            let (now, mut ids) = (at(hours), 1_000..);
+            let now = at(hours);
+let mut ids = 1_000..;
             while let Some(merges) = Some(plan(&parts, policy, now)).filter(|merges| !merges.is_empty()) {
-                merges.iter().for_each(|merge| apply(&mut parts, merge, policy, ids.next().unwrap()));
+                for merge in merges.iter() {
+apply(&mut parts, merge, policy, ids.next().unwrap());
+}
             }
             let mut days: BTreeMap<_, (usize, usize)> = BTreeMap::new();
             for part in &parts {

@@ -10,7 +10,8 @@ const NOW: Timestamp = Timestamp(20_000 * DAY_NANOS + DAY_NANOS / 2);
 /// A part whose records are of these days before now, so that 0.5 is last midnight.
 fn part(id: u64, from_days: f64, to_days: f64, bytes: u64) -> RetainedPart {
     let at = |days: f64| NOW.saturating_sub(Duration::from_secs_f64(days * 86_400.0));
-    let (time_min, time_max) = (at(from_days), at(to_days));
+    let time_min = at(from_days);
+    let time_max = at(to_days);
     let day = i32::try_from(time_min.0.div_euclid(DAY_NANOS)).unwrap();
     RetainedPart { id: PartId(id), tenant: TenantId::DEFAULT, day, time_min, time_max, bytes, keep: None }
 }

@@ -30,15 +30,18 @@ impl<K: PartKind> Store<K> {
     /// Writes a durable copy into `path`, a new directory on the same file system. The caller syncs the parent directory, and
     /// deletes what a failed backup leaves. Seals, merges and queries continue meanwhile.
     pub fn backup(&self, path: &Path) -> Result<StoreBackup, StoreError> {
-        let unsupported = || StoreError::disk("copy", path)(io::ErrorKind::Unsupported.into());
-        let durable = self.durable().ok_or_else(unsupported)?;
-        let (from, state) = (durable.dir.clone(), durable.manifest.state().clone());
+        let durable =
+            self.durable().ok_or_else(|| StoreError::disk("copy", path)(io::ErrorKind::Unsupported.into()))?;
+        let from = durable.dir.clone();
+        let state = durable.manifest.state().clone();
         let to = StoreDir::new(from.disk.clone(), path);
         // Only the lock keeps side files from being deleted. A part's files stay while the part is held.
         let side_dirs = link_side_files(&from, &to, &K::side_files(&state))?;
         let _held: Vec<_> = self.view().parts.values().cloned().collect();
         drop(durable);
-        side_dirs.iter().try_for_each(|dir| to.sync(dir))?;
+        for dir in side_dirs.iter() {
+            to.sync(dir)?;
+        }
         link_parts_and_commit(&from, &to, &state, K::FORMAT)
     }
 }
@@ -46,8 +49,12 @@ impl<K: PartKind> Store<K> {
 /// Returns the directories that got new entries.
 fn link_side_files(from: &StoreDir, to: &StoreDir, files: &[PathBuf]) -> Result<BTreeSet<PathBuf>, StoreError> {
     let dirs: BTreeSet<PathBuf> = files.iter().filter_map(|file| Some(to.path.join(file).parent()?.into())).collect();
-    dirs.iter().try_for_each(|dir| to.create(dir))?;
-    files.iter().try_for_each(|file| link(&*to.disk, &from.path.join(file), &to.path.join(file)))?;
+    for dir in dirs.iter() {
+        to.create(dir)?;
+    }
+    for file in files.iter() {
+        link(&*to.disk, &from.path.join(file), &to.path.join(file))?;
+    }
     Ok(dirs)
 }
 
@@ -64,7 +71,7 @@ fn link_parts_and_commit(
     to.sync(&to.parts_dir())?;
     Manifest::write_copy(&*to.disk, &to.path, state)?;
     to.sync(&to.path)?;
-    let PartStats { parts, records, file_bytes, .. } = PartStats::of(state);
+    let PartStats { parts, records, file_bytes, .. } = PartStats::from_state(state);
     Ok(StoreBackup { parts, records, file_bytes, sealed: state.sealed(), reached: state.reached() })
 }
 

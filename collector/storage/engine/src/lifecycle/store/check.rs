@@ -34,15 +34,19 @@ impl StoreCheck {
     ///
     /// # Errors
     /// When the manifest cannot be read, because then the expected parts are unknown.
-    pub fn of_kind<K: PartKind>(kind: &K, disk: &Arc<dyn Disk>, path: &Path) -> Result<Option<StoreCheck>, StoreError> {
+    pub fn from_kind<K: PartKind>(
+        kind: &K,
+        disk: &Arc<dyn Disk>,
+        path: &Path,
+    ) -> Result<Option<StoreCheck>, StoreError> {
         let Some(state) = Manifest::read(&**disk, path)? else { return Ok(None) };
         let dir = StoreDir::new(disk.clone(), path);
-        let PartStats { parts, records, file_bytes, .. } = PartStats::of(&state);
+        let PartStats { parts, records, file_bytes, .. } = PartStats::from_state(&state);
         let orphans = dir.orphans(&state)?;
         let mut check = StoreCheck { parts, records, file_bytes, orphans, ..StoreCheck::default() };
         K::check_side_files(&**disk, path, &state, &mut check)?;
         for entry in state.parts() {
-            match state.quarantine_of(entry.id) {
+            match state.quarantine_for(entry.id) {
                 Some(reason) => check.quarantined.push((entry.id, reason.to_owned())),
                 None => check.add(entry.id, K::verify(&LivePart::open(kind, &dir, entry.clone()))),
             }

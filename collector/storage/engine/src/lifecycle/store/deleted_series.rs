@@ -37,17 +37,22 @@ pub struct SeriesTombstones(Arc<[Arc<SeriesTombstone>]>);
 impl SeriesTombstones {
     /// Reads those that a manifest names.
     pub fn read(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<SeriesTombstones, StoreError> {
-        let read = |entry: &Arc<Tombstone>| {
-            let bytes = tombstones::read(disk, &tombstones::path_of(dir, entry.id), entry)?;
-            let series = bytes.as_chunks().0.iter().copied().map(u128::from_le_bytes).collect();
-            Ok(Arc::new(SeriesTombstone { entry: Tombstone::clone(entry), series }))
-        };
-        state.tombstones().map(read).collect::<Result<_, _>>().map(SeriesTombstones)
+        state
+            .tombstones()
+            .map(|entry| {
+                let bytes = tombstones::read(disk, &tombstones::file_path(dir, entry.id), entry)?;
+                let series = bytes.as_chunks().0.iter().copied().map(u128::from_le_bytes).collect();
+                Ok(Arc::new(SeriesTombstone { entry: Tombstone::clone(entry), series }))
+            })
+            .collect::<Result<_, _>>()
+            .map(SeriesTombstones)
     }
 
     /// Those that may hide samples of a part.
-    pub fn of_part(&self, part: &LivePart<SeriesPart>) -> PartDeletes {
-        let applies = |one: &&Arc<SeriesTombstone>| one.applies_to(part.entry()) && !part.is_free_of(one.entry.id);
+    pub fn for_part(&self, part: &LivePart<SeriesPart>) -> PartDeletes {
+        let applies = |tombstone: &&Arc<SeriesTombstone>| {
+            tombstone.applies_to(part.entry()) && !part.is_free_of(tombstone.entry.id)
+        };
         PartDeletes(self.0.iter().filter(applies).cloned().collect())
     }
 }
@@ -66,7 +71,7 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
     }
 
     /// Fails if [`Store::hide_series`] would now refuse this many series.
-    pub fn check_room_to_hide(&self, series: usize) -> Result<(), StoreError> {
+    pub fn check_capacity_to_hide(&self, series: usize) -> Result<(), StoreError> {
         tombstones::refuse_too_many(series, &self.state())
     }
 
@@ -76,7 +81,10 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
         let DeletedSeries { tenant, mut series, time_min, time_max, now } = deleted;
         series.sort_unstable();
         series.dedup();
-        let Some(mut durable) = self.durable().filter(|_| !series.is_empty()) else { return Ok(()) };
+        let Some(mut durable) = self.durable() else { return Ok(()) };
+        if series.is_empty() {
+            return Ok(());
+        }
         let state = self.state();
         tombstones::refuse_too_many(series.len(), &state)?;
         let bytes: Vec<u8> = series.iter().flat_map(|hash| hash.to_le_bytes()).collect();
@@ -100,8 +108,7 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
     /// The newest tombstone that may still hide samples in a live part of a tenant.
     pub fn newest_series_tombstone(&self, tenant: TenantId) -> Option<TombstoneId> {
         let view = self.view();
-        let of_part = |part: &Arc<LivePart<SeriesPart>>| Some(view.deleted_series.of_part(part).0.last()?.entry.id);
-        view.parts_of(tenant).iter().filter_map(of_part).max()
+        view.parts(tenant).iter().filter_map(|part| Some(view.deleted_series.for_part(part).0.last()?.entry.id)).max()
     }
 
     /// Rewrites one part that holds deleted samples. If none is due, drops the obsolete tombstones and returns `None`.
@@ -122,16 +129,19 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
             are_many || *id <= hurried || created_at.saturating_add(REMOVE_AFTER) <= now
         };
         for part in parts {
-            let deletes = all.of_part(&part);
+            let deletes = all.for_part(&part);
             let is_due = deletes.0.iter().any(|tombstone| is_due(&tombstone.entry));
-            let Some(newest) = deletes.0.last().filter(|_| is_due) else { continue };
+            let Some(newest) = deletes.0.last() else { continue };
+            if !is_due {
+                continue;
+            }
             if is_stopped() {
                 return Ok(Some(MergeOutcome::Stopped));
             }
             match part.part().holds_deleted(&deletes) {
                 Ok(false) => part.note_free_up_to(newest.entry.id),
                 Ok(true) => {
-                    let pick = |parts: &[_]| Merge::of_one(part.id(), parts, MergeReason::Deleted);
+                    let pick = |parts: &[_]| Merge::for_one(part.id(), parts, MergeReason::Deleted);
                     return self.merge_picked(&pick, is_stopped).map(Some);
                 }
                 Err(error) if error.class() == ErrorClass::Corrupt => {
@@ -150,7 +160,7 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
             let view = self.view();
             // The manifest lists the parts in quarantine, which keep their samples; the view does not.
             let is_needed = |tombstone: &Arc<SeriesTombstone>| {
-                let live = view.parts_of(tombstone.entry.tenant);
+                let live = view.parts(tombstone.entry.tenant);
                 let is_free = |entry: &PartEntry| {
                     live.iter().any(|part| part.id() == entry.id && part.is_free_of(tombstone.entry.id))
                 };
@@ -158,7 +168,8 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
             };
             view.deleted_series.0.iter().cloned().partition(is_needed)
         };
-        let (left, ids) = (SeriesTombstones(needed.into()), obsolete.iter().map(|tombstone| tombstone.entry.id));
+        let left = SeriesTombstones(needed.into());
+        let ids = obsolete.iter().map(|tombstone| tombstone.entry.id);
         self.drop_tombstones(&mut durable, &ids.collect::<Vec<_>>(), &|view| view.deleted_series = left.clone())
     }
 }

@@ -62,7 +62,8 @@ impl Durable {
         let (parts, quarantined): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| state.is_live(part.id));
         let quarantined_bytes = quarantined.iter().fold(0_u64, |sum, part| sum.saturating_add(part.bytes));
         let bytes_max = settings.bytes_max.map(|bytes_max| bytes_max.saturating_sub(quarantined_bytes));
-        let (mut edits, mut report) = (Vec::new(), ExpiryReport::default());
+        let mut edits = Vec::new();
+        let mut report = ExpiryReport::default();
         for LeavingPart { id, reason } in leaving(&parts, RetentionSettings { bytes_max, ..settings }, now) {
             // The merge would bring its records back.
             if self.being_merged.contains(&id) {

@@ -44,7 +44,7 @@ impl<P> LivePart<P> {
         let disk = Arc::new(PartDisk::new(store_dir, &entry, K::FORMAT));
         let reading: Arc<dyn Disk> = disk.clone();
         LivePart {
-            part: kind.open_part(&reading, store_dir.part_dir(entry.id), K::FORMAT.files_of(&entry)),
+            part: kind.open_part(&reading, store_dir.part_dir(entry.id), K::FORMAT.files(&entry)),
             entry,
             store_dir: store_dir.clone(),
             disk,

@@ -184,7 +184,7 @@ impl<K: PartKind> Store<K> {
         let mut merge = pick(&candidates).ok_or(MergeOutcome::Idle)?;
         let (parts, hidden, deleted_series) = {
             let view = self.view();
-            (view.parts_of(merge.tenant), view.hidden_of(merge.tenant), view.deleted_series.clone())
+            (view.parts(merge.tenant), view.hidden(merge.tenant), view.deleted_series.clone())
         };
         let inputs = merge.parts.iter().map(|id| parts.iter().find(|part| part.id() == *id).cloned());
         let mut inputs: Vec<_> = inputs.collect::<Option<_>>().ok_or(MergeOutcome::Idle)?;
@@ -195,7 +195,8 @@ impl<K: PartKind> Store<K> {
             return Err(MergeOutcome::Postponed);
         }
         durable.being_merged.extend(&merge.parts);
-        let (outputs, dir) = ((0..outputs).map(|_| durable.new_part_id()).collect(), durable.dir.clone());
+        let outputs = (0..outputs).map(|_| durable.new_part_id()).collect();
+        let dir = durable.dir.clone();
         Ok(RunningMerge { merge, outputs, inputs, hidden, deleted_series, dir, memory: RefCell::new(memory) })
     }
 
@@ -235,7 +236,9 @@ impl<K: PartKind> Store<K> {
             }
         };
         if !matches!(outcome, Ok(MergeOutcome::Merged(_))) {
-            running.outputs.iter().for_each(|output| durable.discard(*output));
+            for output in running.outputs.iter() {
+                durable.discard(*output);
+            }
         }
         outcome
     }
@@ -251,15 +254,16 @@ impl<K: PartKind> Store<K> {
             return Ok(MergeOutcome::Overtaken);
         }
         let inputs = || running.inputs.iter().map(|input| input.entry());
-        let (before, mut entries) = (inputs().map(|entry| entry.records).sum::<u64>(), Vec::new());
+        let before = inputs().map(|entry| entry.records).sum::<u64>();
+        let mut entries = Vec::new();
         for (output, MergedPart { written, left_out }) in running.outputs.iter().zip(merged) {
-            let (found, expected) =
-                (written.as_ref().map_or(0, |written| written.records), before.saturating_sub(*left_out));
+            let found = written.as_ref().map_or(0, |written| written.records);
+            let expected = before.saturating_sub(*left_out);
             if found != expected {
                 return Err(StoreError::Miscounted { inputs: parts.len(), expected, found });
             }
             match written {
-                Some(written) => entries.push(K::FORMAT.entry_of(*output, tenant, day, written)),
+                Some(written) => entries.push(K::FORMAT.entry(*output, tenant, day, written)),
                 // A kind may have begun its files before it found nothing to write.
                 None => durable.discard(*output),
             }
@@ -280,7 +284,9 @@ impl<K: PartKind> Store<K> {
         // `running` still holds the inputs, so their files are not deleted under the lock.
         self.commit(durable, &edits, &|view| {
             let outputs = view.all_parts().filter(|part| running.outputs.contains(&part.id()));
-            outputs.for_each(|part| part.note_free_of(&running.hidden));
+            for part in outputs {
+                part.note_free_of(&running.hidden);
+            }
         })?;
         Ok(MergeOutcome::Merged(report))
     }

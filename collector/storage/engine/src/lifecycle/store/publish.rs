@@ -43,19 +43,25 @@ struct PartOfKind<K: PartKind>(Arc<LivePart<K::Part>>, StoreDir);
 impl<K: PartKind + 'static> Store<K> {
     /// The store at this moment. Waits for a running seal.
     pub fn hold(&self) -> Result<HeldStore, StoreError> {
-        let unsupported = || StoreError::disk("copy", Path::new(""))(io::ErrorKind::Unsupported.into());
         // Only the lock keeps side files from being deleted.
-        let durable = self.durable().ok_or_else(unsupported)?;
-        let (dir, state) = (&durable.dir, durable.manifest.state().clone());
+        let durable =
+            self.durable().ok_or_else(|| StoreError::disk("copy", Path::new(""))(io::ErrorKind::Unsupported.into()))?;
+        let dir = &durable.dir;
+        let state = durable.manifest.state().clone();
         let mut check = StoreCheck::default();
         K::check_side_files(&*dir.disk, &dir.path, &state, &mut check)?;
         if let Some(what) = check.damaged_side_files.pop() {
             return Err(StoreError::disk("copy", &dir.path)(io::Error::new(io::ErrorKind::InvalidData, what)));
         }
-        let read = |path: PathBuf| read_whole(&*dir.disk, &dir.path.join(&path)).map(|content| (path, content));
-        let side_files = K::side_files(&state).into_iter().map(read).collect::<Result<_, _>>()?;
-        let held = |part: &Arc<_>| Box::new(PartOfKind::<K>(Arc::clone(part), dir.clone())) as Box<dyn HeldPart>;
-        let parts = self.view().all_parts().map(held).collect();
+        let side_files = K::side_files(&state)
+            .into_iter()
+            .map(|path| read_whole(&*dir.disk, &dir.path.join(&path)).map(|content| (path, content)))
+            .collect::<Result<_, _>>()?;
+        let parts = self
+            .view()
+            .all_parts()
+            .map(|part| Box::new(PartOfKind::<K>(Arc::clone(part), dir.clone())) as Box<dyn HeldPart>)
+            .collect();
         Ok(HeldStore { state, side_files, parts })
     }
 }
@@ -64,7 +70,8 @@ impl<K: PartKind> Store<K> {
     /// The parts that have a directory on the local disk.
     pub fn local_parts(&self) -> Result<Vec<Arc<PartEntry>>, StoreError> {
         let Some(dir) = self.dir() else { return Ok(Vec::new()) };
-        let (state, parts_dir) = (self.state(), dir.parts_dir());
+        let state = self.state();
+        let parts_dir = dir.parts_dir();
         let listed = dir.disk.list(&parts_dir).map_err(StoreError::disk("list", &parts_dir))?;
         let names: BTreeSet<String> = listed.into_iter().map(|entry| entry.name).collect();
         Ok(state.parts().filter(|entry| names.contains(&dir_name(entry.id))).cloned().collect())
@@ -73,10 +80,15 @@ impl<K: PartKind> Store<K> {
     /// Removes the local files of those of these parts that were copied. Readers continue through [`Store::read_through`].
     pub fn evict(&self, parts: &BTreeSet<PartId>) {
         let Some(dir) = self.dir().filter(|dir| dir.remote.get().is_some()) else { return };
-        let is_evicted =
-            |part: &&Arc<LivePart<_>>| parts.contains(&part.id()) && part.is_copied.load(Ordering::Acquire);
-        let evicted: Vec<PartId> = self.view().all_parts().filter(is_evicted).map(|part| part.id()).collect();
-        evicted.into_iter().for_each(|id| dir.remove_part(id));
+        let evicted: Vec<PartId> = self
+            .view()
+            .all_parts()
+            .filter(|part| parts.contains(&part.id()) && part.is_copied.load(Ordering::Acquire))
+            .map(|part| part.id())
+            .collect();
+        for id in evicted {
+            dir.remove_part(id);
+        }
     }
 
     /// Says that eviction keeps local parts within `bytes`, for [`Store::days_left`]. Only the first call counts.
@@ -122,7 +134,7 @@ impl<K: PartKind> HeldPart for PartOfKind<K> {
     }
 
     fn files(&self) -> [(RemoteFile, PathBuf); 2] {
-        self.1.files_of(self.0.entry(), K::FORMAT)
+        self.1.files(self.0.entry(), K::FORMAT)
     }
 
     fn verify(&self) -> Result<(), PartReadError> {
@@ -141,7 +153,7 @@ impl<K: PartKind> HeldPart for PartOfKind<K> {
 }
 
 impl StoreDir {
-    fn files_of(&self, entry: &PartEntry, format: PartFormat) -> [(RemoteFile, PathBuf); 2] {
+    fn files(&self, entry: &PartEntry, format: PartFormat) -> [(RemoteFile, PathBuf); 2] {
         format.remote_files(entry).map(|file| (file, self.part_dir(entry.id).join(file.name)))
     }
 
@@ -151,7 +163,7 @@ impl StoreDir {
         format: PartFormat,
     ) -> impl Iterator<Item = (RemoteFile, PathBuf)> {
         let is_missing = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
-        let files = self.files_of(entry, format).into_iter();
+        let files = self.files(entry, format).into_iter();
         files.filter(move |(_, path)| self.disk.open(path, OpenMode::Read).is_err_and(is_missing))
     }
 }
@@ -163,7 +175,8 @@ pub fn evicted_files(
     format: PartFormat,
 ) -> Result<Vec<(RemoteFile, PathBuf)>, StoreError> {
     let Some(state) = Manifest::read(&**disk, path)? else { return Ok(Vec::new()) };
-    let (dir, live) = (StoreDir::new(disk.clone(), path), state.parts().filter(|entry| state.is_live(entry.id)));
+    let dir = StoreDir::new(disk.clone(), path);
+    let live = state.parts().filter(|entry| state.is_live(entry.id));
     Ok(live.flat_map(|entry| dir.missing_files(entry, format)).collect())
 }
 

@@ -149,9 +149,9 @@ impl StoreSnapshot {
 }
 
 impl StoreCheck {
-    /// Checks the store of records in `dir`; see [`StoreCheck::of_kind`].
+    /// Checks the store of records in `dir`; see [`StoreCheck::from_kind`].
     pub fn run(disk: &Arc<dyn Disk>, dir: &Path, layout: Layout) -> Result<Option<StoreCheck>, StoreError> {
-        StoreCheck::of_kind(&Records::new(layout, PartSettings { kept_bytes: 0, ..PartSettings::SEALED }), disk, dir)
+        StoreCheck::from_kind(&Records::new(layout, PartSettings { kept_bytes: 0, ..PartSettings::SEALED }), disk, dir)
     }
 }
 
@@ -184,10 +184,12 @@ impl PartKind for Records {
 
     fn verify(part: &LivePart) -> Result<Option<String>, PartError> {
         part.part().verify()?;
-        let (groups, entry) = (part.part().groups()?, part.entry());
+        let groups = part.part().groups()?;
+        let entry = part.entry();
         let records: u64 = groups.iter().map(|group| group.records() as u64).sum();
         let is_inside = groups.iter().all(|group| {
-            let (times, sequences) = (group.time_range(), group.sequence_range());
+            let times = group.time_range();
+            let sequences = group.sequence_range();
             times.start >= entry.time_min
                 && times.end <= part.time_range().end
                 && sequences.start >= entry.sequence_min
@@ -200,8 +202,8 @@ impl PartKind for Records {
     }
 
     fn seal_memory_bytes(&self, head: &Head) -> u64 {
-        let summarizer = memory::of_summarizer(self.layout.summaries(), head.stats().records, &self.settings);
-        memory::of_seal(head, &self.settings) + summarizer
+        let summarizer = memory::for_summarizer(self.layout.summaries(), head.stats().records, &self.settings);
+        memory::for_seal(head, &self.settings) + summarizer
     }
 
     fn write_head(store: &PartStore, frozen: &FrozenHead<Records>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
@@ -210,8 +212,12 @@ impl PartKind for Records {
         for (tenant, head) in frozen.head.snapshots() {
             for day in days(head.batches()) {
                 let range = day_range(day);
-                let is_of_day = |batch: &&Arc<Batch>| !batch.time_range().intersect(range).is_empty();
-                let batches: Vec<Arc<Batch>> = head.batches().iter().filter(is_of_day).cloned().collect();
+                let batches: Vec<Arc<Batch>> = head
+                    .batches()
+                    .iter()
+                    .filter(|batch| !batch.time_range().intersect(range).is_empty())
+                    .cloned()
+                    .collect();
                 out.write_part(tenant, day, &mut |disk, dir| write_part(disk, dir, layout, &batches, range, settings))?;
             }
         }
@@ -220,8 +226,8 @@ impl PartKind for Records {
 
     fn merge_memory_bytes(&self, inputs: &[&PartEntry]) -> u64 {
         let records = inputs.iter().map(|input| input.records).sum();
-        memory::of_merge(inputs, &self.settings)
-            + memory::of_summarizer(self.layout.summaries(), records, &self.settings)
+        memory::for_merge(inputs, &self.settings)
+            + memory::for_summarizer(self.layout.summaries(), records, &self.settings)
     }
 
     fn write_merged(store: &PartStore, job: &MergeJob<'_, Part>) -> Result<MergedPart, MergeFailure> {
@@ -291,14 +297,16 @@ impl PartKind for Records {
 
 /// The days that the batches may have records of.
 fn days(batches: &[Arc<Batch>]) -> BTreeSet<i32> {
-    let range = |batch: &Arc<Batch>| {
-        let range = batch.time_range();
-        day_of(range.start.0)..=day_of(range.end.0.saturating_sub(1))
-    };
-    batches.iter().flat_map(range).collect()
+    batches
+        .iter()
+        .flat_map(|batch| {
+            let range = batch.time_range();
+            day_from_nanos(range.start.0)..=day_from_nanos(range.end.0.saturating_sub(1))
+        })
+        .collect()
 }
 
-pub(super) fn day_of(nanos: i64) -> i32 {
+pub(super) fn day_from_nanos(nanos: i64) -> i32 {
     i32::try_from(nanos.div_euclid(NANOS_PER_DAY)).expect("64 bits of nanoseconds are some 100,000 days")
 }
 

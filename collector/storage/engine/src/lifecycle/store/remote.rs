@@ -52,7 +52,7 @@ pub(super) struct PartDisk {
 impl PartFormat {
     /// The data file and the index file of a part.
     pub fn remote_files(self, entry: &PartEntry) -> [RemoteFile; 2] {
-        let files = self.files_of(entry);
+        let files = self.files(entry);
         [(self.data_file.1, files.records, false), (self.index_file.1, files.index, true)].map(
             |(name, facts, is_index)| RemoteFile {
                 part: entry.id,
@@ -79,7 +79,8 @@ impl StoreDir {
     pub(super) fn check_versions(&self, state: &ManifestState, format: PartFormat) -> Result<(), PartError> {
         match state.parts().find(|entry| entry.min_reader > format.reader_version) {
             Some(entry) => {
-                let (found, known) = (entry.min_reader, format.reader_version);
+                let found = entry.min_reader;
+                let known = format.reader_version;
                 Err(PartError::Version { path: self.part_dir(entry.id), found, known })
             }
             None => Ok(()),
@@ -89,7 +90,8 @@ impl StoreDir {
 
 impl PartDisk {
     pub(super) fn new(store_dir: &StoreDir, entry: &PartEntry, format: PartFormat) -> PartDisk {
-        let (local, remote) = (store_dir.disk.clone(), store_dir.remote.clone());
+        let local = store_dir.disk.clone();
+        let remote = store_dir.remote.clone();
         PartDisk { local, remote, dir: store_dir.part_dir(entry.id), files: format.remote_files(entry) }
     }
 
@@ -100,7 +102,9 @@ impl PartDisk {
 
     /// Starts to fetch the files, unless the local disk has them.
     pub(super) fn prefetch(&self) {
-        if let Some(remote) = self.remote.get().filter(|_| self.is_remote()) {
+        if let Some(remote) = self.remote.get()
+            && self.is_remote()
+        {
             remote.prefetch(&self.files);
         }
     }
@@ -110,7 +114,10 @@ impl Disk for PartDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Box<dyn DiskFile>> {
         let local = self.local.open(path, mode);
         let is_missing = local.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-        let Some(remote) = self.remote.get().filter(|_| is_missing && mode == OpenMode::Read) else { return local };
+        let Some(remote) = self.remote.get() else { return local };
+        if !is_missing || mode != OpenMode::Read {
+            return local;
+        }
         let Some(file) = self.files.iter().find(|file| path == self.dir.join(file.name)) else { return local };
         // A reader needs both files, so the other one is fetched meanwhile.
         remote.prefetch(&self.files);

@@ -26,7 +26,7 @@ impl<K: PartKind> Store<K> {
             if is_stopped() {
                 return false;
             }
-            let retention = rules.of_tenant(part.entry().tenant);
+            let retention = rules.for_tenant(part.entry().tenant);
             if retention.is_uniform() {
                 part.exact_expiry.get_or_init(|| any_of(part.entry(), &retention));
             } else {
@@ -45,16 +45,20 @@ impl<K: PartKind> Store<K> {
     ) -> Result<Option<MergeOutcome>, StoreError> {
         let Some(rules) = self.retention.get() else { return Ok(None) };
         // A part with a damaged index waits for a rebuild, or until all its records have expired.
-        let is_due = |part: &&Arc<LivePart<K::Part>>| {
-            part.expiry().is_some_and(|expiry| expiry.is_due(now)) && K::index_damage(part.part()).is_none()
-        };
-        let mut due: Vec<_> = self.view().all_parts().filter(is_due).cloned().collect();
+        let mut due: Vec<_> = self
+            .view()
+            .all_parts()
+            .filter(|part| {
+                part.expiry().is_some_and(|expiry| expiry.is_due(now)) && K::index_damage(part.part()).is_none()
+            })
+            .cloned()
+            .collect();
         due.sort_by_key(|part| part.expiry().map(PartExpiry::first));
         for part in due {
             if is_stopped() {
                 return Ok(Some(MergeOutcome::Stopped));
             }
-            let mut retention = rules.of_tenant(part.entry().tenant);
+            let mut retention = rules.for_tenant(part.entry().tenant);
             let unread = |error: PartReadError| StoreError::Unread { part: part.id(), what: error.to_string() };
             retention.failed = K::failed_traces(self, part.entry(), &retention).map_err(unread)?;
             let expiry = &match part.exact_expiry.get().filter(|_| retention.failed.is_none()) {
@@ -69,10 +73,13 @@ impl<K: PartKind> Store<K> {
                 },
             };
             if expiry.is_due(now) {
-                let window = |expiries| ExpiryWindow { expiries, retention: &retention, part: expiry };
-                let windows: Vec<ExpiryWindow<'_>> = expiry.windows(now).into_iter().map(window).collect();
+                let windows: Vec<ExpiryWindow<'_>> = expiry
+                    .windows(now)
+                    .into_iter()
+                    .map(|expiries| ExpiryWindow { expiries, retention: &retention, part: expiry })
+                    .collect();
                 let windows: Vec<_> = windows.iter().map(Some).collect();
-                let pick = |parts: &[_]| Merge::of_one(part.id(), parts, MergeReason::Expired);
+                let pick = |parts: &[_]| Merge::for_one(part.id(), parts, MergeReason::Expired);
                 return self.merge_into(&pick, &windows, is_stopped).map(Some);
             }
         }
@@ -95,7 +102,7 @@ impl<K: PartKind> Store<K> {
             let expiry = live.get(&entry.id).and_then(|part| part.expiry());
             let keep = match expiry {
                 Some(expiry) => Some(expiry.last().since(entry.time_max)),
-                None => self.retention.get().map(|rules| rules.of_tenant(entry.tenant).longest()),
+                None => self.retention.get().map(|rules| rules.for_tenant(entry.tenant).longest()),
             };
             each(RetainedPart { keep, ..RetainedPart::from(&**entry) }, expiry);
         }

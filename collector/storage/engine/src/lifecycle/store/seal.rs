@@ -87,7 +87,9 @@ impl<K: PartKind> Store<K> {
         });
         self.has_seal_failed.store(sealed.is_err(), Ordering::Relaxed);
         if let Err(error) = sealed {
-            out.written.iter().for_each(|entry| out.durable.discard(entry.id));
+            for entry in out.written.iter() {
+                out.durable.discard(entry.id);
+            }
             return Err(error);
         }
         let (disk, dir) = out.store_dir();
@@ -102,7 +104,7 @@ impl SealWriter<'_> {
         let id = self.durable.new_part_id();
         let dir = &self.durable.dir;
         let written = write(&*dir.disk, &dir.part_dir(id)).inspect_err(|_| dir.remove_part(id))?;
-        self.written.extend(written.map(|written| self.format.entry_of(id, tenant, day, &written)));
+        self.written.extend(written.map(|written| self.format.entry(id, tenant, day, &written)));
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-use super::records::{NANOS_PER_DAY, day_of};
+use super::records::{NANOS_PER_DAY, day_from_nanos};
 use super::*;
 use crate::formats::batch::Batch;
 use crate::formats::part::{PART_READER_VERSION, PartSettings};
@@ -6,7 +6,7 @@ use crate::lifecycle::merge_plan::{Merge, MergeCandidate, MergeReason};
 use crate::tests::{Sample, attribute, batch, new_layout, read, sample, stream, text};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 use testkit::store_faults::{StoreWorkload, check_every_fault};
 
 pub(super) const DIR: &str = "/data/logs";
@@ -49,7 +49,7 @@ pub(super) fn sequences(store: &PartStore, tenant: TenantId) -> Vec<u64> {
             let samples = read(&batch);
             assert!(batch.damage().is_none(), "{:?}", batch.damage());
             assert!(samples.iter().all(|sample| sample.text == format!("record {}", sample.sequence)));
-            assert!(samples.iter().all(|sample| day_of(sample.time) == part.entry().day));
+            assert!(samples.iter().all(|sample| day_from_nanos(sample.time) == part.entry().day));
             records += samples.len() as u64;
             found.extend(samples.iter().map(|sample| sample.sequence));
         }
@@ -216,12 +216,15 @@ struct Workload(Vec<Step>);
 
 impl StoreWorkload for Workload {
     type Store = PartStore;
-    type Written = Vec<Request>;
+    type Writes = Vec<Request>;
 
     fn run(&self, disk: &FaultyDisk) -> (Option<PartStore>, Vec<Request>) {
-        let (store, mut requests) = (open(&Arc::new(disk.clone())).ok(), Vec::new());
+        let store = open(&Arc::new(disk.clone())).ok();
+        let mut requests = Vec::new();
         if let Some(store) = &store {
-            self.0.iter().for_each(|step| perform(store, step, &mut requests));
+            for step in self.0.iter() {
+                perform(store, step, &mut requests);
+            }
         }
         (store, requests)
     }
@@ -273,7 +276,7 @@ proptest! {
         let kill_at = kill_at.min(steps.len());
         run(&store, &steps[..kill_at], &mut requests);
         drop(store);
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         disk.start_again();
         let store = open(&disk).unwrap();
         replay(&store, &requests);
@@ -295,13 +298,15 @@ fn of_keys_that_differ_in_case_one_has_columns_in_all_parts_of_a_store() {
     let columns = |store: &PartStore| -> Vec<Vec<String>> {
         let mut parts = store.snapshot(TENANTS[0]).parts().to_vec();
         parts.sort_by_key(|part| part.id());
-        let keys = |part: &Arc<LivePart>| {
-            let mut keys: Vec<String> =
-                part.part().typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
-            keys.sort_unstable();
-            keys
-        };
-        parts.iter().map(keys).collect()
+        parts
+            .iter()
+            .map(|part| {
+                let mut keys: Vec<String> =
+                    part.part().typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
+                keys.sort_unstable();
+                keys
+            })
+            .collect()
     };
     let store = open(&disk).unwrap();
     seal(&store, 0, &["User", "zone"]);

@@ -35,7 +35,7 @@ impl<K: PartKind> Store<K> {
         content: &[u8],
         also: &dyn Fn(&mut View<K>),
     ) -> Result<(), StoreError> {
-        let path = path_of(&durable.dir.path, tombstone.id);
+        let path = file_path(&durable.dir.path, tombstone.id);
         let written = FORMAT.write(&*durable.dir.disk, &path, &[content]).map_err(StoreError::from);
         let committed = written.and_then(|()| self.commit(durable, &[Edit::AddTombstone(tombstone)], also));
         // If the commit is in doubt, the manifest may name the file after a restart.
@@ -56,7 +56,7 @@ impl<K: PartKind> Store<K> {
             self.commit(durable, &ids.iter().copied().map(Edit::DropTombstone).collect::<Vec<_>>(), also)?;
         }
         for id in ids {
-            let path = path_of(&durable.dir.path, *id);
+            let path = file_path(&durable.dir.path, *id);
             ignore_error(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
         }
         Ok(())
@@ -86,7 +86,7 @@ pub(super) fn read(disk: &dyn Disk, path: &Path, tombstone: &Tombstone) -> Resul
 
 /// The files of the tombstones that a manifest names, relative to the store's directory.
 pub fn tombstone_files(state: &ManifestState) -> Vec<PathBuf> {
-    state.tombstones().map(|tombstone| path_of(Path::new(""), tombstone.id)).collect()
+    state.tombstones().map(|tombstone| file_path(Path::new(""), tombstone.id)).collect()
 }
 
 /// Tombstone files that the manifest does not name: their delete was not committed, or their tombstone was dropped.
@@ -105,7 +105,7 @@ pub fn prepare_tombstones(disk: &dyn Disk, store_dir: &Path, state: &ManifestSta
     Ok(())
 }
 
-pub(super) fn path_of(store_dir: &Path, id: TombstoneId) -> PathBuf {
+pub(super) fn file_path(store_dir: &Path, id: TombstoneId) -> PathBuf {
     store_dir.join(TOMBSTONES_DIR).join(file_name(id))
 }
 

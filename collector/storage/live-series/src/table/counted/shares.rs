@@ -57,12 +57,12 @@ pub(crate) enum Tier {
 }
 
 /// The name of a metric, and the labels of one of its series as text.
-type Named<'a> = (&'a str, &'a str);
+type NamedSeries<'a> = (&'a str, &'a str);
 
 /// The counted series of a tenant, by who caused them.
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
-    /// By [`owner_of`].
+    /// By [`series_owner`].
     by_owner: HashMap<u64, u64>,
     of_spans: u64,
     of_logs: u64,
@@ -74,9 +74,9 @@ pub(crate) struct Shares {
 
 impl Shares {
     /// Whether a series may be added when the tenant can have `capacity` in all.
-    pub(crate) fn has_room(&self, series: Named<'_>, tier: Tier, capacity: u64) -> bool {
+    pub(crate) fn has_capacity(&self, series: NamedSeries<'_>, tier: Tier, capacity: u64) -> bool {
         let part = |percent: u64| capacity * percent / 100;
-        match (tier, owner_of(series)) {
+        match (tier, series_owner(series)) {
             (Tier::Rest, _) => true,
             (Tier::Named | Tier::Service, None) => self.of_logs < part(LOG_SERIES_PERCENT),
             (Tier::Service, Some(_)) => self.of_spans < part(SPAN_SERIES_PERCENT),
@@ -88,16 +88,18 @@ impl Shares {
     }
 
     /// Notes a new series.
-    pub(crate) fn note(&mut self, series: Named<'_>) {
-        let Some(owner) = owner_of(series) else { return self.of_logs += 1 };
+    pub(crate) fn note(&mut self, series: NamedSeries<'_>) {
+        let Some(owner) = series_owner(series) else { return self.of_logs += 1 };
         *self.by_owner.entry(owner).or_default() += 1;
         self.of_spans += 1;
     }
 
     /// Counts all series anew.
-    pub(crate) fn recount<'a>(&mut self, all: impl Iterator<Item = Named<'a>>) {
+    pub(crate) fn recount<'a>(&mut self, all: impl Iterator<Item = NamedSeries<'a>>) {
         (self.by_owner, self.of_spans, self.of_logs) = Default::default();
-        all.for_each(|series| self.note(series));
+        for series in all {
+            self.note(series);
+        }
     }
 
     /// Notes that `count` of a service's data had a value of a label that got no series.
@@ -105,31 +107,35 @@ impl Shares {
         self.overflowed += u64::from(count);
         let key = xxh3_64_with_seed(service.as_bytes(), label.len() as u64);
         if self.overflows.len() < OVERFLOWS_MAX || service == OTHER || self.overflows.contains_key(&key) {
-            let new = || (Overflow { service: service.into(), label, count: 0, example: value.into() }, now, false);
-            let (overflow, last, _) = self.overflows.entry(key).or_insert_with(new);
-            (overflow.count, *last) = (overflow.count + u64::from(count), now);
+            let (overflow, last, _) = self.overflows.entry(key).or_insert_with(|| {
+                (Overflow { service: service.into(), label, count: 0, example: value.into() }, now, false)
+            });
+            overflow.count = overflow.count + u64::from(count);
+            *last = now;
         }
     }
 
     /// The overflows that have not ended, the largest first.
     pub(crate) fn overflows(&self) -> Vec<Overflow> {
         let mut all: Vec<Overflow> = self.overflows.values().map(|(overflow, ..)| overflow.clone()).collect();
-        all.sort_by(|one, other| (other.count, &one.service, one.label).cmp(&(one.count, &other.service, other.label)));
+        all.sort_by(|left, right| {
+            (right.count, &left.service, left.label).cmp(&(left.count, &right.service, right.label))
+        });
         all
     }
 
     /// Returns the overflows that began since the last call, and forgets those that have ended.
     pub(crate) fn new_overflows(&mut self, now: Timestamp) -> Vec<Overflow> {
         self.overflows.retain(|_, (_, last, _)| *last >= now.saturating_sub(FORGET_AFTER));
-        let take = |(overflow, _, is_reported): &mut (Overflow, Timestamp, bool)| {
-            (!std::mem::replace(is_reported, true)).then(|| overflow.clone())
-        };
-        self.overflows.values_mut().filter_map(take).collect()
+        self.overflows
+            .values_mut()
+            .filter_map(|(overflow, _, is_reported)| (!std::mem::replace(is_reported, true)).then(|| overflow.clone()))
+            .collect()
     }
 }
 
 /// Identifies the share of a series from spans. The names and the callees of a service have one each. `None` for log records.
-fn owner_of((metric, labels): Named<'_>) -> Option<u64> {
+fn series_owner((metric, labels): NamedSeries<'_>) -> Option<u64> {
     let (label, service) = pairs(labels).find(|(name, _)| matches!(*name, "service" | "client")).unwrap_or_default();
     metric.starts_with("traces_").then(|| xxh3_64_with_seed(service.as_bytes(), label.len() as u64))
 }

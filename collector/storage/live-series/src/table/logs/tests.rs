@@ -39,7 +39,9 @@ fn log_records_count_by_service_and_by_the_level_that_searches_find() {
 #[test]
 fn services_beyond_the_share_of_log_records_count_as_other() {
     let fleet = Fleet::with(LiveSeriesSettings { series_max: 100, ..LiveSeriesSettings::default() });
-    (0..500).for_each(|id| send(&fleet, &[(&format!("job{id}"), 9, "")]));
+    for id in 0..500 {
+        send(&fleet, &[(&format!("job{id}"), 9, "")]);
+    }
     let found = fleet.samples("log_records_total");
     assert_eq!((found.len(), &*found[10]), (11, r#"log_records_total{level="info",service="(other)"} 490"#));
     assert_eq!(&*fleet.metrics.overflows(TENANT)[0].example, "job10");
@@ -96,25 +98,30 @@ impl SeriesSink for CountingSink {
 
 #[test]
 fn late_records_that_are_hours_apart_add_few_samples_each() {
-    let (fleet, mut sink) =
-        (LiveSeries::new(LiveSeriesSettings::default(), MemoryBudget::new(64 * MIB), 1), CountingSink::default());
+    let fleet = LiveSeries::new(LiveSeriesSettings::default(), MemoryBudget::new(64 * MIB), 1);
+    let mut sink = CountingSink::default();
     let arrival = Fleet::new().arrival();
     let late = records_at((1..=300).map(|step| arrival.received.saturating_sub(2 * step * HOUR)));
-    (0..200).for_each(|_| fleet.count_logs(arrival, &late, &mut |write| write(&mut sink)));
+    for _ in 0..200 {
+        fleet.count_logs(arrival, &late, &mut |write| write(&mut sink));
+    }
     assert_eq!(sink.corrected.to_string(), "60000");
     assert!(sink.samples < 2 * 60_000, "{} samples", sink.samples);
 }
 
 #[test]
 fn a_service_that_stays_late_is_named_once_and_one_that_catches_up_is_not() {
-    let (fleet, behind) = (Fleet::new(), Duration::from_secs(300));
-    let send_at = |minute: u32| {
-        let arrival =
-            Arrival { received: fleet.arrival().received.saturating_add(HOUR / 60 * minute), ..fleet.arrival() };
-        let batch = records_at([arrival.received.saturating_sub(behind)]);
-        fleet.metrics.count_logs(arrival, &batch, &mut |write| write(&mut CountingSink::default()));
-        fleet.metrics.new_late_services().into_iter().map(move |(_, late)| (minute, late))
-    };
-    let named: Vec<_> = (0..8).chain(20..60).flat_map(send_at).collect();
+    let fleet = Fleet::new();
+    let behind = Duration::from_secs(300);
+    let named: Vec<_> = (0..8)
+        .chain(20..60)
+        .flat_map(|minute| {
+            let arrival =
+                Arrival { received: fleet.arrival().received.saturating_add(HOUR / 60 * minute), ..fleet.arrival() };
+            let batch = records_at([arrival.received.saturating_sub(behind)]);
+            fleet.metrics.count_logs(arrival, &batch, &mut |write| write(&mut CountingSink::default()));
+            fleet.metrics.new_late_services().into_iter().map(move |(_, late)| (minute, late))
+        })
+        .collect();
     assert_eq!(named, [(30, LateService { service: "cart".into(), behind })]);
 }

@@ -25,7 +25,7 @@ pub(super) struct SpanReader<'a> {
 
 impl<'a> SpanReader<'a> {
     /// `services` are those of the batch's streams.
-    pub(super) fn of(batch: &'a DecodedRecords, services: &[Arc<Service>]) -> SpanReader<'a> {
+    pub(super) fn new(batch: &'a DecodedRecords, services: &[Arc<Service>]) -> SpanReader<'a> {
         let keys = &batch.attributes.keys;
         let numbers = |known: &[&str]| keys.iter().map(|key| known.iter().position(|known| *known == &**key)).collect();
         let is_proxy_server = |row: &usize| {
@@ -48,7 +48,8 @@ impl<'a> SpanReader<'a> {
         if AddedAttributes(self.batch.spans.added[row]).has(AddedAttribute::Uncounted) {
             return None;
         }
-        let (texts, rows) = (self.texts(row, &self.peer_keys), &self.batch.attributes);
+        let texts = self.texts(row, &self.peer_keys);
+        let rows = &self.batch.attributes;
         let mut found = texts.map(|text| (!text.is_empty()).then(|| text.into()));
         for entry in if Peer::ignores_port(&texts) { 0..0 } else { rows.entries(row) } {
             if let Some(number) = self.peer_keys[rows.key[entry] as usize].filter(|number| Peer::is_numeric(*number))
@@ -71,15 +72,21 @@ impl<'a> SpanReader<'a> {
         let Some(Value::Array(links)) = self.added(row, AddedAttribute::Links).and_then(Value::parse_text_form) else {
             return Vec::new();
         };
-        let key = |link: &Value| {
-            let Value::Map(fields) = link else { return None };
-            let text = |name: &str| match fields.iter().find(|(key, _)| &**key == name)? {
-                (_, Value::Str(text)) => Some(text),
-                _ => None,
-            };
-            key_of(text("trace_id")?.parse::<TraceId>().ok()?.bytes(), text("span_id")?.parse::<SpanId>().ok()?.bytes())
-        };
-        let mut keys: Vec<SpanKey> = links.iter().filter_map(key).take(LINKS_MAX).collect();
+        let mut keys: Vec<SpanKey> = links
+            .iter()
+            .filter_map(|link| {
+                let Value::Map(fields) = link else { return None };
+                let text = |name: &str| match fields.iter().find(|(key, _)| &**key == name)? {
+                    (_, Value::Str(text)) => Some(text),
+                    _ => None,
+                };
+                key_of(
+                    text("trace_id")?.parse::<TraceId>().ok()?.bytes(),
+                    text("span_id")?.parse::<SpanId>().ok()?.bytes(),
+                )
+            })
+            .take(LINKS_MAX)
+            .collect();
         keys.sort_unstable();
         keys.dedup();
         keys
@@ -92,17 +99,19 @@ impl<'a> SpanReader<'a> {
         if !added.has(wanted) {
             return None;
         }
-        let (rows, from_end) = (&self.batch.attributes, added.iter().skip_while(|other| *other != wanted).count());
+        let rows = &self.batch.attributes;
+        let from_end = added.iter().skip_while(|other| *other != wanted).count();
         Some(rows.text.get(rows.entries(row).nth_back(from_end - 1)?))
     }
 
     pub(super) fn proxy_facts(&self, row: usize) -> ProxyFacts {
-        ProxyFacts::of(&self.texts(row, &self.proxy_keys))
+        ProxyFacts::from_values(&self.texts(row, &self.proxy_keys))
     }
 
     /// True for a span with which a proxy passes on a request that has a span of the same proxy above.
     pub(super) fn is_attempt(&self, row: usize, role: ProxyRole) -> bool {
-        let (batch, rows) = (self.batch, &self.batch.attributes);
+        let batch = self.batch;
+        let rows = &self.batch.attributes;
         // The span above ends later, so it may be in the next request.
         batch.spans.kind[row] == SpanKind::Client.number()
             && (role == ProxyRole::Inbound

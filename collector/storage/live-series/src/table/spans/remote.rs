@@ -2,7 +2,7 @@
 //!
 //! The two steps are apart so that the sides can pass through the write-ahead log. A replay then reaches the same totals.
 
-use super::{CountedSpan, SpanReader, id_of};
+use super::{CountedSpan, SpanReader, service_id};
 use crate::calls::{RemoteRole, RemoteSide, SpanKey};
 use crate::snapshot::read_remote;
 use crate::table::Table;
@@ -14,12 +14,13 @@ use model::{DecodedRecords, SpanKind, Stream};
 impl Table {
     /// The sides among the spans of other collectors that waiting calls need, by service.
     pub(crate) fn needed_sides(&self, batch: &DecodedRecords) -> Vec<RemoteSide> {
-        let service_of = |stream: &Stream| self.service(id_of(stream), stream.proxy(), stream.environment());
+        let service_of = |stream: &Stream| self.service(service_id(stream), stream.proxy(), stream.environment());
         let services = Vec::from_iter(batch.streams.iter().map(service_of));
-        let (spans, mut needed) = (SpanReader::of(batch, &services), Vec::new());
+        let spans = SpanReader::new(batch, &services);
+        let mut needed = Vec::new();
         for (row, stream) in batch.stream.iter().enumerate() {
             let span = CountedSpan::at(&spans, row, &services[*stream as usize], Timing::Live, self.counting.received);
-            let roles = roles_of(&span).into_iter();
+            let roles = span_roles(&span).into_iter();
             let sides = roles.filter_map(|(role, key)| Some(RemoteSide { role, key: key?, side: span.side() }));
             needed.extend(sides.filter(|side| self.counted.calls.needs(side)));
         }
@@ -46,16 +47,16 @@ impl Table {
 }
 
 /// What a span may be to others, in the order in which [`Table::count_spans`] tries that.
-fn roles_of(span: &CountedSpan<'_>) -> Vec<(RemoteRole, Option<SpanKey>)> {
-    let [own, parent] = span.keys();
-    let of_request = [(RemoteRole::Request, own), (RemoteRole::Callee, parent)];
+fn span_roles(span: &CountedSpan<'_>) -> Vec<(RemoteRole, Option<SpanKey>)> {
+    let [span_key, parent] = span.keys();
+    let of_request = [(RemoteRole::Request, span_key), (RemoteRole::Callee, parent)];
     match (span.proxy_role(), span.kind) {
-        (Some(role), _) if own.is_some() && span.spans.is_attempt(span.row, role) => {
+        (Some(role), _) if span_key.is_some() && span.spans.is_attempt(span.row, role) => {
             vec![(RemoteRole::Attempt, parent)]
         }
         (Some(_), _) => vec![(RemoteRole::Callee, parent)],
         (None, SpanKind::Server) => of_request.into(),
-        (None, SpanKind::Producer) => vec![(RemoteRole::Producer, own)],
+        (None, SpanKind::Producer) => vec![(RemoteRole::Producer, span_key)],
         (None, SpanKind::Consumer) => {
             let producers = span.spans.links(span.row).into_iter().chain(parent);
             producers.map(|key| (RemoteRole::Consumer, Some(key))).chain(of_request).collect()

@@ -3,7 +3,7 @@
 //! There are two generations. The older is dropped when the newer is [`REPEAT_WINDOW`] old or has used up its memory, so at a high
 //! rate of spans the window is shorter.
 
-use crate::limits::{REPEAT_WINDOW, REPEATS_MIN, REPEATS_SHARE_OF_ROOM};
+use crate::limits::{REPEAT_WINDOW, REPEATS_MIN, REPEATS_SHARE_OF_CAPACITY};
 use crate::table::PassThroughHasher;
 use basics::Timestamp;
 use model::DecodedRecords;
@@ -41,10 +41,16 @@ impl Repeats {
     }
 
     /// Remembers the spans of a request, and returns for each whether it is new. `room_bytes` are free for series and for this.
-    pub(crate) fn note(&mut self, batch: &DecodedRecords, seed: u64, room_bytes: u64, now: Timestamp) -> Vec<bool> {
+    pub(crate) fn note(
+        &mut self,
+        batch: &DecodedRecords,
+        seed: u64,
+        available_bytes: u64,
+        now: Timestamp,
+    ) -> Vec<bool> {
         self.expire(now);
         self.times = Some((self.times.map_or(now, |(since, _)| since), now));
-        let most = (room_bytes + self.bytes()) / REPEATS_SHARE_OF_ROOM / FINGERPRINT_BYTES;
+        let most = (available_bytes + self.bytes()) / REPEATS_SHARE_OF_CAPACITY / FINGERPRINT_BYTES;
         let is_new = |row: usize| {
             if batch.span_id[row] == [0; 8] {
                 return true;

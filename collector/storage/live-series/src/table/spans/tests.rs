@@ -75,7 +75,9 @@ fn check_counters(prefix: &str, spans: &[&str], want: &[&str]) {
     }
     for order in orders {
         let fleet = Fleet::new();
-        order.iter().for_each(|span| fleet.count(&request(&fleet, span)));
+        for span in order.iter() {
+            fleet.count(&request(&fleet, span));
+        }
         assert_eq!(totals(prefix, &[fleet]), want, "{order:#?}");
     }
 }
@@ -87,7 +89,9 @@ fn check_spread(prefix: &str, spans: &[&str], want: &[&str]) {
     for owners in splits.chain([Vec::from_iter(0..spans.len())]) {
         let fleets = Vec::from_iter(spans.iter().map(|_| Fleet::new()));
         let stored = Vec::from_iter(owners.iter().zip(spans).map(|(owner, span)| (*owner, request(&fleets[0], span))));
-        stored.iter().for_each(|(owner, span)| fleets[*owner].count(span));
+        for (owner, span) in stored.iter() {
+            fleets[*owner].count(span);
+        }
         for (number, fleet) in fleets.iter().enumerate().cycle().take(7 * fleets.len()) {
             fleet.pass(Duration::from_secs(2));
             for lookup in fleet.metrics.span_lookups(TENANT, fleet.now.get()) {
@@ -105,12 +109,12 @@ fn check_spread(prefix: &str, spans: &[&str], want: &[&str]) {
 
 fn is_found_by(lookup: &SpanLookup, span: &DecodedRecords) -> bool {
     let kind = SpanKind::from_number(span.spans.kind[0].into());
-    let [own, parent] = [span.span_id[0], span.spans.parent_span_id[0]].map(|id| key_of(&span.trace_id[0], &id));
+    let [span_key, parent] = [span.span_id[0], span.spans.parent_span_id[0]].map(|id| key_of(&span.trace_id[0], &id));
     let service = Service::new(ServiceId::default(), "".into(), None, 0);
     let keys = match lookup.wanted {
-        WantedSpans::Children => SpanReader::of(span, &[service.into()]).links(0).into_iter().chain(parent).collect(),
-        WantedSpans::Requests => Vec::from_iter(own.filter(|_| kind.is_request())),
-        WantedSpans::Producers => Vec::from_iter(own.filter(|_| kind == SpanKind::Producer)),
+        WantedSpans::Children => SpanReader::new(span, &[service.into()]).links(0).into_iter().chain(parent).collect(),
+        WantedSpans::Requests => Vec::from_iter(span_key.filter(|_| kind.is_request())),
+        WantedSpans::Producers => Vec::from_iter(span_key.filter(|_| kind == SpanKind::Producer)),
     };
     let start = Timestamp(span.time_unix_nano[0].cast_signed());
     keys.iter().any(|key| lookup.keys.contains(key)) && lookup.starts.iter().any(|range| range.contains(start))
@@ -240,8 +244,11 @@ fn services_of_one_name_in_two_namespaces_have_series_of_their_own() {
 #[test]
 fn spans_are_counted_again_after_their_series_were_deleted_during_a_scrape() {
     let fleet = Fleet::new();
-    let (now, span) = (fleet.now.get(), |id: u8| request(&fleet, &format!("web app server {id} 0 page")));
-    (1..3).for_each(|id| fleet.count(&span(id)));
+    let now = fleet.now.get();
+    let span = |id: u8| request(&fleet, &format!("web app server {id} 0 page"));
+    for id in 1..3 {
+        fleet.count(&span(id));
+    }
     let scrape = fleet.metrics.scrape(TENANT, crate::Format::Text, None, now);
     let all = model::SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
     fleet.metrics.forget(TENANT, &all, now);
@@ -340,7 +347,9 @@ fn a_span_that_is_sent_again_within_ten_minutes_counts_once() {
     // Other spans keep the generations turning.
     for minute in 0..30 {
         if (8..=17).contains(&minute) {
-            spans.iter().for_each(|span| fleet.count(span));
+            for span in spans.iter() {
+                fleet.count(span);
+            }
         }
         send(&fleet, 100 + minute, "other app server 1 0 page");
         fleet.pass(Duration::from_secs(61));
@@ -348,7 +357,7 @@ fn a_span_that_is_sent_again_within_ten_minutes_counts_once() {
     }
     let history = fleet.history.borrow();
     for (name, label) in [(CALLS, ("service", "cart")), ("traces_service_graph_request_total", ("client", "web"))] {
-        assert_eq!(history.of(name, label).last().unwrap().1.to_string(), "1");
+        assert_eq!(history.get(name, label).last().unwrap().1.to_string(), "1");
     }
 }
 
@@ -371,11 +380,12 @@ fn spans_that_share_an_id_but_not_their_kind_start_or_trace_all_count() {
 #[test]
 fn fingerprints_take_bounded_memory_and_return_it() {
     let fleet = Fleet::new();
-    let (mut repeats, mut batch) = (super::Repeats::default(), request(&fleet, "web app server 1 0 page"));
+    let mut repeats = super::Repeats::default();
+    let mut batch = request(&fleet, "web app server 1 0 page");
     for number in 1..100_000u64 {
         batch.span_id[0] = number.to_le_bytes();
-        let room_bytes = 1_000_000 - repeats.bytes();
-        assert_eq!([(); 2].map(|()| repeats.note(&batch, 7, room_bytes, fleet.now.get())[0]), [true, false]);
+        let available_bytes = 1_000_000 - repeats.bytes();
+        assert_eq!([(); 2].map(|()| repeats.note(&batch, 7, available_bytes, fleet.now.get())[0]), [true, false]);
         assert!(repeats.bytes() <= 250_000);
     }
     fleet.pass(Duration::from_secs(601));
@@ -387,8 +397,9 @@ fn fingerprints_take_bounded_memory_and_return_it() {
 fn a_sampled_span_counts_for_as_many_as_its_threshold_says() {
     for (threshold, spans, want) in [("c", 10, 40), ("4", 300, 400), ("0", 5, 5), ("zz", 5, 5)] {
         let fleet = Fleet::new();
-        (0..spans)
-            .for_each(|id| send(&fleet, id, &format!("web app client 1 0 get failed db.system=redis th:{threshold}")));
+        for id in 0..spans {
+            send(&fleet, id, &format!("web app client 1 0 get failed db.system=redis th:{threshold}"));
+        }
         fleet.pass(Duration::from_secs(20));
         fleet.record();
         for name in [CALLS, "traces_spanmetrics_latency_count", "traces_service_graph_request_failed_total"] {
@@ -400,7 +411,9 @@ fn a_sampled_span_counts_for_as_many_as_its_threshold_says() {
 #[test]
 fn fractional_weights_of_many_small_series_are_not_rounded_one_way() {
     let fleet = Fleet::new();
-    (0..900).for_each(|id| send(&fleet, id, &format!("web app server 1 0 page{id} th:4")));
+    for id in 0..900 {
+        send(&fleet, id, &format!("web app server 1 0 page{id} th:4"));
+    }
     assert!((1_150..1_250).contains(&sum(&fleet, CALLS, "")), "{}", sum(&fleet, CALLS, ""));
 }
 
@@ -408,7 +421,9 @@ fn fractional_weights_of_many_small_series_are_not_rounded_one_way() {
 #[track_caller]
 fn check_flood(span_of: impl Fn(u64) -> String) -> (Fleet, Vec<String>) {
     let fleet = Fleet::with(LiveSeriesSettings { series_max: 2_000, ..LiveSeriesSettings::default() });
-    (0..3_000).for_each(|id| send(&fleet, id, &span_of(id)));
+    for id in 0..3_000 {
+        send(&fleet, id, &span_of(id));
+    }
     fleet.pass(Duration::from_secs(20));
     fleet.record();
     assert_eq!(sum(&fleet, CALLS, ""), 3_000);
@@ -418,9 +433,11 @@ fn check_flood(span_of: impl Fn(u64) -> String) -> (Fleet, Vec<String>) {
     let overflows = fleet.metrics.overflows(TENANT);
     let counted = ["traces_service_graph_request_total", CALLS].map(|name| u64::from(sum(&fleet, name, "(other)")));
     assert_eq!(fleet.metrics.stats().overflowed, counted[0] + counted[1]);
-    let news = [(); 2].map(|()| fleet.metrics.find_overflows(fleet.now.get()).len());
-    assert_eq!(news, [overflows.len(), 0]);
-    let named = overflows.iter().map(|one| format!("{} {} {} {}", one.service, one.label, one.count, one.example));
+    let updates = [(); 2].map(|()| fleet.metrics.find_overflows(fleet.now.get()).len());
+    assert_eq!(updates, [overflows.len(), 0]);
+    let named = overflows
+        .iter()
+        .map(|overflow| format!("{} {} {} {}", overflow.service, overflow.label, overflow.count, overflow.example));
     let named = named.collect();
     (fleet, named)
 }
@@ -430,7 +447,9 @@ fn ids_in_span_names_crowd_out_nothing_and_free_their_share_when_they_end() {
     let (fleet, named) = check_flood(|id| format!("users app server 1 0 GET+/user/{id}"));
     assert_eq!(named, ["users span_name 2920 GET /user/80"]);
     assert_eq!(sum(&fleet, CALLS, r#"span_name="(other)""#), 2_920);
-    (0..50).for_each(|id| send(&fleet, 5_000 + id, &format!("cart app server 1 0 route{id}")));
+    for id in 0..50 {
+        send(&fleet, 5_000 + id, &format!("cart app server 1 0 route{id}"));
+    }
     send(&fleet, 6_000, "users app server 1 0 GET+/user/7");
     assert_eq!((sum(&fleet, CALLS, "route"), sum(&fleet, CALLS, r#"/user/7""#)), (50, 2));
 
@@ -473,7 +492,7 @@ fn shares_and_waiting_calls_survive_a_restart() {
     after.pass(Duration::from_secs(20));
     after.record();
     for server in ["cart", "mail", "redis"] {
-        let totals = after.history.borrow().of("traces_service_graph_request_total", ("server", server));
+        let totals = after.history.borrow().get("traces_service_graph_request_total", ("server", server));
         assert_eq!(totals.last().unwrap().1.to_string(), "1", "{server}");
     }
 }

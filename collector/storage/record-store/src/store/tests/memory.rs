@@ -37,7 +37,7 @@ fn request(workload: Workload, position: u64, first_time: i64, chance: &mut Chan
         let attributes = (0..).map(|key| format!("key{key}").into()).zip((0..workload.attributes).map(attribute));
         Record { attributes: attributes.collect(), stream: stream.clone(), ..record(first_time + number, &message) }
     });
-    new_logs(position, log_batch_of(&records.collect::<Vec<_>>()))
+    new_logs(position, to_log_batch(&records.collect::<Vec<_>>()))
 }
 
 /// An estimate may miss a fifth of what is allocated, or reserve three times as much.
@@ -50,10 +50,12 @@ fn check_estimate(what: &str, allocated: u64, reserved: u64) {
 /// Seals eight heads of 2 MiB and merges them.
 #[track_caller]
 fn check(workload: Workload) {
-    let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
+    let dir = tempfile::tempdir().unwrap();
+    let budget = MemoryBudget::new(GIB);
     let settings = PartSettings { group_records: 4_096, ..PartSettings::SEALED.fit_into(32 * MIB) };
     let store = RecordStore::open_with(Signal::Logs, Arc::new(OsDisk), dir.path(), settings).unwrap().charging(&budget);
-    let (mut chance, mut time) = (Chance::new(1), 0);
+    let mut chance = Chance::new(1);
+    let mut time = 0;
     for _ in 0..8 {
         time = if workload.is_overlapping { 0 } else { time };
         while store.stats().memory_bytes < 2 * MIB {

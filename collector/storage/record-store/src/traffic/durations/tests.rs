@@ -1,7 +1,7 @@
 use super::*;
 use proptest::prelude::*;
 
-fn of(nanos: &[i64]) -> Durations {
+fn durations_from_nanos(nanos: &[i64]) -> Durations {
     let mut durations = Durations::default();
     for nanos in nanos {
         durations.add(*nanos);
@@ -11,12 +11,12 @@ fn of(nanos: &[i64]) -> Durations {
 
 #[test]
 fn every_duration_of_a_bucket_is_within_half_a_per_cent_of_its_middle() {
-    assert_eq!(bucket_of(i64::MAX), BUCKETS - 1);
+    assert_eq!(duration_bucket(i64::MAX), BUCKETS - 1);
     for bucket in 0..BUCKETS {
-        let last = i64::try_from(start_of(bucket + 1) - 1).unwrap_or(i64::MAX);
-        for nanos in [i64::try_from(start_of(bucket)).unwrap(), last] {
-            assert_eq!(bucket_of(nanos), bucket, "{nanos}");
-            assert!((middle_of(bucket) - nanos).abs() <= nanos / 200, "{nanos} became {}", middle_of(bucket));
+        let last = i64::try_from(bucket_start(bucket + 1) - 1).unwrap_or(i64::MAX);
+        for nanos in [i64::try_from(bucket_start(bucket)).unwrap(), last] {
+            assert_eq!(duration_bucket(nanos), bucket, "{nanos}");
+            assert!((bucket_middle(bucket) - nanos).abs() <= nanos / 200, "{nanos} became {}", bucket_middle(bucket));
         }
     }
 }
@@ -25,8 +25,8 @@ fn every_duration_of_a_bucket_is_within_half_a_per_cent_of_its_middle() {
 fn percentiles_are_those_of_all_that_was_counted() {
     assert_eq!(Durations::default().percentiles([50]), [None]);
     let (thirds, others): (Vec<i64>, Vec<i64>) = (1..=100).partition(|nanos| nanos % 3 == 0);
-    let mut all = of(&thirds);
-    all.absorb(&of(&others));
+    let mut all = durations_from_nanos(&thirds);
+    all.absorb(&durations_from_nanos(&others));
     assert_eq!((all.count(), all.percentiles([0, 50, 95, 100])), (100, [1, 50, 95, 100].map(Some)));
     all.add(-5);
     assert_eq!(all.percentiles([0]), [Some(0)]);
@@ -40,12 +40,14 @@ proptest! {
         from in (10..100i64, 0..12u32).prop_map(|(digits, zeros)| digits * 10i64.pow(zeros)),
     ) {
         let mut table = TableWriter::default();
-        of(&nanos).encode(&mut table);
+        durations_from_nanos(&nanos).encode(&mut table);
         let mut read = Durations::default();
         prop_assert!(read.absorb_encoded(&mut TableReader(&table.0)).is_some());
         let (removed, kept) = nanos.split_at(removed.min(nanos.len()));
-        removed.iter().for_each(|nanos| read.remove(*nanos));
-        prop_assert_eq!(read.buckets(), of(kept).buckets());
+        for nanos in removed.iter() {
+read.remove(*nanos);
+}
+        prop_assert_eq!(read.buckets(), durations_from_nanos(kept).buckets());
         prop_assert_eq!(read.count(), kept.len() as u64);
         prop_assert_eq!(read.count_from(from), kept.iter().filter(|nanos| **nanos >= from).count() as u64);
     }

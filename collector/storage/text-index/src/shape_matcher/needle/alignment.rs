@@ -15,17 +15,17 @@ use memchr::memchr;
 
 /// A folded needle and the sides at which its words end.
 #[derive(Debug, Clone)]
-pub(super) struct Aligned {
+pub(super) struct AlignedNeedle {
     /// Each run of white space as one space.
     text: String,
     must_end_at_start: bool,
     must_end_at_end: bool,
 }
 
-impl Aligned {
-    pub(super) fn new(text: String, open: OpenEnds) -> Aligned {
+impl AlignedNeedle {
+    pub(super) fn new(text: String, open: OpenEnds) -> AlignedNeedle {
         let is_run = |character: Option<char>| character.is_some_and(is_word_character);
-        Aligned {
+        AlignedNeedle {
             must_end_at_start: !open.at_start && is_run(text.chars().next()),
             must_end_at_end: !open.at_end && is_run(text.chars().next_back()),
             text,
@@ -51,10 +51,10 @@ impl Aligned {
             let end = memchr(PLACEHOLDER_BYTE, behind.as_bytes());
             let fixed = &behind[..end.unwrap_or(behind.len())];
             next.clear();
-            let own = forms.and_then(|forms| forms.get(number)).map(VariableForm::characters);
+            let form = forms.and_then(|forms| forms.get(number)).map(VariableForm::characters);
             number += 1;
             for (span, piece) in spans {
-                if own.is_some_and(|own| !own.may_fold_to(*piece)) {
+                if form.is_some_and(|form| !form.may_fold_to(*piece)) {
                     continue;
                 }
                 if !carried.contains(&span.start) && !self.stands_before(span.start, &shape[..at]) {

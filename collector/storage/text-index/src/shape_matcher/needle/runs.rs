@@ -12,7 +12,7 @@ pub(super) struct Runs(Vec<Run>);
 
 /// Where the runs of a needle may lie.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Place {
+pub(super) enum RunLocation {
     /// The shape's text holds all of them.
     Shape,
     /// It lacks some, which its variables may hold.
@@ -31,18 +31,18 @@ struct Run {
 
 impl Runs {
     /// The runs of a folded needle.
-    pub(super) fn of(needle: &str) -> Runs {
+    pub(super) fn from_needle(needle: &str) -> Runs {
         let runs = needle.as_bytes().split(|byte| !byte.is_ascii_alphanumeric()).filter(|run| !run.is_empty());
         let run = |run: &[u8]| Run {
             finder: Finder::new(run).into_owned(),
-            characters: CharacterSet::of(run),
+            characters: CharacterSet::from_bytes(run),
             has_digit: run.iter().any(u8::is_ascii_digit),
         };
         Runs(runs.map(run).collect())
     }
 
     /// Where the runs may lie in the texts of a shape.
-    pub(super) fn place_in(&self, shape: ShapeText<'_>) -> Place {
+    pub(super) fn position_in(&self, shape: ShapeText<'_>) -> RunLocation {
         let text = fold(shape.text());
         let in_variables = |run: &Run| match shape.forms() {
             Some(forms) => forms.iter().any(|form| form.characters().may_fold_to(run.characters)),
@@ -50,9 +50,9 @@ impl Runs {
         };
         let mut missing = self.0.iter().filter(|run| run.has_digit || run.finder.find(text.as_bytes()).is_none());
         match missing.next() {
-            None => Place::Shape,
-            Some(run) if in_variables(run) && missing.all(in_variables) => Place::Variables,
-            Some(_) => Place::Nowhere,
+            None => RunLocation::Shape,
+            Some(run) if in_variables(run) && missing.all(in_variables) => RunLocation::Variables,
+            Some(_) => RunLocation::Nowhere,
         }
     }
 }

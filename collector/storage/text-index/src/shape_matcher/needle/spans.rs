@@ -17,7 +17,7 @@ pub(super) struct Span {
 }
 
 /// All such pieces of a folded needle, sorted.
-pub(super) fn of(needle: &str, open: OpenEnds) -> Vec<Span> {
+pub(super) fn find_spans(needle: &str, open: OpenEnds) -> Vec<Span> {
     let runs = runs(needle);
     let mut spans: Vec<Span> =
         needle.match_indices(PLACEHOLDER).map(|(start, text)| Span { start, end: start + text.len() }).collect();

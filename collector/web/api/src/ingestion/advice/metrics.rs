@@ -30,27 +30,32 @@ pub(super) fn all(ctx: &QueryContext<'_>) -> Vec<Advice> {
     advice.extend(of_k6.map(|family| advice_for(Problem::FailedCountsAll, "", 0, &family.name)));
     let of_points = |problem, points: Vec<Point>| {
         let by_job: BTreeMap<&str, &Point> = points.iter().map(|point| (point.labels.get("job"), point)).collect();
-        let one = |(job, point): (&str, &Point)| {
-            let name = point.labels.get("__name__");
-            // An aggregation has no name, and its value is a count.
-            let count = if name.is_empty() { point.value.to_string().parse().unwrap_or(0) } else { 0 };
-            advice_for(problem, job, count, name)
-        };
-        by_job.into_iter().take(ADVICE_SERVICES_MAX).map(one).collect::<Vec<Advice>>()
+        by_job
+            .into_iter()
+            .take(ADVICE_SERVICES_MAX)
+            .map(|(job, point)| {
+                let name = point.labels.get("__name__");
+                // An aggregation has no name, and its value is a count.
+                let count = if name.is_empty() { point.value.to_string().parse().unwrap_or(0) } else { 0 };
+                advice_for(problem, job, count, name)
+            })
+            .collect::<Vec<Advice>>()
     };
     advice.extend(of_points(Problem::ForkedWorkers, evaluate(ctx, tenant, FORKED_WORKERS)));
     advice.extend(of_points(Problem::NegativeConnections, evaluate(ctx, tenant, NEGATIVE_CONNECTIONS)));
     // Histograms with explicit buckets have no series under their own name.
     let histograms = metrics.families_named(tenant, &|_| true).into_iter().filter(|family| family.kind == "histogram");
-    let points =
-        histograms.take(HISTOGRAMS_MAX).flat_map(|one| evaluate(ctx, tenant, &format!("{{__name__={:?}}}", one.name)));
+    let points = histograms
+        .take(HISTOGRAMS_MAX)
+        .flat_map(|histogram| evaluate(ctx, tenant, &format!("{{__name__={:?}}}", histogram.name)));
     advice.extend(of_points(Problem::CoarseHistogram, points.filter(has_lost_its_scale).collect()));
     advice
 }
 
 /// The present result of a query; none if it fails, as it does when time is up.
 fn evaluate(ctx: &QueryContext<'_>, tenant: TenantId, query: &str) -> Vec<Point> {
-    let (source, watch) = (ctx.state.metrics.history.snapshot(tenant), ctx.guard.for_series());
+    let source = ctx.state.metrics.history.snapshot(tenant);
+    let watch = ctx.guard.for_series();
     let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &Settings::default() };
     let now_ms = ctx.state.clock.now().as_millis();
     match Query::parse(query).and_then(|query| engine.instant(&query, now_ms)).map(|output| output.value) {

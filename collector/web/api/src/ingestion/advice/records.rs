@@ -7,7 +7,7 @@ use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
 use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
 use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
-use names::field_of;
+use names::filter_field;
 use service::ApiError;
 use std::collections::BTreeMap;
 
@@ -40,14 +40,15 @@ pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advic
 }
 
 /// The advice that may explain why a search found nothing, from the last hour of its range.
-pub(crate) fn of_empty_search(
+pub(crate) fn for_empty_search(
     ctx: &QueryContext<'_>,
     filter: &Filter,
     range: TimeRange,
 ) -> Result<Vec<Advice>, ApiError> {
     let conditions = if let Filter::And(parts) = filter { &parts[..] } else { std::slice::from_ref(filter) };
-    let asks_for = |fields: &[Field]| conditions.iter().filter_map(field_of).any(|field| fields.contains(field));
-    let services = conditions.iter().filter(|one| field_of(one) == Some(&Field::Service)).cloned().collect();
+    let asks_for = |fields: &[Field]| conditions.iter().filter_map(filter_field).any(|field| fields.contains(field));
+    let services =
+        conditions.iter().filter(|condition| filter_field(condition) == Some(&Field::Service)).cloned().collect();
     let start = range.start.max(range.end.min(ctx.state.clock.now()).saturating_sub(SINCE_DEFAULT));
     let guard = ctx.guard.sooner(ADVICE_TIME);
     let mut checker = Checker::new(ctx, &guard, TimeRange { start, ..range }, services);
@@ -175,7 +176,7 @@ impl<'a> Checker<'a> {
             services => Filter::And(services.iter().cloned().chain([filter]).collect()),
         };
         let request = PipelineRequest { filter, pipes, range: self.range, rows_max: ROWS_MAX, now: present.now };
-        let response = executor::pipeline(&state.store.snapshot_of(self.ctx.tenant), &request, self.guard)?;
+        let response = executor::pipeline(&state.store.snapshot_for(self.ctx.tenant), &request, self.guard)?;
         self.cut_short = self.cut_short.or(response.cut_short);
         let PipelineRows::Table { rows, .. } = response.rows else { return Ok(None) };
         let counted = |row: &Vec<Cell>| match &row[..] {

@@ -5,7 +5,7 @@ fn text(text: &str) -> Cell {
     Cell::Value(Value::Str(text.into()))
 }
 
-fn cells_of(of: &[Cell]) -> String {
+fn split_cells(of: &[Cell]) -> String {
     cells(of, Csv::ForSpreadsheets)
 }
 
@@ -14,29 +14,29 @@ fn no_spreadsheet_runs_what_a_log_record_says() {
     let texts = ["=HYPERLINK(\"http://a\")", "@SUM(1)", "+1+1", "-1-1", "-", "\t=1", "＝1"];
     for text_ in texts {
         let quoted = text_.replace('"', "\"\"");
-        let written = cells_of(&[text("x"), text(text_)]);
+        let written = split_cells(&[text("x"), text(text_)]);
         assert!(written.contains(&format!("'{quoted}")), "{written}");
         assert!(!cells(&[text("x"), text(text_)], Csv::Raw).contains('\''), "{text_}");
     }
-    assert_eq!(cells_of(&[text("-5"), text("+1.5"), text("-1e-7"), text("a=b")]), "-5,+1.5,-1e-7,a=b\r\n");
-    assert_eq!(cells_of(&[Cell::Value(Value::Int(-5)), Cell::Value(Value::Double(-0.5))]), "-5,-0.5\r\n");
+    assert_eq!(split_cells(&[text("-5"), text("+1.5"), text("-1e-7"), text("a=b")]), "-5,+1.5,-1e-7,a=b\r\n");
+    assert_eq!(split_cells(&[Cell::Value(Value::Int(-5)), Cell::Value(Value::Double(-0.5))]), "-5,-0.5\r\n");
 }
 
 #[test]
 fn fields_stand_in_quotes_where_they_need_them() {
-    assert_eq!(cells_of(&[text("a"), text("b c")]), "a,b c\r\n");
+    assert_eq!(split_cells(&[text("a"), text("b c")]), "a,b c\r\n");
     assert_eq!(
-        cells_of(&[text("a,b"), text("say \"hi\""), text("two\nlines"), text("x\r")]),
+        split_cells(&[text("a,b"), text("say \"hi\""), text("two\nlines"), text("x\r")]),
         "\"a,b\",\"say \"\"hi\"\"\",\"two\nlines\",\"x\r\"\r\n"
     );
-    assert_eq!(cells_of(&[Cell::Missing, text(""), Cell::Time(Timestamp(0))]), ",,1970-01-01T00:00:00Z\r\n");
-    assert_eq!(cells_of(&[Cell::Value(Value::Array(vec![Value::Int(1), Value::Double(2.0)]))]), "\"[1,2.0]\"\r\n");
+    assert_eq!(split_cells(&[Cell::Missing, text(""), Cell::Time(Timestamp(0))]), ",,1970-01-01T00:00:00Z\r\n");
+    assert_eq!(split_cells(&[Cell::Value(Value::Array(vec![Value::Int(1), Value::Double(2.0)]))]), "\"[1,2.0]\"\r\n");
 }
 
 #[test]
 fn no_record_looks_like_the_line_that_says_what_is_missing() {
-    assert_eq!(cells_of(&[text("# cut short: memory")]), "\"# cut short: memory\"\r\n");
-    assert_eq!(cells_of(&[text("x"), text("# y")]), "x,# y\r\n");
+    assert_eq!(split_cells(&[text("# cut short: memory")]), "\"# cut short: memory\"\r\n");
+    assert_eq!(split_cells(&[text("x"), text("# y")]), "x,# y\r\n");
 }
 
 #[test]

@@ -44,16 +44,17 @@ async fn what_is_no_delete_is_reported() {
 #[test]
 fn without_a_time_it_is_about_all_times_and_never_without_a_query() {
     let params = |q: &str| DeleteParams { q: q.into(), ..DeleteParams::default() };
-    let request = request_of(&params("x"), NOW.into()).unwrap();
+    let request = request_from_params(&params("x"), NOW.into()).unwrap();
     assert_eq!((request.range, request.records_max), (TimeRange::ALL, Some(record_store::DELETE_RECORDS_MAX)));
-    assert!(request_of(&params("*"), NOW.into()).is_ok());
+    assert!(request_from_params(&params("*"), NOW.into()).is_ok());
     for empty in ["", "  "] {
-        let error = request_of(&params(empty), NOW.into()).unwrap_err();
+        let error = request_from_params(&params(empty), NOW.into()).unwrap_err();
         assert!(message(&error).contains("use * to delete all"), "{error:?}");
     }
     let counted =
-        request_of(&DeleteParams { dry_run: true, since: Some("1h".into()), ..params("x") }, NOW.into()).unwrap();
+        request_from_params(&DeleteParams { dry_run: true, since: Some("1h".into()), ..params("x") }, NOW.into())
+            .unwrap();
     assert_eq!((counted.records_max, counted.range.end), (None, Timestamp::MAX));
-    assert!(request_of(&DeleteParams { since: Some("soon".into()), ..params("x") }, NOW.into()).is_err());
-    assert!(request_of(&params("x | stats count()"), NOW.into()).is_err(), "pipes delete nothing");
+    assert!(request_from_params(&DeleteParams { since: Some("soon".into()), ..params("x") }, NOW.into()).is_err());
+    assert!(request_from_params(&params("x | stats count()"), NOW.into()).is_err(), "pipes delete nothing");
 }

@@ -4,8 +4,8 @@ use basics::Timestamp;
 #[track_caller]
 fn check(query: &str, want: &[&str]) {
     let (filter, pipes) = search_lang::parse_pipeline(query, Timestamp::from_seconds(1_795_516_200)).unwrap();
-    let mut fields = of_pipes(&pipes);
-    of_filter(&filter, &mut fields);
+    let mut fields = from_pipes(&pipes);
+    from_filter(&filter, &mut fields);
     let names: Vec<String> = fields.iter().map(|field| search_lang::field_name(field, model::Signal::Logs)).collect();
     assert_eq!(names, want, "{query}");
 }

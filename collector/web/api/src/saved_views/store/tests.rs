@@ -1,7 +1,7 @@
 use super::*;
 use proptest::prelude::*;
 use service::tenant_file::{parse, read, render};
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const DIR: &str = "/data";
 
@@ -31,7 +31,7 @@ fn with_one() -> FaultyDisk {
 }
 
 fn names(disk: &FaultyDisk) -> Vec<String> {
-    let views = open(disk).of(&tenant()).unwrap();
+    let views = open(disk).for_tenant(&tenant()).unwrap();
     views.iter().map(|view| view.name.as_str().to_owned()).collect()
 }
 
@@ -43,7 +43,7 @@ fn a_view_that_was_saved_is_there_after_a_power_cut_at_any_call_and_none_is_lost
     let calls = quiet.call_count() - begun;
     assert!(calls > 6, "{calls}");
     for fault in [Fault::StopBefore, Fault::StopAfter, Fault::Eio, Fault::Enospc, Fault::TornWrite, Fault::LostSync] {
-        for unsynced in [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot] {
+        for unsynced in [UnsyncedFate::Lost, UnsyncedFate::Kept, UnsyncedFate::ByLot] {
             for call in 0..calls {
                 let disk = with_one();
                 let store = open(&disk);
@@ -52,9 +52,9 @@ fn a_view_that_was_saved_is_there_after_a_power_cut_at_any_call_and_none_is_lost
                 disk.fail_no_more();
                 disk.cut_power(unsynced);
                 let found = names(&disk);
-                let place = format!("{fault:?} at call {call}, {unsynced:?}: {saved:?}, {found:?}");
-                assert!(found.contains(&"first".to_owned()), "{place}");
-                assert!(saved.is_err() || found.len() == 2, "{place}");
+                let location = format!("{fault:?} at call {call}, {unsynced:?}: {saved:?}, {found:?}");
+                assert!(found.contains(&"first".to_owned()), "{location}");
+                assert!(saved.is_err() || found.len() == 2, "{location}");
                 // What a broken write left behind is no obstacle.
                 let again = open(&disk);
                 carry_out(&again, found.len());
@@ -66,14 +66,14 @@ fn a_view_that_was_saved_is_there_after_a_power_cut_at_any_call_and_none_is_lost
 #[track_caller]
 fn carry_out(store: &ViewStore, before: usize) {
     store.save(&tenant(), view("third", "/ui/logs?q=3"), None).unwrap();
-    assert_eq!(store.of(&tenant()).unwrap().len(), before + 1);
+    assert_eq!(store.for_tenant(&tenant()).unwrap().len(), before + 1);
 }
 
 #[test]
 fn every_flipped_bit_is_found_and_a_damaged_file_is_left_as_it_is() {
     let disk = with_one();
     let path = Path::new("/data/views");
-    let good = disk.bytes_of(path);
+    let good = disk.bytes(path);
     for byte in 0..good.len() {
         for bit in 0..8 {
             let mut bad = good.clone();
@@ -84,13 +84,13 @@ fn every_flipped_bit_is_found_and_a_damaged_file_is_left_as_it_is() {
         }
     }
     disk.flip(path, 40, 1);
-    let damaged = disk.bytes_of(path);
+    let damaged = disk.bytes(path);
     let store = open(&disk);
     let error = store.save(&tenant(), view("second", "/ui/logs"), None).unwrap_err();
     assert_eq!(error.class(), ErrorClass::Corrupt);
     let message = error.into_parts().1;
     assert!(message.contains("the checksum is") && message.contains("remove it"), "{message}");
-    assert_eq!(disk.bytes_of(path), damaged);
+    assert_eq!(disk.bytes(path), damaged);
 }
 
 #[test]

@@ -14,6 +14,6 @@ fn times_are_nanoseconds_seconds_or_rfc_3339() {
         ("1.+5", None),
         ("yesterday", None),
     ] {
-        assert_eq!(time_of(text), nanos.map(Timestamp), "{text}");
+        assert_eq!(parse_time(text), nanos.map(Timestamp), "{text}");
     }
 }

@@ -9,11 +9,11 @@ use std::sync::Arc;
 fn check(value: Value, want: serde_json::Value) {
     let response = promql::QueryOutput { value, warnings: Vec::new(), infos: Vec::new(), samples_read: 0 };
     let mut text = String::new();
-    let mut piece = |line: &mut String| {
+    write_pieces(&response, &mut |line: &mut String| {
         text.push_str(&std::mem::take(line));
         Ok(())
-    };
-    write_pieces(&response, &mut piece).unwrap();
+    })
+    .unwrap();
     let written: serde_json::Value = serde_json::from_str(&text).unwrap();
     assert_eq!(written["data"]["result"], want);
     let schema = schemars::schema_for!(QueryResult).to_value();
@@ -56,7 +56,8 @@ fn a_histogram_is_written_with_its_bounds_and_which_of_them_are_included() {
 #[test]
 fn a_series_lists_floats_and_histograms_apart_and_has_no_empty_list() {
     let empty = Arc::new(NativeHistogram::default());
-    let (float, histogram) = (SampleValue::Float(7.0), SampleValue::Histogram(&empty));
+    let float = SampleValue::Float(7.0);
+    let histogram = SampleValue::Histogram(&empty);
     let series = |values: &[SampleValue<'_>]| {
         let mut samples = Samples::default();
         for (second, &value) in (1..).zip(values) {

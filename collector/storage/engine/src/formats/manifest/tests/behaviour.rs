@@ -1,13 +1,13 @@
 //! What a store notices of its manifest, one rule at a time.
 
-use super::edits::{Deed, add, part, tombstone};
+use super::edits::{StoreOperation, add, part, tombstone};
 use super::run::{DIR, End, Run, open};
 use crate::formats::manifest::limits::{OPEN_IDS_MAX, REASON_BYTES_MAX};
 use crate::formats::manifest::{Edit, FORMAT, Manifest, ManifestError, PartId, TombstoneId};
 use basics::{Disk, ErrorClass, OsDisk, TenantId};
 use std::path::Path;
 use std::sync::Arc;
-use testkit::faulty_disk::{Call, Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Call, Fault, FaultyDisk, UnsyncedFate};
 
 /// What a commit with a contradiction is told, and that nothing of it is true.
 #[track_caller]
@@ -123,7 +123,7 @@ fn a_quarantine_stays_until_its_part_goes() {
     let long = "é".repeat(REASON_BYTES_MAX);
     manifest.commit(&[add(1), Edit::quarantine(PartId(1), &long)]).unwrap();
     let manifest_again = open(&disk);
-    let reason = manifest_again.state().quarantine_of(PartId(1)).unwrap();
+    let reason = manifest_again.state().quarantine_for(PartId(1)).unwrap();
     assert_eq!(reason.len(), REASON_BYTES_MAX);
     assert!(long.starts_with(reason));
     let mut manifest = manifest_again;
@@ -196,14 +196,15 @@ fn a_manifest_of_an_earlier_build_is_not_called_damaged() {
     earlier.resize(60, 0);
     earlier.extend(crc32c::crc32c(&earlier).to_le_bytes());
     earlier.resize(16_384, 0);
-    let (disk, path) = (FaultyDisk::new(0), Path::new(DIR).join("manifest"));
+    let disk = FaultyDisk::new(0);
+    let path = Path::new(DIR).join("manifest");
     disk.put(&path, &earlier);
     let opened = Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).err();
     for error in [opened.unwrap(), Manifest::read(&disk, Path::new(DIR)).unwrap_err()] {
         assert!(error.to_string().starts_with("data/logs was written by an earlier build"), "{error}");
         assert_eq!(error.class(), ErrorClass::Unavailable);
     }
-    assert_eq!(disk.bytes_of(&path), earlier);
+    assert_eq!(disk.bytes(&path), earlier);
 }
 
 #[test]
@@ -230,20 +231,20 @@ fn a_state_that_a_reader_holds_does_not_change() {
 fn a_failed_sync_refuses_one_commit_and_no_more() {
     let mut run = Run::new(0);
     run.start().unwrap();
-    assert!(run.commit(Deed::Seal(1)).unwrap());
+    assert!(run.commit(StoreOperation::Seal(1)).unwrap());
     let calls = run.disk.call_count();
-    assert!(run.commit(Deed::Seal(1)).unwrap());
+    assert!(run.commit(StoreOperation::Seal(1)).unwrap());
     let sync = calls + run.disk.calls()[calls..].iter().position(|call| *call == Call::Sync).unwrap();
     for fault in [Fault::Eio, Fault::LostSync, Fault::LyingSync, Fault::Enospc] {
         let mut run = Run::new(0);
         run.start().unwrap();
-        assert!(run.commit(Deed::Seal(1)).unwrap());
+        assert!(run.commit(StoreOperation::Seal(1)).unwrap());
         run.disk.fail_at(sync, fault);
-        assert!(!run.commit(Deed::Seal(1)).unwrap());
+        assert!(!run.commit(StoreOperation::Seal(1)).unwrap());
         assert_eq!(run.disk.faults(), [(sync, fault)]);
         assert!(!run.manifest.as_ref().unwrap().is_in_doubt());
-        assert!(run.commit(Deed::Seal(1)).unwrap());
-        run.end_and_start(End::PowerCut(Unsynced::Kept)).unwrap();
+        assert!(run.commit(StoreOperation::Seal(1)).unwrap());
+        run.end_and_start(End::PowerCut(UnsyncedFate::Kept)).unwrap();
         assert_eq!(run.truth.parts().len(), 2);
     }
 }
@@ -253,9 +254,9 @@ fn a_failed_sync_refuses_one_commit_and_no_more() {
 fn a_commit_in_doubt_is_settled_once_the_disk_works() {
     let mut run = Run::new(0);
     run.start().unwrap();
-    assert!(run.commit(Deed::Seal(1)).unwrap());
+    assert!(run.commit(StoreOperation::Seal(1)).unwrap());
     run.disk.fail_from(run.disk.call_count(), Fault::LostSync);
-    let edits = Deed::Seal(1).edits(&run.truth);
+    let edits = StoreOperation::Seal(1).edits(&run.truth);
     let manifest = run.manifest.as_mut().unwrap();
     let error = manifest.commit(&edits).unwrap_err();
     assert!(matches!(error, ManifestError::InDoubt { .. }), "{error:?}");
@@ -281,7 +282,7 @@ fn the_file_does_not_grow_with_the_number_of_commits() {
         if id > 20 {
             manifest.commit(&[Edit::RemovePart(PartId(id - 20))]).unwrap();
         }
-        longest = longest.max(disk.bytes_of(&path).len() as u64);
+        longest = longest.max(disk.bytes(&path).len() as u64);
     }
     assert!(longest < 64 * 1024, "{longest}");
     assert_eq!(disk.paths(), [path], "nothing else is left");

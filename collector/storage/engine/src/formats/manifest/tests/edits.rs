@@ -44,7 +44,7 @@ pub(super) fn tombstone(id: u64, records: u64) -> Edit {
 
 /// One operation on a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Deed {
+pub(super) enum StoreOperation {
     /// A seal that makes some parts.
     Seal(u64),
     /// The oldest parts become one.
@@ -59,22 +59,24 @@ pub(super) enum Deed {
     Quarantine,
 }
 
-impl Deed {
+impl StoreOperation {
     /// The deed as a commit to a manifest with this state; nothing when there is nothing to do it to.
     pub(super) fn edits(self, state: &ManifestState) -> Vec<Edit> {
         let next = state.next_part_id();
         let oldest = |count: usize| state.parts().take(count).map(|part| Edit::RemovePart(part.id));
         match self {
-            Deed::Seal(count) => {
+            StoreOperation::Seal(count) => {
                 let stored = state.ledger_base(TenantId(1)) + count * 10;
                 let ledger = Edit::LedgerBase { tenant: TenantId(1), stored };
                 (next..next + count).map(add).chain([Edit::Sealed(state.sealed() + 100), ledger]).collect()
             }
-            Deed::Merge(count) => oldest(count).chain([add(next)]).collect(),
-            Deed::Retire => oldest(1).collect(),
-            Deed::Hide(records) => vec![tombstone(state.next_tombstone_id(), records)],
-            Deed::Forget => state.tombstones().take(1).map(|tombstone| Edit::DropTombstone(tombstone.id)).collect(),
-            Deed::Quarantine => {
+            StoreOperation::Merge(count) => oldest(count).chain([add(next)]).collect(),
+            StoreOperation::Retire => oldest(1).collect(),
+            StoreOperation::Hide(records) => vec![tombstone(state.next_tombstone_id(), records)],
+            StoreOperation::Forget => {
+                state.tombstones().take(1).map(|tombstone| Edit::DropTombstone(tombstone.id)).collect()
+            }
+            StoreOperation::Quarantine => {
                 state.parts().last().map(|part| Edit::quarantine(part.id, "row group 3")).into_iter().collect()
             }
         }

@@ -1,6 +1,6 @@
 //! Any bytes in a manifest: the corpus of the fuzz target, and neighbours of it for a bounded time.
 
-use super::edits::{Deed, add, tombstone};
+use super::edits::{StoreOperation, add, tombstone};
 use super::flips::small;
 use crate::formats::manifest::layout::{encode, put_edit};
 use crate::formats::manifest::{Edit, FORMAT, ManifestState};
@@ -20,24 +20,27 @@ fn run(input: &[u8]) {
 /// An input that stands for a valid file with these edits.
 fn forged(edits: &[Edit]) -> Vec<u8> {
     let mut bytes = [&[1], &u64::MAX.to_le_bytes()[..]].concat();
-    edits.iter().for_each(|edit| put_edit(&mut bytes, edit));
+    for edit in edits.iter() {
+        put_edit(&mut bytes, edit);
+    }
     bytes
 }
 
 /// An input that is a file: two slots, without padding.
-fn file_of(state: &ManifestState) -> Vec<u8> {
-    let (disk, path) = (FaultyDisk::new(0), Path::new("/slot"));
+fn encode_state(state: &ManifestState) -> Vec<u8> {
+    let disk = FaultyDisk::new(0);
+    let path = Path::new("/slot");
     StateFormat { layout: StateLayout::Single, ..FORMAT }.write(&disk, path, &[&encode(state)]).unwrap();
-    [vec![0], disk.bytes_of(path).repeat(2)].concat()
+    [vec![0], disk.bytes(path).repeat(2)].concat()
 }
 
 fn seeds() -> Vec<(&'static str, Vec<u8>)> {
     let (_, small) = small();
-    let small = small.with(&Deed::Quarantine.edits(&small)).unwrap();
+    let small = small.with(&StoreOperation::Quarantine.edits(&small)).unwrap();
     let ids = |part, open: &[u64]| Edit::NextIds { part, tombstone: 1 << 40, open_parts: open.to_vec() };
     vec![
-        ("empty", file_of(&ManifestState::default())),
-        ("small", file_of(&small)),
+        ("empty", encode_state(&ManifestState::default())),
+        ("small", encode_state(&small)),
         ("small_made_to_fit", forged(&small.snapshot().collect::<Vec<_>>())),
         ("highest_ids", forged(&[ids(u64::MAX, &[5, 9]), Edit::Sealed(u64::MAX)])),
         ("part_without_watermark", forged(&[add(3)])),

@@ -5,7 +5,7 @@ use super::run::open;
 use crate::formats::manifest::{Edit, ManifestError, ManifestState, PartEntry, PartId, Tombstone, TombstoneId};
 use basics::TenantId;
 use proptest::prelude::*;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 /// What a manifest should say: lists, searched from front to back.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -77,7 +77,10 @@ impl Model {
 /// Converts the state of a manifest to the model's form.
 fn seen(state: &ManifestState, model: &Model) -> Model {
     Model {
-        parts: state.parts().map(|part| ((**part).clone(), state.quarantine_of(part.id).map(str::to_string))).collect(),
+        parts: state
+            .parts()
+            .map(|part| ((**part).clone(), state.quarantine_for(part.id).map(str::to_string)))
+            .collect(),
         tombstones: state.tombstones().map(|tombstone| (**tombstone).clone()).collect(),
         bases: state.ledger_bases().map(|(tenant, stored)| (tenant.0, stored)).collect(),
         sealed: state.sealed(),
@@ -140,7 +143,7 @@ proptest! {
                     }
                 }
                 Step::PowerCut => {
-                    disk.cut_power(Unsynced::Lost);
+                    disk.cut_power(UnsyncedFate::Lost);
                     manifest = open(&disk);
                     model.restart();
                 }

@@ -1,11 +1,11 @@
 //! Carries deeds out on a faulty disk, with a witness who knows what must be true.
 
-use super::edits::Deed;
+use super::edits::StoreOperation;
 use crate::formats::manifest::{Manifest, ManifestError, ManifestState};
 use basics::Disk;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 /// What is wrong.
 #[derive(Debug, PartialEq, Eq)]
@@ -32,12 +32,12 @@ pub(super) enum End {
     /// It was killed: what it wrote is seen by the next one.
     Kill,
     /// The power was cut.
-    PowerCut(Unsynced),
+    PowerCut(UnsyncedFate),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Op {
-    Commit(Deed),
+    Commit(StoreOperation),
     /// The process ends, and another one starts.
     Restart,
 }
@@ -45,7 +45,7 @@ pub(super) enum Op {
 /// A workload that has everything: seals, merges, a commit of several pages, retention, tombstones, a quarantine, a
 /// restart, and a state that outgrows its file.
 pub(super) fn script() -> Vec<Op> {
-    use Deed::{Forget, Hide, Merge, Quarantine, Retire, Seal};
+    use StoreOperation::{Forget, Hide, Merge, Quarantine, Retire, Seal};
     let deeds = [
         Seal(1),
         Seal(2),
@@ -170,7 +170,7 @@ impl Run {
     }
 
     /// `true` when the commit was acknowledged.
-    pub(super) fn commit(&mut self, deed: Deed) -> Verdict<bool> {
+    pub(super) fn commit(&mut self, deed: StoreOperation) -> Verdict<bool> {
         let Some(manifest) = &mut self.manifest else { return Ok(false) };
         let edits = deed.edits(&self.truth);
         if edits.is_empty() {
@@ -208,9 +208,9 @@ impl Run {
     /// Shows that the manifest takes commits, keeps them when the power is cut, and that the file is in order.
     pub(super) fn finish(&mut self) -> Verdict {
         self.disk.fail_no_more();
-        for end in [End::PowerCut(Unsynced::Lost), End::Kill, End::PowerCut(Unsynced::ByLot)] {
+        for end in [End::PowerCut(UnsyncedFate::Lost), End::Kill, End::PowerCut(UnsyncedFate::ByLot)] {
             let mut tries = 0;
-            while !self.commit(Deed::Seal(1))? {
+            while !self.commit(StoreOperation::Seal(1))? {
                 tries += 1;
                 if tries == TRIES {
                     return violation("the manifest takes nothing any more");
@@ -231,7 +231,7 @@ pub(super) fn during(what: impl FnOnce() -> String) -> impl FnOnce(Violation) ->
 }
 
 /// The calls that a run without faults makes.
-pub(super) fn calls_of(script: &[Op]) -> Verdict<Vec<testkit::faulty_disk::Call>> {
+pub(super) fn count_calls(script: &[Op]) -> Verdict<Vec<testkit::faulty_disk::Call>> {
     let mut run = Run::new(0);
     run.start()?;
     run.perform_all(script, End::Kill)?;

@@ -1,8 +1,8 @@
 //! The process ends at every call in turn: killed, or with the power cut.
 
 use super::flips::path;
-use super::run::{End, Op, Run, Verdict, calls_of, during, run_to_fault, script};
-use testkit::faulty_disk::{Fault, Unsynced};
+use super::run::{End, Op, Run, Verdict, count_calls, during, run_to_fault, script};
+use testkit::faulty_disk::{Fault, UnsyncedFate};
 use testkit::random_cases::sampled;
 
 /// Seeds of the lot at each call.
@@ -13,13 +13,13 @@ const LOTS: u64 = 4;
 pub(super) fn power_cuts() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in sampled(calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters())) {
+    for (call, kind) in sampled(count_calls(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters())) {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for lot in 0..LOTS + 2 {
                 let unsynced = match lot {
-                    0 => Unsynced::Lost,
-                    1 => Unsynced::Kept,
-                    _ => Unsynced::ByLot,
+                    0 => UnsyncedFate::Lost,
+                    1 => UnsyncedFate::Kept,
+                    _ => UnsyncedFate::ByLot,
                 };
                 let end = End::PowerCut(unsynced);
                 let what = || format!("{fault:?} of call {call} ({kind:?}), unsynced {unsynced:?}, seed {lot}");
@@ -45,12 +45,11 @@ pub(super) fn power_cuts() -> Verdict<usize> {
 pub(super) fn kills() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for number in 0..4 {
-                let what = || format!("killed by {fault:?} of call {call} ({kind:?}), way {number}");
                 let check = || {
-                    let cut = if number == 1 { Unsynced::ByLot } else { Unsynced::Lost };
+                    let cut = if number == 1 { UnsyncedFate::ByLot } else { UnsyncedFate::Lost };
                     let (mut run, performed) = run_to_fault(call as u64, call, fault)?;
                     // What was there before it must not need room; what is made for the first time may.
                     let is_full = number == 3 && performed > 0;
@@ -63,7 +62,7 @@ pub(super) fn kills() -> Verdict<usize> {
                     }
                     run.finish()
                 };
-                check().map_err(during(what))?;
+                check().map_err(during(|| format!("killed by {fault:?} of call {call} ({kind:?}), way {number}")))?;
                 runs += 1;
             }
         }
@@ -77,9 +76,9 @@ fn the_workload_of_the_proofs_has_all_that_they_promise() {
     run.start().unwrap();
     let mut has_grown = false;
     for op in script() {
-        let before = run.disk.bytes_of(&path()).len();
+        let before = run.disk.bytes(&path()).len();
         run.perform(op).unwrap();
-        has_grown |= op != Op::Restart && run.disk.bytes_of(&path()).len() > before;
+        has_grown |= op != Op::Restart && run.disk.bytes(&path()).len() > before;
     }
     assert!(has_grown, "a state of several pages outgrows its file");
     assert!(run.acknowledged >= 20 && run.truth.parts().len() >= 3);

@@ -1,7 +1,7 @@
 //! Calls go wrong, each in turn, each in every way; and all calls go wrong for a while.
 
-use super::run::{End, Op, Run, Verdict, calls_of, during, run_to_fault, script};
-use testkit::faulty_disk::{Fault, Unsynced};
+use super::run::{End, Op, Run, Verdict, count_calls, during, run_to_fault, script};
+use testkit::faulty_disk::{Fault, UnsyncedFate};
 
 /// How many more operations there are before an outage ends.
 const OUTAGE_OPS: usize = 4;
@@ -11,7 +11,7 @@ const OUTAGE_OPS: usize = 4;
 pub(super) fn troubles(faults: &[Fault]) -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate() {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate() {
         for fault in faults.iter().copied().filter(|fault| fault.befalls(kind)) {
             for then in 0..5 {
                 let what = || format!("{fault:?} at call {call} ({kind:?}), ending {then}");
@@ -26,15 +26,15 @@ pub(super) fn troubles(faults: &[Fault]) -> Verdict<usize> {
 fn trouble(script: &[Op], call: usize, fault: Fault, then: u64) -> Verdict {
     let (mut run, performed) = run_to_fault(then, call, fault)?;
     match then {
-        0 => drop(run.end_and_start(End::PowerCut(Unsynced::Lost))?),
+        0 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?),
         1 => drop(run.end_and_start(End::Kill)?),
-        2 => drop(run.end_and_start(End::PowerCut(Unsynced::Kept))?),
-        3 => drop(run.end_and_start(End::PowerCut(Unsynced::ByLot))?),
+        2 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?),
+        3 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?),
         _ => {}
     }
     if then == 1 || then == 4 {
         run.perform_all(&script[performed..], End::Kill)?;
-        run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+        run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
     }
     run.finish()
 }
@@ -44,7 +44,7 @@ fn trouble(script: &[Op], call: usize, fault: Fault, then: u64) -> Verdict {
 pub(super) fn outages() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in count_calls(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
         for fault in [Fault::Eio, Fault::Enospc, Fault::LostSync, Fault::LyingSync, Fault::TornWrite]
             .into_iter()
             .filter(|fault| fault.befalls(kind))
@@ -77,11 +77,11 @@ fn outage(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
     run.disk.fail_no_more();
     match then {
         0 => drop(run.end_and_start(End::Kill)?),
-        1 => drop(run.end_and_start(End::PowerCut(Unsynced::ByLot))?),
-        2 => drop(run.end_and_start(End::PowerCut(Unsynced::Kept))?),
+        1 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?),
+        2 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?),
         _ => {
             run.perform_all(&rest.collect::<Vec<_>>(), End::Kill)?;
-            run.end_and_start(End::PowerCut(Unsynced::Lost))?;
+            run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
         }
     }
     run.finish()

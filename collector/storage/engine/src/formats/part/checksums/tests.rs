@@ -1,4 +1,4 @@
-use super::mend_chunk_checksums;
+use super::repair_chunk_checksums;
 use crate::formats::part::tests::{SETTINGS, cache, layout};
 use crate::formats::part::{FileFacts, Part, PartFiles, RECORDS_FILE, write_part};
 use crate::tests::{Sample, batch, sample};
@@ -13,7 +13,8 @@ use testkit::faulty_disk::FaultyDisk;
 fn mended_checksums_fit_whatever_the_chunks_hold() {
     let disk = Arc::new(FaultyDisk::new(1));
     let samples: Vec<Sample> = (0..10).map(|sequence| sample(5, sequence)).collect();
-    let (dir, batches) = (Path::new("/part"), [Arc::new(batch(&samples))]);
+    let dir = Path::new("/part");
+    let batches = [Arc::new(batch(&samples))];
     let files = write_part(&*disk, dir, &layout(), &batches, TimeRange::ALL, &SETTINGS).unwrap().unwrap().files;
     let path = dir.join(RECORDS_FILE);
     let length = usize::try_from(files.records.bytes).unwrap();
@@ -24,7 +25,7 @@ fn mended_checksums_fit_whatever_the_chunks_hold() {
     let open = |files| Part::open(disk.clone(), dir.into(), layout(), files, cache());
     assert!(open(files).verify().is_err());
 
-    mend_chunk_checksums(&mut records);
+    repair_chunk_checksums(&mut records);
     let file = disk.open(&path, OpenMode::ReadWrite).unwrap();
     file.write_all_at(&mut [std::io::IoSlice::new(&records)], 0).unwrap();
     let footer = u32::from_le_bytes(*records[length - 8..].first_chunk().unwrap());

@@ -17,7 +17,7 @@ fn pages_follow_each_other() {
     // The encodings of levels, and statistics that contain a text; neither is read.
     chunk.extend(header(2, 2, &[0x15, 6, 0x15, 6, 0x1c, 0x18, 2, b'h', b'i', 0x31, 0]));
     chunk.extend(b"to");
-    let mut pages = ChunkPages::new(&chunk, Packing::Plain, 100);
+    let mut pages = ChunkPages::new(&chunk, PagePacking::Plain, 100);
     for expected in [&b"one"[..], b"to"] {
         let page = pages.next().unwrap().unwrap();
         assert_eq!((page.kind, page.layout, page.values), (PageKind::Data, Layout::Plain, 2));
@@ -30,11 +30,11 @@ fn pages_follow_each_other() {
 fn what_is_cut_off_or_too_long_is_unfamiliar() {
     let chunk = [header(3, 3, &[]), b"one".to_vec()].concat();
     for length in 1..chunk.len() {
-        assert!(ChunkPages::new(&chunk[..length], Packing::Plain, 100).next().is_err(), "{length}");
+        assert!(ChunkPages::new(&chunk[..length], PagePacking::Plain, 100).next().is_err(), "{length}");
     }
-    assert!(ChunkPages::new(&chunk, Packing::Plain, 2).next().is_err());
+    assert!(ChunkPages::new(&chunk, PagePacking::Plain, 2).next().is_err());
     let short = [header(3, 4, &[]), b"one".to_vec()].concat();
-    let page = ChunkPages::new(&short, Packing::Plain, 100).next().unwrap().unwrap();
+    let page = ChunkPages::new(&short, PagePacking::Plain, 100).next().unwrap().unwrap();
     assert_eq!(page.unpack(&short), Err(Unfamiliar));
 }
 
@@ -44,7 +44,7 @@ fn a_frame_of_another_length_is_unfamiliar() {
     let packed = u8::try_from(frame.len()).unwrap();
     for (said, is_right) in [(13, true), (12, false), (14, false)] {
         let chunk = [header(packed, said, &[]), frame.clone()].concat();
-        let page = ChunkPages::new(&chunk, Packing::Zstd, 100).next().unwrap().unwrap();
+        let page = ChunkPages::new(&chunk, PagePacking::Zstd, 100).next().unwrap().unwrap();
         assert_eq!(page.unpack(&chunk).is_ok(), is_right, "{said}");
     }
 }
@@ -54,7 +54,7 @@ proptest! {
 
     #[test]
     fn any_bytes_are_survived(chunk in prop::collection::vec(any::<u8>(), 0..200)) {
-        let mut pages = ChunkPages::new(&chunk, Packing::Zstd, 1 << 16);
+        let mut pages = ChunkPages::new(&chunk, PagePacking::Zstd, 1 << 16);
         while let Ok(Some(page)) = pages.next() {
             drop(page.unpack(&chunk));
         }

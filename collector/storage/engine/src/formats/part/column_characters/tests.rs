@@ -1,7 +1,7 @@
 use super::*;
 
 fn set(text: &str) -> CharacterSet {
-    CharacterSet::of(text.as_bytes())
+    CharacterSet::from_bytes(text.as_bytes())
 }
 
 #[test]

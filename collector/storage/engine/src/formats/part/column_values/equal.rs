@@ -1,6 +1,6 @@
 //! Finds the records whose text is one of a few, in the pages where they are. No text is copied or checked for UTF-8.
 
-use super::prefixed::{Prefixed, read_prefix_length};
+use super::prefixed::{PrefixedTexts, read_prefix_length};
 use super::texts::next_text;
 use super::{Dictionary, Gather, PageValues, Rows};
 use crate::formats::part::chunk_pages::{Layout, PackedPage};
@@ -33,7 +33,8 @@ impl<'a> EqualTexts<'a> {
         }
         let mut flags = vec![false; count];
         for wanted in self.wanted.iter().filter(|wanted| memmem::find(page, wanted.as_bytes()).is_some()) {
-            let (wanted, mut rest) = (Wanted::new(wanted.as_bytes()), page);
+            let wanted = WantedText::new(wanted.as_bytes());
+            let mut rest = page;
             for flag in &mut flags {
                 let length = next_text(&mut rest)?.len();
                 let end = page.len() - rest.len();
@@ -50,13 +51,17 @@ impl<'a> EqualTexts<'a> {
     fn in_prefixed(&self, page: &[u8], count: usize) -> Result<Vec<bool>, Unfamiliar> {
         // Most pages have none of the suffixes anywhere, and a search for bytes needs no lengths.
         let (prefix_bytes, rest) = read_prefix_length(page, count)?;
-        let occurs = |text: &&[u8]| text.get(prefix_bytes..).is_some_and(|suffix| memmem::find(rest, suffix).is_some());
-        let occurring: Vec<&[u8]> = self.wanted.iter().map(|wanted| wanted.as_bytes()).filter(occurs).collect();
+        let occurring: Vec<&[u8]> = self
+            .wanted
+            .iter()
+            .map(|wanted| wanted.as_bytes())
+            .filter(|text| text.get(prefix_bytes..).is_some_and(|suffix| memmem::find(rest, suffix).is_some()))
+            .collect();
         let mut flags = vec![false; count];
         if occurring.is_empty() {
             return Ok(flags);
         }
-        let texts = Prefixed::read(page, count)?;
+        let texts = PrefixedTexts::read(page, count)?;
         for suffix in occurring.iter().filter_map(|wanted| wanted.strip_prefix(texts.prefix)) {
             if let Some(length) = texts.common_length().filter(|length| *length > 0) {
                 if length == suffix.len() {
@@ -64,7 +69,7 @@ impl<'a> EqualTexts<'a> {
                 }
                 continue;
             }
-            let wanted = Wanted::new(suffix);
+            let wanted = WantedText::new(suffix);
             for (flag, suffix) in flags.iter_mut().zip(texts.suffixes()) {
                 if wanted.is_at(texts.bytes, suffix) {
                     *flag = true;
@@ -101,10 +106,10 @@ impl Gather for EqualTexts<'_> {
         if !has_any(&flags) {
             return Ok(());
         }
-        let flags = BooleanBuffer::collect_bool(flags.len(), |place| flags[place]);
+        let flags = BooleanBuffer::collect_bool(flags.len(), |index| flags[index]);
         let valid: Option<Vec<usize>> = values.nulls.as_ref().map(|nulls| nulls.valid_indices().collect());
-        for place in flags.set_indices() {
-            self.found.set_bit(rows.first + valid.as_ref().map_or(place, |valid| valid[place]), true);
+        for index in flags.set_indices() {
+            self.found.set_bit(rows.first + valid.as_ref().map_or(index, |valid| valid[index]), true);
         }
         Ok(())
     }
@@ -116,12 +121,13 @@ impl Gather for EqualTexts<'_> {
 
 /// Flags the places of `wanted` among concatenated texts of its length, which is not zero.
 fn flag_aligned(texts: &[u8], wanted: &[u8], flags: &mut [bool]) {
-    let (finder, mut place) = (memmem::Finder::new(wanted), 0);
-    while let Some(found) = texts.get(place * wanted.len()..).and_then(|rest| finder.find(rest)) {
-        place += found / wanted.len();
+    let finder = memmem::Finder::new(wanted);
+    let mut index = 0;
+    while let Some(found) = texts.get(index * wanted.len()..).and_then(|rest| finder.find(rest)) {
+        index += found / wanted.len();
         // An occurrence may also span two texts.
-        flags[place] |= found % wanted.len() == 0;
-        place += 1;
+        flags[index] |= found % wanted.len() == 0;
+        index += 1;
     }
 }
 
@@ -131,17 +137,17 @@ fn has_any(flags: &[bool]) -> bool {
 }
 
 /// A text, with its first eight bytes as a number: one comparison rules out most other texts.
-struct Wanted<'a> {
+struct WantedText<'a> {
     bytes: &'a [u8],
     head: u64,
     mask: u64,
 }
 
-impl Wanted<'_> {
-    fn new(bytes: &[u8]) -> Wanted<'_> {
-        let head = u64::from_le_bytes(std::array::from_fn(|place| bytes.get(place).copied().unwrap_or_default()));
-        let mask = u64::from_le_bytes(std::array::from_fn(|place| if place < bytes.len() { u8::MAX } else { 0 }));
-        Wanted { bytes, head, mask }
+impl WantedText<'_> {
+    fn new(bytes: &[u8]) -> WantedText<'_> {
+        let head = u64::from_le_bytes(std::array::from_fn(|index| bytes.get(index).copied().unwrap_or_default()));
+        let mask = u64::from_le_bytes(std::array::from_fn(|index| if index < bytes.len() { u8::MAX } else { 0 }));
+        WantedText { bytes, head, mask }
     }
 
     #[inline]

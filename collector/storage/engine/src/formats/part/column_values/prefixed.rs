@@ -12,7 +12,7 @@ const SHORT_BYTES: usize = 16;
 
 /// The non-null texts of a page.
 #[derive(Debug)]
-pub(super) struct Prefixed<'a> {
+pub(super) struct PrefixedTexts<'a> {
     pub(super) prefix: &'a [u8],
     count: usize,
     /// The lengths of the first suffixes.
@@ -23,9 +23,9 @@ pub(super) struct Prefixed<'a> {
     pub(super) bytes: &'a [u8],
 }
 
-impl<'a> Prefixed<'a> {
+impl<'a> PrefixedTexts<'a> {
     /// Reads a page with `count` texts, at least one.
-    pub(super) fn read(page: &'a [u8], count: usize) -> Result<Prefixed<'a>, Unfamiliar> {
+    pub(super) fn read(page: &'a [u8], count: usize) -> Result<PrefixedTexts<'a>, Unfamiliar> {
         let (prefix_bytes, rest) = read_prefix_length(page, count)?;
         let (mut lengths, rest) = read_leading_deltas(rest, count)?;
         let further = lengths.last().copied().unwrap_or_default();
@@ -38,7 +38,7 @@ impl<'a> Prefixed<'a> {
         if any > u64::from(u32::MAX) || sum != bytes.len() as u64 {
             return Err(Unfamiliar);
         }
-        Ok(Prefixed { prefix, count, lengths, further, bytes })
+        Ok(PrefixedTexts { prefix, count, lengths, further, bytes })
     }
 
     /// Appends all texts, each with its prefix.
@@ -74,8 +74,8 @@ impl<'a> Prefixed<'a> {
     /// Where each suffix is in `bytes`.
     pub(super) fn suffixes(&self) -> impl Iterator<Item = std::ops::Range<usize>> {
         let mut end = 0;
-        (0..self.count).map(move |place| {
-            let length = self.lengths.get(place).unwrap_or(&self.further);
+        (0..self.count).map(move |index| {
+            let length = self.lengths.get(index).unwrap_or(&self.further);
             let start = end;
             end += usize::try_from(*length).unwrap_or_default();
             start..end

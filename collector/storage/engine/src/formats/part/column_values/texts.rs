@@ -1,9 +1,9 @@
 //! Decodes texts from pages of each layout, page by page.
 
-use super::prefixed::Prefixed;
-use super::{Gather, Nulls, PageValues, Rows, place_of, spread};
+use super::prefixed::PrefixedTexts;
+use super::{Gather, Nulls, PageValues, Rows, spread, to_index};
 use crate::formats::part::chunk_pages::Layout;
-use crate::formats::part::packed_numbers::read_places;
+use crate::formats::part::packed_numbers::read_positions;
 use crate::formats::part::thrift::Unfamiliar;
 use arrow_array::types::{ByteArrayType, Int32Type};
 use arrow_array::{ArrayRef, DictionaryArray, GenericByteArray, PrimitiveArray, StringArray};
@@ -13,18 +13,18 @@ use std::sync::Arc;
 
 /// Concatenated texts.
 #[derive(Debug)]
-struct Joined {
+struct JoinedTexts {
     ends: Vec<i32>,
     bytes: Vec<u8>,
 }
 
-impl Default for Joined {
+impl Default for JoinedTexts {
     fn default() -> Self {
-        Joined { ends: vec![0], bytes: Vec::new() }
+        JoinedTexts { ends: vec![0], bytes: Vec::new() }
     }
 }
 
-impl Joined {
+impl JoinedTexts {
     fn len(&self) -> usize {
         self.ends.len() - 1
     }
@@ -38,7 +38,7 @@ impl Joined {
     /// All texts of a page whose texts share a prefix.
     fn push_prefixed(
         &mut self,
-        texts: &Prefixed<'_>,
+        texts: &PrefixedTexts<'_>,
         count: usize,
         nulls: Option<&NullBuffer>,
     ) -> Result<(), Unfamiliar> {
@@ -84,14 +84,14 @@ impl Joined {
 /// Texts, or bytes, of each record.
 #[derive(Debug)]
 pub(super) struct Texts<T> {
-    texts: Joined,
+    texts: JoinedTexts,
     nulls: Nulls,
     of: std::marker::PhantomData<T>,
 }
 
 impl<T> Default for Texts<T> {
     fn default() -> Self {
-        Texts { texts: Joined::default(), nulls: Nulls::default(), of: std::marker::PhantomData }
+        Texts { texts: JoinedTexts::default(), nulls: Nulls::default(), of: std::marker::PhantomData }
     }
 }
 
@@ -104,45 +104,48 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
         match (values.page.layout, rows.only) {
             (Layout::Plain, None) => self.texts.push_plain(values.bytes, rows.count, values.nulls.as_ref()),
             (Layout::Plain, Some(only)) => {
-                let (mut rest, mut passed) = (values.bytes, 0);
-                values.places(rows, only).into_iter().try_for_each(|place| {
-                    let Some(place) = place else { return self.texts.push(&[]) };
-                    for _ in passed..place {
+                let mut rest = values.bytes;
+                let mut passed = 0;
+                values.positions(rows, only).into_iter().try_for_each(|index| {
+                    let Some(index) = index else { return self.texts.push(&[]) };
+                    for _ in passed..index {
                         next_text(&mut rest)?;
                     }
-                    passed = place + 1;
+                    passed = index + 1;
                     self.texts.push(next_text(&mut rest)?)
                 })
             }
             (Layout::Prefixed, None) => self.texts.push_prefixed(
-                &Prefixed::read(values.bytes, values.there)?,
+                &PrefixedTexts::read(values.bytes, values.there)?,
                 rows.count,
                 values.nulls.as_ref(),
             ),
             (Layout::Prefixed, Some(only)) => {
-                let texts = Prefixed::read(values.bytes, values.there)?;
-                let (mut suffixes, mut passed) = (texts.suffixes(), 0);
-                values.places(rows, only).into_iter().try_for_each(|place| {
-                    let Some(place) = place else { return self.texts.push(&[]) };
-                    let skipped = place - std::mem::replace(&mut passed, place + 1);
+                let texts = PrefixedTexts::read(values.bytes, values.there)?;
+                let mut suffixes = texts.suffixes();
+                let mut passed = 0;
+                values.positions(rows, only).into_iter().try_for_each(|index| {
+                    let Some(index) = index else { return self.texts.push(&[]) };
+                    let skipped = index - std::mem::replace(&mut passed, index + 1);
                     let suffix = suffixes.nth(skipped).ok_or(Unfamiliar)?;
                     self.texts.push(&[texts.prefix, &texts.bytes[suffix]].concat())
                 })
             }
             (Layout::Numbers, only) => {
                 let distinct = values.dictionary()?.texts()?;
-                let numbers = read_places(values.bytes, values.there)?;
+                let numbers = read_positions(values.bytes, values.there)?;
                 if let Some(only) = only {
-                    return values.places(rows, only).into_iter().try_for_each(|place| {
-                        let text = place.map(|place| distinct.get(numbers.get(place))).transpose()?;
+                    return values.positions(rows, only).into_iter().try_for_each(|index| {
+                        let text = index.map(|index| distinct.get(numbers.get(index))).transpose()?;
                         self.texts.push(text.unwrap_or_default())
                     });
                 }
                 let mut numbers = numbers.iter();
-                (0..rows.count).try_for_each(|row| {
+                for row in 0..rows.count {
                     let is_there = values.nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row));
-                    self.texts.push(if is_there { distinct.get(numbers.next())? } else { &[] })
-                })
+                    self.texts.push(if is_there { distinct.get(numbers.next())? } else { &[] })?;
+                }
+                Ok(())
             }
             (Layout::Delta | Layout::Split, _) => Err(Unfamiliar),
         }
@@ -159,10 +162,10 @@ pub(super) struct DistinctTexts {
     /// The whole dictionary, if it was read already.
     known: Option<StringArray>,
     /// Only the wanted texts, when few records are read.
-    distinct: Option<Joined>,
+    distinct: Option<JoinedTexts>,
     /// Maps dictionary indexes to indexes into those texts.
     picked: HashMap<i32, i32>,
-    places: Vec<i32>,
+    positions: Vec<i32>,
     nulls: Nulls,
 }
 
@@ -175,40 +178,40 @@ impl DistinctTexts {
 
 impl Gather for DistinctTexts {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        self.nulls.take(self.places.len(), values.nulls.as_ref(), rows);
+        self.nulls.take(self.positions.len(), values.nulls.as_ref(), rows);
         if values.there == 0 {
-            self.places.resize(self.places.len() + rows.len(), 0);
+            self.positions.resize(self.positions.len() + rows.len(), 0);
             return Ok(());
         }
         if values.page.layout != Layout::Numbers {
             return Err(Unfamiliar);
         }
-        let numbers = read_places(values.bytes, values.there)?;
+        let numbers = read_positions(values.bytes, values.there)?;
         let dictionary = values.dictionary()?;
         let Some(only) = rows.only else {
             if self.known.is_none() {
                 self.known = Some(dictionary.distinct()?);
             }
-            return spread(&mut self.places, numbers, rows.count, values.nulls.as_ref());
+            return spread(&mut self.positions, numbers, rows.count, values.nulls.as_ref());
         };
         let texts = dictionary.texts()?;
         let distinct = self.distinct.get_or_insert_default();
-        for place in values.places(rows, only) {
-            let Some(place) = place else {
-                self.places.push(0);
+        for index in values.positions(rows, only) {
+            let Some(index) = index else {
+                self.positions.push(0);
                 continue;
             };
-            let number = numbers.get(place).ok_or(Unfamiliar)?;
-            let place = match self.picked.get(number) {
-                Some(place) => *place,
+            let number = numbers.get(index).ok_or(Unfamiliar)?;
+            let index = match self.picked.get(number) {
+                Some(index) => *index,
                 None => {
-                    let place = i32::try_from(distinct.len()).map_err(|_| Unfamiliar)?;
+                    let index = i32::try_from(distinct.len()).map_err(|_| Unfamiliar)?;
                     distinct.push(texts.get(Some(number))?)?;
-                    self.picked.insert(*number, place);
-                    place
+                    self.picked.insert(*number, index);
+                    index
                 }
             };
-            self.places.push(place);
+            self.positions.push(index);
         }
         Ok(())
     }
@@ -218,9 +221,9 @@ impl Gather for DistinctTexts {
             Some(known) => known,
             None => self.distinct.unwrap_or_default().finish(None)?,
         };
-        let places = PrimitiveArray::<Int32Type>::try_new(self.places.into(), self.nulls.finish());
+        let positions = PrimitiveArray::<Int32Type>::try_new(self.positions.into(), self.nulls.finish());
         // Refuses indexes that are out of bounds.
-        let array = DictionaryArray::try_new(places.map_err(|_| Unfamiliar)?, Arc::new(distinct));
+        let array = DictionaryArray::try_new(positions.map_err(|_| Unfamiliar)?, Arc::new(distinct));
         Ok(Arc::new(array.map_err(|_| Unfamiliar)?))
     }
 }
@@ -233,7 +236,7 @@ pub(crate) fn plain_texts<T: ByteArrayType<Offset = i32>>(
     page: &[u8],
     count: usize,
 ) -> Result<GenericByteArray<T>, Unfamiliar> {
-    let mut texts = Joined::default();
+    let mut texts = JoinedTexts::default();
     texts.push_plain(page, count, None)?;
     texts.finish(None)
 }
@@ -249,16 +252,17 @@ pub(super) fn next_text<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Unfamiliar>
 }
 
 /// Where each text of a plain page begins.
-pub(super) fn starts_of(page: &[u8], count: usize) -> Result<Vec<usize>, Unfamiliar> {
+pub(super) fn value_starts(page: &[u8], count: usize) -> Result<Vec<usize>, Unfamiliar> {
     if count > page.len() / LENGTH_BYTES {
         return Err(Unfamiliar);
     }
     let mut rest = page;
-    let start = |_| {
-        let start = page.len() - rest.len();
-        next_text(&mut rest).map(|_| start)
-    };
-    (0..count).map(start).collect()
+    (0..count)
+        .map(|_| {
+            let start = page.len() - rest.len();
+            next_text(&mut rest).map(|_| start)
+        })
+        .collect()
 }
 
 /// The texts of a dictionary, each to be found by its number.
@@ -270,7 +274,7 @@ pub(super) struct DictionaryTexts<'a> {
 
 impl<'a> DictionaryTexts<'a> {
     fn get(&self, number: Option<&i32>) -> Result<&'a [u8], Unfamiliar> {
-        let start = self.starts.get(place_of(number)?).ok_or(Unfamiliar)?;
+        let start = self.starts.get(to_index(number)?).ok_or(Unfamiliar)?;
         let mut rest = self.bytes.get(*start..).ok_or(Unfamiliar)?;
         next_text(&mut rest)
     }

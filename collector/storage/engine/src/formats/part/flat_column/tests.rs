@@ -147,7 +147,7 @@ fn file(batch: &RecordBatch) -> (Bytes, ArrowReaderMetadata) {
 }
 
 /// Writes a file with `page_records` records per page, except for lists.
-fn file_in_pages_of(batch: &RecordBatch, page_records: usize, writer: Writer) -> (Bytes, ArrowReaderMetadata) {
+fn write_in_pages(batch: &RecordBatch, page_records: usize, writer: Writer) -> (Bytes, ArrowReaderMetadata) {
     let builder = properties(&columns(), &typed(), 3).into_builder().set_write_batch_size(page_records);
     let schema = batch.schema();
     let flat = schema.fields().iter().filter(|field| field.name() != "rest");
@@ -158,7 +158,7 @@ fn file_in_pages_of(batch: &RecordBatch, page_records: usize, writer: Writer) ->
 }
 
 fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) -> (Bytes, ArrowReaderMetadata) {
-    let first_typed = FileLayout::of(&columns()).first_typed();
+    let first_typed = FileLayout::new(&columns()).first_typed();
     let bytes = match writer {
         Writer::Library => {
             let mut writer = ArrowWriter::try_new(Vec::new(), batch.schema(), Some(properties)).unwrap();
@@ -166,7 +166,8 @@ fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) 
             writer.into_inner().unwrap()
         }
         Writer::ByHand => {
-            let (disk, path) = (Arc::new(FaultyDisk::new(1)), Path::new("/records.parquet"));
+            let disk = Arc::new(FaultyDisk::new(1));
+            let path = Path::new("/records.parquet");
             let adaptive = 1..batch.num_columns();
             let mut writer = RecordsWriter::create(&*disk, path, batch.schema(), properties, adaptive).unwrap();
             writer.write_group(batch.columns()).unwrap();
@@ -187,8 +188,8 @@ fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) 
 }
 
 /// What was written, where it is read as another type: distinct texts and plain ones.
-fn texts_of(column: &ArrayRef) -> Vec<Option<String>> {
-    let strings = crate::Strings::of(&**column);
+fn column_texts(column: &ArrayRef) -> Vec<Option<String>> {
+    let strings = crate::Strings::from_column(&**column);
     (0..column.len()).map(|row| strings.is_valid(row).then(|| strings.value(row).to_owned())).collect()
 }
 
@@ -207,17 +208,18 @@ proptest! {
     ) {
         let batch = batch(&records);
         let writer = if by_hand { Writer::ByHand } else { Writer::Library };
-        let (bytes, metadata) = file_in_pages_of(&batch, page_records, writer);
+        let (bytes, metadata) = write_in_pages(&batch, page_records, writer);
         let mut only: Vec<usize> = picks.iter().map(|pick| pick.index(records.len())).collect();
         only.sort_unstable();
         only.dedup();
         let expected = ParquetRecordBatchReaderBuilder::new_with_metadata(bytes.clone(), metadata.clone())
             .with_batch_size(records.len()).build().unwrap().next().unwrap().unwrap();
         for (root, field) in metadata.schema().fields().iter().enumerate() {
-            let (written, expected_column) = (batch.column(root), expected.column(root));
+            let written = batch.column(root);
+let expected_column = expected.column(root);
             match written.data_type() {
                 DataType::Utf8 | DataType::Dictionary(..) => {
-                    prop_assert_eq!(texts_of(written), texts_of(expected_column), "{}", field.name());
+                    prop_assert_eq!(column_texts(written), column_texts(expected_column), "{}", field.name());
                 }
                 _ => prop_assert_eq!(written.to_data(), expected_column.to_data(), "{}", field.name()),
             }
@@ -228,8 +230,8 @@ proptest! {
                 continue;
             }
             let found = read(&bytes, &metadata, root, records.len(), Some(&only)).unwrap();
-            let places = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
-            prop_assert_eq!(&found, &take(expected.column(root), &places, None).unwrap(), "{}", field.name());
+            let positions = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
+            prop_assert_eq!(&found, &take(expected.column(root), &positions, None).unwrap(), "{}", field.name());
         }
         let root = metadata.schema().index_of("str:k").unwrap();
         let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
@@ -240,7 +242,7 @@ proptest! {
         prop_assert_eq!(&found, expected.column(root));
         if let Some(distinct) = distinct {
             let all: HashSet<&str> = distinct.iter().flatten().collect();
-            let strings = crate::Strings::of(&*found);
+            let strings = crate::Strings::from_column(&*found);
             let used = (0..records.len()).filter(|row| strings.is_valid(*row)).map(|row| strings.value(row));
             prop_assert_eq!(all, used.collect::<HashSet<&str>>());
         }
@@ -251,14 +253,19 @@ proptest! {
         records in records(), root in 0..18usize, page_records in 1..40usize, flips in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6),
     ) {
         let batch = batch(&records[..records.len().min(40)]);
-        let (bytes, metadata) = file_in_pages_of(&batch, page_records, Writer::ByHand);
-        let (mut bytes, groups) = (bytes.to_vec(), metadata.metadata().row_group(0));
+        let (bytes, metadata) = write_in_pages(&batch, page_records, Writer::ByHand);
+        let mut bytes = bytes.to_vec();
+let groups = metadata.metadata().row_group(0);
         for leaf in leaves(&metadata)[root].clone() {
             let (start, length) = groups.column(leaf).byte_range();
-            let (start, length) = (usize::try_from(start).unwrap(), usize::try_from(length).unwrap());
-            flips.iter().for_each(|(place, byte)| bytes[start + place.index(length)] ^= byte);
+            let start = usize::try_from(start).unwrap();
+let length = usize::try_from(length).unwrap();
+            for (index, byte) in flips.iter() {
+bytes[start + index.index(length)] ^= byte;
+}
         }
-        let (bytes, last) = (Bytes::from(bytes), batch.num_rows() - 1);
+        let bytes = Bytes::from(bytes);
+let last = batch.num_rows() - 1;
         if let Ok(found) = read(&bytes, &metadata, root, batch.num_rows(), None) {
             prop_assert_eq!(found.len(), batch.num_rows());
         }
@@ -332,7 +339,8 @@ fn distinct_strings_are_those_of_columns_of_strings_alone() {
     let distinct = |name: &str| {
         let root = metadata.schema().index_of(name).unwrap();
         let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
-        let (chunk, records) = (chunk(&bytes, column), records.len());
+        let chunk = chunk(&bytes, column);
+        let records = records.len();
         FlatColumn { chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct()
     };
     assert_eq!(distinct("str:k").unwrap().unwrap(), StringArray::from(vec!["0", "1", "2"]));
@@ -356,7 +364,9 @@ fn what_outgrows_a_dictionary_is_packed_by_hand_without_one() {
         assert_eq!(column.dictionary_page_offset().is_some(), is_distinct, "{}", field.name());
         let found = read(&bytes, &metadata, root, records.len(), None).unwrap();
         match batch.column(root).data_type() {
-            DataType::Utf8 | DataType::Dictionary(..) => assert_eq!(texts_of(&found), texts_of(batch.column(root))),
+            DataType::Utf8 | DataType::Dictionary(..) => {
+                assert_eq!(column_texts(&found), column_texts(batch.column(root)))
+            }
             _ => assert_eq!(&found, batch.column(root), "{}", field.name()),
         }
     }
@@ -374,11 +384,13 @@ fn pieces_of_columns_are_packed_as_they_are() {
         .collect();
     let piece = batch(&records).slice(13, 200);
     for page_records in [usize::MAX, 64, 1] {
-        let (bytes, metadata) = file_in_pages_of(&piece, page_records, Writer::ByHand);
+        let (bytes, metadata) = write_in_pages(&piece, page_records, Writer::ByHand);
         for root in 0..piece.num_columns() {
             let found = read(&bytes, &metadata, root, 200, None).unwrap();
             match piece.column(root).data_type() {
-                DataType::Utf8 | DataType::Dictionary(..) => assert_eq!(texts_of(&found), texts_of(piece.column(root))),
+                DataType::Utf8 | DataType::Dictionary(..) => {
+                    assert_eq!(column_texts(&found), column_texts(piece.column(root)))
+                }
                 _ => assert_eq!(&found, piece.column(root), "column {root}"),
             }
         }
@@ -390,7 +402,8 @@ fn pieces_of_columns_are_packed_as_they_are() {
 fn columns_that_are_not_what_their_fields_say_are_refused() {
     let batch = batch(&[Record { number: 1, text: "one".to_owned(), optional: None }]);
     let pack = |name: &str, column: ArrayRef, properties: WriterProperties| {
-        let (disk, path) = (FaultyDisk::new(1), Path::new("/records.parquet"));
+        let disk = FaultyDisk::new(1);
+        let path = Path::new("/records.parquet");
         let mut columns = batch.columns().to_vec();
         columns[batch.schema().index_of(name).unwrap()] = column;
         let disk = Arc::new(disk);

@@ -3,22 +3,23 @@ use std::cell::Cell;
 
 struct CountingReader {
     cache: IndexCache,
-    entries: Vec<Cached<usize>>,
+    entries: Vec<CachedValue<usize>>,
     reads: Cell<usize>,
 }
 
 impl CountingReader {
     fn new(bytes_max: u64, entries: usize) -> CountingReader {
-        let entries = (0..entries).map(|_| Cached::default()).collect();
+        let entries = (0..entries).map(|_| CachedValue::default()).collect();
         CountingReader { cache: IndexCache::new(bytes_max), entries, reads: Cell::new(0) }
     }
 
     fn get(&self, number: usize) -> Arc<usize> {
-        let read = || -> Result<(usize, u64), ()> {
-            self.reads.set(self.reads.get() + 1);
-            Ok((number, 10))
-        };
-        self.entries[number].get(&self.cache, read).unwrap()
+        self.entries[number]
+            .get(&self.cache, || -> Result<(usize, u64), ()> {
+                self.reads.set(self.reads.get() + 1);
+                Ok((number, 10))
+            })
+            .unwrap()
     }
 }
 
@@ -63,7 +64,7 @@ fn what_nobody_can_ask_for_any_more_goes_first() {
     reader.get(0);
     // A part is merged with others, and is gone.
     reader.get(1);
-    reader.entries[1] = Cached::default();
+    reader.entries[1] = CachedValue::default();
     reader.get(2);
     assert_eq!(reader.reads.get(), 3);
     reader.get(0);
@@ -75,11 +76,12 @@ fn what_nobody_can_ask_for_any_more_goes_first() {
 #[test]
 fn a_copy_that_nobody_can_find_goes_first() {
     let reader = CountingReader::new(20, 2);
-    let read_meanwhile = || -> Result<(usize, u64), ()> {
-        reader.get(0);
-        Ok((0, 10))
-    };
-    reader.entries[0].get(&reader.cache, read_meanwhile).unwrap();
+    reader.entries[0]
+        .get(&reader.cache, || -> Result<(usize, u64), ()> {
+            reader.get(0);
+            Ok((0, 10))
+        })
+        .unwrap();
     reader.get(1);
     assert_eq!(reader.reads.get(), 2);
     reader.get(0);
@@ -106,7 +108,8 @@ fn a_value_larger_than_the_cache_is_read_each_time() {
 
 #[test]
 fn an_error_is_handed_on_and_not_kept() {
-    let (cache, kept) = (IndexCache::new(10), Cached::<usize>::default());
+    let cache = IndexCache::new(10);
+    let kept = CachedValue::<usize>::default();
     assert_eq!(kept.get(&cache, || Err("no")), Err("no"));
     assert_eq!(kept.get(&cache, || Ok::<_, &str>((5, 1))).as_deref(), Ok(&5));
 }

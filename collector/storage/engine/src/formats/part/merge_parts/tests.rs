@@ -15,7 +15,7 @@ fn dir(number: usize) -> std::path::PathBuf {
     format!("/data/parts/{number}").into()
 }
 
-fn part_of(disk: &Arc<FaultyDisk>, number: usize, layout: &Arc<Layout>, batches: &[Arc<Batch>]) -> Part {
+fn write_test_part(disk: &Arc<FaultyDisk>, number: usize, layout: &Arc<Layout>, batches: &[Arc<Batch>]) -> Part {
     let written = write_part(&**disk, &dir(number), layout, batches, TimeRange::ALL, &SETTINGS).unwrap().unwrap();
     Part::open(disk.clone(), dir(number), layout.clone(), written.files, cache())
 }
@@ -45,7 +45,8 @@ fn check_order(groups: &[Vec<Sample>]) {
     for group in groups {
         let mut seen: Vec<&str> = Vec::new();
         for pair in group.windows(2) {
-            let (left, right) = (&pair[0], &pair[1]);
+            let left = &pair[0];
+            let right = &pair[1];
             if left.stream.scope_name == right.stream.scope_name {
                 assert!((left.time, left.sequence) < (right.time, right.sequence));
             } else {
@@ -76,7 +77,7 @@ proptest! {
         let parts: Vec<Part> = sets
             .iter()
             .enumerate()
-            .map(|(number, set)| part_of(&disk, number, &layout(), &[Arc::new(batch(set))]))
+            .map(|(number, set)| write_test_part(&disk, number, &layout(), &[Arc::new(batch(set))]))
             .collect();
         // A part that was merged is merged again.
         let (first, others) = parts.split_at(first_merged.min(parts.len()));
@@ -99,8 +100,10 @@ fn rising(first: u64, count: u64) -> Vec<Sample> {
 #[track_caller]
 fn spliced(sets: &[Vec<Sample>], hidden: &[u64]) -> (u64, u64) {
     let disk = Arc::new(FaultyDisk::new(1));
-    let parts: Vec<Part> =
-        (0..).zip(sets).map(|(number, set)| part_of(&disk, number, &layout(), &[Arc::new(batch(set))])).collect();
+    let parts: Vec<Part> = (0..)
+        .zip(sets)
+        .map(|(number, set)| write_test_part(&disk, number, &layout(), &[Arc::new(batch(set))]))
+        .collect();
     let inputs: Vec<&Part> = parts.iter().collect();
     let sequences = HiddenSequences::new(hidden.to_vec(), crate::formats::manifest::TombstoneId(1));
     let made = merge_parts(&*disk, &dir(99), &layout(), &inputs, &sequences, &SETTINGS, NEVER).unwrap();
@@ -150,7 +153,7 @@ fn records_of_one_moment_do_not_pile_up_and_none_is_lost() {
         .iter()
         .map(|first| {
             let number = usize::try_from(*first).unwrap();
-            part_of(&disk, number, &layout(), &[Arc::new(batch(&set(*first)))])
+            write_test_part(&disk, number, &layout(), &[Arc::new(batch(&set(*first)))])
         })
         .collect();
     let merged = merged(&disk, 300, &layout(), &parts.iter().collect::<Vec<_>>());
@@ -175,7 +178,7 @@ fn a_key_that_is_frequent_in_all_of_them_together_gets_a_column() {
     let parts: Vec<Part> = sets
         .iter()
         .enumerate()
-        .map(|(number, set)| part_of(&disk, number, &layout(), &[Arc::new(batch(set))]))
+        .map(|(number, set)| write_test_part(&disk, number, &layout(), &[Arc::new(batch(set))]))
         .collect();
     let merged = merged(&disk, 9, &layout(), &parts.iter().collect::<Vec<_>>());
     let typed = merged.contents().unwrap().typed.clone();
@@ -189,16 +192,16 @@ fn a_key_that_is_frequent_in_all_of_them_together_gets_a_column() {
 }
 
 fn messages(layout: &Layout, first: i64, texts: &[&str]) -> Arc<Batch> {
-    messages_of(layout, first, texts, ValueKind::Str)
+    batch_with_messages(layout, first, texts, ValueKind::Str)
 }
 
-fn messages_of(layout: &Layout, first: i64, texts: &[&str], kind: ValueKind) -> Arc<Batch> {
+fn batch_with_messages(layout: &Layout, first: i64, texts: &[&str], kind: ValueKind) -> Arc<Batch> {
     let said: Vec<(String, ValueKind)> = texts.iter().map(|text| ((*text).to_owned(), kind)).collect();
     message_batch(layout, first, &said)
 }
 
 /// The shape of each record, and all shapes.
-fn shapes_of(part: &Part) -> (Vec<Option<u32>>, Vec<String>) {
+fn part_shapes(part: &Part) -> (Vec<Option<u32>>, Vec<String>) {
     let mut shapes = Vec::new();
     part.for_each_shape(&mut |shape| shapes.push(shape.to_owned())).unwrap();
     let groups = part.groups().unwrap();
@@ -214,31 +217,32 @@ fn keys(word: &str) -> Vec<u64> {
 
 /// Whether some row group of the part may have a message with this word in a variable.
 fn holds(part: &Part, word: &str) -> bool {
-    let may_hold =
-        |group: &StoredGroup| group.has_other_messages() || group.may_hold_message_words(&keys(word)).unwrap();
-    part.groups().unwrap().iter().any(may_hold)
+    part.groups()
+        .unwrap()
+        .iter()
+        .any(|group| group.has_other_messages() || group.may_hold_message_words(&keys(word)).unwrap())
 }
 
 #[test]
 fn a_part_with_a_message_that_is_no_string_may_hold_any_word() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let texts = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left"])]);
-    let map = messages_of(&layout, 10, &[r#"{"id":"b19"}"#], ValueKind::Map);
-    let values = part_of(&disk, 1, &layout, &[map]);
+    let texts = write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left"])]);
+    let map = batch_with_messages(&layout, 10, &[r#"{"id":"b19"}"#], ValueKind::Map);
+    let values = write_test_part(&disk, 1, &layout, &[map]);
     let merged = merged(&disk, 2, &layout, &[&texts, &values]);
     assert_eq!([&texts, &values, &merged].map(|part| holds(part, "b19")), [false, true, true]);
-    assert_eq!(shapes_of(&merged).0, [Some(0), None]);
+    assert_eq!(part_shapes(&merged).0, [Some(0), None]);
 }
 
 #[test]
 fn a_merged_part_has_the_shapes_of_all_and_finds_their_words() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left", "disk full"])]);
-    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["a b19", "user 17 left"])]);
+    let first = write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left", "disk full"])]);
+    let second = write_test_part(&disk, 1, &layout, &[messages(&layout, 10, &["a b19", "user 17 left"])]);
     let merged = merged(&disk, 2, &layout, &[&first, &second]);
-    let (numbers, shapes) = shapes_of(&merged);
+    let (numbers, shapes) = part_shapes(&merged);
     assert_eq!(shapes, ["a \u{1a}", "disk full", "user \u{1a} left"]);
     assert_eq!(numbers, [Some(2), Some(1), Some(2), Some(0)], "the id stands behind");
     assert!(["17", "b19", "5"].into_iter().all(|word| holds(&merged, word)));
@@ -248,8 +252,8 @@ fn a_merged_part_has_the_shapes_of_all_and_finds_their_words() {
 fn shapes_beyond_the_limit_are_none() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["one", "two"])]);
-    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["three", "one"])]);
+    let first = write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &["one", "two"])]);
+    let second = write_test_part(&disk, 1, &layout, &[messages(&layout, 10, &["three", "one"])]);
     let shapes = text_index::limits::ShapeLimits { count_max: 2, text_bytes_max: 100 };
     let settings = PartSettings { shapes, ..SETTINGS };
     let written =
@@ -258,7 +262,7 @@ fn shapes_beyond_the_limit_are_none() {
             .written
             .unwrap();
     let merged = Part::open(disk, dir(2), layout, written.files, cache());
-    let (numbers, shapes) = shapes_of(&merged);
+    let (numbers, shapes) = part_shapes(&merged);
     assert_eq!(
         (numbers, shapes.len()),
         (vec![Some(0), Some(1), Some(0), None], 2),
@@ -280,9 +284,10 @@ fn a_column_that_the_disk_does_not_give_ends_the_merge() {
         .into();
     let merge_into = |number: usize| {
         // Opened anew, so that everything is read.
-        let open =
-            |(dir, files): &(std::path::PathBuf, _)| Part::open(disk.clone(), dir.clone(), layout(), *files, cache());
-        let parts: Vec<Part> = written.iter().map(open).collect();
+        let parts: Vec<Part> = written
+            .iter()
+            .map(|(dir, files)| Part::open(disk.clone(), dir.clone(), layout(), *files, cache()))
+            .collect();
         merge_parts(
             &*disk,
             &dir(number),
@@ -315,26 +320,26 @@ fn peak_bytes(groups: u64, is_overlapping: bool) -> u64 {
     let parts: Vec<Part> = [0, 1]
         .into_iter()
         .map(|number| {
-            let sample = |index: u64| {
-                let sequence = index * 2 + number;
-                let time = if is_overlapping { index } else { index + number * groups * GROUP };
-                let text = format!("{sequence} {}", "packs well ".repeat(400));
-                Sample { text, ..sample(i64::try_from(time).unwrap(), sequence) }
-            };
-            let set: Vec<Sample> = (0..groups * GROUP).map(sample).collect();
+            let set: Vec<Sample> = (0..groups * GROUP)
+                .map(|index| {
+                    let sequence = index * 2 + number;
+                    let time = if is_overlapping { index } else { index + number * groups * GROUP };
+                    let text = format!("{sequence} {}", "packs well ".repeat(400));
+                    Sample { text, ..sample(i64::try_from(time).unwrap(), sequence) }
+                })
+                .collect();
             let dir = dir(usize::try_from(number).unwrap());
             let written = write_part(&*shared, &dir, &layout(), &[Arc::new(batch(&set))], TimeRange::ALL, &settings);
             Part::open(shared.clone(), dir, layout(), written.unwrap().unwrap().files, cache())
         })
         .collect();
     let inputs: Vec<&Part> = parts.iter().collect();
-    let merge = || {
+    let (written, taken) = testkit::allocation::measure(|| {
         merge_parts(&*shared, &dir(9), &layout(), &inputs, &HiddenSequences::default(), &settings, NEVER)
             .unwrap()
             .written
             .unwrap()
-    };
-    let (written, taken) = testkit::allocation::measure(merge);
+    });
     assert_eq!(u64::from(written.groups), groups * 2);
     taken.peak_bytes
 }
@@ -342,7 +347,8 @@ fn peak_bytes(groups: u64, is_overlapping: bool) -> u64 {
 #[test]
 fn a_merge_takes_no_more_memory_for_long_parts() {
     for is_overlapping in [true, false] {
-        let (short, long) = (peak_bytes(4, is_overlapping), peak_bytes(40, is_overlapping));
+        let short = peak_bytes(4, is_overlapping);
+        let long = peak_bytes(40, is_overlapping);
         // The disk of a test is memory too, and holds what was written, packed.
         let texts_of_the_rest = 36 * 2 * 100 * 4_400;
         assert!(
@@ -357,19 +363,23 @@ fn nothing_of_a_hidden_record_stays_not_even_its_shape_its_words_or_its_keys() {
     let disk = Arc::new(FaultyDisk::new(1));
     let hidden = HiddenSequences::new(vec![0, 11], crate::formats::manifest::TombstoneId(1));
     let layout_with_message = message_layout();
-    let first =
-        part_of(&disk, 0, &layout_with_message, &[messages(&layout_with_message, 0, &["anna b19", "disk full"])]);
+    let first = write_test_part(
+        &disk,
+        0,
+        &layout_with_message,
+        &[messages(&layout_with_message, 0, &["anna b19", "disk full"])],
+    );
     let second =
-        part_of(&disk, 1, &layout_with_message, &[messages(&layout_with_message, 10, &["user 5", "anna c18"])]);
+        write_test_part(&disk, 1, &layout_with_message, &[messages(&layout_with_message, 10, &["user 5", "anna c18"])]);
     let inputs = [&first, &second];
     let made = merge_parts(&*disk, &dir(2), &layout_with_message, &inputs, &hidden, &SETTINGS, NEVER).unwrap();
     assert_eq!(made.left_out, 2);
     let merged = Part::open(disk.clone(), dir(2), layout_with_message, made.written.unwrap().files, cache());
-    assert_eq!(shapes_of(&merged).1, ["disk full", "user \u{1a}"]);
+    assert_eq!(part_shapes(&merged).1, ["disk full", "user \u{1a}"]);
     assert_eq!(["b19", "c18", "5"].map(|word| holds(&merged, word)), [false, false, true]);
 
     let with = |key: &str, sequence| Sample { attributes: vec![attribute(key, text("x"))], ..sample(1, sequence) };
-    let part = part_of(&disk, 3, &layout(), &[Arc::new(batch(&[with("secret", 0), with("plain", 1)]))]);
+    let part = write_test_part(&disk, 3, &layout(), &[Arc::new(batch(&[with("secret", 0), with("plain", 1)]))]);
     let made = merge_parts(&*disk, &dir(4), &layout(), &[&part], &hidden, &SETTINGS, NEVER).unwrap();
     let merged = Part::open(disk.clone(), dir(4), layout(), made.written.unwrap().files, cache());
     let group = merged.groups().unwrap().remove(0);
@@ -378,12 +388,12 @@ fn nothing_of_a_hidden_record_stays_not_even_its_shape_its_words_or_its_keys() {
 
     let all = HiddenSequences::new(vec![0, 1], crate::formats::manifest::TombstoneId(1));
     let made = merge_parts(&*disk, &dir(5), &layout(), &[&part], &all, &SETTINGS, NEVER).unwrap();
-    assert_eq!(made, Merged { written: None, left_out: 2, spliced: 0 });
+    assert_eq!(made, MergeOutput { written: None, left_out: 2, spliced: 0 });
     assert!(!disk.paths().iter().any(|path| path.starts_with(dir(5))), "a part of which nothing stays is not written");
 }
 
 /// The texts of all messages in the order in which they stand.
-fn texts_of(part: &Part) -> Vec<String> {
+fn part_texts(part: &Part) -> Vec<String> {
     let groups = part.groups().unwrap();
     let texts = groups.into_iter().flat_map(|group| {
         let batch = group.open();
@@ -393,8 +403,8 @@ fn texts_of(part: &Part) -> Vec<String> {
 }
 
 /// For each shape how its variables begin, how they end, and which of these characters they hold between.
-fn forms_of(part: &Part, characters: &str) -> Vec<Option<Vec<String>>> {
-    let (_, shapes) = shapes_of(part);
+fn part_forms(part: &Part, characters: &str) -> Vec<Option<Vec<String>>> {
+    let (_, shapes) = part_shapes(part);
     let forms = part.forms().unwrap();
     let forms = forms.as_ref().as_ref().unwrap();
     let told = |form: &text_index::VariableForm| {
@@ -402,24 +412,24 @@ fn forms_of(part: &Part, characters: &str) -> Vec<Option<Vec<String>>> {
         let ends = [form.head(), form.tail()].map(|end| String::from_utf8_lossy(end).into_owned());
         format!("{}[{}]{}", ends[0], held.collect::<String>(), ends[1])
     };
-    let of_shape = |shape: usize| Some(forms.of(u32::try_from(shape).unwrap())?.iter().map(told).collect());
-    (0..shapes.len()).map(of_shape).collect()
+    (0..shapes.len()).map(|shape| Some(forms.get(u32::try_from(shape).unwrap())?.iter().map(told).collect())).collect()
 }
 
 #[test]
 fn what_variables_have_in_common_is_that_of_all_inputs() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["took 17ms", "took 5ms", "id 0xa1b2", "done"])]);
-    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["took 93ms", "id 0xc3", "node 7"])]);
+    let first =
+        write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &["took 17ms", "took 5ms", "id 0xa1b2", "done"])]);
+    let second = write_test_part(&disk, 1, &layout, &[messages(&layout, 10, &["took 93ms", "id 0xc3", "node 7"])]);
     // The lines that are merged below are in row groups of their own, which are taken over as they are.
     let merged = merged(&disk, 2, &layout, &[&first, &second]);
-    assert_eq!(shapes_of(&merged).1, ["done", "id \u{1a}", "node \u{1a}", "took \u{1a}"]);
+    assert_eq!(part_shapes(&merged).1, ["done", "id \u{1a}", "node \u{1a}", "took \u{1a}"]);
     let expected = [vec![], vec!["0x[123abc]"], vec!["7[]"], vec!["[13579]ms"]];
     let expected = expected.map(|forms| Some(forms.into_iter().map(str::to_owned).collect::<Vec<_>>()));
-    assert_eq!(forms_of(&merged, "123456789abcdef"), expected);
+    assert_eq!(part_forms(&merged, "123456789abcdef"), expected);
     assert_eq!(
-        texts_of(&merged),
+        part_texts(&merged),
         ["took 17ms", "took 5ms", "done", "id 0xa1b2", "took 93ms", "node 7", "id 0xc3"],
         "messages with ids stand behind the others"
     );
@@ -429,19 +439,19 @@ fn what_variables_have_in_common_is_that_of_all_inputs() {
 fn of_a_shape_that_only_deleted_records_had_no_form_stays() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["anna b19", "user 5"])]);
-    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["anna c18", "user 6"])]);
+    let first = write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &["anna b19", "user 5"])]);
+    let second = write_test_part(&disk, 1, &layout, &[messages(&layout, 10, &["anna c18", "user 6"])]);
     let hidden = HiddenSequences::new(vec![0], crate::formats::manifest::TombstoneId(1));
     let made = merge_parts(&*disk, &dir(2), &layout, &[&first, &second], &hidden, &SETTINGS, NEVER).unwrap();
     let merged = Part::open(disk.clone(), dir(2), layout.clone(), made.written.unwrap().files, cache());
     let told = |forms: &[&str]| Some(forms.iter().map(|form| (*form).to_owned()).collect::<Vec<_>>());
-    assert_eq!(forms_of(&merged, "5678bc"), [told(&["c18[]"]), told(&["[56]"])]);
+    assert_eq!(part_forms(&merged, "5678bc"), [told(&["c18[]"]), told(&["[56]"])]);
     // Another record has the shape too, and the owner of each word is not recorded.
     let hidden = HiddenSequences::new(vec![10], crate::formats::manifest::TombstoneId(1));
-    let both = part_of(&disk, 3, &layout, &[messages(&layout, 10, &["anna c18", "anna d19", "user 7"])]);
+    let both = write_test_part(&disk, 3, &layout, &[messages(&layout, 10, &["anna c18", "anna d19", "user 7"])]);
     let made = merge_parts(&*disk, &dir(4), &layout, &[&both], &hidden, &SETTINGS, NEVER).unwrap();
     let merged = Part::open(disk.clone(), dir(4), layout, made.written.unwrap().files, cache());
-    assert_eq!(forms_of(&merged, "5678bc"), [None, told(&["7[]"])]);
+    assert_eq!(part_forms(&merged, "5678bc"), [None, told(&["7[]"])]);
 }
 
 /// Of typed columns as they are numbered in the new part, also where a row group is taken over as it is packed.
@@ -461,12 +471,13 @@ fn characters_of_columns_go_with_their_columns() {
     };
     let first: Vec<Sample> = (0..64).map(|at| with("zone", "eu", at)).collect();
     let second: Vec<Sample> = (64..192).map(|at| with("host", "n7", at)).collect();
-    let (first, second) = (part(0, &first), part(1, &second));
+    let first = part(0, &first);
+    let second = part(1, &second);
     let inputs = [&first, &second];
     let made = merge_parts(&*disk, &dir(2), &layout(), &inputs, &HiddenSequences::default(), &settings, NEVER).unwrap();
     assert!(made.spliced >= 2, "{made:?}");
     let merged = Part::open(disk.clone(), dir(2), layout(), made.written.unwrap().files, cache());
-    let set = |text: &str| text_index::CharacterSet::of(text.as_bytes());
+    let set = |text: &str| text_index::CharacterSet::from_bytes(text.as_bytes());
     for group in merged.groups().unwrap() {
         let batch = group.clone().open();
         for (number, key) in group.typed_keys().iter().enumerate() {

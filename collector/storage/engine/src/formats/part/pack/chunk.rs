@@ -138,7 +138,8 @@ impl<'c> Chunk<'c> {
     /// Writes one frame, with a block for each piece. The error is zstd's code.
     fn compress_pieces(&mut self, plain: &[u8], piece_bytes: usize) -> std::result::Result<(), usize> {
         self.packed.reserve(plain.rchunks(piece_bytes).map(|piece| compress_bound(piece.len())).sum());
-        let (context, mut out) = (self.compressor.context_mut(), OutBuffer::around(&mut self.packed));
+        let context = self.compressor.context_mut();
+        let mut out = OutBuffer::around(&mut self.packed);
         context.reset(ResetDirective::SessionOnly)?;
         context.set_pledged_src_size(Some(plain.len() as u64))?;
         for (behind, piece) in plain.rchunks(piece_bytes).enumerate().rev() {

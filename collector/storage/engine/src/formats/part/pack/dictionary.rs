@@ -10,7 +10,7 @@ use parquet::errors::{ParquetError, Result};
 use std::collections::HashMap;
 
 /// A column as dictionary indexes.
-pub(super) struct Numbered {
+pub(super) struct NumberedColumn {
     /// One for each non-null value.
     pub(super) numbers: Vec<u32>,
     /// How many distinct values there are.
@@ -21,7 +21,7 @@ pub(super) struct Numbered {
 
 /// Numbers the values in order of appearance; `None` when the dictionary would exceed `bytes_max`, unless the column
 /// already has one.
-pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<Numbered>> {
+pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<NumberedColumn>> {
     Ok(match values.kind {
         Kind::Texts(texts) => by_text(values, bytes_max, |row| texts.value(row).as_bytes()),
         Kind::Binaries(binaries) => by_text(values, bytes_max, |row| binaries.value(row)),
@@ -30,14 +30,14 @@ pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<N
         Kind::Fixed(ids) => by_text(values, bytes_max, |row| ids.value(row)).map(|numbered| {
             // Values of a fixed width have no length prefix.
             let prefixed = numbered.bytes.chunks_exact(numbered.bytes.len().div_ceil(numbered.count.max(1)).max(1));
-            Numbered { bytes: prefixed.flat_map(|id| &id[LENGTH_BYTES..]).copied().collect(), ..numbered }
+            NumberedColumn { bytes: prefixed.flat_map(|id| &id[LENGTH_BYTES..]).copied().collect(), ..numbered }
         }),
         Kind::Flags(_) => None,
     })
 }
 
 /// Each distinct text is looked up once, however many records have it; two may be the same.
-fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &StringArray) -> Result<Numbered> {
+fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &StringArray) -> Result<NumberedColumn> {
     let missing = || ParquetError::General("a value is missing from the dictionary".to_owned());
     let mut table = Table::default();
     let mut numbers_of = vec![NO_NUMBER; texts.len()];
@@ -67,7 +67,7 @@ fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &St
     Ok(table.numbered(numbers))
 }
 
-fn by_text<'v>(values: &Values<'v>, bytes_max: usize, value: impl Fn(usize) -> &'v [u8]) -> Option<Numbered> {
+fn by_text<'v>(values: &Values<'v>, bytes_max: usize, value: impl Fn(usize) -> &'v [u8]) -> Option<NumberedColumn> {
     let mut table = Table::default();
     let mut numbers = Vec::with_capacity(values.len());
     for row in values.there(0..values.len()) {
@@ -79,12 +79,13 @@ fn by_text<'v>(values: &Values<'v>, bytes_max: usize, value: impl Fn(usize) -> &
     Some(table.numbered(numbers))
 }
 
-fn by_number(values: &Values<'_>, bytes_max: usize) -> Option<Numbered> {
+fn by_number(values: &Values<'_>, bytes_max: usize) -> Option<NumberedColumn> {
     let there = values.numbers();
     let (Some(first), Some(most)) = (there.first(), there.iter().max()) else {
-        return Some(Numbered { numbers: Vec::new(), count: 0, bytes: Vec::new() });
+        return Some(NumberedColumn { numbers: Vec::new(), count: 0, bytes: Vec::new() });
     };
-    let (mut distinct, mut bytes) = (0, Vec::new());
+    let mut distinct = 0;
+    let mut bytes = Vec::new();
     let mut take = |value: u64| {
         values.put_numbers(&[value], &mut bytes);
         distinct += 1;
@@ -92,26 +93,28 @@ fn by_number(values: &Values<'_>, bytes_max: usize) -> Option<Numbered> {
     };
     let numbers: Vec<u32> = if there.iter().all(|value| value == first) {
         vec![take(*first); there.len()]
-    } else if let Some(places) = usize::try_from(*most).ok().filter(|most| *most < PLACES_MAX) {
-        let mut numbers_of = vec![NO_NUMBER; places + 1];
-        let number = |value: &u64| {
-            let number = &mut numbers_of[usize::try_from(*value).unwrap_or(places)];
-            if *number == NO_NUMBER {
-                *number = take(*value);
-            }
-            *number
-        };
-        there.iter().map(number).collect()
+    } else if let Some(positions) = usize::try_from(*most).ok().filter(|most| *most < POSITIONS_MAX) {
+        let mut numbers_of = vec![NO_NUMBER; positions + 1];
+        there
+            .iter()
+            .map(|value| {
+                let number = &mut numbers_of[usize::try_from(*value).unwrap_or(positions)];
+                if *number == NO_NUMBER {
+                    *number = take(*value);
+                }
+                *number
+            })
+            .collect()
     } else {
         let mut known: HashMap<u64, u32, TextHash> = HashMap::default();
         there.iter().map(|value| *known.entry(*value).or_insert_with(|| take(*value))).collect()
     };
     let count = usize::try_from(distinct).ok()?;
-    (bytes.len() <= bytes_max).then_some(Numbered { numbers, count, bytes })
+    (bytes.len() <= bytes_max).then_some(NumberedColumn { numbers, count, bytes })
 }
 
 /// Numbers below this one are looked up in a direct-indexed table.
-const PLACES_MAX: usize = 1 << 16;
+const POSITIONS_MAX: usize = 1 << 16;
 const NO_NUMBER: u32 = u32::MAX;
 
 /// Distinct texts, numbered in order of appearance.
@@ -130,7 +133,7 @@ impl<'a> Table<'a> {
         number
     }
 
-    fn numbered(self, numbers: Vec<u32>) -> Numbered {
-        Numbered { numbers, count: self.known.count(), bytes: self.bytes }
+    fn numbered(self, numbers: Vec<u32>) -> NumberedColumn {
+        NumberedColumn { numbers, count: self.known.count(), bytes: self.bytes }
     }
 }

@@ -72,7 +72,7 @@ const OF_VARIED_TEXTS: &[Form] =
 
 impl Form {
     /// The form that a file's properties ask for; `None` where the encoding is not one for these values.
-    pub(super) fn of(values: &Values<'_>, is_dictionary: bool, encoding: Option<Encoding>) -> Option<Form> {
+    pub(super) fn new(values: &Values<'_>, is_dictionary: bool, encoding: Option<Encoding>) -> Option<Form> {
         match (values.kind, encoding) {
             // Distinct texts are never longer than all of them, and a text may be as long as a request.
             (Kind::Distinct(..), _) => Some(DICTIONARY),
@@ -109,10 +109,10 @@ impl Form {
 
 /// The result of the last trial of a column.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Choice(Option<Chosen>);
+pub(crate) struct Choice(Option<ChosenForm>);
 
 #[derive(Debug, Clone, Copy)]
-struct Chosen {
+struct ChosenForm {
     form: Form,
     /// The size of the chunk that was tried.
     bytes: usize,
@@ -139,11 +139,11 @@ impl Choice {
             return Ok(chunk);
         }
         let mut known = Some((chunk, bytes));
-        let mut best: Option<(C, Chosen)> = None;
+        let mut best: Option<(C, ChosenForm)> = None;
         for &form in forms {
             let (chunk, bytes) = known.take_if(|_| form == first).map_or_else(|| pack(form), Ok)?;
             if best.as_ref().is_none_or(|(_, best)| bytes + best.bytes / SAVED_SHARE_MIN < best.bytes) {
-                best = Some((chunk, Chosen { form, bytes, chunks_left: CHUNKS_PER_TRIAL }));
+                best = Some((chunk, ChosenForm { form, bytes, chunks_left: CHUNKS_PER_TRIAL }));
             }
         }
         let (chunk, chosen) = best.expect("every type has a form");

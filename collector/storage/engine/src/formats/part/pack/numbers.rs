@@ -36,14 +36,14 @@ fn low_byte(number: u64) -> u8 {
 }
 
 /// How many bits a number takes.
-pub(crate) fn width_of(number: u64) -> u8 {
+pub(crate) fn number_width(number: u64) -> u8 {
     u8::try_from(u64::BITS - number.leading_zeros()).expect("a number has 64 bits at most")
 }
 
 /// The width of `count` indexes into a dictionary of `distinct` values. Like [`put_aligned_deltas`], it keeps narrow indexes
 /// from straddling bytes.
 pub(super) fn index_width(distinct: usize, count: usize) -> u8 {
-    let width = width_of(distinct.saturating_sub(1) as u64);
+    let width = number_width(distinct.saturating_sub(1) as u64);
     if count < ALIGNED_MIN { width } else { aligned(width) }
 }
 
@@ -87,7 +87,8 @@ fn put_groups(out: &mut Vec<u8>, width: u8, numbers: &[u32]) {
 
 /// Bit-packs numbers, the first one in the lowest bits, padded to a whole byte.
 fn put_bits(out: &mut Vec<u8>, width: u8, numbers: impl Iterator<Item = u64>) {
-    let (mut bits, mut count) = (0u128, 0);
+    let mut bits = 0u128;
+    let mut count = 0;
     for number in numbers {
         bits |= u128::from(number) << count;
         count += u32::from(width);
@@ -157,10 +158,13 @@ fn put_blocks<const LENGTH: usize>(
     let mut block = [0u64; LENGTH];
     while numbers.len() > 0 {
         let count = numbers.len().min(LENGTH);
-        let (mut least, mut most) = (i64::MAX, i64::MIN);
+        let mut least = i64::MAX;
+        let mut most = i64::MIN;
         for (difference, number) in block.iter_mut().zip(numbers.by_ref().take(count)) {
             *difference = number.wrapping_sub(last);
-            (least, most, last) = (least.min(difference.cast_signed()), most.max(difference.cast_signed()), number);
+            least = least.min(difference.cast_signed());
+            most = most.max(difference.cast_signed());
+            last = number;
         }
         put_zigzag(out, least);
         let widths = out.len();
@@ -176,9 +180,11 @@ fn put_blocks<const LENGTH: usize>(
                 *above = above.wrapping_sub(least.cast_unsigned());
                 all |= *above;
             }
-            let width = widened(width_of(all));
+            let width = widened(number_width(all));
             out[widths + number] = width;
-            mini.as_chunks().0.iter().for_each(|some| PACK[usize::from(width)](some, out));
+            for some in mini.as_chunks().0.iter() {
+                PACK[usize::from(width)](some, out);
+            }
         }
     }
 }
@@ -200,8 +206,9 @@ static PACK: [Pack; 65] = {
 fn pack_groups<const WIDTH: usize>(numbers: &[u64; MINI], out: &mut Vec<u8>) {
     for group in numbers.as_chunks::<GROUP>().0 {
         let mut words = [0u64; GROUP];
-        for (place, number) in group.iter().enumerate() {
-            let (word, bit) = (place * WIDTH / 64, place * WIDTH % 64);
+        for (index, number) in group.iter().enumerate() {
+            let word = index * WIDTH / 64;
+            let bit = index * WIDTH % 64;
             words[word] |= number << bit;
             if bit + WIDTH > 64 {
                 words[word + 1] |= number >> (64 - bit);

@@ -62,7 +62,7 @@ impl<'a> Values<'a> {
     }
 
     /// The values of a column; `None` for types that are not known here.
-    pub(super) fn of(column: &'a dyn Array) -> Option<Values<'a>> {
+    pub(super) fn from_column(column: &'a dyn Array) -> Option<Values<'a>> {
         let any = column.as_any();
         let kind = match column.data_type() {
             DataType::Int64 => Kind::Numbers(Numbers::Signed(natives::<Int64Type>(column)?)),
@@ -205,21 +205,33 @@ impl<'a> Values<'a> {
         let there = self.there(rows.clone());
         match self.kind {
             Kind::Numbers(_) => self.put_numbers(&there.map(|row| self.number(row)).collect::<Vec<u64>>(), out),
-            Kind::Texts(texts) => there.for_each(|row| put_text(texts.value(row).as_bytes(), out)),
-            Kind::Binaries(binaries) => there.for_each(|row| put_text(binaries.value(row), out)),
+            Kind::Texts(texts) => {
+                for row in there {
+                    put_text(texts.value(row).as_bytes(), out);
+                }
+            }
+            Kind::Binaries(binaries) => {
+                for row in there {
+                    put_text(binaries.value(row), out);
+                }
+            }
             Kind::Fixed(fixed) if !self.has_nulls() => {
                 let ids = fixed.slice(rows.start, rows.len());
                 out.extend_from_slice(ids.value_data());
             }
-            Kind::Fixed(fixed) => there.for_each(|row| out.extend_from_slice(fixed.value(row))),
+            Kind::Fixed(fixed) => {
+                for row in there {
+                    out.extend_from_slice(fixed.value(row));
+                }
+            }
             Kind::Distinct(..) => unreachable!("distinct texts are packed as such"),
             Kind::Flags(flags) => {
                 let start = out.len();
-                for (place, row) in there.enumerate() {
-                    if place % 8 == 0 {
+                for (index, row) in there.enumerate() {
+                    if index % 8 == 0 {
                         out.push(0);
                     }
-                    out[start + place / 8] |= u8::from(flags.value(row)) << (place % 8);
+                    out[start + index / 8] |= u8::from(flags.value(row)) << (index % 8);
                 }
             }
         }

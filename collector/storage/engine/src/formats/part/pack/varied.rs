@@ -8,7 +8,7 @@ const SAMPLE: usize = 2_048;
 /// For fewer strings the cost of a dictionary is negligible.
 const SAMPLE_MIN: usize = 256;
 /// Slots for their hashes: enough that few collide by chance.
-const SAMPLE_PLACES: usize = SAMPLE * 16;
+const SAMPLE_POSITIONS: usize = SAMPLE * 16;
 
 /// True when, in a sample, at least seven in eight strings of a column differ from all others. For 16,384 records with
 /// randomly drawn strings, that takes about 9,500 distinct values.
@@ -24,14 +24,15 @@ pub(crate) fn are_varied<'t, I: Iterator<Item = &'t str>>(count: usize, texts: i
         return false;
     }
     let hash = TextHash::default();
-    let mut places = vec![false; SAMPLE_PLACES];
-    let (mut looked_at, mut different) = (0, 0);
+    let mut positions = vec![false; SAMPLE_POSITIONS];
+    let mut examined = 0;
+    let mut different = 0;
     for text in texts().step_by(count.div_ceil(SAMPLE)) {
-        let place = usize::try_from(hash.of(text) % SAMPLE_PLACES as u64).expect("there are few places");
-        looked_at += 1;
-        different += usize::from(!std::mem::replace(&mut places[place], true));
+        let index = usize::try_from(hash.hash(text) % SAMPLE_POSITIONS as u64).expect("there are few places");
+        examined += 1;
+        different += usize::from(!std::mem::replace(&mut positions[index], true));
     }
-    different * 8 >= looked_at * 7
+    different * 8 >= examined * 7
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@ use proptest::prelude::*;
 /// Eight numbers side by side, bit by bit.
 fn packed(numbers: [u64; GROUP], width: usize) -> Vec<u8> {
     let mut bytes = vec![0u8; width];
-    for (place, bit) in numbers.iter().flat_map(|number| (0..width).map(move |bit| number >> bit & 1)).enumerate() {
-        bytes[place / 8] |= u8::try_from(bit).unwrap() << (place % 8);
+    for (index, bit) in numbers.iter().flat_map(|number| (0..width).map(move |bit| number >> bit & 1)).enumerate() {
+        bytes[index / 8] |= u8::try_from(bit).unwrap() << (index % 8);
     }
     bytes
 }
@@ -31,11 +31,12 @@ proptest! {
         prop_assert_eq!(&numbers, &groups.concat());
         // The same numbers as places, the last ones of which are not wanted.
         if width < 31 {
-            let (head, count) = (groups.len() << 1 | 1, numbers.len() - cut);
+            let head = groups.len() << 1 | 1;
+let count = numbers.len() - cut;
             let head = [u8::try_from(head & 0x7F | 0x80).unwrap(), u8::try_from(head >> 7).unwrap()];
             let page = [&[u8::try_from(width).unwrap()], &head[..], &bytes].concat();
-            let places = numbers[..count].iter().map(|number| i32::try_from(*number).unwrap()).collect();
-            prop_assert_eq!(read_places(&page, count), Ok(places));
+            let positions = numbers[..count].iter().map(|number| i32::try_from(*number).unwrap()).collect();
+            prop_assert_eq!(read_positions(&page, count), Ok(positions));
         }
     }
 
@@ -44,8 +45,8 @@ proptest! {
         if let Ok((levels, _)) = read_levels(&bytes, count) {
             prop_assert_eq!(levels.len(), count);
         }
-        if let Ok(places) = read_places(&bytes, count) {
-            prop_assert_eq!(places.len(), count);
+        if let Ok(positions) = read_positions(&bytes, count) {
+            prop_assert_eq!(positions.len(), count);
         }
         if let Ok(numbers) = read_deltas(&bytes, count) {
             prop_assert_eq!(numbers.len(), count);
@@ -58,8 +59,8 @@ fn runs_and_groups_follow_each_other() {
     // Width 3: five times 6, then 0 to 7, of which three are wanted.
     let mut bytes = vec![3, 5 << 1, 6, 1 << 1 | 1];
     bytes.extend(packed([0, 1, 2, 3, 4, 5, 6, 7], 3));
-    assert_eq!(read_places(&bytes, 8), Ok(vec![6, 6, 6, 6, 6, 0, 1, 2]));
-    assert_eq!(read_places(&bytes, 14), Err(Unfamiliar), "there are thirteen");
+    assert_eq!(read_positions(&bytes, 8), Ok(vec![6, 6, 6, 6, 6, 0, 1, 2]));
+    assert_eq!(read_positions(&bytes, 14), Err(Unfamiliar), "there are thirteen");
 }
 
 #[test]
@@ -74,13 +75,13 @@ fn a_place_outside_of_the_dictionary_is_unfamiliar() {
 
 #[test]
 fn a_width_of_nothing_is_the_first_place() {
-    assert_eq!(read_places(&[0, 4 << 1], 4), Ok(vec![0; 4]));
+    assert_eq!(read_positions(&[0, 4 << 1], 4), Ok(vec![0; 4]));
 }
 
 #[test]
 fn lying_lengths_end_soon() {
     let endless = [1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
-    assert_eq!(read_places(&endless, 10), Err(Unfamiliar));
-    assert_eq!(read_places(&[1, 0, 0, 0, 0, 0, 0], 10), Err(Unfamiliar), "runs of nothing");
+    assert_eq!(read_positions(&endless, 10), Err(Unfamiliar));
+    assert_eq!(read_positions(&[1, 0, 0, 0, 0, 0, 0], 10), Err(Unfamiliar), "runs of nothing");
     assert_eq!(read_deltas(&[0x80, 1, 0, 1, 0], 1), Err(Unfamiliar), "blocks in no parts");
 }

@@ -52,12 +52,12 @@ fn varied_strings_are_written_one_by_one_and_others_as_distinct_ones() {
         let flat = FlatColumn { chunk, column, data_type: &distinct, records, only: None };
         let found = flat.read(None).unwrap();
         assert_eq!(matches!(found.data_type(), DataType::Dictionary(..)), has_dictionary);
-        let text = |column: &ArrayRef, row| crate::Strings::of(&**column).value(row).to_owned();
+        let text = |column: &ArrayRef, row| crate::Strings::from_column(&**column).value(row).to_owned();
         let only = [0, 4_095, 4_096, 9_999];
         let picked = FlatColumn { only: Some(&only), ..flat }.read(None).unwrap();
-        for (place, row) in only.into_iter().enumerate() {
+        for (index, row) in only.into_iter().enumerate() {
             assert_eq!(text(&found, row), text(&columns[root], row));
-            assert_eq!(text(&picked, place), text(&columns[root], row));
+            assert_eq!(text(&picked, index), text(&columns[root], row));
         }
         assert_eq!((found.len(), picked.len()), (records, only.len()));
         let distinct = flat.distinct().unwrap();

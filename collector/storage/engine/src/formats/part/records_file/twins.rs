@@ -72,14 +72,14 @@ impl<'a> Twins<'a> {
     }
 }
 
-fn are_same(one: &Column, other: &Column) -> bool {
-    match (one, other) {
-        (Column::New(one), Column::New(other)) => {
-            numbers(one).is_some_and(|numbers_of_one| numbers(other) == Some(numbers_of_one))
+fn are_same(column: &Column, other: &Column) -> bool {
+    match (column, other) {
+        (Column::New(left), Column::New(right)) => {
+            numbers(left).is_some_and(|numbers_of_one| numbers(right) == Some(numbers_of_one))
         }
-        (Column::Packed(one), Column::Packed(other)) => match (one.as_slice(), other.as_slice()) {
-            ([one], [other]) => {
-                one.bytes.ranges.iter().map(|(_, bytes)| bytes).eq(other.bytes.ranges.iter().map(|(_, bytes)| bytes))
+        (Column::Packed(left), Column::Packed(right)) => match (left.as_slice(), right.as_slice()) {
+            ([left], [right]) => {
+                left.bytes.ranges.iter().map(|(_, bytes)| bytes).eq(right.bytes.ranges.iter().map(|(_, bytes)| bytes))
             }
             _ => false,
         },

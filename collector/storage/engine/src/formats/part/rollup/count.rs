@@ -83,7 +83,7 @@ const ATTRIBUTE_ROWS_MAX: usize = 1 << 14;
 /// Most entries kept for an attribute until the part is written: a merge makes parts of millions of records.
 const ATTRIBUTE_ENTRIES_MAX: usize = 1 << 17;
 /// Most cells in the table of a row group's combinations.
-const PLACES_MAX: usize = 1 << 18;
+const POSITIONS_MAX: usize = 1 << 18;
 /// A row group with fewer records than this for each combination is too varied to count.
 const RECORDS_PER_ENTRY_MIN: usize = 12;
 
@@ -125,9 +125,9 @@ struct Counter {
 }
 
 /// A row group's records, grouped without regard to attributes.
-struct Combined {
+struct CombinedRecords {
     /// For each record which of the combinations it has.
-    places: Vec<u32>,
+    positions: Vec<u32>,
     /// Stream and combination of own columns, and how many records have them.
     found: Vec<([u32; 2], u32)>,
 }
@@ -155,11 +155,13 @@ impl RollupCounter {
         let records = narrow(group.stream.len());
         let Some(combined) = self.combine(group) else {
             self.streams.pass(records, 1);
-            self.typed.iter_mut().flatten().for_each(|typed| typed.counter.pass(records, PIECE_RECORDS));
+            for typed in self.typed.iter_mut().flatten() {
+                typed.counter.pass(records, PIECE_RECORDS);
+            }
             return;
         };
-        self.add_streams(&combined, times_of(&*group.time));
-        let of_services = self.of_services(combined, streams);
+        self.add_streams(&combined, column_times(&*group.time));
+        let of_services = self.for_services(combined, streams);
         for (typed, column) in self.typed.iter_mut().zip(&group.typed) {
             let is_counted = match (&mut *typed, column) {
                 (Some(by_value), Some(column)) => by_value.add(&**column, &of_services),
@@ -172,8 +174,9 @@ impl RollupCounter {
     }
 
     /// Counts the records of a row group by stream and time slot.
-    fn add_streams(&mut self, combined: &Combined, times: &[i64]) {
-        let (Some(first), Some(last)) = (times.iter().min(), times.iter().max()) else { return };
+    fn add_streams(&mut self, combined: &CombinedRecords, times: &[i64]) {
+        let Some(first) = times.iter().min() else { return };
+        let Some(last) = times.iter().max() else { return };
         if self.streams.rows.len() + combined.found.len() > ROWS_MAX {
             return self.streams.pass(narrow(times.len()), 1);
         }
@@ -190,15 +193,16 @@ impl RollupCounter {
         let slots = if seconds == 0 { 1 } else { usize::try_from(count_of(seconds)).unwrap_or(1) };
         let mut counts = vec![0_u32; slots * kinds];
         // Records of one stream follow each other in time.
-        let (mut slot, mut slot_times) = (0, 0..0);
-        for (place, time) in combined.places.iter().zip(times) {
+        let mut slot = 0;
+        let mut slot_times = 0..0;
+        for (index, time) in combined.positions.iter().zip(times) {
             if seconds > 0 && !slot_times.contains(time) {
                 let nanos = i64::from(seconds) * NANOS_PER_SECOND;
                 let number = slot_of(*time, seconds);
                 slot = usize::try_from(number - slot_of(*first, seconds)).unwrap_or(0);
                 slot_times = number.saturating_mul(nanos)..number.saturating_add(1).saturating_mul(nanos);
             }
-            counts[slot * kinds + *place as usize] += 1;
+            counts[slot * kinds + *index as usize] += 1;
         }
         let slot = |(number, counts): (usize, &[u32])| {
             let there = rows.iter().zip(counts).filter(|(_, count)| **count > 0);
@@ -211,31 +215,31 @@ impl RollupCounter {
     }
 
     /// Numbers the combinations of stream and own columns; `None` when there are too many.
-    fn combine(&mut self, group: &CountedColumns) -> Option<Combined> {
-        let own = self.own_numbers(group)?;
+    fn combine(&mut self, group: &CountedColumns) -> Option<CombinedRecords> {
+        let combinations = self.own_numbers(group)?;
         let streams = downcast::<UInt32Array>(&*group.stream).values();
         let mut known: HashMap<[u32; 2], u32> = HashMap::new();
         let mut found: Vec<([u32; 2], u32)> = Vec::new();
-        let mut places = Vec::with_capacity(streams.len());
+        let mut positions = Vec::with_capacity(streams.len());
         // Records of one stream follow each other.
         let mut of_run: Vec<Option<u32>> = vec![None; self.own.values.len()];
         let mut last = None;
-        for (stream, own) in streams.iter().zip(own) {
+        for (stream, combination) in streams.iter().zip(combinations) {
             if last != Some(*stream) {
                 last = Some(*stream);
                 of_run.fill(None);
             }
-            let place = *of_run[own as usize].get_or_insert_with(|| {
-                *known.entry([*stream, own]).or_insert_with(|| {
-                    found.push(([*stream, own], 0));
+            let index = *of_run[combination as usize].get_or_insert_with(|| {
+                *known.entry([*stream, combination]).or_insert_with(|| {
+                    found.push(([*stream, combination], 0));
                     narrow(found.len() - 1)
                 })
             });
-            found[place as usize].1 += 1;
-            places.push(place);
+            found[index as usize].1 += 1;
+            positions.push(index);
         }
         (found.len() * RECORDS_PER_ENTRY_MIN <= streams.len().max(GROUP_VALUES_MAX))
-            .then_some(Combined { places, found })
+            .then_some(CombinedRecords { positions, found })
     }
 
     /// For each record the part's number of what its counted columns hold.
@@ -278,27 +282,31 @@ impl RollupCounter {
         }
         let values = |row: usize| group.own.iter().map(|column| own_value(&**column, row)).collect();
         let of_part: Vec<u32> = first_of.iter().map(|row| self.own.number(values(*row))).collect();
-        numbers.iter_mut().for_each(|number| *number = of_part[*number as usize]);
+        for number in numbers.iter_mut() {
+            *number = of_part[*number as usize];
+        }
         Some(numbers)
     }
 
     /// Joins the combinations whose streams have the same service and namespaces: attributes are counted by service.
-    fn of_services(&mut self, combined: Combined, streams: &StreamNumbers) -> Combined {
-        let Combined { mut places, found } = combined;
+    fn for_services(&mut self, combined: CombinedRecords, streams: &StreamNumbers) -> CombinedRecords {
+        let CombinedRecords { mut positions, found } = combined;
         let mut known: HashMap<[u32; 2], u32> = HashMap::new();
         let mut joined: Vec<([u32; 2], u32)> = Vec::new();
-        let mut new_places = Vec::with_capacity(found.len());
-        for ([stream, own], count) in found {
-            let key = [self.same_service(stream, streams), own];
-            let place = *known.entry(key).or_insert_with(|| {
+        let mut new_positions = Vec::with_capacity(found.len());
+        for ([stream, combination], count) in found {
+            let key = [self.same_service(stream, streams), combination];
+            let index = *known.entry(key).or_insert_with(|| {
                 joined.push((key, 0));
                 narrow(joined.len() - 1)
             });
-            joined[place as usize].1 += count;
-            new_places.push(place);
+            joined[index as usize].1 += count;
+            new_positions.push(index);
         }
-        places.iter_mut().for_each(|place| *place = new_places[*place as usize]);
-        Combined { places, found: joined }
+        for index in positions.iter_mut() {
+            *index = new_positions[*index as usize];
+        }
+        CombinedRecords { positions, found: joined }
     }
 
     fn same_service(&mut self, stream: u32, streams: &StreamNumbers) -> u32 {
@@ -330,7 +338,7 @@ impl RollupCounter {
 
 impl ByValue {
     /// Counts a column of the next row group; false when it has too many values.
-    fn add(&mut self, column: &dyn Array, combined: &Combined) -> bool {
+    fn add(&mut self, column: &dyn Array, combined: &CombinedRecords) -> bool {
         let records = narrow(column.len());
         let Some((numbers, values)) = numbered(column) else { return false };
         let of_part: Vec<u32> = values.iter().map(|value| self.values.number((*value).into()) + 1).collect();
@@ -338,19 +346,19 @@ impl ByValue {
         let width = values.len() + 1;
         if self.values.values.len() > VALUES_MAX
             || bytes > VALUES_BYTES_MAX
-            || width * combined.found.len() > PLACES_MAX
+            || width * combined.found.len() > POSITIONS_MAX
         {
             return false;
         }
         let mut counts = vec![0_u32; width * combined.found.len()];
-        for (place, number) in combined.places.iter().zip(&numbers) {
-            counts[*place as usize * width + *number as usize] += 1;
+        for (index, number) in combined.positions.iter().zip(&numbers) {
+            counts[*index as usize * width + *number as usize] += 1;
         }
-        let entries = counts.chunks(width).zip(&combined.found).flat_map(|(counts, ([stream, own], _))| {
+        let entries = counts.chunks(width).zip(&combined.found).flat_map(|(counts, ([stream, combination], _))| {
             let there = counts.iter().enumerate().filter(|(_, count)| **count > 0);
             there.map(|(number, count)| {
                 let value = number.checked_sub(1).map_or(0, |number| of_part[number]);
-                (Row { stream: *stream, own: *own, value }, *count)
+                (Row { stream: *stream, own: *combination, value }, *count)
             })
         });
         self.counter.add(records, entries, PIECE_RECORDS);
@@ -407,17 +415,17 @@ impl Counter {
     }
 
     /// `None` when nothing is known.
-    fn finish(mut self, own: &[Vec<Box<[u8]>>], values: Vec<Box<[u8]>>) -> Option<StoredRollup> {
+    fn finish(mut self, own_values: &[Vec<Box<[u8]>>], values: Vec<Box<[u8]>>) -> Option<StoredRollup> {
         if self.open.groups > 0 {
             self.end_piece();
         }
         let is_known = self.pieces.iter().any(|piece| !piece.is_unknown) && self.rows.len() <= ROWS_MAX;
-        is_known.then(|| StoredRollup { own: own.to_vec(), values, rows: self.rows, pieces: self.pieces })
+        is_known.then(|| StoredRollup { own: own_values.to_vec(), values, rows: self.rows, pieces: self.pieces })
     }
 }
 
 /// Times in nanoseconds, of a batch or of a file.
-fn times_of(column: &dyn Array) -> &[i64] {
+fn column_times(column: &dyn Array) -> &[i64] {
     match column.as_any().downcast_ref::<TimestampNanosecondArray>() {
         Some(times) => times.values(),
         None => downcast::<Int64Array>(column).values(),
@@ -439,7 +447,7 @@ fn numbered(column: &dyn Array) -> Option<(Vec<u32>, Vec<&[u8]>)> {
     if let Some(column) = any.downcast_ref::<BooleanArray>() {
         return by_bytes(column, |row| if column.value(row) { &[1] } else { &[0] });
     }
-    match Strings::of(column) {
+    match Strings::from_column(column) {
         Strings::Each(texts) => by_bytes(texts, |row| texts.value(row).as_bytes()),
         Strings::Distinct { numbers, values } => {
             let mut known: Vec<u32> = vec![0; values.len()];

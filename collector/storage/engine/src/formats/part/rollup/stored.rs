@@ -56,12 +56,18 @@ impl StoredRollup {
         };
         put_varint(&mut out, self.own.len() as u64);
         put_varint(&mut out, self.own.first().map_or(0, Vec::len) as u64);
-        self.own.iter().flatten().for_each(|value| put_bytes(&mut out, value));
+        for value in self.own.iter().flatten() {
+            put_bytes(&mut out, value);
+        }
         put_varint(&mut out, self.values.len() as u64);
-        self.values.iter().for_each(|value| put_bytes(&mut out, value));
+        for value in self.values.iter() {
+            put_bytes(&mut out, value);
+        }
         put_varint(&mut out, self.rows.len() as u64);
         for part in [|row: &Row| row.stream, |row: &Row| row.own, |row: &Row| row.value] {
-            self.rows.iter().for_each(|row| put_varint(&mut out, u64::from(part(row))));
+            for row in self.rows.iter() {
+                put_varint(&mut out, u64::from(part(row)));
+            }
         }
         put_varint(&mut out, self.pieces.len() as u64);
         for piece in &self.pieces {
@@ -76,7 +82,9 @@ impl StoredRollup {
                     put_varint(&mut out, u64::from(row - next));
                     next = row + 1;
                 }
-                slot.counts.iter().for_each(|(_, count)| put_varint(&mut out, u64::from(*count)));
+                for (_, count) in slot.counts.iter() {
+                    put_varint(&mut out, u64::from(*count));
+                }
             }
         }
         (out.len() <= TABLE_BYTES_MAX).then(|| packed(&out, zstd_level))
@@ -86,17 +94,18 @@ impl StoredRollup {
     pub(super) fn decode(bytes: &[u8]) -> Option<StoredRollup> {
         let plain = unpacked(bytes)?;
         let mut reader = TableReader(&plain);
-        let (combinations, columns) = (reader.count()?, reader.count()?);
+        let combinations = reader.count()?;
+        let columns = reader.count()?;
         // Combinations without columns take no bytes, so the file's length does not bound their count.
         if combinations > if columns == 0 { 1 } else { OWN_OF_PART_MAX } {
             return None;
         }
-        let mut own: Vec<Vec<Box<[u8]>>> = Vec::with_capacity(combinations);
+        let mut own_values: Vec<Vec<Box<[u8]>>> = Vec::with_capacity(combinations);
         for _ in 0..combinations {
-            own.push((0..columns).map(|_| reader.text().map(Box::from)).collect::<Option<Vec<_>>>()?);
+            own_values.push((0..columns).map(|_| reader.text().map(Box::from)).collect::<Option<Vec<_>>>()?);
         }
         let values = (0..reader.count()?).map(|_| reader.text().map(Box::from)).collect::<Option<Vec<_>>>()?;
-        if own.iter().flatten().any(|value| value.len() > OWN_VALUE_BYTES_MAX) {
+        if own_values.iter().flatten().any(|value| value.len() > OWN_VALUE_BYTES_MAX) {
             return None;
         }
         let mut rows = vec![Row::default(); reader.count().filter(|count| *count <= ROWS_MAX)?];
@@ -104,7 +113,7 @@ impl StoredRollup {
             row.stream = reader.narrow()?;
         }
         for row in &mut rows {
-            row.own = reader.narrow().filter(|number| (*number as usize) < own.len())?;
+            row.own = reader.narrow().filter(|number| (*number as usize) < own_values.len())?;
         }
         for row in &mut rows {
             row.value = reader.narrow().filter(|number| *number as usize <= values.len())?;
@@ -115,7 +124,7 @@ impl StoredRollup {
             let slot_seconds = reader.narrow()?;
             let slots =
                 (0..reader.count()?).map(|_| slot(&mut reader, rows.len())).collect::<Option<Vec<StoredSlot>>>()?;
-            if !slots.is_sorted_by(|one, next| one.number < next.number) {
+            if !slots.is_sorted_by(|current, next| current.number < next.number) {
                 return None;
             }
             pieces.push(StoredPiece {
@@ -125,7 +134,7 @@ impl StoredRollup {
                 slots,
             });
         }
-        reader.0.is_empty().then_some(StoredRollup { own, values, rows, pieces })
+        reader.0.is_empty().then_some(StoredRollup { own: own_values, values, rows, pieces })
     }
 }
 

@@ -4,7 +4,7 @@ use crate::formats::hidden::HiddenSequences;
 use crate::formats::manifest::TombstoneId;
 use crate::formats::part::tests::cache;
 use crate::formats::part::{Part, PartSettings, merge_parts, write_part};
-use crate::tests::{attributes, entries_of};
+use crate::tests::{attributes, to_entries};
 use crate::{Message, NewBatch, OwnColumn, Storage};
 use arrow_schema::Field;
 use model::{Attributes, TimeRange, Value};
@@ -17,13 +17,13 @@ use testkit::generate;
 
 /// Two columns that are counted, and one that is not.
 fn layout() -> Arc<Layout> {
-    let own = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
-    let own = vec![
-        own("text", DataType::Utf8, Storage::Text),
-        own("level", DataType::UInt8, Storage::Counted),
-        own("level_text", DataType::Utf8, Storage::Counted),
+    let column = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
+    let own_columns = vec![
+        column("text", DataType::Utf8, Storage::Text),
+        column("level", DataType::UInt8, Storage::Counted),
+        column("level_text", DataType::Utf8, Storage::Counted),
     ];
-    Arc::new(Layout::new(own, Some(Message { text: 0, kind: None })))
+    Arc::new(Layout::new(own_columns, Some(Message { text: 0, kind: None })))
 }
 
 /// Two streams of one service, one of another, one without, and one that has an attribute that records have as well.
@@ -41,13 +41,13 @@ fn streams() -> Vec<Arc<Stream>> {
     ]
 }
 
-type Sent = (usize, u8, Attributes);
+type SentRecord = (usize, u8, Attributes);
 
 /// A record each quarter of a second.
-fn built(layout: &Layout, streams: &[Arc<Stream>], first: i64, sent: &[Sent]) -> Arc<Batch> {
+fn built(layout: &Layout, streams: &[Arc<Stream>], first: i64, sent: &[SentRecord]) -> Arc<Batch> {
     let numbers: Vec<i64> = (first..).take(sent.len()).collect();
     let times: Vec<i64> = numbers.iter().map(|number| number * NANOS_PER_SECOND / 4).collect();
-    let texts: Vec<Vec<String>> = sent.iter().map(|(_, _, attributes)| entries_of(attributes)).collect();
+    let texts: Vec<Vec<String>> = sent.iter().map(|(_, _, attributes)| to_entries(attributes)).collect();
     let new = NewBatch {
         sequence: numbers.iter().map(|number| number.cast_unsigned()).collect(),
         time: times,
@@ -93,14 +93,19 @@ fn check(part: &Part) -> usize {
         assert_eq!(rollup.pieces().last().unwrap().groups.end, groups.len());
         for piece in rollup.pieces() {
             let Some(slots) = &piece.slots else { continue };
-            assert!(slots.is_sorted_by(|one, next| one.times.end <= next.times.start), "slots follow each other");
+            assert!(
+                slots.is_sorted_by(|current, next| current.times.end <= next.times.start),
+                "slots follow each other"
+            );
             let batches: Vec<Batch> = groups[piece.groups.clone()].iter().map(|group| group.clone().open()).collect();
             for RollupSlot { times, counts } in slots {
                 counted += 1;
                 let mut expected: BTreeMap<String, u32> = BTreeMap::new();
                 for batch in &batches {
                     let rows = (0..batch.len()).filter(|row| times.contains(Timestamp(batch.times()[*row])));
-                    rows.for_each(|row| *expected.entry(line(batch, row, number)).or_default() += 1);
+                    for row in rows {
+                        *expected.entry(line(batch, row, number)).or_default() += 1;
+                    }
                 }
                 // The column has another number in the rows' batch.
                 let of_row =
@@ -115,17 +120,18 @@ fn check(part: &Part) -> usize {
     }
     for key in generate::KEYS {
         let all: Vec<Batch> = groups.iter().map(|group| group.clone().open()).collect();
-        let has_it =
-            |batch: &Batch| (0..batch.len()).any(|row| batch.attributes(row).iter().any(|(own, _)| **own == **key));
+        let has_it = |batch: &Batch| {
+            (0..batch.len()).any(|row| batch.attributes(row).iter().any(|(candidate, _)| **candidate == **key))
+        };
         let in_rest = |batch: &Batch| (0..batch.rest().len()).any(|entry| batch.rest().key(entry) == *key);
-        match part.key_place(key).unwrap() {
-            KeyPlace::Streams => assert!(!all.iter().any(has_it)),
-            KeyPlace::Column(number) => {
+        match part.key_location(key).unwrap() {
+            KeyLocation::Streams => assert!(!all.iter().any(has_it)),
+            KeyLocation::Column(number) => {
                 assert_eq!(*typed[number].key, **key);
                 assert!(typed.iter().filter(|typed| *typed.key == **key).count() == 1 && !all.iter().any(in_rest));
                 assert!(all[0].streams().iter().all(|stream| stream.attribute(key).is_none()));
             }
-            KeyPlace::Anywhere => {}
+            KeyLocation::Anywhere => {}
         }
     }
     counted
@@ -140,7 +146,9 @@ proptest! {
         group_records in 5..40_usize,
         deleted in vec(0..100_u64, 0..4),
     ) {
-        let (disk, layout, streams) = (Arc::new(FaultyDisk::new(1)), layout(), streams());
+        let disk = Arc::new(FaultyDisk::new(1));
+let layout = layout();
+let streams = streams();
         let settings = PartSettings { group_records, ..PartSettings::SEALED };
         let mut parts = Vec::new();
         let mut first = 0;
@@ -164,21 +172,23 @@ proptest! {
 
 #[test]
 fn an_attribute_that_always_differs_is_not_counted() {
-    let (disk, layout, streams) = (Arc::new(FaultyDisk::new(1)), layout(), streams());
-    let sent = |number: i64| -> Sent {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let layout = layout();
+    let streams = streams();
+    let sent = |number: i64| -> SentRecord {
         let attributes = vec![("id".into(), Value::Int(number)), ("shard".into(), Value::Int(number % 8))];
         (0, 1, attributes)
     };
-    let sent: Vec<Sent> = (0..5_000).map(sent).collect();
+    let sent: Vec<SentRecord> = (0..5_000).map(sent).collect();
     let dir = Path::new("/data/parts/1");
     let batch = built(&layout, &streams, 0, &sent);
     let written = write_part(&*disk, dir, &layout, &[batch], TimeRange::ALL, &PartSettings::SEALED).unwrap().unwrap();
     let part = Part::open(disk, dir.into(), layout, written.files, cache());
-    let of = |key: &str| match part.key_place(key).unwrap() {
-        KeyPlace::Column(number) => {
+    let of = |key: &str| match part.key_location(key).unwrap() {
+        KeyLocation::Column(number) => {
             part.rollup(Some(number)).unwrap().as_ref().as_ref().map(|rollup| rollup.batch().len())
         }
-        place => panic!("{key} is in {place:?}"),
+        index => panic!("{key} is in {index:?}"),
     };
     assert_eq!((of("id"), of("shard")), (None, Some(8)));
 }

@@ -12,16 +12,19 @@ use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
 
 fn layout() -> Arc<Layout> {
-    let own = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
-    let own = vec![own("text", DataType::Utf8, Storage::Text), own("kind", DataType::UInt8, Storage::Few)];
-    Arc::new(Layout::new(own, Some(Message { text: 0, kind: Some(1) })))
+    let column = |name: &str, data_type, storage| OwnColumn { field: Field::new(name, data_type, false), storage };
+    let own_columns =
+        vec![column("text", DataType::Utf8, Storage::Text), column("kind", DataType::UInt8, Storage::Few)];
+    Arc::new(Layout::new(own_columns, Some(Message { text: 0, kind: Some(1) })))
 }
 
 /// A part of these messages, in their order.
 fn part(texts: &[String]) -> Part {
     let disk: Arc<dyn Disk> = Arc::new(FaultyDisk::new(1));
     let mut attributes = AttributeEntries::default();
-    texts.iter().for_each(|_| attributes.end_record());
+    for _ in texts.iter() {
+        attributes.end_record();
+    }
     let batch = Batch::build(
         &layout(),
         NewBatch {
@@ -37,14 +40,15 @@ fn part(texts: &[String]) -> Part {
             attributes,
         },
     );
-    let (dir, range) = (Path::new("/part"), TimeRange { start: Timestamp::MIN, end: Timestamp::MAX });
+    let dir = Path::new("/part");
+    let range = TimeRange { start: Timestamp::MIN, end: Timestamp::MAX };
     let written =
         write_part(&*disk, dir, &layout(), &[Arc::new(batch)], range, &PartSettings::SEALED).unwrap().unwrap();
     Part::open(disk, dir.to_owned(), layout(), written.files, cache())
 }
 
 /// A record's sequence tells which text it was given.
-fn text_of<'a>(texts: &'a [String], batch: &Batch, row: usize) -> &'a str {
+fn read_text<'a>(texts: &'a [String], batch: &Batch, row: usize) -> &'a str {
     &texts[usize::try_from(batch.sequences()[row]).unwrap()]
 }
 
@@ -57,7 +61,7 @@ fn assert_each_is_found(texts: &[String]) {
             let rows = start..batch.len().min(start + MESSAGE_PAGE_RECORDS);
             let found = batch.messages(0, rows.clone());
             for row in rows {
-                assert_eq!(found.texts.value(row - found.first), text_of(texts, &batch, row), "{row}");
+                assert_eq!(found.texts.value(row - found.first), read_text(texts, &batch, row), "{row}");
             }
         }
         assert!(batch.damage().is_none(), "{:?}", batch.damage());
@@ -88,12 +92,12 @@ fn a_few_messages_are_taken_in_passing_once() {
     for rows in [0..1_024, 1_024..2_048, 2_048..2_500] {
         let mut page = batch.passed_messages(0, rows.clone()).unwrap();
         for row in rows.clone().step_by(37) {
-            assert_eq!(page.text(row), Some(text_of(&texts, &batch, row)));
-            assert_eq!(page.text(row), Some(text_of(&texts, &batch, row)), "and again");
+            assert_eq!(page.text(row), Some(read_text(&texts, &batch, row)));
+            assert_eq!(page.text(row), Some(read_text(&texts, &batch, row)), "and again");
         }
         assert_eq!(page.text(rows.end), None, "the page ends");
         assert!(batch.passed_messages(0, rows.clone()).is_none(), "next time it is kept");
-        assert_eq!(batch.messages(0, rows.clone()).texts.value(5), text_of(&texts, &batch, rows.start + 5));
+        assert_eq!(batch.messages(0, rows.clone()).texts.value(5), read_text(&texts, &batch, rows.start + 5));
     }
     assert!(batch.has_read_messages(0));
     let batch = group.open();

@@ -1,7 +1,5 @@
 use super::*;
-use crate::tests::{
-    Sample, attribute, batch, batch_with_streams_of, layout, read, sample, samples, shown, stream, text,
-};
+use crate::tests::{Sample, attribute, batch, batch_with_streams, layout, read, sample, samples, shown, stream, text};
 use model::Value;
 use proptest::prelude::*;
 
@@ -19,7 +17,8 @@ fn in_order(samples: &[Sample]) -> Vec<Sample> {
 
 #[test]
 fn records_of_overlapping_times_come_out_in_the_order_of_results() {
-    let (left, right) = ([sample(10, 1), sample(30, 2)], [sample(20, 3), sample(10, 4)]);
+    let left = [sample(10, 1), sample(30, 2)];
+    let right = [sample(20, 3), sample(10, 4)];
     let batch = merged(&[&left, &right]);
     assert_eq!(batch.sequences(), [1, 4, 3, 2]);
     assert_eq!(batch.sequence_range(), 1..5);
@@ -27,7 +26,8 @@ fn records_of_overlapping_times_come_out_in_the_order_of_results() {
 
 #[test]
 fn a_stream_of_several_batches_stays_one() {
-    let (shop, team) = (stream("shop"), stream("team"));
+    let shop = stream("shop");
+    let team = stream("team");
     let of = |stream: &Arc<Stream>, sequence| Sample { stream: stream.clone(), ..sample(0, sequence) };
     let batch = merged(&[&[of(&shop, 0), of(&team, 1)], &[of(&team, 2)], &[of(&shop, 3)]]);
     assert_eq!(batch.streams().len(), 2);
@@ -58,8 +58,7 @@ fn a_key_may_move_from_a_column_to_the_list_and_back() {
 #[test]
 fn what_streams_weigh_is_kept() {
     let plain = batch(&[sample(0, 1)]);
-    let merged_bytes =
-        |bytes| merge(layout(), &[&batch_with_streams_of(&[sample(0, 0)], bytes), &plain]).memory_bytes();
+    let merged_bytes = |bytes| merge(layout(), &[&batch_with_streams(&[sample(0, 0)], bytes), &plain]).memory_bytes();
     assert_eq!(merged_bytes(900), merged_bytes(0) + 900);
 }
 

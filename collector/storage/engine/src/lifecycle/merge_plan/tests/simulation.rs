@@ -15,7 +15,7 @@ const RECORD_BYTES: u64 = 390;
 /// How many days back late records reach.
 const LATE_DAYS: u64 = 3;
 /// Days with fewer seals than this say little about a logarithm.
-const PARTS_JUDGED_MIN: u64 = 64;
+const PARTS_EVALUATED_MIN: u64 = 64;
 
 #[derive(Clone)]
 struct Part {
@@ -89,8 +89,8 @@ impl Simulation {
     fn merge(&mut self, now: Timestamp) -> bool {
         let candidates: Vec<MergeCandidate> = self.parts.iter().map(|part| part.candidate).collect();
         let Some(merge) = plan(&candidates, MergePolicy::RECORDS, now).into_iter().next() else { return false };
-        let is_merged = |part: &Part| merge.parts.contains(&part.candidate.id);
-        let (lot, rest): (Vec<Part>, Vec<Part>) = std::mem::take(&mut self.parts).into_iter().partition(is_merged);
+        let (lot, rest): (Vec<Part>, Vec<Part>) =
+            std::mem::take(&mut self.parts).into_iter().partition(|part| merge.parts.contains(&part.candidate.id));
         self.parts = rest;
         let first = lot.iter().map(|part| part.candidate).min_by_key(|part| part.time_min).unwrap();
         let records = lot.iter().map(|part| part.records).sum();
@@ -134,7 +134,7 @@ impl Simulation {
         outcome.rewrites_mean = rewrites as f64 / records as f64;
         for (day, (records, rewrites)) in &days {
             let made = outcome.parts_made[day];
-            if made >= PARTS_JUDGED_MIN {
+            if made >= PARTS_EVALUATED_MIN {
                 let above = *rewrites as f64 / *records as f64 - (made as f64).log(8.0);
                 outcome.above_log8_max = outcome.above_log8_max.max(above);
             }

@@ -8,7 +8,7 @@ use crate::tests::new_layout;
 use crate::{PartSettings, PartStore, StoreCheck};
 use basics::{TenantId, Timestamp};
 use std::sync::Arc;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const COPY: &str = "/data/backups/one";
 
@@ -29,7 +29,9 @@ fn open_copy(disk: &Arc<FaultyDisk>) -> PartStore {
 }
 
 fn hide(store: &PartStore, tenant: TenantId, sequence: u64) {
-    let (time_min, time_max, now) = (Timestamp(0), Timestamp(9), Timestamp(0));
+    let time_min = Timestamp(0);
+    let time_max = Timestamp(9);
+    let now = Timestamp(0);
     let deleted = DeletedRecords { tenant, sequences: vec![sequence], time_min, time_max, next: sequence + 1, now };
     store.hide(deleted).unwrap();
 }
@@ -90,7 +92,7 @@ fn a_power_cut_behind_a_copy_leaves_it_whole() {
     disk.sync_dir(Path::new("/data/backups")).unwrap();
     disk.sync_dir(Path::new("/data")).unwrap();
     drop(store);
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     disk.start_again();
     assert_eq!(all_sequences(&open_copy(&disk)), expected(&requests));
 }
@@ -130,7 +132,7 @@ mod suite_proofs {
                     disk.sync_dir(Path::new("/data")).unwrap();
                 }
                 let is_stopped = disk.is_stopped();
-                disk.cut_power(Unsynced::Lost);
+                disk.cut_power(UnsyncedFate::Lost);
                 disk.start_again();
                 if made.is_ok() && !is_stopped {
                     let shared: Arc<dyn Disk> = disk.clone();

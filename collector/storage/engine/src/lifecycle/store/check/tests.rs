@@ -28,11 +28,11 @@ fn a_sound_store_is_sound_and_nothing_is_changed() {
     let disk = Arc::new(FaultyDisk::new(1));
     assert_eq!(run(&disk).unwrap(), None);
     store_of_three(&disk);
-    let before: Vec<Vec<u8>> = disk.paths().iter().map(|path| disk.bytes_of(path)).collect();
+    let before: Vec<Vec<u8>> = disk.paths().iter().map(|path| disk.bytes(path)).collect();
     let found = run(&disk).unwrap().unwrap();
     assert!(found.is_sound(), "{found:?}");
     assert_eq!((found.parts, found.records, found.orphans.len()), (3, 3, 0));
-    let after: Vec<Vec<u8>> = disk.paths().iter().map(|path| disk.bytes_of(path)).collect();
+    let after: Vec<Vec<u8>> = disk.paths().iter().map(|path| disk.bytes(path)).collect();
     assert_eq!(before, after);
 }
 
@@ -79,7 +79,9 @@ fn what_the_disk_does_not_give_is_no_damage_and_a_damaged_manifest_is_an_error()
     disk.fail_no_more();
     assert_eq!((found.unread.len(), found.damaged.len()), (1, 0), "{found:?}");
     let manifest = Path::new(DIR).join("manifest");
-    let second_copy = disk.bytes_of(&manifest).len() as u64 / 2;
-    [40, second_copy + 40].into_iter().for_each(|offset| disk.flip(&manifest, offset, 1));
+    let second_copy = disk.bytes(&manifest).len() as u64 / 2;
+    for offset in [40, second_copy + 40] {
+        disk.flip(&manifest, offset, 1);
+    }
     assert_eq!(run(&disk).unwrap_err().class(), ErrorClass::Corrupt);
 }

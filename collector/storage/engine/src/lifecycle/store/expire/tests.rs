@@ -7,7 +7,7 @@ use basics::{TenantId, Timestamp};
 use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 const TENANT: TenantId = TENANTS[0];
 /// One day is kept.
@@ -53,13 +53,16 @@ fn with_too_many_bytes_the_oldest_parts_go() {
 fn a_snapshot_reads_on_and_its_files_go_with_it() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = store_of_days(&disk, 3);
-    let (first, second) = (store.snapshot(TENANT), store.snapshot(TENANT));
+    let first = store.snapshot(TENANT);
+    let second = store.snapshot(TENANT);
     store.expire(ONE_DAY, Timestamp(9 * DAY)).unwrap();
     assert_eq!((store.snapshot(TENANT).parts().len(), part_dirs(&disk)), (0, 3));
     for snapshot in [first, second] {
         assert_eq!(snapshot.parts().len(), 3);
         assert_eq!(part_dirs(&disk), 3, "held by one snapshot still");
-        snapshot.parts().iter().for_each(|part| part.part().verify().unwrap());
+        for part in snapshot.parts().iter() {
+            part.part().verify().unwrap();
+        }
     }
     assert_eq!(part_dirs(&disk), 0);
 }
@@ -138,7 +141,7 @@ mod suite_proofs {
         };
         let mut failed = 0;
         for call in first..last {
-            for unsynced in [Unsynced::Kept, Unsynced::Lost] {
+            for unsynced in [UnsyncedFate::Kept, UnsyncedFate::Lost] {
                 let (disk, store) = prepared();
                 // What was written may be there, and no new file can be made that says otherwise; removing would work.
                 disk.fail_at(call, Fault::Eio);
@@ -167,7 +170,7 @@ mod suite_proofs {
         assert!(calls.len() > first + 20);
         for (call, kind) in calls.into_iter().enumerate().skip(first) {
             for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
-                for unsynced in [Unsynced::Lost, Unsynced::ByLot] {
+                for unsynced in [UnsyncedFate::Lost, UnsyncedFate::ByLot] {
                     let context = format!("{fault:?} at {call}, {unsynced:?}");
                     let (disk, store) = prepared();
                     disk.fail_at(call, fault);

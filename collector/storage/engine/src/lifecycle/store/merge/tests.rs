@@ -93,8 +93,7 @@ fn a_merge_ends_at_once_when_it_is_told_to_and_leaves_nothing() {
     let mut stops = 0;
     loop {
         let calls = Cell::new(0);
-        let is_stopped = || calls.replace(calls.get() + 1) == stops;
-        match store.merge_picked(&first_several, &is_stopped).unwrap() {
+        match store.merge_picked(&first_several, &|| calls.replace(calls.get() + 1) == stops).unwrap() {
             MergeOutcome::Stopped => {
                 assert_eq!((part_dirs(&disk), store.part_stats().parts), (3, 3), "stopped when asked {stops}");
                 assert_eq!(all_sequences(&store), expected(&requests));
@@ -161,7 +160,7 @@ fn no_second_merge_begins_while_one_runs() {
 fn a_full_disk_stops_a_merge_and_nothing_else() {
     let disk = Arc::new(FaultyDisk::new(1));
     let (store, requests) = store_of_parts(&disk, 3);
-    let used: u64 = disk.paths().iter().map(|path| disk.bytes_of(path).len() as u64).sum();
+    let used: u64 = disk.paths().iter().map(|path| disk.bytes(path).len() as u64).sum();
     disk.set_capacity(Some(used));
     assert!(store.merge_picked(&first_several, &|| false).is_err());
     assert_eq!((part_dirs(&disk), store.part_stats().parts), (3, 3));

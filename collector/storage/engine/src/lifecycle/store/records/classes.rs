@@ -5,7 +5,7 @@ use crate::expiry::{FailedTraces, PartExpiry, RetentionClass, TenantRetention};
 use crate::formats::batch::Batch;
 use crate::formats::layout::Layout;
 use crate::formats::manifest::PartEntry;
-use crate::formats::part::{Part, PartError, keeps_of};
+use crate::formats::part::{Part, PartError, row_retentions};
 use crate::lifecycle::store::PartReadError;
 use crate::limits::FAILED_TRACE_REACH;
 use basics::{ErrorClass, Timestamp, ignore_error};
@@ -15,11 +15,12 @@ use model::{Level, Severity, TimeRange};
 pub(super) fn estimate(layout: &Layout, part: &Part, retention: &TenantRetention<'_>) -> Option<PartExpiry> {
     let rollup = ignore_error(part.rollup(None), "the records are read instead")?;
     let rollup = rollup.as_ref().as_ref()?;
-    let keeps = keeps_of(layout, rollup.batch(), retention);
+    let keeps = row_retentions(layout, rollup.batch(), retention);
     let mut expiry = PartExpiry::default();
     for piece in rollup.pieces() {
         for slot in piece.slots.as_ref()? {
-            let (time_min, time_max) = (slot.times.start, Timestamp(slot.times.end.0.saturating_sub(1)));
+            let time_min = slot.times.start;
+            let time_max = Timestamp(slot.times.end.0.saturating_sub(1));
             for (row, records) in &slot.counts {
                 expiry.add(
                     *keeps.get(*row as usize)?,
@@ -31,9 +32,9 @@ pub(super) fn estimate(layout: &Layout, part: &Part, retention: &TenantRetention
     if layout.has_whole_traces() && retention.depends_on_level() {
         // Any span may belong to a trace that failed in another part.
         let classes: Vec<_> = expiry.classes().collect();
-        classes
-            .into_iter()
-            .for_each(|(_, class)| expiry.add(retention.longest(), RetentionClass { records: 0, ..class }));
+        for (_, class) in classes {
+            expiry.add(retention.longest(), RetentionClass { records: 0, ..class });
+        }
     }
     Some(expiry)
 }
@@ -52,18 +53,28 @@ pub(super) fn failed_traces(
     let around =
         TimeRange { start: start.saturating_sub(FAILED_TRACE_REACH), end: end.saturating_add(FAILED_TRACE_REACH) };
     let is_near = |extent: TimeRange| !extent.intersect(around).is_empty();
-    let (snapshot, mut failed) = (store.snapshot(entry.tenant), FailedTraces::new());
+    let snapshot = store.snapshot(entry.tenant);
+    let mut failed = FailedTraces::new();
     let mut add = |batch: &Batch| {
-        let is_failed = |(_, severity): &(usize, &u8)| Severity(**severity).level() >= Some(Level::Error);
-        let mut rows = layout.severities(batch).iter().enumerate().filter(is_failed).peekable();
+        let mut rows = layout
+            .severities(batch)
+            .iter()
+            .enumerate()
+            .filter(|(_, severity)| Severity(**severity).level() >= Some(Level::Error))
+            .peekable();
         if rows.peek().is_some() {
-            let (ids, keeps) = (layout.trace_ids(batch), keeps_of(layout, batch, retention));
-            rows.filter(|(row, _)| ids[*row] != [0; 16]).for_each(|(row, _)| failed.add(&ids[row], keeps[row]));
+            let ids = layout.trace_ids(batch);
+            let keeps = row_retentions(layout, batch, retention);
+            for (row, _) in rows.filter(|(row, _)| ids[*row] != [0; 16]) {
+                failed.add(&ids[row], keeps[row]);
+            }
         }
     };
     let check =
         |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) };
-    snapshot.batches().filter(|batch| is_near(batch.extent())).for_each(|batch| add(batch));
+    for batch in snapshot.batches().filter(|batch| is_near(batch.extent())) {
+        add(batch);
+    }
     for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
         match part.part().groups() {
             Err(error) => check(&error)?,
@@ -84,7 +95,7 @@ pub(super) fn read(layout: &Layout, part: &Part, retention: &TenantRetention<'_>
     let mut expiry = PartExpiry::default();
     for group in part.groups()? {
         let batch = group.open();
-        for (time, keep) in batch.times().iter().zip(keeps_of(layout, &batch, retention)) {
+        for (time, keep) in batch.times().iter().zip(row_retentions(layout, &batch, retention)) {
             expiry.add(keep, RetentionClass { records: 1, time_min: Timestamp(*time), time_max: Timestamp(*time) });
         }
         if let Some(damage) = batch.damage() {

@@ -6,7 +6,7 @@
 use super::tombstone_file;
 use crate::formats::hidden::HiddenSequences;
 use crate::formats::manifest::{ManifestState, Tombstone, TombstoneId};
-use crate::lifecycle::store::tombstones::{path_of, refuse_too_many};
+use crate::lifecycle::store::tombstones::{file_path, refuse_too_many};
 use crate::lifecycle::store::{PartStore, StoreError};
 use basics::{Disk, TenantId, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,14 +37,16 @@ impl PartStore {
         let DeletedRecords { tenant, mut sequences, .. } = deleted;
         sequences.sort_unstable();
         sequences.dedup();
-        let (Some(first), Some(last)) = (sequences.first().copied(), sequences.last().copied()) else { return Ok(0) };
+        let Some(first) = sequences.first().copied() else { return Ok(0) };
+        let Some(last) = sequences.last().copied() else { return Ok(0) };
         let Some(mut durable) = self.durable() else {
             let hidden = self.hidden_with(tenant, &sequences, TombstoneId(1));
             self.view_mut().hidden.insert(tenant, hidden);
             return Ok(sequences.len() as u64);
         };
         refuse_too_many(sequences.len(), durable.manifest.state())?;
-        let (id, content) = (durable.next_tombstone_id()?, tombstone_file::content_of(&sequences));
+        let id = durable.next_tombstone_id()?;
+        let content = tombstone_file::encode_sequences(&sequences);
         let tombstone = Tombstone {
             id,
             tenant,
@@ -66,7 +68,7 @@ impl PartStore {
     }
 
     fn hidden_with(&self, tenant: TenantId, sequences: &[u64], id: TombstoneId) -> Arc<HiddenSequences> {
-        let known = self.view().hidden_of(tenant);
+        let known = self.view().hidden(tenant);
         Arc::new(known.and(sequences, id))
     }
 
@@ -85,19 +87,20 @@ pub(super) fn read_hidden(
     let tenants: BTreeSet<TenantId> = state.tombstones().map(|tombstone| tombstone.tenant).collect();
     tenants
         .into_iter()
-        .map(|tenant| read_hidden_of(disk, store_dir, state, tenant).map(|hidden| (tenant, Arc::new(hidden))))
+        .map(|tenant| read_hidden_sequences(disk, store_dir, state, tenant).map(|hidden| (tenant, Arc::new(hidden))))
         .collect()
 }
 
-pub(super) fn read_hidden_of(
+pub(super) fn read_hidden_sequences(
     disk: &dyn Disk,
     store_dir: &Path,
     state: &ManifestState,
     tenant: TenantId,
 ) -> Result<HiddenSequences, StoreError> {
-    let (mut sequences, mut newest) = (Vec::new(), TombstoneId(0));
+    let mut sequences = Vec::new();
+    let mut newest = TombstoneId(0);
     for tombstone in state.tombstones().filter(|tombstone| tombstone.tenant == tenant) {
-        sequences.extend(tombstone_file::read(disk, &path_of(store_dir, tombstone.id), tombstone)?);
+        sequences.extend(tombstone_file::read(disk, &file_path(store_dir, tombstone.id), tombstone)?);
         newest = newest.max(tombstone.id);
     }
     Ok(HiddenSequences::new(sequences, newest))

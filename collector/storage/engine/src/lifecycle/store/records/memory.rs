@@ -19,40 +19,46 @@ const MERGE_SHARE_OF_TEXT: u64 = 8;
 const MERGE_BASE_BYTES_MAX: u64 = 4 * MIB;
 
 /// The memory that sealing a head needs besides the head itself.
-pub(crate) fn of_seal(head: &Head, settings: &PartSettings) -> u64 {
+pub(crate) fn for_seal(head: &Head, settings: &PartSettings) -> u64 {
     let HeadStats { memory_bytes, records, .. } = head.stats();
     // A row group may have no dictionary where the batches have one.
     let of_tenant = |head: &HeadSnapshot| head.batches().iter().map(|batch| batch.text_bytes()).sum::<u64>();
     let text_bytes = memory_bytes.max(head.snapshots().iter().map(|(_, head)| of_tenant(head)).sum());
-    memory_bytes / SEAL_SHARE_OF_HEAD + of_group(text_bytes, records, group_count(text_bytes, records, settings))
+    memory_bytes / SEAL_SHARE_OF_HEAD + for_group(text_bytes, records, group_count(text_bytes, records, settings))
 }
 
 /// The memory that merging these parts needs: one row group of each input whose times overlap, and one of the output.
-pub(crate) fn of_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
+pub(crate) fn for_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
     // Row groups that are smaller than the settings allow have many columns, whose footers take what the rows save.
     let group_bytes = |part: &&PartEntry| {
         let groups = group_count(part.raw_bytes, part.records, settings).min(part.row_groups.into());
-        of_group(part.raw_bytes, part.records, groups)
+        for_group(part.raw_bytes, part.records, groups)
     };
-    let open_at_start_of = |part: &&PartEntry| -> u64 {
-        let is_open = |other: &&&PartEntry| (other.time_min..=other.time_max).contains(&part.time_min);
-        inputs.iter().filter(is_open).map(group_bytes).sum()
-    };
-    let open_bytes = inputs.iter().map(open_at_start_of).max().unwrap_or(0);
+    let open_bytes = inputs
+        .iter()
+        .map(|part| -> u64 {
+            inputs
+                .iter()
+                .filter(|other| (other.time_min..=other.time_max).contains(&part.time_min))
+                .map(group_bytes)
+                .sum()
+        })
+        .max()
+        .unwrap_or(0);
     let (text_bytes, records) = inputs.iter().fold((0, 0), |sum, part| (sum.0 + part.raw_bytes, sum.1 + part.records));
-    let output_bytes = of_group(text_bytes, records, group_count(text_bytes, records, settings));
+    let output_bytes = for_group(text_bytes, records, group_count(text_bytes, records, settings));
     open_bytes + output_bytes + MERGE_BASE_BYTES_MAX.min(text_bytes / MERGE_SHARE_OF_TEXT)
 }
 
 /// The memory of the summarizer of one piece, for a part of this many records.
-pub(crate) fn of_summarizer(summaries: Option<Summaries>, records: u64, settings: &PartSettings) -> u64 {
+pub(crate) fn for_summarizer(summaries: Option<Summaries>, records: u64, settings: &PartSettings) -> u64 {
     let Some(Summaries { piece_groups, record_bytes, .. }) = summaries else { return 0 };
     let records = records.min(piece_groups.saturating_mul(settings.group_records) as u64);
     records.saturating_mul(record_bytes).min(settings.summary_bytes)
 }
 
 /// The memory of one of `groups` equal row groups that have this text and these records in all.
-fn of_group(text_bytes: u64, records: u64, groups: u64) -> u64 {
+fn for_group(text_bytes: u64, records: u64, groups: u64) -> u64 {
     (text_bytes * GROUP_BYTES_PER_TEXT_BYTE + records * GROUP_BYTES_PER_RECORD) / groups.max(1)
 }
 

@@ -63,16 +63,19 @@ impl PartStore {
 
     /// The inner error says what is wrong with the part's records.
     fn rebuild_part(&self, durable: &mut Durable, entry: &PartEntry) -> Result<Result<PartId, String>, StoreError> {
-        let (scratch_id, id) = (durable.new_part_id(), durable.new_part_id());
+        let scratch_id = durable.new_part_id();
+        let id = durable.new_part_id();
         let dir = durable.dir.clone();
-        let (from, to, scratch) = (dir.part_dir(entry.id), dir.part_dir(id), dir.part_dir(scratch_id));
-        let places = RebuildDirs { from: &from, scratch, to: &to };
+        let from = dir.part_dir(entry.id);
+        let to = dir.part_dir(id);
+        let scratch = dir.part_dir(scratch_id);
+        let positions = RebuildDirs { from: &from, scratch, to: &to };
         let settings = PartSettings { group_records: self.kind.settings.group_records, ..PartSettings::MERGED };
         let written =
-            rebuild(&dir.disk, &places, Records::FORMAT.files_of(entry).records, &self.kind.layout, &settings);
+            rebuild(&dir.disk, &positions, Records::FORMAT.files(entry).records, &self.kind.layout, &settings);
         dir.remove_part(scratch_id);
         let new = match written.inspect_err(|_| dir.remove_part(id)) {
-            Ok(written) => Records::FORMAT.entry_of(id, entry.tenant, entry.day, &written),
+            Ok(written) => Records::FORMAT.entry(id, entry.tenant, entry.day, &written),
             Err(RebuildFailure::Records(error)) => return Ok(Err(error_chain(&error))),
             Err(RebuildFailure::Output(error)) => return Err(error.into()),
         };

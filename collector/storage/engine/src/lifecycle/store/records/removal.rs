@@ -6,7 +6,7 @@
 //! A part in quarantine keeps its records, so the tombstones that may cover them stay too.
 
 use super::Records;
-use super::hide::read_hidden_of;
+use super::hide::read_hidden_sequences;
 use crate::formats::hidden::HiddenSequences;
 use crate::formats::manifest::{PartId, Tombstone, TombstoneId};
 use crate::lifecycle::merge_plan::{Merge, MergeReason};
@@ -25,7 +25,7 @@ impl PartStore {
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<Option<MergeOutcome>, StoreError> {
         for (tenant, hidden) in self.due(now) {
-            let parts = self.view().parts_of(tenant);
+            let parts = self.view().parts(tenant);
             let newest = TombstoneId(hidden.newest());
             // A part with a damaged index waits for a rebuild; its deleted records stay hidden.
             for part in parts.iter().filter(|part| !part.is_free_of(newest) && part.part().index_damage().is_none()) {
@@ -36,7 +36,7 @@ impl PartStore {
                     Ok(false) => part.note_free_of(&hidden),
                     Ok(true) => {
                         return self
-                            .merge_picked(&|parts| Merge::of_one(part.id(), parts, MergeReason::Deleted), is_stopped)
+                            .merge_picked(&|parts| Merge::for_one(part.id(), parts, MergeReason::Deleted), is_stopped)
                             .map(Some);
                     }
                     Err(PartReadError::Damaged(reason)) => {
@@ -71,9 +71,10 @@ impl PartStore {
             obsolete.map(|tombstone| (tombstone.id, tombstone.tenant)).collect()
         };
         self.drop_tombstones(&mut durable, &obsolete.iter().map(|(id, _)| *id).collect::<Vec<_>>(), &|_| {})?;
-        let (disk, dir) = (&*durable.dir.disk, &durable.dir.path);
+        let disk = &*durable.dir.disk;
+        let dir = &durable.dir.path;
         for tenant in obsolete.iter().map(|(_, tenant)| *tenant).collect::<BTreeSet<_>>() {
-            let left = read_hidden_of(disk, dir, durable.manifest.state(), tenant);
+            let left = read_hidden_sequences(disk, dir, durable.manifest.state(), tenant);
             match ignore_error(
                 left,
                 "the old set also hides sequences that no record has, until the next tombstone is dropped",
@@ -90,7 +91,7 @@ impl PartStore {
 impl View<Records> {
     /// True when no record of the tombstone is stored or can be replayed. The caller holds the writers' lock.
     fn is_obsolete(&self, tombstone: &Tombstone) -> bool {
-        let parts = self.parts_of(tombstone.tenant);
+        let parts = self.parts(tombstone.tenant);
         let is_free = |id: PartId| parts.iter().any(|part| part.id() == id && part.is_free_of(tombstone.id));
         // The manifest lists the parts in quarantine; the view does not.
         let mut overlapping = self.state.parts().filter(|part| {

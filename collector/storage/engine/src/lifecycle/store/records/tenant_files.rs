@@ -35,12 +35,13 @@ impl TenantFiles {
         tenant: TenantId,
         describe: &dyn Fn(&TenantFiles) -> Result<String, StoreError>,
     ) -> Result<String, StoreError> {
-        let (kind, store_dir) = (Records::new(layout, PartSettings::SEALED), StoreDir::new(disk.clone(), dir));
+        let kind = Records::new(layout, PartSettings::SEALED);
+        let store_dir = StoreDir::new(disk.clone(), dir);
         let read_state = || Manifest::read(&**disk, dir).map(Option::unwrap_or_default);
         let mut attempts = 0;
         loop {
             let state = read_state()?;
-            let result = TenantFiles::of(&kind, &store_dir, &state, tenant).and_then(|files| describe(&files));
+            let result = TenantFiles::new(&kind, &store_dir, &state, tenant).and_then(|files| describe(&files));
             let later = read_state()?;
             let has_lost_parts = state.parts().any(|entry| entry.tenant == tenant && later.part(entry.id).is_none());
             attempts += 1;
@@ -50,8 +51,8 @@ impl TenantFiles {
         }
     }
 
-    fn of(kind: &Records, dir: &StoreDir, state: &ManifestState, tenant: TenantId) -> Result<TenantFiles, StoreError> {
-        let hidden = hide::read_hidden_of(&*dir.disk, &dir.path, state, tenant)?;
+    fn new(kind: &Records, dir: &StoreDir, state: &ManifestState, tenant: TenantId) -> Result<TenantFiles, StoreError> {
+        let hidden = hide::read_hidden_sequences(&*dir.disk, &dir.path, state, tenant)?;
         let mut files = TenantFiles { hidden, ..TenantFiles::default() };
         for entry in state.parts().filter(|entry| entry.tenant == tenant) {
             if !state.is_live(entry.id) {

@@ -6,7 +6,7 @@ use basics::Disk;
 use std::path::Path;
 
 /// The content of the file. `sequences` are ascending.
-pub(super) fn content_of(sequences: &[u64]) -> Vec<u8> {
+pub(super) fn encode_sequences(sequences: &[u64]) -> Vec<u8> {
     assert!(!sequences.is_empty() && is_rising(sequences), "a tombstone's sequences rise");
     sequences.iter().flat_map(|sequence| sequence.to_le_bytes()).collect()
 }

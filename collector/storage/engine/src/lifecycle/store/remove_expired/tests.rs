@@ -77,7 +77,8 @@ fn unexpired(times: &[i64], keeps: [i64; 3], now: i64) -> Vec<u64> {
 
 /// Follows a day's part through the days on which it expires. Returns the records written on each of them.
 fn follow(rules: RetentionRules, keeps: [i64; 3]) -> Vec<u64> {
-    let (disk, times) = (FaultyDisk::new(1), whole_day());
+    let disk = FaultyDisk::new(1);
+    let times = whole_day();
     let store = open(&disk, rules).unwrap();
     fill(&store, &times);
     let mut written = Vec::new();
@@ -102,11 +103,14 @@ fn follow(rules: RetentionRules, keeps: [i64; 3]) -> Vec<u64> {
 
 #[test]
 fn changed_rules_apply_to_what_is_stored_and_deleted_records_stay_deleted() {
-    let (disk, times) = (FaultyDisk::new(1), whole_day());
+    let disk = FaultyDisk::new(1);
+    let times = whole_day();
     let store = open(&disk, RetentionRules::uniform(days(30))).unwrap();
     fill(&store, &times);
     assert_eq!(maintain(&store, 10 * DAY).unwrap(), 0);
-    let (time_min, time_max, now) = (Timestamp(0), Timestamp(DAY), Timestamp(40 * DAY));
+    let time_min = Timestamp(0);
+    let time_max = Timestamp(DAY);
+    let now = Timestamp(40 * DAY);
     store.hide(DeletedRecords { tenant: TENANT, sequences: vec![1], time_min, time_max, next: 2, now }).unwrap();
     drop(store);
 
@@ -154,7 +158,7 @@ impl Split {
 
 impl StoreWorkload for Split {
     type Store = PartStore;
-    type Written = ();
+    type Writes = ();
 
     fn run(&self, disk: &FaultyDisk) -> (Option<PartStore>, ()) {
         let store = open(disk, rules()).unwrap();

@@ -10,7 +10,7 @@ use testkit::faulty_disk::FaultyDisk;
 const SAME_DAY: Timestamp = Timestamp(100);
 
 /// A store with `parts` parts that all cover the same time.
-fn store_of(parts: usize, budget: &MemoryBudget) -> (PartStore, Vec<Request>) {
+fn build_store(parts: usize, budget: &MemoryBudget) -> (PartStore, Vec<Request>) {
     let store = open(&Arc::new(FaultyDisk::new(1))).unwrap().charging(budget);
     let mut requests = Vec::new();
     for _ in 0..parts {
@@ -45,7 +45,7 @@ fn a_seal_is_charged_and_runs_even_when_its_own_head_fills_the_budget() {
     let budget = MemoryBudget::with_release_hook(MIB, move || {
         counter.fetch_add(1, Ordering::Relaxed);
     });
-    let (store, _) = store_of(1, &budget);
+    let (store, _) = build_store(1, &budget);
     assert_eq!((releases.load(Ordering::Relaxed), budget.used_bytes()), (1, 0), "it reserved and released memory");
     let _head = budget.try_reserve(MIB).unwrap();
     append(&store, 1, Request { tenant: TENANTS[0], time: 5 });
@@ -56,7 +56,7 @@ fn a_seal_is_charged_and_runs_even_when_its_own_head_fills_the_budget() {
 #[test]
 fn a_regular_merge_waits_for_memory_and_holds_it_while_it_runs() {
     let budget = MemoryBudget::new(MIB);
-    let (store, requests) = store_of(8, &budget);
+    let (store, requests) = build_store(8, &budget);
     let full = budget.try_reserve(MIB).unwrap();
     assert_eq!(store.merge(SAME_DAY, &|| false).unwrap(), MergeOutcome::Postponed);
     drop(full);
@@ -72,8 +72,9 @@ fn a_regular_merge_waits_for_memory_and_holds_it_while_it_runs() {
 #[test]
 fn an_urgent_merge_starts_on_a_full_budget_and_takes_memory_as_it_is_freed() {
     let budget = MemoryBudget::new(MIB);
-    let (store, _) = store_of(13, &budget);
-    let (full, reserved) = (RefCell::new(budget.try_reserve(MIB)), Cell::new(0));
+    let (store, _) = build_store(13, &budget);
+    let full = RefCell::new(budget.try_reserve(MIB));
+    let reserved = Cell::new(0);
     let outcome = store.merge(Timestamp(3 * DAY), &|| {
         drop(full.take());
         reserved.set(budget.used_bytes());
@@ -85,7 +86,7 @@ fn an_urgent_merge_starts_on_a_full_budget_and_takes_memory_as_it_is_freed() {
 
 #[test]
 fn a_merge_takes_fewer_inputs_than_would_exceed_its_share() {
-    let (store, requests) = store_of(8, &MemoryBudget::new(MIB));
+    let (store, requests) = build_store(8, &MemoryBudget::new(MIB));
     let small = MemoryBudget::new(estimate_of_first(&store, 3) * WORK_SHARE_OF_BUDGET);
     let store = store.charging(&small);
     let outcome = store.merge(SAME_DAY, &|| false);

@@ -3,7 +3,7 @@ use super::*;
 #[track_caller]
 fn check(needle: &str, at_start: bool, at_end: bool, want: &[&str]) {
     let pieces: Vec<&str> =
-        of(needle, OpenEnds { at_start, at_end }).iter().map(|span| &needle[span.start..span.end]).collect();
+        find_spans(needle, OpenEnds { at_start, at_end }).iter().map(|span| &needle[span.start..span.end]).collect();
     assert_eq!(pieces, want, "needle: {needle:?}");
 }
 

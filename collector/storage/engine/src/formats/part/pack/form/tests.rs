@@ -55,7 +55,8 @@ fn by_library(chunk: &PackedChunk, column: &ArrayRef) -> ArrayRef {
 }
 
 fn flat<'a>(chunk: &'a PackedChunk, column: &'a ArrayRef) -> FlatColumn<'a> {
-    let (data_type, records) = (column.data_type(), column.len());
+    let data_type = column.data_type();
+    let records = column.len();
     FlatColumn { chunk: &chunk.bytes.ranges[0].1, column: &chunk.metadata, data_type, records, only: None }
 }
 
@@ -65,9 +66,9 @@ fn assert_read_back(chunk: &PackedChunk, column: &ArrayRef) {
     assert_eq!(&by_library(chunk, column), column);
     assert_eq!(&flat(chunk, column).read(None).unwrap(), column);
     let only: Vec<usize> = (0..column.len()).filter(|row| row % 97 < 3).collect();
-    let places = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
+    let positions = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
     let picked = FlatColumn { only: Some(&only), ..flat(chunk, column) }.read(None).unwrap();
-    assert_eq!(&picked, &arrow_select::take::take(column, &places, None).unwrap());
+    assert_eq!(&picked, &arrow_select::take::take(column, &positions, None).unwrap());
 }
 
 #[track_caller]
@@ -126,7 +127,8 @@ fn varied_texts_and_ids_take_little_more_than_their_random_bits() {
 
 #[test]
 fn the_form_follows_values_that_change() {
-    let (prices, measurements): (ArrayRef, ArrayRef) = (Arc::new(prices()), Arc::new(measurements()));
+    let prices: ArrayRef = Arc::new(prices());
+    let measurements: ArrayRef = Arc::new(measurements());
     let mut choice = Choice::default();
     let mut is_split = |column| {
         let chunk = pack(column, 4_096, &mut choice);
@@ -159,7 +161,7 @@ fn extreme_columns() -> [(ArrayRef, &'static [Form]); 5] {
 fn each_form_returns_extreme_values_and_survives_each_flipped_bit() {
     for (column, forms) in extreme_columns() {
         for &form in forms {
-            let chunk = pack(&column, 4, &mut Choice(Some(Chosen { form, bytes: 0, chunks_left: 0 })));
+            let chunk = pack(&column, 4, &mut Choice(Some(ChosenForm { form, bytes: 0, chunks_left: 0 })));
             assert!(chunk.metadata.encodings().any(|encoding| encoding == form.encoding), "{form:?}");
             assert_read_back(&chunk, &column);
             let whole = &chunk.bytes.ranges[0].1;
@@ -190,7 +192,7 @@ fn texts() -> impl Strategy<Value = Vec<Option<String>>> {
     let ids = (ids, "[ab]{11,12}", "(id-)?").prop_map(|(ids, last, prefix)| {
         let repeating = [Some("a".repeat(11) + "b"), Some("b".repeat(12)), Some("b".repeat(12))];
         let all = ids.into_iter().zip(repeating.into_iter().cycle()).enumerate();
-        let all = all.map(|(place, (id, repeating))| if place % 50 < 3 { repeating } else { id });
+        let all = all.map(|(index, (id, repeating))| if index % 50 < 3 { repeating } else { id });
         all.chain([Some(last)]).map(|id| Some(format!("{prefix}{}", id?))).collect()
     });
     prop_oneof![1 => few, 3 => varied, 3 => ids]
@@ -218,8 +220,7 @@ proptest! {
             text.into_boxed_str()
         });
         let wanted: Vec<Box<str>> = wanted.collect();
-        let is_wanted = |text: Option<&str>| wanted.iter().any(|wanted| Some(&**wanted) == text);
-        let expected: Vec<bool> = column.as_string::<i32>().iter().map(is_wanted).collect();
+        let expected: Vec<bool> = column.as_string::<i32>().iter().map(|text| wanted.iter().any(|wanted| Some(&**wanted) == text)).collect();
         prop_assert_eq!(flat(&chunk, &column).equal_to(&wanted).unwrap().iter().collect::<Vec<bool>>(), expected);
     }
 
@@ -230,9 +231,9 @@ proptest! {
     ) {
         let column: ArrayRef = Arc::new(StringArray::from(texts));
         let chunk = pack(&column, 3, &mut Choice::default());
-        for (place, bits) in flips {
+        for (index, bits) in flips {
             let mut bytes = chunk.bytes.ranges[0].1.to_vec();
-            *place.get_mut(&mut bytes) ^= bits;
+            *index.get_mut(&mut bytes) ^= bits;
             let changed = FlatColumn { chunk: &bytes, ..flat(&chunk, &column) };
             prop_assert!(changed.read(None).iter().all(|found| found.len() == column.len()));
             let only = [0, column.len() - 1];

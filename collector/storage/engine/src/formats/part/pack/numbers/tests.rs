@@ -1,7 +1,7 @@
 //! What is packed here, read back by what reads files.
 
-use super::{put_deltas, put_hybrid, put_levels, put_varint, width_of};
-use crate::formats::part::packed_numbers::{read_deltas, read_levels, read_places};
+use super::{number_width, put_deltas, put_hybrid, put_levels, put_varint};
+use crate::formats::part::packed_numbers::{read_deltas, read_levels, read_positions};
 use crate::formats::part::thrift::read_varint;
 use arrow_buffer::NullBuffer;
 use proptest::prelude::*;
@@ -18,12 +18,12 @@ proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
-    fn places_come_back((width, places) in (0..=31u8).prop_flat_map(|width| (Just(width), in_runs(width)))) {
+    fn positions_come_back((width, positions) in (0..=31u8).prop_flat_map(|width| (Just(width), in_runs(width)))) {
         let mut packed = vec![width];
-        put_hybrid(&mut packed, width, &places);
-        let found = read_places(&packed, places.len()).unwrap();
+        put_hybrid(&mut packed, width, &positions);
+        let found = read_positions(&packed, positions.len()).unwrap();
         let found: Vec<u32> = found.into_iter().map(i32::cast_unsigned).collect();
-        prop_assert_eq!(found, places);
+        prop_assert_eq!(found, positions);
     }
 
     #[test]
@@ -57,7 +57,7 @@ proptest! {
         let mut packed = Vec::new();
         put_varint(&mut packed, number);
         prop_assert_eq!(read_varint(&packed).unwrap(), (number, &[][..]));
-        prop_assert!(u64::MAX.checked_shr(64 - u32::from(width_of(number))).unwrap_or(0) >= number);
+        prop_assert!(u64::MAX.checked_shr(64 - u32::from(number_width(number))).unwrap_or(0) >= number);
     }
 }
 
@@ -66,5 +66,5 @@ fn a_run_is_no_list_of_the_same() {
     let mut packed = Vec::new();
     put_hybrid(&mut packed, 14, &[9; 16_384]);
     assert!(packed.len() < 8, "{packed:?}");
-    assert_eq!([0, 1, 2, 255, 256].map(width_of), [0, 1, 2, 8, 9]);
+    assert_eq!([0, 1, 2, 255, 256].map(number_width), [0, 1, 2, 8, 9]);
 }

@@ -4,7 +4,7 @@ use arrow_array::{Array, StringArray, new_null_array};
 use arrow_schema::DataType;
 
 fn are_varied(column: &dyn Array) -> bool {
-    is_varied(&Values::of(column).unwrap())
+    is_varied(&Values::from_column(column).unwrap())
 }
 
 fn strings(count: usize, distinct: usize) -> StringArray {

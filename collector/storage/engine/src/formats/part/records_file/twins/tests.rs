@@ -22,15 +22,16 @@ fn layout() -> Arc<Layout> {
 
 /// Moments whose nanoseconds do not pack, from this second on.
 fn times(first: i64) -> Vec<i64> {
-    let time = |second: i64| second * 1_000_000_000 + second * second % 999_983 * 997;
-    (first..first + RECORDS).map(time).collect()
+    (first..first + RECORDS).map(|second| second * 1_000_000_000 + second * second % 999_983 * 997).collect()
 }
 
 /// A part of records that were observed so long after their times.
 fn part(disk: &Arc<FaultyDisk>, number: i64, delay: i64) -> (Part, u64) {
     let times = times(number * RECORDS);
     let mut attributes = AttributeEntries::default();
-    times.iter().for_each(|_| attributes.end_record());
+    for _ in times.iter() {
+        attributes.end_record();
+    }
     let observed: ArrayRef = Arc::new(Int64Array::from_iter_values(times.iter().map(|time| time + delay)));
     let new = NewBatch {
         sequence: (0..).map(|row| (number * RECORDS).unsigned_abs() + row).take(times.len()).collect(),
@@ -57,7 +58,8 @@ fn dir(number: i64) -> PathBuf {
 fn check(disk: &Arc<FaultyDisk>, number: i64, part: &Part, times: &[i64], delay: i64) {
     part.verify().unwrap();
     let observed: Vec<i64> = times.iter().map(|time| time + delay).collect();
-    let (mut own_times, mut own_observed) = (Vec::new(), Vec::new());
+    let mut own_times = Vec::new();
+    let mut own_observed = Vec::new();
     for group in part.groups().unwrap() {
         let batch = group.open();
         own_times.extend_from_slice(batch.times());
@@ -68,7 +70,8 @@ fn check(disk: &Arc<FaultyDisk>, number: i64, part: &Part, times: &[i64], delay:
     let file = disk.open(&dir(number).join("records.parquet"), OpenMode::Read).unwrap();
     let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
     file.read_exact_at(&mut bytes, 0).unwrap();
-    let (mut library_times, mut library_observed) = (Vec::new(), Vec::new());
+    let mut library_times = Vec::new();
+    let mut library_observed = Vec::new();
     for batch in ParquetRecordBatchReaderBuilder::try_new(bytes::Bytes::from(bytes)).unwrap().build().unwrap() {
         let batch = batch.unwrap();
         let column = |name: &str| batch.column_by_name(name).unwrap().clone();
@@ -88,7 +91,9 @@ fn records_that_were_observed_at_their_own_time_store_it_once_and_merges_keep_th
     check(&disk, 0, &late, &times(0), 1);
     check(&disk, 1, &first, &times(RECORDS), 0);
 
-    let (inputs, hidden, settings) = ([&first, &second], HiddenSequences::default(), PartSettings::MERGED);
+    let inputs = [&first, &second];
+    let hidden = HiddenSequences::default();
+    let settings = PartSettings::MERGED;
     let made = merge_parts(&*disk, &dir(3), &layout(), &inputs, &hidden, &settings, &|| false).unwrap();
     assert_eq!(made.spliced, 2, "as they were packed");
     let files = made.written.unwrap().files;

@@ -10,14 +10,14 @@ use crate::limits::HIDDEN_PER_DELETE_MAX;
 use basics::ignore_error;
 use proptest::prelude::*;
 use std::cell::RefCell;
-use testkit::faulty_disk::{FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, UnsyncedFate};
 
 /// A moment at which every delete is old enough.
 const LATER: Timestamp = Timestamp(400 * DAY);
 
 /// One thing that happens to a store.
 #[derive(Debug, Clone)]
-enum Deed {
+enum StoreOperation {
     Append(Request),
     Seal,
     Merge,
@@ -46,25 +46,24 @@ impl Model {
         TENANTS.into_iter().map(|tenant| self.visible(tenant, &self.deleted)).collect()
     }
 
-    fn perform(&mut self, store: &PartStore, deed: &Deed) {
+    fn perform(&mut self, store: &PartStore, deed: &StoreOperation) {
         match deed {
-            Deed::Append(request) => {
+            StoreOperation::Append(request) => {
                 append(store, self.requests.len() as u64, *request);
                 self.requests.push(*request);
             }
-            Deed::Seal => {
+            StoreOperation::Seal => {
                 store.freeze(self.requests.len() as u64);
                 twice(|| store.seal().map(drop));
             }
-            Deed::Merge => {
-                let merge_all = || {
+            StoreOperation::Merge => {
+                twice(|| {
                     while store.merge_picked(&first_several, &|| false)? != MergeOutcome::Idle {}
                     Ok(())
-                };
-                twice(merge_all);
+                });
             }
-            Deed::Remove => twice(|| remove_all(store)),
-            Deed::Delete(tenant, divisor, rest) => {
+            StoreOperation::Remove => twice(|| remove_all(store)),
+            StoreOperation::Delete(tenant, divisor, rest) => {
                 let tenant = TENANTS[*tenant];
                 let known = self.visible(tenant, &self.deleted);
                 let found = known.into_iter().filter(|sequence| sequence % divisor == *rest);
@@ -102,7 +101,8 @@ fn remove_all(store: &PartStore) -> Result<(), StoreError> {
 
 fn delete(store: &PartStore, tenant: TenantId, sequences: Vec<u64>) -> Result<u64, StoreError> {
     let next = sequences.iter().max().map_or(0, |last| last + 1);
-    let (time_min, time_max) = (Timestamp(0), Timestamp(9 * DAY));
+    let time_min = Timestamp(0);
+    let time_max = Timestamp(9 * DAY);
     store.hide(DeletedRecords { tenant, sequences, time_min, time_max, next, now: Timestamp(0) })
 }
 
@@ -127,11 +127,14 @@ fn tombstone_files(disk: &FaultyDisk) -> usize {
     disk.list(&Path::new(DIR).join("tombstones")).unwrap().len()
 }
 
-fn append_some(times: &[(usize, i64)]) -> Vec<Deed> {
-    times.iter().map(|(tenant, time)| Deed::Append(Request { tenant: TENANTS[*tenant], time: *time })).collect()
+fn append_some(times: &[(usize, i64)]) -> Vec<StoreOperation> {
+    times
+        .iter()
+        .map(|(tenant, time)| StoreOperation::Append(Request { tenant: TENANTS[*tenant], time: *time }))
+        .collect()
 }
 
-fn perform_all(store: &PartStore, model: &mut Model, deeds: &[Deed]) {
+fn perform_all(store: &PartStore, model: &mut Model, deeds: &[StoreOperation]) {
     for deed in deeds {
         model.perform(store, deed);
         assert_eq!(all_visible(store), model.all_visible(), "behind {deed:?}");
@@ -139,14 +142,20 @@ fn perform_all(store: &PartStore, model: &mut Model, deeds: &[Deed]) {
 }
 
 /// Deletes from head and parts, and removals that rewrite, merge and empty parts.
-fn workload() -> Vec<Deed> {
+fn workload() -> Vec<StoreOperation> {
     let mut deeds = append_some(&[(0, 10), (0, 11), (1, 12), (0, DAY)]);
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     deeds.extend(append_some(&[(0, 13), (1, 14), (0, 15)]));
     // Of tenant 0 positions 0 and 3 in parts, 4 and 6 in the head: 0, 4, 6 go, then 3.
-    deeds.extend([Deed::Delete(0, 2, 0), Deed::Seal, Deed::Delete(0, 3, 0), Deed::Merge, Deed::Remove]);
+    deeds.extend([
+        StoreOperation::Delete(0, 2, 0),
+        StoreOperation::Seal,
+        StoreOperation::Delete(0, 3, 0),
+        StoreOperation::Merge,
+        StoreOperation::Remove,
+    ]);
     deeds.extend(append_some(&[(0, 16), (1, 17)]));
-    deeds.extend([Deed::Delete(1, 1, 0), Deed::Seal, Deed::Remove]);
+    deeds.extend([StoreOperation::Delete(1, 1, 0), StoreOperation::Seal, StoreOperation::Remove]);
     deeds
 }
 
@@ -172,18 +181,18 @@ fn a_delete_of_records_in_memory_outlives_a_kill_and_the_replay() {
     {
         let store = open(&disk).unwrap();
         perform_all(&store, &mut model, &append_some(&[(0, 1), (0, 2), (0, 3)]));
-        perform_all(&store, &mut model, &[Deed::Delete(0, 3, 1)]);
+        perform_all(&store, &mut model, &[StoreOperation::Delete(0, 3, 1)]);
     }
-    disk.cut_power(Unsynced::Lost);
+    disk.cut_power(UnsyncedFate::Lost);
     disk.start_again();
     let store = open(&disk).unwrap();
     // Nothing of it is replayed yet: the tombstone must not go for lack of records.
     remove_all(&store).unwrap();
     replay(&store, &model.requests);
     assert_eq!(visible(&store, TENANTS[0]), [0, 2]);
-    perform_all(&store, &mut model, &[Deed::Remove, Deed::Seal]);
+    perform_all(&store, &mut model, &[StoreOperation::Remove, StoreOperation::Seal]);
     assert_eq!(sequences(&store, TENANTS[0]), [0, 1, 2], "a seal keeps them, hidden");
-    perform_all(&store, &mut model, &[Deed::Remove]);
+    perform_all(&store, &mut model, &[StoreOperation::Remove]);
     assert_eq!((sequences(&store, TENANTS[0]), tombstone_files(&disk)), (vec![0, 2], 0));
 }
 
@@ -206,9 +215,9 @@ fn a_merge_that_began_before_a_delete_does_not_bring_its_records_back() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = open(&disk).unwrap();
     let mut deeds = append_some(&[(0, 1), (0, 2)]);
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     deeds.extend(append_some(&[(0, 3)]));
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     perform_all(&store, &mut Model::default(), &deeds);
     let is_done = RefCell::new(false);
     let merged = store.merge_picked(&first_several, &|| {
@@ -229,7 +238,7 @@ fn a_removal_waits_a_minute_and_takes_what_was_deleted_meanwhile_with_it() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = open(&disk).unwrap();
     let mut deeds = append_some(&[(0, 1), (0, 2), (0, 3)]);
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     perform_all(&store, &mut Model::default(), &deeds);
     delete(&store, TENANTS[0], vec![0]).unwrap();
     let merge = |seconds| store.merge(Timestamp::from_seconds(seconds), &|| false).unwrap();
@@ -246,10 +255,12 @@ fn a_tombstone_whose_removal_is_not_due_yet_stays_while_another_goes() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = open(&disk).unwrap();
     let mut deeds = append_some(&[(0, 1), (1, 2)]);
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     perform_all(&store, &mut Model::default(), &deeds);
     delete(&store, TENANTS[0], vec![0]).unwrap();
-    let (time_min, time_max, tenant) = (Timestamp(0), Timestamp(9), TENANTS[1]);
+    let time_min = Timestamp(0);
+    let time_max = Timestamp(9);
+    let tenant = TENANTS[1];
     store.hide(DeletedRecords { tenant, sequences: vec![1], time_min, time_max, next: 2, now: LATER }).unwrap();
     remove_all(&store).unwrap();
     assert_eq!((sequences(&store, TENANTS[0]), tombstone_files(&disk)), (vec![], 1), "the older one is done with");
@@ -265,7 +276,7 @@ fn a_part_in_quarantine_keeps_the_tombstone_that_hides_its_records() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = open(&disk).unwrap();
     let mut deeds = append_some(&[(0, 1), (0, 2)]);
-    deeds.push(Deed::Seal);
+    deeds.push(StoreOperation::Seal);
     perform_all(&store, &mut Model::default(), &deeds);
     delete(&store, TENANTS[0], vec![1]).unwrap();
     let part = store.snapshot(TENANTS[0]).parts()[0].clone();
@@ -303,8 +314,8 @@ fn a_damaged_tombstone_stops_the_start_and_is_named() {
         perform_all(&store, &mut Model::default(), &append_some(&[(0, 1), (0, 2)]));
         delete(&store, TENANTS[0], vec![1]).unwrap();
     }
-    let path = path_of(Path::new(DIR), TombstoneId(1));
-    let whole = disk.bytes_of(&path);
+    let path = file_path(Path::new(DIR), TombstoneId(1));
+    let whole = disk.bytes(&path);
     disk.flip(&path, 33, 1);
     let error = open(&disk).unwrap_err();
     assert_eq!(error.class(), basics::ErrorClass::Corrupt);
@@ -317,13 +328,13 @@ fn a_damaged_tombstone_stops_the_start_and_is_named() {
     open(&disk).unwrap();
 }
 
-fn deed() -> impl Strategy<Value = Deed> {
+fn deed() -> impl Strategy<Value = StoreOperation> {
     prop_oneof![
-        5 => (0..2usize, 0..3 * DAY).prop_map(|(tenant, time)| Deed::Append(Request { tenant: TENANTS[tenant], time })),
-        2 => Just(Deed::Seal),
-        1 => Just(Deed::Merge),
-        2 => (0..2usize, 1..6u64, 0..6u64).prop_map(|(tenant, divisor, rest)| Deed::Delete(tenant, divisor, rest % divisor)),
-        2 => Just(Deed::Remove),
+        5 => (0..2usize, 0..3 * DAY).prop_map(|(tenant, time)| StoreOperation::Append(Request { tenant: TENANTS[tenant], time })),
+        2 => Just(StoreOperation::Seal),
+        1 => Just(StoreOperation::Merge),
+        2 => (0..2usize, 1..6u64, 0..6u64).prop_map(|(tenant, divisor, rest)| StoreOperation::Delete(tenant, divisor, rest % divisor)),
+        2 => Just(StoreOperation::Remove),
     ]
 }
 
@@ -338,13 +349,13 @@ proptest! {
         let mut model = Model::default();
         let (before, after) = deeds.split_at(kill_at.min(deeds.len()));
         perform_all(&open(&disk).unwrap(), &mut model, before);
-        disk.cut_power(Unsynced::Lost);
+        disk.cut_power(UnsyncedFate::Lost);
         disk.start_again();
         let store = open(&disk).unwrap();
         replay(&store, &model.requests);
         prop_assert_eq!(all_visible(&store), model.all_visible());
         perform_all(&store, &mut model, after);
-        perform_all(&store, &mut model, &[Deed::Seal, Deed::Remove]);
+        perform_all(&store, &mut model, &[StoreOperation::Seal, StoreOperation::Remove]);
         prop_assert_eq!(all_stored(&store), model.all_visible());
         prop_assert_eq!(tombstone_files(&disk), 0);
     }
@@ -359,21 +370,26 @@ mod suite_proofs {
             let disk = Arc::new(FaultyDisk::new(1));
             let store = open(&disk).unwrap();
             let mut model = Model::default();
-            workload().iter().for_each(|deed| model.perform(&store, deed));
+            for deed in workload().iter() {
+                model.perform(&store, deed);
+            }
             disk.calls()
         };
         let mut in_doubt = 0;
         for (call, kind) in calls.into_iter().enumerate() {
             for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
                 // A call that alters nothing leaves nothing to chance.
-                let lots = if kind.alters() { &[Unsynced::Lost, Unsynced::ByLot][..] } else { &[Unsynced::Lost] };
+                let lots =
+                    if kind.alters() { &[UnsyncedFate::Lost, UnsyncedFate::ByLot][..] } else { &[UnsyncedFate::Lost] };
                 for unsynced in lots.iter().copied() {
                     let what = format!("{fault:?} at {call} ({kind:?}), {unsynced:?}");
                     let disk = Arc::new(FaultyDisk::new(u64::try_from(call).unwrap()));
                     disk.fail_at(call, fault);
                     let mut model = Model::default();
                     if let Ok(store) = open(&disk) {
-                        workload().iter().for_each(|deed| model.perform(&store, deed));
+                        for deed in workload().iter() {
+                            model.perform(&store, deed);
+                        }
                         disk.fail_no_more();
                         if !disk.is_stopped() {
                             assert_eq!(all_visible(&store), model.all_visible(), "{what}, while it runs");
@@ -395,7 +411,9 @@ mod suite_proofs {
                         store.state().tombstones().len(),
                         "{what}: nothing is left over"
                     );
-                    [Deed::Seal, Deed::Remove].iter().for_each(|deed| model.perform(&store, deed));
+                    for deed in [StoreOperation::Seal, StoreOperation::Remove].iter() {
+                        model.perform(&store, deed);
+                    }
                     assert_eq!(all_stored(&store), model.all_visible(), "{what}: removed in the end");
                 }
             }

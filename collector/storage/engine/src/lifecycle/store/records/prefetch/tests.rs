@@ -22,7 +22,7 @@ fn three_parts(disk: &Arc<FaultyDisk>) -> PartStore {
 
 /// Bytes of its index that are read to ask a part about a word.
 fn read_for_a_word(part: &LivePart) -> u64 {
-    let before = BytesRead::of_this_thread();
+    let before = BytesRead::for_this_thread();
     let keys =
         text_index::required_word_keys(text_index::Needle { text: "17", is_open_start: false, is_open_end: false });
     for group in part.part().groups().unwrap() {
@@ -32,7 +32,7 @@ fn read_for_a_word(part: &LivePart) -> u64 {
         group.may_hold_value_letters(&[1]).unwrap();
         group.shape_count().unwrap();
     }
-    BytesRead::of_this_thread().since(before).index
+    BytesRead::for_this_thread().since(before).index
 }
 
 fn parts(store: &PartStore) -> Vec<Arc<LivePart>> {
@@ -49,9 +49,9 @@ fn what_was_read_ahead_is_not_read_again() {
     assert!(read_for_a_word(&parts(&store)[1]) > 0, "it was stopped");
     store.prefetch(&|| false);
     assert_eq!(parts(&store).iter().map(|part| read_for_a_word(part)).sum::<u64>(), 0);
-    let before = BytesRead::of_this_thread();
+    let before = BytesRead::for_this_thread();
     store.prefetch(&|| false);
-    assert_eq!(BytesRead::of_this_thread().since(before), BytesRead::default(), "once is enough");
+    assert_eq!(BytesRead::for_this_thread().since(before), BytesRead::default(), "once is enough");
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn a_part_whose_footer_is_damaged_is_reported() {
     drop(three_parts(&disk));
     let store = open(&disk).unwrap();
     let path = parts(&store)[2].part().dir().join("records.parquet");
-    let end = disk.bytes_of(&path).len() - 12;
+    let end = disk.bytes(&path).len() - 12;
     disk.flip(&path, u64::try_from(end).unwrap(), 1);
     store.prefetch(&|| false);
     let damaged: Vec<bool> = parts(&store).iter().map(|part| part.damage().is_some()).collect();

@@ -8,7 +8,7 @@ use crate::lifecycle::store::tests::{
 use crate::tests::new_layout;
 use basics::ignore_error;
 use std::path::PathBuf;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 fn store_of_three(disk: &Arc<FaultyDisk>) -> Vec<Request> {
     let store = open(disk).unwrap();
@@ -72,7 +72,7 @@ fn damaged_records_are_never_made_to_look_whole() {
     let disk = Arc::new(FaultyDisk::new(1));
     store_of_three(&disk);
     let path = file(2, "records.parquet");
-    let whole = disk.bytes_of(&path);
+    let whole = disk.bytes(&path);
     disk.take_away(&file(2, "index"));
     // The first four bytes are constant, and nothing is read from them.
     for byte in (4..whole.len()).step_by(37) {
@@ -92,7 +92,7 @@ fn a_damaged_list_of_words_is_reported_and_its_part_left_out_of_merges_until_it_
     let disk = Arc::new(FaultyDisk::new(1));
     let requests = store_of_three(&disk);
     let path = file(1, "index");
-    let whole = disk.bytes_of(&path);
+    let whole = disk.bytes(&path);
     // A byte that queries can do without: records are found, and only the words cannot be queried.
     let is_in_words = |byte: &usize| {
         disk.put(&path, &whole);
@@ -146,7 +146,7 @@ mod suite_proofs {
                 disk.fail_at(call, fault);
                 ignore_error(run(&disk), "the fault under test");
                 disk.fail_no_more();
-                disk.cut_power(Unsynced::Lost);
+                disk.cut_power(UnsyncedFate::Lost);
                 disk.start_again();
                 let report = run(&disk).unwrap_or_else(|error| panic!("{fault:?} at {call}: {error}"));
                 assert_eq!(report.unwrap().damaged, [], "{fault:?} at {call}");

@@ -4,13 +4,14 @@ use basics::{TenantId, Timestamp};
 use testkit::faulty_disk::FaultyDisk;
 
 fn write(disk: &FaultyDisk, path: &Path, sequences: &[u64]) -> Result<u32, basics::StateError> {
-    let content = content_of(sequences);
+    let content = encode_sequences(sequences);
     tombstones::FORMAT.write(disk, path, &[&content]).map(|()| crc32c::crc32c(&content))
 }
 
 #[test]
 fn a_tombstone_reads_its_own_file_and_no_damaged_foreign_or_missing_one() {
-    let (disk, path) = (FaultyDisk::new(1), Path::new("/t"));
+    let disk = FaultyDisk::new(1);
+    let path = Path::new("/t");
     let sequences = [0, 5, 6, u64::MAX];
     let tombstone = Tombstone {
         id: TombstoneId(3),

@@ -13,7 +13,7 @@ const QUANTILE_TOLERANCE: f64 = 0.15;
 
 /// Sorted rows of sorted cells.
 #[derive(Debug)]
-pub(super) struct Answer(Vec<Vec<Cell>>);
+pub(super) struct ResultTable(Vec<Vec<Cell>>);
 
 /// Numbers sort last, so that an estimate does not change the order of rows.
 #[derive(Debug, PartialEq, PartialOrd)]
@@ -23,25 +23,27 @@ enum Cell {
     Number(f64),
 }
 
-impl Answer {
-    pub(super) fn of_count(count: u64) -> Answer {
-        Answer(vec![vec![Cell::Number(count as f64)]])
+impl ResultTable {
+    pub(super) fn from_count(count: u64) -> ResultTable {
+        ResultTable(vec![vec![Cell::Number(count as f64)]])
     }
 
     /// Returns `None` for an error, and for an empty or partial result.
-    pub(super) fn read(language: Language, response: &str) -> Option<Answer> {
+    pub(super) fn read(language: Language, response: &str) -> Option<ResultTable> {
         let mut rows = match language {
             Language::Search | Language::Sql => native_rows(&response.parse().ok()?)?,
             Language::LogQl => loki_rows(&response.parse().ok()?)?,
             Language::LogsQl => response.lines().map(victoria_row).collect::<Option<_>>()?,
         };
-        rows.iter_mut().for_each(|row| sort(row));
+        for row in rows.iter_mut() {
+            sort(row);
+        }
         sort(&mut rows);
-        (!rows.is_empty()).then_some(Answer(rows))
+        (!rows.is_empty()).then_some(ResultTable(rows))
     }
 
     /// Compares the answer to `query` with the right one, and describes the first difference.
-    pub(super) fn difference(&self, right: &Answer, language: Language, query: &str) -> Option<String> {
+    pub(super) fn difference(&self, right: &ResultTable, language: Language, query: &str) -> Option<String> {
         if self.0.len() != right.0.len() {
             return Some(format!("{} rows instead of {}", self.0.len(), right.0.len()));
         }

@@ -24,7 +24,7 @@ const SLOT_BYTES: u64 = 256;
 pub struct Slot {
     /// How many there are.
     pub spans: u64,
-    /// How many there are in each step that has any, ascending; see [`step_of`].
+    /// How many there are in each step that has any, ascending; see [`duration_step`].
     pub steps: Vec<(u8, u64)>,
     /// The duration and the trace of the slowest one, if it failed or took noticeably long.
     pub example: Option<(i64, [u8; 16])>,
@@ -34,7 +34,9 @@ impl Slot {
     /// Adds other spans.
     pub fn absorb(&mut self, other: &Slot) {
         let mut from = 0;
-        other.steps.iter().for_each(|(step, count)| from = self.count(from, *step, *count));
+        for (step, count) in other.steps.iter() {
+            from = self.count(from, *step, *count);
+        }
         self.example = self.example.max(other.example);
     }
 
@@ -42,18 +44,18 @@ impl Slot {
     #[inline]
     fn count(&mut self, from: usize, step: u8, count: u64) -> usize {
         self.spans += count;
-        let place = from + self.steps[from..].iter().take_while(|(known, _)| *known < step).count();
-        match self.steps.get_mut(place) {
+        let index = from + self.steps[from..].iter().take_while(|(known, _)| *known < step).count();
+        match self.steps.get_mut(index) {
             Some((known, spans)) if *known == step => *spans += count,
-            _ => self.steps.insert(place, (step, count)),
+            _ => self.steps.insert(index, (step, count)),
         }
-        place
+        index
     }
 }
 
 /// Slots by class and time. A slot begins at a multiple of its width.
 #[derive(Debug)]
-pub struct Courses {
+pub struct TimeSeriesSet {
     width: i64,
     /// The first and the last time so far, if the width is to follow them.
     covered: Option<(i64, i64)>,
@@ -62,15 +64,15 @@ pub struct Courses {
     slots: u64,
 }
 
-impl Courses {
+impl TimeSeriesSet {
     /// Courses with slots of this many nanoseconds.
-    pub fn new(width: i64) -> Courses {
-        Courses { width, covered: None, by_class: Vec::new(), slots: 0 }
+    pub fn new(width: i64) -> TimeSeriesSet {
+        TimeSeriesSet { width, covered: None, by_class: Vec::new(), slots: 0 }
     }
 
     /// Courses whose slots widen as their spans cover more time.
-    pub(super) fn for_a_piece() -> Courses {
-        Courses { covered: Some((i64::MAX, i64::MIN)), ..Courses::new(WIDTHS[0].0) }
+    pub(super) fn for_a_piece() -> TimeSeriesSet {
+        TimeSeriesSet { covered: Some((i64::MAX, i64::MIN)), ..TimeSeriesSet::new(WIDTHS[0].0) }
     }
 
     /// The width of the slots that a piece stores whose spans began within this many nanoseconds.
@@ -91,7 +93,7 @@ impl Courses {
         for (row, class) in rows {
             let nanos = durations[*row];
             let slot = self.slot(*class, times[*row]);
-            slot.count(0, step_of(nanos), 1);
+            slot.count(0, duration_step(nanos), 1);
             let is_slowest = slot.example.is_none_or(|(slowest, _)| nanos >= slowest);
             if is_slowest && (nanos >= EXAMPLE_NANOS_MIN || classes[*class].is_error) {
                 let trace_id = trace_ids[*row];
@@ -103,12 +105,14 @@ impl Courses {
     /// Adds spans of one class that a database has counted in one slot.
     pub fn add_counted(&mut self, class: u32, counted: &crate::SlotCounts) {
         let slot = self.slot(class, counted.times.start.0);
-        counted.durations.iter().for_each(|(nanos, spans)| _ = slot.count(0, step_of(*nanos), *spans));
+        for (nanos, spans) in counted.durations.iter() {
+            _ = slot.count(0, duration_step(*nanos), *spans);
+        }
         slot.example = slot.example.max(counted.example);
     }
 
     /// Adds the counts of another worker, whose classes have these numbers here.
-    pub fn absorb(&mut self, other: &Courses, numbers: &[u32]) {
+    pub fn absorb(&mut self, other: &TimeSeriesSet, numbers: &[u32]) {
         for (class, start, slot) in other.iter() {
             self.slot(numbers[class as usize], start).absorb(slot);
         }
@@ -120,20 +124,23 @@ impl Courses {
         width.is_some_and(|width| width > 0 && self.width % width == 0)
     }
 
-    /// Adds a stored table that [`Courses::can_absorb`]; `None` for invalid bytes.
+    /// Adds a stored table that [`TimeSeriesSet::can_absorb`]; `None` for invalid bytes.
     pub fn absorb_table(&mut self, table: &[u8], classes: &mut Classes) -> Option<()> {
         let table = &mut TableReader(table);
-        let (width, first) = (table.number()?.cast_signed(), table.number()?.cast_signed());
+        let width = table.number()?.cast_signed();
+        let first = table.number()?.cast_signed();
         while !table.0.is_empty() {
             let class = classes.read(table)?;
             for _ in 0..table.count()? {
                 let start = first.checked_add(table.narrow()?.into())?.saturating_mul(width);
-                let (slot, steps) = (self.slot(class, start), table.count()?);
+                let slot = self.slot(class, start);
+                let steps = table.count()?;
                 slot.steps.reserve(steps.saturating_sub(slot.steps.len()));
-                let (mut step, mut place) = (0u8, 0);
+                let mut step = 0u8;
+                let mut index = 0;
                 for _ in 0..steps {
                     step = step.checked_add(u8::try_from(table.number()?).ok()?)?;
-                    place = slot.count(place, step, table.narrow()?.into());
+                    index = slot.count(index, step, table.narrow()?.into());
                 }
                 if let Ok(trace_id) = <[u8; 16]>::try_from(table.text()?) {
                     slot.example = slot.example.max(Some((table.number()?.cast_signed(), trace_id)));
@@ -145,7 +152,9 @@ impl Courses {
 
     /// Forgets the slots of other classes.
     pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
-        (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)).for_each(|(_, slots)| slots.clear());
+        for (_, slots) in (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)) {
+            slots.clear();
+        }
     }
 
     /// Each slot with its class and its start, by class and time.
@@ -155,9 +164,10 @@ impl Courses {
         })
     }
 
-    /// Like [`Courses::iter`], leaving no slots.
+    /// Like [`TimeSeriesSet::iter`], leaving no slots.
     pub fn drain(&mut self) -> impl Iterator<Item = (u32, i64, Slot)> + use<> {
-        let (width, by_class) = (self.width, std::mem::replace(self, Courses::new(self.width)).by_class);
+        let width = self.width;
+        let by_class = std::mem::replace(self, TimeSeriesSet::new(self.width)).by_class;
         (0..).zip(by_class).flat_map(move |(class, slots)| {
             slots.into_iter().map(move |(number, slot)| (class, number.saturating_mul(width), slot))
         })
@@ -187,7 +197,9 @@ impl Courses {
                     before = *step;
                 }
                 table.text(slot.example.as_ref().map_or(&[], |(_, trace_id)| trace_id));
-                slot.example.iter().for_each(|(nanos, _)| table.number(nanos.cast_unsigned()));
+                for (nanos, _) in slot.example.iter() {
+                    table.number(nanos.cast_unsigned());
+                }
             }
         }
         table.0
@@ -199,24 +211,25 @@ impl Courses {
         if class as usize >= self.by_class.len() {
             self.by_class.resize_with(class as usize + 1, Vec::new);
         }
-        let (slots, number) = (&mut self.by_class[class as usize], time.div_euclid(self.width));
-        let place = match slots.last() {
+        let slots = &mut self.by_class[class as usize];
+        let number = time.div_euclid(self.width);
+        let index = match slots.last() {
             Some((last, _)) if *last <= number => slots.len() - usize::from(*last == number),
             _ => slots.partition_point(|(known, _)| *known < number),
         };
-        if slots.get(place).is_none_or(|(known, _)| *known != number) {
-            slots.insert(place, (number, Slot::default()));
+        if slots.get(index).is_none_or(|(known, _)| *known != number) {
+            slots.insert(index, (number, Slot::default()));
             self.slots += 1;
         }
-        &mut slots[place].1
+        &mut slots[index].1
     }
 
     fn widen_for(&mut self, times: impl Iterator<Item = i64>) {
         let Some(covered) = self.covered else { return };
         let (first, last) = times.fold(covered, |(first, last), time| (first.min(time), last.max(time)));
-        let width = Courses::stored_width(last.saturating_sub(first));
+        let width = TimeSeriesSet::stored_width(last.saturating_sub(first));
         if width > self.width {
-            let narrow = std::mem::replace(self, Courses::new(width));
+            let narrow = std::mem::replace(self, TimeSeriesSet::new(width));
             for (class, start, slot) in narrow.iter() {
                 self.slot(class, start).absorb(slot);
             }
@@ -227,7 +240,7 @@ impl Courses {
 
 /// The step of a duration. There are four for each doubling.
 #[inline]
-pub fn step_of(nanos: i64) -> u8 {
+pub fn duration_step(nanos: i64) -> u8 {
     let nanos = u64::try_from(nanos).unwrap_or(0).max(4);
     let doubles = u64::BITS - 1 - nanos.leading_zeros();
     let quarter = (nanos >> (doubles - 2)) & 3;
@@ -236,7 +249,8 @@ pub fn step_of(nanos: i64) -> u8 {
 
 /// The shortest duration of a step.
 pub fn nanos_of_step(step: u8) -> i64 {
-    let (doubles, quarter) = (u32::from(step) / 4, u64::from(step) % 4);
+    let doubles = u32::from(step) / 4;
+    let quarter = u64::from(step) % 4;
     let nanos = (4 + quarter).checked_shl(doubles.saturating_sub(2)).unwrap_or(u64::MAX);
     i64::try_from(nanos).unwrap_or(i64::MAX)
 }

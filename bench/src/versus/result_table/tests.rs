@@ -1,8 +1,8 @@
 use super::*;
 
 fn agrees(query: &str, response: &str) -> bool {
-    let ours = Answer::read(Language::Search, r#"{"rows":[["/a",100]],"cut_short":null}"#).unwrap();
-    Answer::read(Language::LogsQl, response).unwrap().difference(&ours, Language::LogsQl, query).is_none()
+    let ours = ResultTable::read(Language::Search, r#"{"rows":[["/a",100]],"cut_short":null}"#).unwrap();
+    ResultTable::read(Language::LogsQl, response).unwrap().difference(&ours, Language::LogsQl, query).is_none()
 }
 
 #[test]
@@ -17,6 +17,6 @@ fn only_an_estimate_may_differ() {
 #[test]
 fn an_empty_or_partial_result_is_no_answer() {
     for response in [r#"{"rows":[]}"#, r#"{"rows":[[1]],"cut_short":"memory"}"#] {
-        assert!(Answer::read(Language::Search, response).is_none(), "{response}");
+        assert!(ResultTable::read(Language::Search, response).is_none(), "{response}");
     }
 }

@@ -1,13 +1,13 @@
 //! One figure over the numbers of one group. All are exact; what is remembered for them is charged.
 
 use super::exact_sum::ExactSum;
-use crate::scan::Held;
+use crate::scan::HeldMemory;
 use filter::{Number, Stop};
 use std::cmp::Ordering;
 
 /// A figure so far.
 #[derive(Debug, Clone)]
-pub(super) enum Figure {
+pub(super) enum Statistic {
     Sum(ExactSum),
     Average(ExactSum),
     Min(Option<Number>),
@@ -19,22 +19,22 @@ pub(super) enum Figure {
     },
 }
 
-impl Figure {
+impl Statistic {
     #[inline(always)]
-    pub(super) fn add(&mut self, number: Number, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn add(&mut self, number: Number, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         match self {
-            Figure::Sum(sum) | Figure::Average(sum) => sum.add(number, held)?,
-            Figure::Min(least) => {
+            Statistic::Sum(sum) | Statistic::Average(sum) => sum.add(number, held)?,
+            Statistic::Min(least) => {
                 if least.is_none_or(|least| order(number, least).is_lt()) {
                     *least = Some(number);
                 }
             }
-            Figure::Max(greatest) => {
+            Statistic::Max(greatest) => {
                 if greatest.is_none_or(|greatest| order(number, greatest).is_gt()) {
                     *greatest = Some(number);
                 }
             }
-            Figure::Quantile { numbers: [ints, doubles], .. } => {
+            Statistic::Quantile { numbers: [ints, doubles], .. } => {
                 let (numbers, number) = match number {
                     Number::Int(number) => (ints, number),
                     Number::Double(number) => (doubles, sortable(number.to_bits().cast_signed())),
@@ -47,17 +47,21 @@ impl Figure {
     }
 
     /// Adds another figure of the same function.
-    pub(super) fn absorb(&mut self, other: &Figure, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn absorb(&mut self, other: &Statistic, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         match (self, other) {
-            (Figure::Sum(sum), Figure::Sum(more)) | (Figure::Average(sum), Figure::Average(more)) => {
+            (Statistic::Sum(sum), Statistic::Sum(more)) | (Statistic::Average(sum), Statistic::Average(more)) => {
                 sum.absorb(more, held)
             }
-            (own, Figure::Min(number) | Figure::Max(number)) => number.map_or(Ok(()), |number| own.add(number, held)),
-            (Figure::Quantile { numbers, .. }, Figure::Quantile { numbers: more, .. }) => numbers
-                .iter_mut()
-                .zip(more)
-                .try_for_each(|(own, more)| held.reserve(own, more.len()).map(|()| own.extend(more))),
-            (_, Figure::Sum(_) | Figure::Average(_) | Figure::Quantile { .. }) => {
+            (total, Statistic::Min(number) | Statistic::Max(number)) => {
+                number.map_or(Ok(()), |number| total.add(number, held))
+            }
+            (Statistic::Quantile { numbers, .. }, Statistic::Quantile { numbers: more, .. }) => {
+                for (total, more) in numbers.iter_mut().zip(more) {
+                    held.reserve(total, more.len()).map(|()| total.extend(more))?;
+                }
+                Ok(())
+            }
+            (_, Statistic::Sum(_) | Statistic::Average(_) | Statistic::Quantile { .. }) => {
                 unreachable!("both are of one function")
             }
         }
@@ -66,10 +70,10 @@ impl Figure {
     /// `None` without numbers.
     pub(super) fn finish(&mut self) -> Option<Number> {
         match self {
-            Figure::Sum(sum) => sum.total(),
-            Figure::Average(sum) => sum.average().map(Number::Double),
-            Figure::Min(number) | Figure::Max(number) => *number,
-            Figure::Quantile { share, numbers } => quantile(numbers, *share),
+            Statistic::Sum(sum) => sum.total(),
+            Statistic::Average(sum) => sum.average().map(Number::Double),
+            Statistic::Min(number) | Statistic::Max(number) => *number,
+            Statistic::Quantile { share, numbers } => quantile(numbers, *share),
         }
     }
 }
@@ -84,22 +88,22 @@ fn quantile([ints, doubles]: &mut [Vec<i64>; 2], share: f64) -> Option<Number> {
         reason = "a share from 0 to 1 of a count that fits memory"
     )]
     let rank = (share * count as f64).ceil() as usize;
-    let place = rank.saturating_sub(1).min(last);
+    let index = rank.saturating_sub(1).min(last);
     let double = |bits: i64| Number::Double(f64::from_bits(sortable(bits).cast_unsigned()));
     if doubles.is_empty() {
-        return Some(Number::Int(*ints.select_nth_unstable(place).1));
+        return Some(Number::Int(*ints.select_nth_unstable(index).1));
     }
     if ints.is_empty() {
-        return Some(double(*doubles.select_nth_unstable(place).1));
+        return Some(double(*doubles.select_nth_unstable(index).1));
     }
     // The result is among the greatest of each list, which are few for the usual shares.
-    let above = last - place;
+    let above = last - index;
     let mut ints = descending(ints, above).map(Number::Int).peekable();
     let mut doubles = descending(doubles, above).map(double).peekable();
-    let next = || {
+    std::iter::from_fn(|| {
         ints.next_if(|int| doubles.peek().is_none_or(|double| order(*int, *double).is_gt())).or_else(|| doubles.next())
-    };
-    std::iter::from_fn(next).nth(above)
+    })
+    .nth(above)
 }
 
 /// The greatest of at least one number, and the `more` next ones.
