@@ -68,6 +68,7 @@ const RULES: &[Rule] = &[
     Rule { name: "crates without I/O are plain synchronous Rust", check: groups::synchronous },
     Rule { name: "the crates of web/ stay small", check: groups::web_crates_are_small },
     Rule { name: "modules form no large cycle", check: cycles::no_large_cycles },
+    Rule { name: "layers import downwards", check: cycles::layers },
     Rule { name: "large outside crates stay in their places", check: confined::in_their_places },
     Rule { name: "a crate is named after its folder", check: manifests::names },
     Rule { name: "versions and features live in the root", check: manifests::versions },

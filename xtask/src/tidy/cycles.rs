@@ -1,4 +1,4 @@
-//! Refuses large import cycles between the top-level modules of a crate.
+//! Refuses large import cycles between the top-level modules of a crate, and imports against its layers.
 //!
 //! A module imports another when its product code, or that of a module inside it, has a path through the crate's root.
 //! A name that the root imports counts for the module that it comes from.
@@ -13,6 +13,14 @@ use super::tree::Tree;
 
 /// Recursive code, such as a parser and its grammar rules, needs a few modules that import each other.
 const CYCLE_MODULES_MAX: usize = 4;
+
+/// A crate's folder, one of its modules, and a module that it may not import, directly or through others.
+const LAYERS: &[(&str, &str, &str)] = &[
+    ("collector/storage/engine", "formats", "lifecycle"),
+    ("outrigger", "client", "commands"),
+    ("outrigger", "output", "commands"),
+    ("outrigger", "server", "commands"),
+];
 
 /// The modules that each module imports.
 type Graph<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
@@ -29,6 +37,20 @@ pub(super) fn no_large_cycles(tree: &Tree) -> Vec<Finding> {
                 cycle.join(", ")
             );
             findings.push(Finding::new(member.manifest_path(), message));
+        }
+    }
+    findings
+}
+
+/// Finds the imports that [`LAYERS`] forbids. Two layers would form a cycle of only two modules, however many files they have.
+pub(super) fn layers(tree: &Tree) -> Vec<Finding> {
+    let files = tree.rust_files();
+    let mut findings = Vec::new();
+    for (folder, lower, upper) in LAYERS {
+        let graph = import_graph(&format!("{folder}/src/"), &files);
+        if reachable(&graph, lower).contains(upper) {
+            let message = format!("`{lower}` imports `{upper}`; move what it needs out of `{upper}`");
+            findings.push(Finding::new(format!("{folder}/src/{lower}.rs"), message));
         }
     }
     findings

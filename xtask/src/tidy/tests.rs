@@ -98,6 +98,7 @@ fn sound() -> Tree {
     }
     put("collector/codecs/src/lib.rs", WIRE);
     put("cache-proxy/resp/src/lib.rs", WIRE);
+    put("outrigger/src/commands.rs", "//! Commands.\nuse crate::client::Item;\n");
     put(
         "collector/codecs/src/properties.rs",
         "use std::env;\n#[test]\nfn seeds_are_read() { env::var(\"SEED\").ok(); }\n",
@@ -310,6 +311,11 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ("the crates of web/ stay small", Lines("collector/web/api/src/all.rs", 9_000), "collector/web/api/Cargo.toml"),
     ("modules form no large cycle", Cycle("base/wal/src", 5), "base/wal/Cargo.toml"),
     ("one statement does one thing", Append("base/wal/src/log.rs", "let (a, b) = (1, 2);"), "base/wal/src/log.rs"),
+    (
+        "layers import downwards",
+        File("outrigger/src/client.rs", "//! Client.\nuse crate::commands::Item;\n"),
+        "outrigger/src/client.rs",
+    ),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
     ("file names are descriptive", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
