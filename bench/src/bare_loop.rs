@@ -168,7 +168,7 @@ impl Worker {
         }
         if batch.iter().all(|(body, _)| body.len() <= COPIED_BYTES_MAX) {
             self.copied.clear();
-            for (body, _) in batch.iter() {
+            for (body, _) in batch {
                 self.copied.extend_from_slice(body);
             }
             self.file.write_all_at(&self.copied, self.at)?;

@@ -62,7 +62,7 @@ pub fn run(only: Option<&str>) -> io::Result<()> {
         stats.extend(measured.map(|(statistic, value)| (format!("{name}_{statistic}"), format!("{value:.2}"))));
     }
     if only.is_some() {
-        for (name, value) in stats.iter() {
+        for (name, value) in &stats {
             report.line(&format!("{name}={value}"));
         }
         return Ok(());

@@ -81,11 +81,14 @@ impl Servers {
         let dir = scratch_dir()?;
         let clickhouse = ClickHouse::start(dir.path(), shards)?;
         let mut command = Command::new(binary_path());
-        command.args(["data", "clickhouse-schema"]).args(["--cluster", CLUSTER].into_iter().filter(|_| shards > 1));
+        command.args(["data", "clickhouse-schema"]);
+        if shards > 1 {
+            command.args(["--cluster", CLUSTER]);
+        }
         let schema = String::from_utf8(command.output()?.stdout).map_err(io::Error::other)?;
         for node in &clickhouse.nodes {
             for sql in schema.split_terminator(";\n") {
-                node.sql(sql).map(drop)?;
+                node.sql(sql)?;
             }
         }
         Ok(Servers { clickhouse, dir })

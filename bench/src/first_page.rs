@@ -100,12 +100,12 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     for query in 0..QUERIES.len() {
         measure(&mut run, &mut builds, query, hour)?;
     }
-    for build in builds.iter_mut() {
+    for build in &mut builds {
         build.add_stats();
     }
     let Build { process, logs, mut stats, responses, .. } = builds.pop().expect("this build was started");
     for before in builds {
-        for (name, value) in before.stats.iter() {
+        for (name, value) in &before.stats {
             run.report.line(&format!("before: {name} {value}"));
         }
         before.process.terminate(TIMEOUT).map_err(io::Error::other)?;
@@ -216,9 +216,10 @@ pub(crate) fn check_findings(response: &Value) -> io::Result<()> {
     let failing = service_name(FAILING);
     ["faults", "patterns", "releases"].into_iter().try_for_each(|kind| {
         let services: Vec<&str> = list(&response[kind]).iter().filter_map(|found| found["service"].as_str()).collect();
-        match services.contains(&failing.as_str()) {
-            true => Ok(()),
-            false => Err(io::Error::other(format!("the {kind} of the findings name {services:?}, but not {failing}"))),
+        if services.contains(&failing.as_str()) {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!("the {kind} of the findings name {services:?}, but not {failing}")))
         }
     })
 }
@@ -232,9 +233,10 @@ fn check_exceptions(response: &Value, traces: &FleetTraces) -> io::Result<()> {
         .sum();
     let [_, failed] = traces.known.requests[&vec![service_name(FAILING)]];
     // The requests of one trace that throw in the same place within a second count once.
-    match (failed * 9 / 10..=failed).contains(&counted) {
-        true => Ok(()),
-        false => Err(io::Error::other(format!("{failed} requests have thrown, but the groups count {counted}"))),
+    if (failed * 9 / 10..=failed).contains(&counted) {
+        Ok(())
+    } else {
+        Err(io::Error::other(format!("{failed} requests have thrown, but the groups count {counted}")))
     }
 }
 

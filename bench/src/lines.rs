@@ -57,7 +57,7 @@ fn compare(settings: &LineSettings, before: &Path) -> io::Result<()> {
     let mut run = DayRun::begin("lines", "logs", &day_settings, dir)?;
     run.say("reading lines");
     let lines = Lines::read(&settings.lines, settings.records, yesterday())?;
-    for line in lines.describe().iter() {
+    for line in &lines.describe() {
         run.report.line(line);
     }
     let before = store(&mut run, "before", Some(before), dir, &lines)?;

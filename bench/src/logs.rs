@@ -115,7 +115,7 @@ fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, qu
     run.phase("live load", process);
     match live::measure(process, queries, day_range(fleet), now(), per_second) {
         Ok(live) => {
-            for line in live.lines.iter() {
+            for line in &live.lines {
                 run.report.line(line);
             }
             run.put("visible_ms_p99", format!("{:.2}", millis(live.visible_p99)));

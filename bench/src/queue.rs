@@ -87,7 +87,7 @@ pub fn run(part: Option<&str>) -> io::Result<()> {
     }
     let stats: Vec<(&str, String)> = stats.into_iter().map(|(name, value)| (name, format!("{value:.2}"))).collect();
     if part.is_some() {
-        for (name, value) in stats.iter() {
+        for (name, value) in &stats {
             report.line(&format!("{name}={value}"));
         }
         return Ok(());

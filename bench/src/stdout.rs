@@ -53,9 +53,10 @@ pub fn run() -> io::Result<()> {
         let stored = run.store_in(&plan.data_dir, &process, &Records { form, records, start: yesterday() })?;
         let errors = search_all(process.web, "level:error trace_id:* exception.type:*")?.records.len() as u64;
         process.terminate(TIMEOUT).map_err(io::Error::other)?;
-        match errors == records.div_ceil(ERROR_EVERY) {
-            true => Ok(stored),
-            false => Err(io::Error::other(format!("{form:?}: {errors} errors were found among {records} records"))),
+        if errors == records.div_ceil(ERROR_EVERY) {
+            Ok(stored)
+        } else {
+            Err(io::Error::other(format!("{form:?}: {errors} errors were found among {records} records")))
         }
     };
     let fields = measure(Form::Fields)?;
@@ -143,7 +144,7 @@ impl Records {
             attributes.push(("exception.message", text("Read timed out")));
             attributes.push(("exception.stacktrace", text(&STACK.join("\n\t"))));
         }
-        for (key, value) in attributes.iter() {
+        for (key, value) in &attributes {
             put_message(&mut out, 6, &attribute(key, value));
         }
         put_bytes(&mut out, 9, &trace.to_be_bytes());

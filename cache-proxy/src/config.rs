@@ -254,8 +254,7 @@ impl CacheProxyConfig {
             if *durable && self.backend.url.is_some() {
                 check.refuse(&[&key("durable")], "durable keys require the embedded cache", WITHOUT_BACKEND);
             }
-            let is_plain = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '-' | '_' | '.');
-            if name.is_empty() || name.len() > 64 || !name.chars().all(is_plain) {
+            if name.is_empty() || name.len() > 64 || !name.chars().all(is_namespace_char) {
                 let key = format!("cache.namespaces[{index}].name");
                 check.refuse(
                     &[&key],
@@ -301,9 +300,7 @@ impl CacheProxyConfig {
                     "a key prefix without a star, such as shop:",
                 );
             }
-            let is_plain = |sign: char| sign.is_ascii_alphanumeric() || "-_.:/".contains(sign);
-            let is_prefix = |prefix: &String| (1..=64).contains(&prefix.len()) && prefix.chars().all(is_plain);
-            if let Some(prefix) = service.prefix.as_ref().filter(|prefix| !is_prefix(prefix)) {
+            if let Some(prefix) = service.prefix.as_ref().filter(|prefix| !is_valid_prefix(prefix)) {
                 refuse(
                     "prefix",
                     format!("{prefix:?} is not a valid prefix"),
@@ -335,4 +332,15 @@ impl CacheProxyConfig {
     pub fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
         vec![(RESP_KEY, &self.resp.listen), (HTTP_KEY, &self.http.listen)]
     }
+}
+
+/// Checks the length and characters of a service's key prefix.
+fn is_valid_prefix(prefix: &str) -> bool {
+    (1..=64).contains(&prefix.len())
+        && prefix.chars().all(|sign: char| sign.is_ascii_alphanumeric() || "-_.:/".contains(sign))
+}
+
+/// Whether the name of a namespace may contain this character.
+fn is_namespace_char(sign: char) -> bool {
+    sign.is_ascii_alphanumeric() || matches!(sign, '-' | '_' | '.')
 }

@@ -115,6 +115,8 @@ pub(crate) async fn punish(auth: &Auth, client: &Client, refusal: &str) {
 
 /// Authenticates a client by its certificate. `None` unless the configuration names it; the client must then log in.
 pub(crate) fn by_certificate(auth: &Auth, client: &Client) -> Option<Result<Caller, &'static str>> {
-    client.connection().client_certificate.filter(|_| auth.is_configured())?;
+    if client.connection().client_certificate.is_none() || !auth.is_configured() {
+        return None;
+    }
     Some(identify(auth, client, b"default", b"")).filter(|outcome| !matches!(outcome, Err(WRONG_PASSWORD)))
 }

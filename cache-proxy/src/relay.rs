@@ -305,7 +305,10 @@ impl Relay {
     fn poll_deadlines(&mut self, context: &mut Context<'_>) -> Poll<bool> {
         let timeout = self.state.timeout(self.backend.timeout);
         // A dedicated connection has a timeout of its own, which knows of blocking commands.
-        let reply_by = self.replies.oldest().filter(|_| !self.dedicated.is_active).map(|since| since + timeout);
+        let reply_by = match self.replies.oldest() {
+            Some(since) if !self.dedicated.is_active => Some(since + timeout),
+            _ => None,
+        };
         let read_by = self.stalled_since.map(|since| since + WRITE_STALLED);
         let Some(deadline) = reply_by.into_iter().chain(read_by).min() else { return Poll::Pending };
         if self.timer.deadline() > deadline {

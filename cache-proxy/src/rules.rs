@@ -182,10 +182,9 @@ impl Rules {
     }
 
     fn reach(&self, command: Option<Command>, request: &Request<'_>) -> Reach {
-        let is_word = |word: &str| request.arg(1).eq_ignore_ascii_case(word.as_bytes());
         match command.filter(|command| self.checks_scripts && is_for_scripts(*command)) {
             // These act on the scripts of other services too.
-            Some(Command::Script) if is_word("flush") || is_word("kill") => Reach::Unknown,
+            Some(Command::Script) if request.is_word(1, "flush") || request.is_word(1, "kill") => Reach::Unknown,
             Some(_) => Reach::These(Vec::new()),
             None => reach(command, request),
         }
@@ -281,21 +280,20 @@ fn is_connection_setup(command: Command, request: &Request<'_>) -> bool {
 
 fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
     let Some(command) = command else { return Reach::Unknown };
-    let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
-    let behind = |word: &str| {
-        let positions = (1..request.len()).filter(move |index| is_word(*index, word));
-        positions.map(|index| request.arg(index + 1)).collect::<Vec<_>>()
-    };
     match command {
         Command::Publish | Command::Spublish => Reach::These(vec![request.arg(1).to_vec()]),
         Command::Subscribe | Command::Ssubscribe => Reach::These(request.from(1).map(<[u8]>::to_vec).collect()),
         Command::Psubscribe => Reach::These(request.from(1).map(literal).collect()),
         Command::Keys => Reach::These(vec![literal(request.arg(1))]),
         // Without a pattern it finds all.
-        Command::Scan => Reach::These(vec![behind("match").last().copied().map(literal).unwrap_or_default()]),
+        Command::Scan => {
+            Reach::These(vec![option_values(request, "match").last().copied().map(literal).unwrap_or_default()])
+        }
         Command::Client => match request.arg(1).to_ascii_lowercase().as_slice() {
-            b"tracking" if !behind("bcast").is_empty() || is_word(request.len() - 1, "bcast") => {
-                let prefixes: Vec<_> = behind("prefix").into_iter().map(<[u8]>::to_vec).collect();
+            b"tracking"
+                if !option_values(request, "bcast").is_empty() || request.is_word(request.len() - 1, "bcast") =>
+            {
+                let prefixes: Vec<_> = option_values(request, "prefix").into_iter().map(<[u8]>::to_vec).collect();
                 Reach::These(if prefixes.is_empty() { vec![Vec::new()] } else { prefixes })
             }
             b"setname"
@@ -313,13 +311,23 @@ fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
             _ => Reach::Unknown,
         },
         Command::Role | Command::Lastsave | Command::Wait => Reach::These(Vec::new()),
-        Command::Sort | Command::SortRo if !behind("by").is_empty() || !behind("get").is_empty() => Reach::Unknown,
+        Command::Sort | Command::SortRo
+            if !option_values(request, "by").is_empty() || !option_values(request, "get").is_empty() =>
+        {
+            Reach::Unknown
+        }
         _ if command.group() == Group::Scripts => Reach::Unknown,
         _ => match command.keys(request) {
             positions if positions.is_empty() => Reach::Unknown,
             positions => Reach::These(positions.into_iter().map(|index| request.arg(index).to_vec()).collect()),
         },
     }
+}
+
+/// Returns the argument after each occurrence of a keyword.
+fn option_values<'r>(request: &Request<'r>, word: &str) -> Vec<&'r [u8]> {
+    let positions = (1..request.len()).filter(move |index| request.is_word(*index, word));
+    positions.map(|index| request.arg(index + 1)).collect::<Vec<_>>()
 }
 
 /// The literal prefix of everything that a pattern matches.

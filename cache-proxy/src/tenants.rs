@@ -154,7 +154,7 @@ impl Tenants {
     /// The counters of all tenants.
     pub(crate) fn counters(&self) -> Counters {
         let mut sum = self.lock().forgotten.clone();
-        for tenant in self.all().iter() {
+        for tenant in &self.all() {
             sum.add(&tenant.counters());
         }
         sum

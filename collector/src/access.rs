@@ -66,14 +66,16 @@ pub(crate) fn refuse_and_note(receiver: &Receiver, refusal: &Refusal, request: &
 
 /// What a caller of a path that does not exist has probably got wrong.
 fn advice_for(path: &str) -> &'static str {
-    let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     if path.ends_with("/loki/api/v1/push") {
         "Loki's clients push to /loki/api/v1/push; some append that path to their URL themselves"
     } else if path.ends_with("/_bulk") || path.starts_with("/_c") {
         "on this port, the URL of an Elasticsearch client must end in /elasticsearch"
-    } else if begins(&["/loki/loki/"]) {
+    } else if path.starts_with("/loki/loki/") {
         "the URL of a Loki data source must not end in /loki"
-    } else if begins(&["/api/echo", "/api/search", "/api/v2/", "/api/status/buildinfo"]) {
+    } else if ["/api/echo", "/api/search", "/api/v2/", "/api/status/buildinfo"]
+        .iter()
+        .any(|prefix| path.starts_with(prefix))
+    {
         "the URL of a Tempo data source must end in /tempo"
     } else {
         "/api/v1/openapi.json lists all paths"

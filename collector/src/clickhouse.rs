@@ -182,22 +182,24 @@ impl OtherCollectors for Others {
 
 impl KnownCollectors for Others {
     fn collectors(&self) -> Collectors {
-        let collector = |heartbeat: &Heartbeat| {
-            let state = match heartbeat.complete_until {
-                Timestamp::MAX => "stopped",
-                _ if self.0.is_overdue(heartbeat) => "behind",
-                _ => "live",
-            };
-            let stored_until =
-                Some(heartbeat.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
-            let is_self = heartbeat.collector == self.0.collector;
-            let stored_until = stored_until.map(service::json::Time::new);
-            Collector { name: heartbeat.name.clone(), is_self, state: state.to_owned(), stored_until }
-        };
-        let mut collectors = Vec::from_iter(self.0.known.lock().iter().map(collector));
+        let mut collectors =
+            Vec::from_iter(self.0.known.lock().iter().map(|heartbeat| describe_collector(&self.0, heartbeat)));
         collectors.sort_by(|left, right| left.name.cmp(&right.name));
         Collectors { collectors }
     }
+}
+
+/// Describes the state of a collector from its last heartbeat.
+fn describe_collector(presence: &Presence, heartbeat: &Heartbeat) -> Collector {
+    let state = match heartbeat.complete_until {
+        Timestamp::MAX => "stopped",
+        _ if presence.is_overdue(heartbeat) => "behind",
+        _ => "live",
+    };
+    let stored_until = Some(heartbeat.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
+    let is_self = heartbeat.collector == presence.collector;
+    let stored_until = stored_until.map(service::json::Time::new);
+    Collector { name: heartbeat.name.clone(), is_self, state: state.to_owned(), stored_until }
 }
 
 /// Moves the parts of a data directory, which must not be in use, into ClickHouse, and removes them. It blocks, and needs a runtime with
@@ -206,8 +208,10 @@ impl KnownCollectors for Others {
 /// # Errors
 /// When ClickHouse or the disk fails, or a part is damaged. A further call continues the move.
 pub fn move_to_clickhouse(
-    (config, clickhouse): (&CollectorConfig, &ClickHouseConfig),
-    (disk, data_dir): (&Arc<dyn Disk>, &Path),
+    config: &CollectorConfig,
+    clickhouse: &ClickHouseConfig,
+    disk: &Arc<dyn Disk>,
+    data_dir: &Path,
     runtime: &Handle,
     report: &dyn Fn(MoveProgress),
 ) -> Result<(), CollectorError> {

@@ -166,7 +166,7 @@ impl PreparedCollector {
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
         if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
-            for publisher in components.publisher.iter() {
+            for publisher in &components.publisher {
                 metrics::show_publisher(registry, publisher.clone());
             }
         }
@@ -289,28 +289,32 @@ impl Collector {
     /// lose no data: everything acknowledged is in the log.
     pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
         let end = Instant::now() + deadline;
-        let left = || end.saturating_duration_since(Instant::now());
         self.health.wait_for("collector", "stopping");
         // Clients get only part of the time, so the log is closed cleanly whatever they do. Open-ended streams would
         // keep the listeners from stopping.
         self.components.api.end_streams();
-        let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
-        late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
-        late.extend(self.sign_in.stop(left().mul_f32(0.2)).await);
+        let mut late = self.listeners.stop_otlp(time_left(end).mul_f32(0.6)).await;
+        late.extend(self.listeners.stop_web(time_left(end).mul_f32(0.3)).await);
+        late.extend(self.sign_in.stop(time_left(end).mul_f32(0.2)).await);
         self.watch_shutdown.request();
-        late.extend(self.watch.join(left().mul_f32(0.1)).await);
+        late.extend(self.watch.join(time_left(end).mul_f32(0.1)).await);
         self.components.log.stop_admission();
-        late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
-        late.extend(self.threads.stop_log(&self.components, left().mul_f32(0.7)).await);
-        late.extend(self.threads.stop_store(&self.components, left().mul_f32(0.7)).await);
+        late.extend(self.threads.stop_forwarders(time_left(end).mul_f32(0.2)).await);
+        late.extend(self.threads.stop_log(&self.components, time_left(end).mul_f32(0.7)).await);
+        late.extend(self.threads.stop_store(&self.components, time_left(end).mul_f32(0.7)).await);
         if let Some(clickhouse) = &self.clickhouse {
-            late.extend(clickhouse.stop(left().mul_f32(0.6)).await);
+            late.extend(clickhouse.stop(time_left(end).mul_f32(0.6)).await);
         }
         let share = if self.components.publisher.is_some() { 0.5 } else { 1.0 };
-        late.extend(self.threads.stop_parts(left().mul_f32(share)).await);
-        late.extend(self.threads.stop_publisher(&self.components, left()).await);
+        late.extend(self.threads.stop_parts(time_left(end).mul_f32(share)).await);
+        late.extend(self.threads.stop_publisher(&self.components, time_left(end)).await);
         late
     }
+}
+
+/// Returns the time until `end`, or zero once it has passed.
+fn time_left(end: Instant) -> Duration {
+    end.saturating_duration_since(Instant::now())
 }
 
 fn log_recovery(recovery: &Recovery) {

@@ -52,10 +52,9 @@ pub(crate) struct Handlers {
 impl Bound {
     pub(crate) fn bind(config: &CollectorConfig, context: &ProcessContext) -> Result<Bound, BindError> {
         let tls = &context.tls;
-        let single_bind = |key, address| bind_one(key, address, config, context);
-        let otlp_grpc = single_bind(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
-        let otlp_http = single_bind(OTLP_HTTP_KEY, &config.otlp.http.listen)?;
-        let web = single_bind(WEB_KEY, &config.http.listen)?;
+        let otlp_grpc = bind_one(OTLP_GRPC_KEY, &config.otlp.grpc.listen, config, context)?;
+        let otlp_http = bind_one(OTLP_HTTP_KEY, &config.otlp.http.listen, config, context)?;
+        let web = bind_one(WEB_KEY, &config.http.listen, config, context)?;
         let listener_tls = match tls {
             None => None,
             Some(_) => {
@@ -95,10 +94,8 @@ impl Bound {
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
         let web_front = web_front(&handlers.web, context);
         let otlp = |listener, name, task| {
-            let app = OtlpApp {
-                receiver: handlers.otlp.for_listener(),
-                metrics: RequestMetrics::new(&context.registry, name),
-            };
+            let receiver = handlers.otlp.for_listener();
+            let app = OtlpApp { receiver, metrics: RequestMetrics::new(&context.registry, name) };
             listeners.otlp.serve(task, listener, server.clone(), otlp_front.clone(), app);
         };
         otlp(self.otlp_grpc, "otlp_grpc", "OTLP gRPC listener");

@@ -59,12 +59,11 @@ impl LogWatch {
 
 /// True when usage has come near the limit since the last poll.
 fn is_newly_near(is_near: &mut bool, used_bytes: u64, limit_bytes: u64) -> bool {
-    let percent_of = |percent: u64| limit_bytes / 100 * percent;
-    if !*is_near && used_bytes > percent_of(NEARLY_FULL_PERCENT) {
+    if !*is_near && used_bytes > limit_bytes / 100 * NEARLY_FULL_PERCENT {
         *is_near = true;
         return true;
     }
-    if *is_near && used_bytes < percent_of(RELAXED_PERCENT) {
+    if *is_near && used_bytes < limit_bytes / 100 * RELAXED_PERCENT {
         *is_near = false;
     }
     false
@@ -81,7 +80,9 @@ pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: 
             _ = interval.tick() => {}
             () = shutdown.requested() => return,
         }
-        watch.poll(&log.view()).iter().for_each(log_notice);
+        for notice in watch.poll(&log.view()) {
+            log_notice(&notice);
+        }
         let used_bytes = budget.used_bytes();
         let limit_bytes = budget.limit_bytes();
         if is_newly_near(&mut is_memory_near, used_bytes, limit_bytes) {

@@ -289,7 +289,7 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
-        for open in sources.bucket.iter() {
+        for open in &sources.bucket {
             read_bucket(samples, open);
         }
         read_storage_left(samples, &sources);

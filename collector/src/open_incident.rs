@@ -98,7 +98,7 @@ fn fill(components: &Components, input: impl Read, received: Timestamp) -> Resul
         }),
         IncidentData::Metadata(metadata) => metrics.fleet.describe(tenant, received, metadata),
     })?;
-    for of in components.signals().iter() {
+    for of in &components.signals() {
         of.store.set_replaying(false);
     }
     if is_whole && metrics.history.refused_samples() == 0 {

@@ -126,12 +126,7 @@ impl OwnMetrics {
 
     /// The series of this instance that a query may find at `time_ms`. A database is not asked: it gets samples within seconds.
     fn recent_series(&self, tenant: TenantId, time_ms: i64) -> Vec<LabelSet> {
-        let equal = |name: &str, value: &str| LabelMatcher {
-            name: name.into(),
-            test: LabelTest::Equal(value.into()),
-            is_negated: false,
-        };
-        let matchers = vec![equal("job", "outrigger"), equal("instance", &self.instance)];
+        let matchers = vec![label_equals("job", "outrigger"), label_equals("instance", &self.instance)];
         let selection = SeriesSelection { matchers, first_ms: time_ms - LOOKBACK_MS, last_ms: time_ms };
         // A store that cannot be read fails the queries of rules too.
         let found = self.history.own_snapshot(tenant).find(&selection, &UnlimitedWatch).unwrap_or_default();
@@ -155,9 +150,11 @@ impl OwnMetrics {
         let text = self.registry.exposition();
         let time_ms = self.clock.now().as_millis();
         let (rules_tenant, queries) = self.rules.file_queries();
-        let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-        let named: BTreeSet<&str> =
-            queries.iter().flat_map(|query| query.split(|letter| !is_in_name(letter))).chain(also_named).collect();
+        let named: BTreeSet<&str> = queries
+            .iter()
+            .flat_map(|query| query.split(|letter| !is_name_character(letter)))
+            .chain(also_named)
+            .collect();
         let mut by_tenant = BTreeMap::<&str, Vec<(&str, f64)>>::new();
         let self_tenant = TenantName::self_tenant();
         for (series, value) in text.lines().filter_map(sample) {
@@ -168,12 +165,10 @@ impl OwnMetrics {
             }
         }
         for (name, mut samples) in by_tenant {
-            // A tenant that has not used the cache gets none of its series.
-            let is_of_cache = |series: &str| series.starts_with("outrigger_cache_") && series.contains("tenant=\"");
             if name != self_tenant.as_str()
-                && samples.iter().all(|(series, value)| !is_of_cache(series) || *value == 0.0)
+                && samples.iter().all(|(series, value)| !is_tenant_cache_series(series) || *value == 0.0)
             {
-                samples.retain(|(series, _)| !is_of_cache(series));
+                samples.retain(|(series, _)| !is_tenant_cache_series(series));
             }
             if samples.is_empty() {
                 continue;
@@ -196,6 +191,23 @@ impl OwnMetrics {
             });
         }
     }
+}
+
+/// Whether a series describes one tenant's use of the cache.
+///
+/// A tenant that has not used the cache gets none of its series.
+fn is_tenant_cache_series(series: &str) -> bool {
+    series.starts_with("outrigger_cache_") && series.contains("tenant=\"")
+}
+
+/// Whether a character may occur in the name of one of our metrics.
+fn is_name_character(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || letter == '_'
+}
+
+/// Builds the matcher `name="value"`.
+fn label_equals(name: &str, value: &str) -> LabelMatcher {
+    LabelMatcher { name: name.into(), test: LabelTest::Equal(value.into()), is_negated: false }
 }
 
 /// The series of one process are few.

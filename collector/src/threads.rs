@@ -72,7 +72,9 @@ impl Threads {
             threads.store.join(UNDO_DEADLINE).await;
             threads.end_parts();
             threads.parts.join(UNDO_DEADLINE).await;
-            components.publisher.iter().for_each(Publisher::abort);
+            if let Some(publisher) = &components.publisher {
+                publisher.abort();
+            }
             threads.publisher.join(UNDO_DEADLINE).await;
         }
         started.map(|()| threads)

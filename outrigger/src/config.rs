@@ -127,9 +127,11 @@ impl Default for MemoryConfig {
 impl SecurityConfig {
     /// The token file, if the next start has to create it.
     pub(crate) fn token_file_to_create(&self) -> Option<&Path> {
+        if !self.create_token_file {
+            return None;
+        }
         self.token_file
             .as_deref()
-            .filter(|_| self.create_token_file)
             .filter(|path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound))
     }
 }
@@ -246,7 +248,7 @@ impl OutriggerConfig {
             ("tls.client_authority_file", client_authority_file),
         ];
         for (key, file) in files {
-            for file in file.iter() {
+            for file in file {
                 check.require_readable(key, file);
             }
         }

@@ -75,14 +75,13 @@ async fn peek(
     let _turn = share.page_turn().await;
     let found = state.backend.peek(target.subscription(), PageSize { messages: limit, bytes: PAGE_BYTES_MAX }).await?;
     let bytes = found.iter().map(|entry| entry.message.stored_len() as u64).sum();
-    let body_of = |UnsettledMessage { message, is_leased, attempts }| UnsettledBody {
+    let messages = found.into_iter().map(|UnsettledMessage { message, is_leased, attempts }| UnsettledBody {
         is_in_flight: is_leased,
         attempts,
         message: MessageBody(message),
-    };
+    });
     let limitation = Some(state.backend.kind().support(Capability::Peeking).note()).filter(|note| !note.is_empty());
-    let backlog =
-        Backlog { messages: found.into_iter().map(body_of).collect(), limitation: limitation.map(str::to_owned) };
+    let backlog = Backlog { messages: messages.collect(), limitation: limitation.map(str::to_owned) };
     responses::json(&share.responses, bytes, backlog).await
 }
 

@@ -88,8 +88,7 @@ fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
             return Err(ApiError::invalid(format!("a CloudEvent needs a non-empty attribute {name}")));
         }
     }
-    let is_fine = |name: &&String| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
-    match attributes.keys().find(|name| !is_fine(name)) {
+    match attributes.keys().find(|name| !is_attribute_name(name)) {
         Some(name) => {
             Err(ApiError::invalid(format!("{name:?} is not an attribute name; allowed: lower-case letters and digits")))
         }
@@ -97,10 +96,14 @@ fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
     }
 }
 
+/// Whether a name has only the lower-case letters and digits that CloudEvents allows.
+fn is_attribute_name(name: &str) -> bool {
+    name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
+}
+
 /// Reads an event in structured form.
 pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
-    let refused = |error: serde_json::Error| ApiError::invalid(format!("invalid CloudEvent: {error}"));
-    let Object::<&RawValue, HEADERS_MAX>(mut fields) = serde_json::from_str(json).map_err(refused)?;
+    let Object::<&RawValue, HEADERS_MAX>(mut fields) = serde_json::from_str(json).map_err(invalid_event)?;
     if fields.len() > HEADERS_MAX {
         return Err(ApiError::invalid(format!("an event may have at most {HEADERS_MAX} attributes")));
     }
@@ -110,7 +113,7 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
     for (name, raw) in fields {
         let text = match raw.get().as_bytes().first() {
             Some(b'n') => continue,
-            Some(b'"') => serde_json::from_str(raw.get()).map_err(refused)?,
+            Some(b'"') => serde_json::from_str(raw.get()).map_err(invalid_event)?,
             Some(b'[' | b'{') => {
                 return Err(ApiError::invalid(format!(
                     "the attribute {name:?} is a list or an object; put it into data"
@@ -126,7 +129,7 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
         (Some(_), Some(_)) => return Err(ApiError::invalid("an event may have data or data_base64, not both")),
         (None, None) => Bytes::new(),
         (None, Some(raw)) => {
-            let text: String = serde_json::from_str(raw.get()).map_err(refused)?;
+            let text: String = serde_json::from_str(raw.get()).map_err(invalid_event)?;
             let bytes = STANDARD.decode(text);
             bytes.map_err(|error| ApiError::invalid(format!("data_base64 is not base64: {error}")))?.into()
         }
@@ -137,6 +140,11 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
         }
     };
     Ok(BinaryEvent { attributes, content_type, data })
+}
+
+/// Reports an event whose JSON cannot be read.
+fn invalid_event(error: serde_json::Error) -> ApiError {
+    ApiError::invalid(format!("invalid CloudEvent: {error}"))
 }
 
 /// The attributes of any message, with defaults for those its publisher omitted.

@@ -64,7 +64,7 @@ impl Consumers {
         let mut all = self.0.lock();
         if let Some((last, count)) = all.get_mut(key) {
             *last = now;
-            *count = *count + delivered as u64;
+            *count += delivered as u64;
             return;
         }
         if all.len() >= CONSUMERS_MAX {

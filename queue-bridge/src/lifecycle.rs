@@ -66,11 +66,12 @@ impl QueueBridge {
         let budget = context.budget.clone();
         // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
         let shares = Arc::new(TenantShares::new(&budget, context.server.settings.connections_max));
-        let forwarder = || Forwarder::new(backends.serving.clone(), shares.clone(), &context.registry);
         let state = ApiState {
             backend: backends.serving.clone(),
             spool: backends.spool.clone(),
-            forwarder: for_replicas.is_some().then(|| Arc::new(forwarder())),
+            forwarder: for_replicas
+                .is_some()
+                .then(|| Arc::new(Forwarder::new(backends.serving.clone(), shares.clone(), &context.registry))),
             waiters: Arc::new(Waiters::new()),
             consumers: Arc::default(),
             traces: Arc::new(Traces::new(clock.clone())),

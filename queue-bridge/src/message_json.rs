@@ -52,8 +52,10 @@ pub struct MessageFields {
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
     let payload = message.payload();
     let text = std::str::from_utf8(&payload).ok();
-    let raw = text.filter(|_| is_json(message.content_type())).map(str::trim);
-    if let Some(raw) = raw.and_then(|raw| serde_json::from_str::<&RawValue>(raw).ok()) {
+    if let Some(text) = text
+        && is_json(message.content_type())
+        && let Ok(raw) = serde_json::from_str::<&RawValue>(text.trim())
+    {
         return map.serialize_entry("data", raw);
     }
     match text.filter(|text| is_readable(text)) {
@@ -64,8 +66,8 @@ pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Res
 
 /// Valid UTF-8 is not always text: with many control characters, JSON would make it six times as long.
 fn is_readable(text: &str) -> bool {
-    let is_control = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
-    !text.contains('\0') && text.bytes().filter(is_control).count() <= 64 + text.len() / 16
+    let controls = text.bytes().filter(|byte| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r'));
+    !text.contains('\0') && controls.count() <= 64 + text.len() / 16
 }
 
 struct Base64<'b>(&'b [u8]);
@@ -93,9 +95,7 @@ impl<M: Borrow<Message>> Serialize for MessageBody<M> {
         if let Some(key) = message.ordering_key() {
             map.serialize_entry("ordering_key", key)?;
         }
-        // Consumers look up `traceparent`, however it was written.
-        let shown = |name: String| trace_name(&name).map_or(name, str::to_owned);
-        let headers = message.headers().into_iter().map(|(name, value)| (shown(name), header_json(value)));
+        let headers = message.headers().into_iter().map(|(name, value)| (public_header_name(name), header_json(value)));
         let headers: Map<String, Value> = headers.collect();
         if !headers.is_empty() {
             map.serialize_entry("headers", &headers)?;
@@ -103,6 +103,13 @@ impl<M: Borrow<Message>> Serialize for MessageBody<M> {
         write_data(&mut map, message)?;
         map.end()
     }
+}
+
+/// Gives a trace header its standard name, and leaves others unchanged.
+///
+/// Consumers look up `traceparent`, however it was written.
+fn public_header_name(name: String) -> String {
+    trace_name(&name).map_or(name, str::to_owned)
 }
 
 /// A header's value: a string, or an AMQP value with its type letter and, if there is one, its JSON equivalent.

@@ -248,9 +248,12 @@ fn message_from_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMess
         let text = header_text(headers, &format!("{HEADER_PREFIX}{name}"))?.unwrap_or_default();
         travelling.push((name.to_owned(), HeaderValue::Text(text)));
     }
-    travelling.extend(attributes.into_iter().map(|(name, text)| match TRACE_HEADERS.contains(&name.as_str()) {
-        true => (name, HeaderValue::Text(text)),
-        false => (format!("{PREFIX}{name}"), HeaderValue::Text(text)),
+    travelling.extend(attributes.into_iter().map(|(name, text)| {
+        if TRACE_HEADERS.contains(&name.as_str()) {
+            (name, HeaderValue::Text(text))
+        } else {
+            (format!("{PREFIX}{name}"), HeaderValue::Text(text))
+        }
     }));
     Ok(NewMessage {
         is_id_idempotent: id.is_some(),
@@ -266,13 +269,6 @@ fn message_from_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMess
 
 /// Applies the options in a request's headers to its message, or to each event of its batch.
 fn add_options(message: &mut NewMessage, headers: &HeaderMap, now: Timestamp) -> Result<(), ApiError> {
-    let duration = |name: &str| -> Result<Option<Duration>, ApiError> {
-        let Some(text) = header_text(headers, name)? else { return Ok(None) };
-        let parsed = text.parse::<ConfigDuration>();
-        parsed
-            .map(|duration| Some(duration.0))
-            .map_err(|error| ApiError::invalid(format!("{name}: {error}, such as 30s")))
-    };
     if message.id.is_empty()
         && let Some(key) = header_text(headers, "idempotency-key")?
     {
@@ -285,11 +281,18 @@ fn add_options(message: &mut NewMessage, headers: &HeaderMap, now: Timestamp) ->
     let at = header_text(headers, "outrigger-deliver-at")?;
     let options = Options {
         routing_key: header_text(headers, "outrigger-routing-key")?,
-        delay: duration("outrigger-delay")?,
+        delay: duration_header(headers, "outrigger-delay")?,
         deliver_at: at.map(|text| time("outrigger-deliver-at", &text)).transpose()?,
-        ttl: duration("outrigger-ttl")?,
+        ttl: duration_header(headers, "outrigger-ttl")?,
     };
     options.apply(message, now)
+}
+
+/// Parses an optional header with a value such as `30s`.
+fn duration_header(headers: &HeaderMap, name: &str) -> Result<Option<Duration>, ApiError> {
+    let Some(text) = header_text(headers, name)? else { return Ok(None) };
+    let parsed = text.parse::<ConfigDuration>();
+    parsed.map(|duration| Some(duration.0)).map_err(|error| ApiError::invalid(format!("{name}: {error}, such as 30s")))
 }
 
 /// Where and when a message is to be handed out.
@@ -331,9 +334,10 @@ fn time(name: &str, text: &str) -> Result<Timestamp, ApiError> {
 
 fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiError> {
     // Most publishes have a few headers and none of the options, and comparing names is cheaper than parsing and hashing one.
-    let value = match headers.len() <= SCANNED_HEADERS_MAX {
-        true => headers.iter().find(|(other, _)| other.as_str() == name).map(|(_, value)| value),
-        false => headers.get(name),
+    let value = if headers.len() <= SCANNED_HEADERS_MAX {
+        headers.iter().find(|(other, _)| other.as_str() == name).map(|(_, value)| value)
+    } else {
+        headers.get(name)
     };
     let Some(value) = value else { return Ok(None) };
     let text = std::str::from_utf8(value.as_bytes());
@@ -434,21 +438,25 @@ impl BatchMessage<'_> {
 
     /// The payload: raw JSON, the text of a string if the content type is not JSON, or bytes.
     fn payload(&self, body: &Bytes) -> Result<(String, Bytes), ApiError> {
-        let given = |default: &str| self.content_type.clone().unwrap_or_else(|| default.to_owned());
         match (&self.data, &self.data_base64) {
             (Some(_), Some(_)) => Err(ApiError::invalid("a message may have data or data_base64, not both")),
-            (None, None) => Ok((given("application/octet-stream"), Bytes::new())),
+            (None, None) => Ok((self.content_type_or("application/octet-stream"), Bytes::new())),
             (None, Some(text)) => {
                 let bytes = STANDARD.decode(text);
                 let bytes = bytes.map_err(|error| ApiError::invalid(format!("data_base64 is not base64: {error}")))?;
-                Ok((given("application/octet-stream"), bytes.into()))
+                Ok((self.content_type_or("application/octet-stream"), bytes.into()))
             }
             (Some(raw), None) => {
-                let content_type = given("application/json");
+                let content_type = self.content_type_or("application/json");
                 let text = if is_json(&content_type) { None } else { serde_json::from_str::<String>(raw.get()).ok() };
                 Ok((content_type, text.map_or_else(|| body.slice_ref(raw.get().as_bytes()), Bytes::from)))
             }
         }
+    }
+
+    /// Returns the content type that the publisher gave, or else `default`.
+    fn content_type_or(&self, default: &str) -> String {
+        self.content_type.clone().unwrap_or_else(|| default.to_owned())
     }
 }
 
@@ -482,7 +490,7 @@ async fn publish_durably(state: &ApiState, target: &Target, messages: Arc<[NewMe
         Some(spool) => Box::pin(spool.publish(tenant, topic, &messages)).await?,
         None => state.backend.publish(tenant, topic, messages.clone()).await?,
     };
-    state.traces.published((tenant, topic), &messages, &verdicts, began);
+    state.traces.published(tenant, topic, &messages, &verdicts, began);
     Ok(verdicts)
 }
 

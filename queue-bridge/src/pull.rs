@@ -132,7 +132,7 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     backend.subscribe(of).await?;
     let consumer = consumer.map(|consumer| (of.to_id(), consumer));
     let note = |delivered| {
-        for key in consumer.iter() {
+        if let Some(key) = &consumer {
             state.consumers.note(key, delivered, state.clock.now());
         }
     };

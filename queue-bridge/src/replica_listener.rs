@@ -42,15 +42,13 @@ impl ReplicaListener {
         let listen = config.replicas.listen.clone().unwrap_or_else(|| ListenAddress::new(&http.to_string(), 0));
         let bound_ip = listen.resolve().ok().and_then(|all| Some(all.first()?.ip())).unwrap_or(http);
         let host = config.replicas.advertise.clone().unwrap_or_else(|| reachable_ip(bound_ip, brokers).to_string());
-        let unusable = |error: &dyn std::fmt::Display| {
-            QueueBridgeError::Backend(format!("cannot make a certificate for {host}: {error}"))
-        };
-        let identity = rcgen::generate_simple_self_signed([host.clone()]).map_err(|error| unusable(&error))?;
+        let identity =
+            rcgen::generate_simple_self_signed([host.clone()]).map_err(|error| certificate_error(&host, &error))?;
         let key = PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der());
         let tls = rustls::ServerConfig::builder()
             .with_no_client_auth()
             .with_single_cert(vec![identity.cert.der().clone()], key.into());
-        let tls = Some(Tls::fixed(tls.map_err(|error| unusable(&error))?));
+        let tls = Some(Tls::fixed(tls.map_err(|error| certificate_error(&host, &error))?));
         let listener = bind(BindRequest { key: REPLICAS_KEY, address: &listen, has_credentials: true, tls })?;
         let port = listener.address().port();
         let authority =
@@ -72,6 +70,11 @@ impl ReplicaListener {
         let front = access_control(self.host, self.address.token);
         listeners.serve("listener for the queue-bridge's replicas", self.listener, server, front, ReplicaApp { api });
     }
+}
+
+/// Reports a failure to set up the self-signed certificate.
+fn certificate_error(host: &str, error: &dyn std::fmt::Display) -> QueueBridgeError {
+    QueueBridgeError::Backend(format!("cannot make a certificate for {host}: {error}"))
 }
 
 /// The server treats a wrong token as on any other port: it logs and delays the refusal, and soon closes the connection.

@@ -55,8 +55,6 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     bytes: u64,
     value: T,
 ) -> Result<Response, ApiError> {
-    let respond =
-        |out: Vec<u8>, memory| ([(header::CONTENT_TYPE, JSON)], paid(Bytes::from(out), memory)).into_response();
     // Most responses fit an estimate. Escapes can make one six times as long; it is then measured, and encoded again.
     let estimate = bytes + bytes / 2 + KIB;
     let estimated = budget.try_reserve(0).and_then(|mut memory| memory.grow_if_free_to(estimate).then_some(memory));
@@ -72,7 +70,7 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     {
         kept.shrink_to_fit();
         memory.shrink_to(length as u64);
-        return Ok(respond(kept, memory));
+        return Ok(json_response(kept, memory));
     }
     drop(kept);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: length as u64 };
@@ -83,7 +81,12 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     })
     .await?
     .map_err(unwritable)?;
-    Ok(respond(out, memory))
+    Ok(json_response(out, memory))
+}
+
+/// Builds a response whose body holds the reservation until it is dropped.
+fn json_response(out: Vec<u8>, memory: basics::Reservation) -> Response {
+    ([(header::CONTENT_TYPE, JSON)], paid(Bytes::from(out), memory)).into_response()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]

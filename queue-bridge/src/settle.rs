@@ -145,8 +145,8 @@ async fn settle(State(state): State<ApiState>, target: Target, request: Request)
     .await??;
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
     let settled = state.backend.settle(target.subscription(), actions).await?;
-    let is_done = |(_, settled): &(_, &SettleOutcome)| **settled == SettleOutcome::Done;
-    state.traces.settled(traced.iter().zip(&settled).filter(is_done).map(|((receipt, action), _)| (*receipt, action)));
+    let done = traced.iter().zip(&settled).filter(|(_, outcome)| **outcome == SettleOutcome::Done);
+    state.traces.settled(done.map(|((receipt, action), _)| (*receipt, action)));
     let results =
         settlements.into_iter().zip(settled).map(|(settlement, settled)| ResultBody::new(settlement.receipt, settled));
     whole.respond(Results { results: results.collect() }).await

@@ -140,15 +140,14 @@ impl SettingsBody {
 
 impl ChangesBody {
     pub(crate) fn apply(self, settings: &mut SubscriptionSettings) {
-        let changed = |new: Option<u64>, old: Duration| new.map_or(old, Duration::from_millis);
         if let Some(filter) = self.filter {
             settings.filter = filter.map(FilterBody::read);
         }
         settings.attempts_max = self.max_attempts.unwrap_or(settings.attempts_max);
-        settings.lease = changed(self.lease_ms, settings.lease);
-        settings.backoff_min = changed(self.backoff_min_ms, settings.backoff_min);
-        settings.backoff_max = changed(self.backoff_max_ms, settings.backoff_max);
-        settings.dead_kept_for = changed(self.dead_letter_retention_ms, settings.dead_kept_for);
+        settings.lease = millis_or(self.lease_ms, settings.lease);
+        settings.backoff_min = millis_or(self.backoff_min_ms, settings.backoff_min);
+        settings.backoff_max = millis_or(self.backoff_max_ms, settings.backoff_max);
+        settings.dead_kept_for = millis_or(self.dead_letter_retention_ms, settings.dead_kept_for);
         settings.dead_bytes_max = self.dead_letter_max_bytes.unwrap_or(settings.dead_bytes_max);
         if let Some(push) = self.push {
             let before = Webhook::from_note(&settings.note);
@@ -157,13 +156,17 @@ impl ChangesBody {
     }
 }
 
+/// Converts a changed setting from milliseconds, or keeps the old value.
+fn millis_or(new: Option<u64>, old: Duration) -> Duration {
+    new.map_or(old, Duration::from_millis)
+}
+
 impl From<&Filter> for FilterBody {
     fn from(filter: &Filter) -> FilterBody {
-        let single = |name: &String, text: &String| BTreeMap::from([(name.clone(), text.clone())]);
         match filter {
-            Filter::Exact(name, text) => FilterBody::Exact(single(name, text)),
-            Filter::Prefix(name, text) => FilterBody::Prefix(single(name, text)),
-            Filter::Suffix(name, text) => FilterBody::Suffix(single(name, text)),
+            Filter::Exact(name, text) => FilterBody::Exact(single_attribute(name, text)),
+            Filter::Prefix(name, text) => FilterBody::Prefix(single_attribute(name, text)),
+            Filter::Suffix(name, text) => FilterBody::Suffix(single_attribute(name, text)),
             Filter::All(filters) => FilterBody::All(filters.iter().map(FilterBody::from).collect()),
             Filter::Any(filters) => FilterBody::Any(filters.iter().map(FilterBody::from).collect()),
             Filter::Not(filter) => FilterBody::Not(Box::new(FilterBody::from(&**filter))),
@@ -171,24 +174,31 @@ impl From<&Filter> for FilterBody {
     }
 }
 
+/// Builds the operand of a filter on one attribute.
+fn single_attribute(name: &str, text: &str) -> BTreeMap<String, String> {
+    BTreeMap::from([(name.to_owned(), text.to_owned())])
+}
+
 impl FilterBody {
     /// All attributes of one condition must match.
     fn read(self) -> Filter {
-        let each = |attributes: BTreeMap<String, String>, make: fn(String, String) -> Filter| {
-            let mut filters: Vec<Filter> = attributes.into_iter().map(|(name, text)| make(name, text)).collect();
-            match filters.len() {
-                1 => filters.remove(0),
-                _ => Filter::All(filters),
-            }
-        };
         match self {
-            FilterBody::Exact(attributes) => each(attributes, Filter::Exact),
-            FilterBody::Prefix(attributes) => each(attributes, Filter::Prefix),
-            FilterBody::Suffix(attributes) => each(attributes, Filter::Suffix),
+            FilterBody::Exact(attributes) => match_all(attributes, Filter::Exact),
+            FilterBody::Prefix(attributes) => match_all(attributes, Filter::Prefix),
+            FilterBody::Suffix(attributes) => match_all(attributes, Filter::Suffix),
             FilterBody::All(filters) => Filter::All(filters.into_iter().map(FilterBody::read).collect()),
             FilterBody::Any(filters) => Filter::Any(filters.into_iter().map(FilterBody::read).collect()),
             FilterBody::Not(filter) => Filter::Not(Box::new(filter.read())),
         }
+    }
+}
+
+/// Builds a filter that requires every attribute to match.
+fn match_all(attributes: BTreeMap<String, String>, make: fn(String, String) -> Filter) -> Filter {
+    let mut filters: Vec<Filter> = attributes.into_iter().map(|(name, text)| make(name, text)).collect();
+    match filters.len() {
+        1 => filters.remove(0),
+        _ => Filter::All(filters),
     }
 }
 

@@ -35,10 +35,9 @@ impl Target {
     /// The target of a request below a subscription with valid names; `None` for any other.
     pub(crate) fn for_subscription(request: &Request<Body>) -> Option<Target> {
         let mut segments = request.uri().path().strip_prefix(TOPICS)?.split('/');
-        let name = |segment: &str| percent_decode_str(segment).decode_utf8().ok()?.parse().ok();
-        let topic = name(segments.next()?)?;
+        let topic = parse_segment(segments.next()?)?;
         segments.next().filter(|segment| *segment == "subscriptions")?;
-        let subscription = Some(name(segments.next()?)?);
+        let subscription = Some(parse_segment(segments.next()?)?);
         Some(Target { tenant: request.extensions().get::<Caller>()?.tenant.clone(), topic, subscription })
     }
 
@@ -48,6 +47,11 @@ impl Target {
         let subscription = self.subscription.as_ref().unwrap_or(&self.topic);
         SubscriptionRef { tenant: &self.tenant, topic: &self.topic, subscription }
     }
+}
+
+/// Parses a percent-encoded path segment as a name.
+fn parse_segment(segment: &str) -> Option<Name> {
+    percent_decode_str(segment).decode_utf8().ok()?.parse().ok()
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Target {

@@ -52,18 +52,22 @@ impl TenantShares {
         if shares.len() >= IDLE_SHARES_MAX {
             shares.retain(|_, share| Arc::strong_count(share) > 1 || share.memory.used_bytes() > 0);
         }
-        let three_quarters = |all: &MemoryBudget| all.fair_share().share(all.limit_bytes() * 3 / 4);
-        let memory = three_quarters(&self.memory);
+        let memory = tenant_budget(&self.memory);
         let share = Arc::new(TenantShare {
             responses: memory.fair_share(),
             memory,
-            pushes: three_quarters(&self.pushes),
+            pushes: tenant_budget(&self.pushes),
             own_pages: Semaphore::new(PAGES_PER_TENANT),
             all_pages: self.pages.clone(),
         });
         shares.insert(tenant.clone(), share.clone());
         share
     }
+}
+
+/// Gives a tenant a fair share of a budget, and at most three quarters of it.
+fn tenant_budget(all: &MemoryBudget) -> MemoryBudget {
+    all.fair_share().share(all.limit_bytes() * 3 / 4)
 }
 
 impl TenantShare {

@@ -69,16 +69,20 @@ fn is_allowed_v6(ip: Ipv6Addr, allow_private: bool) -> bool {
 
 /// The IPv4 address embedded in an IPv6 one: compatible, mapped, translated, NAT64, 6to4 or ISATAP.
 fn embedded(ip: Ipv6Addr) -> Option<Ipv4Addr> {
-    let pair = |high: u16, low: u16| Ipv4Addr::from((u32::from(high) << 16) | u32::from(low));
     match ip.segments() {
         [0, 0, 0, 0, 0, 0, 0, 0 | 1] => None,
         [0, 0, 0, 0, 0, 0 | 0xffff, high, low]
         | [0, 0, 0, 0, 0xffff, 0, high, low]
         | [0x64, 0xff9b, 0, 0, 0, 0, high, low]
-        | [_, _, _, _, 0 | 0x200, 0x5efe, high, low] => Some(pair(high, low)),
-        [0x2002, high, low, ..] => Some(pair(high, low)),
+        | [_, _, _, _, 0 | 0x200, 0x5efe, high, low] => Some(ipv4_from_segments(high, low)),
+        [0x2002, high, low, ..] => Some(ipv4_from_segments(high, low)),
         _ => None,
     }
+}
+
+/// Joins two segments of an IPv6 address.
+fn ipv4_from_segments(high: u16, low: u16) -> Ipv4Addr {
+    Ipv4Addr::from((u32::from(high) << 16) | u32::from(low))
 }
 
 /// Limits concurrent lookups: the system may take a long time to report an unknown name.

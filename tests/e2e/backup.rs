@@ -162,7 +162,7 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
             assert!(["ERROR", "damaged", "missing"].iter().all(|word| !printed.contains(word)), "{printed}");
         }
     });
-    for sender in senders {
+    if let Some(sender) = senders {
         sender.stop();
     }
 }

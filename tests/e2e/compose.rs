@@ -58,11 +58,12 @@ fn compose_with(arguments: &[&str]) -> Value {
 /// Every `listen` of a configuration, by its port.
 pub(crate) fn listening(config: &Value, ports: &mut BTreeSet<u16>) {
     for (key, value) in config.as_object().into_iter().flatten() {
-        match value.as_str().filter(|_| key == "listen").and_then(|address| address.rsplit_once(':')) {
-            Some((_, port)) => {
-                ports.insert(port.parse().unwrap());
-            }
-            None => listening(value, ports),
+        if key == "listen"
+            && let Some((_, port)) = value.as_str().and_then(|address| address.rsplit_once(':'))
+        {
+            ports.insert(port.parse().unwrap());
+        } else {
+            listening(value, ports);
         }
     }
 }

@@ -66,7 +66,7 @@ pub(crate) fn check_past_hour(process: &OutriggerProcess) {
 }
 
 /// A span as a resource of its own. `more` has its links or attributes.
-fn span(service: &str, kind: u8, (trace, id, parent): (u8, u8, u8), more: &Value, end: Duration) -> Value {
+fn span(service: &str, kind: u8, trace: u8, id: u8, parent: u8, more: &Value, end: Duration) -> Value {
     let mut span = json!({
         "traceId": format!("{trace:032x}"),
         "spanId": format!("{id:016x}"),
@@ -102,15 +102,15 @@ fn the_graph_jaeger_and_the_series_have_the_same_edges_also_after_a_crash() {
     let plain = json!({});
     let kafka = [text("messaging.system", "kafka"), text("messaging.destination.name", "orders")];
     let spans = [
-        span("web", 3, (1, 1, 0), &plain, end),
-        span("order", 2, (1, 2, 1), &plain, end),
-        span("order", 3, (1, 3, 2), &json!({ "attributes": [text("db.system", "postgresql")] }), end),
-        span("order", 4, (1, 4, 2), &json!({ "attributes": kafka }), end),
-        span("billing", 5, (2, 5, 0), &json!({ "attributes": kafka, "links": [link(1, 4)] }), end),
-        span("mail", 5, (1, 6, 4), &json!({ "attributes": kafka }), end),
-        span("stock", 4, (3, 7, 0), &plain, end),
-        span("web", 4, (4, 8, 0), &plain, end),
-        span("audit", 5, (5, 9, 0), &json!({ "links": [link(3, 7), link(4, 8)] }), end),
+        span("web", 3, 1, 1, 0, &plain, end),
+        span("order", 2, 1, 2, 1, &plain, end),
+        span("order", 3, 1, 3, 2, &json!({ "attributes": [text("db.system", "postgresql")] }), end),
+        span("order", 4, 1, 4, 2, &json!({ "attributes": kafka }), end),
+        span("billing", 5, 2, 5, 0, &json!({ "attributes": kafka, "links": [link(1, 4)] }), end),
+        span("mail", 5, 1, 6, 4, &json!({ "attributes": kafka }), end),
+        span("stock", 4, 3, 7, 0, &plain, end),
+        span("web", 4, 4, 8, 0, &plain, end),
+        span("audit", 5, 5, 9, 0, &json!({ "links": [link(3, 7), link(4, 8)] }), end),
     ];
     // Consumers before their producers, and a retry that was regrouped.
     send(&process, &spans[4..]);

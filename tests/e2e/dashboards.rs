@@ -67,7 +67,7 @@ pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
     let names: Vec<String> = variables.iter().map(|variable| format!("${}", text(&variable["name"]))).collect();
     let filled = |expression: &str| {
         let mut filled = expression.replace("$__rate_interval", "1m").replace("$__range", "4m");
-        for name in names.iter() {
+        for name in &names {
             filled = filled.replace(name, ".*");
         }
         assert!(!filled.replace("\"$1\"", "").contains('$'), "{}: a variable is unknown: {filled}", path.display());
@@ -589,7 +589,7 @@ mod suite_prometheus {
                     continue;
                 }
                 let found = evaluate(&prometheus, &query);
-                for link in query.links.iter() {
+                for link in &query.links {
                     follow(&process, link, &found[0].labels, &query.location);
                 }
                 if is_of_fleet {

@@ -18,7 +18,7 @@ pub(crate) fn run(line: &str) -> String {
     let path = format!("{dir}:{}", std::env::var("PATH").unwrap_or_default());
     let mut command = Command::new("sh");
     command.args(["-eu", "-c", line]).env("PATH", path).stdin(Stdio::null());
-    for name in ["OUTRIGGER_URL", "OUTRIGGER_TOKEN_FILE", "OUTRIGGER_TENANT"].iter() {
+    for name in &["OUTRIGGER_URL", "OUTRIGGER_TOKEN_FILE", "OUTRIGGER_TENANT"] {
         command.env_remove(name);
     }
     let output = command.output().unwrap();
@@ -63,7 +63,7 @@ fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<V
     assert_eq!(found.len(), ids.len(), "{found:#?}");
     let commands: Vec<&str> = printed.lines().map(str::trim).filter(|line| line.starts_with("outrigger ")).collect();
     assert_eq!(commands.len(), 3 * ids.len(), "{printed}");
-    for command in commands.iter() {
+    for command in &commands {
         assert!(!run(command).is_empty(), "{command}");
     }
     ids.iter()

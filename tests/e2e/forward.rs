@@ -120,9 +120,10 @@ impl Picky {
                 let is_odd = body.contains("forwarded number 1\"")
                     || (body.contains("refused a request") && body.contains("Gone"));
                 let is_refused = is_odd && !is_repaired.load(Ordering::Acquire);
-                let response = match is_refused {
-                    true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
-                    false => "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
+                let response = if is_refused {
+                    "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!"
+                } else {
+                    "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n"
                 };
                 reader.get_mut().write_all(response.as_bytes()).unwrap();
                 if !is_refused {
@@ -198,7 +199,7 @@ fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     assert!(near.terminate(DEADLINE).unwrap().success());
     let path = dir.path().join("data/forward/central-logs");
     let mut bytes = std::fs::read(&path).unwrap();
-    for byte in bytes.iter_mut() {
+    for byte in &mut bytes {
         *byte ^= 1;
     }
     std::fs::write(&path, bytes).unwrap();

@@ -206,7 +206,7 @@ fn second_version(time_ms: u64) -> Vec<u8> {
     let mut body = Vec::new();
     let out = &mut MessageWriter::new(&mut body);
     let symbols = ["", "__name__", "orders_total", "wait", "token", "hunter2", "trace_id", "abcd", "Orders so far."];
-    for symbol in symbols.iter() {
+    for symbol in &symbols {
         out.bytes(4, symbol.as_bytes());
     }
     nested(out, 5, |out| {
@@ -234,7 +234,7 @@ fn second_version(time_ms: u64) -> Vec<u8> {
                 out.bytes(11, &[8, 2, 16, 1]);
                 out.zigzag(12, 4);
                 out.varint(15, time_ms);
-                for bound in [1f64, 3.0].iter() {
+                for bound in &[1f64, 3.0] {
                     out.fixed64(16, bound.to_bits());
                 }
             });

@@ -95,7 +95,7 @@ mod suite_kubernetes {
         check_schemas([full.clone(), least.clone()].concat());
         let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
         for files in [configurations(&full), configurations(&least)] {
-            for (name, text) in files.as_object().unwrap().iter() {
+            for (name, text) in files.as_object().unwrap() {
                 check_configuration(name, text.as_str().unwrap());
             }
         }

@@ -248,7 +248,7 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
         format!("{rules}  forward: [{{ name: far, endpoint: \"http://{address}\", tenants: [default] }}]\n");
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_segments("1MiB");
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    for request in requests.iter() {
+    for request in &requests {
         send(&process, request);
     }
     process.wait_until("forwarded all", DEADLINE, || Ok(forwarded.lock().unwrap().len() >= requests.len())).unwrap();
@@ -260,7 +260,7 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
 
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     process.wait_replayed(DEADLINE).unwrap();
-    for request in requests.iter() {
+    for request in &requests {
         send(&process, request);
     }
     let after = balanced(&process);

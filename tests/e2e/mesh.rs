@@ -37,7 +37,8 @@ impl Spans {
         &mut self,
         parent: Parent,
         resource: &[(&str, &str)],
-        (kind, name): (u8, &str),
+        kind: u8,
+        name: &str,
         tags: &[(&str, &str)],
     ) -> Parent {
         let step = Duration::from_millis(1);
@@ -58,7 +59,7 @@ impl Spans {
     /// Adds the span of a proxy that sends no more than it must.
     fn add_proxy(&mut self, parent: Parent, sender: &str, kind: u8, callee: &str) -> Parent {
         let name = format!("{callee}.shop.svc.cluster.local:80/*");
-        self.add(parent, &[("service.name", sender)], (kind, &name), &[("component", "proxy")])
+        self.add(parent, &[("service.name", sender)], kind, &name, &[("component", "proxy")])
     }
 
     fn send(self, process: &mut OutriggerProcess) {
@@ -139,8 +140,8 @@ fn sixty_services_with_sidecars_and_a_gateway_are_61_nodes() {
             let through_sidecar = |spans: &mut Spans, parent: Parent, kind: u8| match first {
                 0 => {
                     let tags = [("direction", if kind == SERVER { "inbound" } else { "outbound" })];
-                    let request = spans.add(parent, &of_linkerd, (SERVER, "/"), &tags);
-                    spans.add(request, &of_linkerd, (CLIENT, "/"), &tags)
+                    let request = spans.add(parent, &of_linkerd, SERVER, "/", &tags);
+                    spans.add(request, &of_linkerd, CLIENT, "/", &tags)
                 }
                 6 => spans.add_proxy(parent, &of_envoy, kind, "any"),
                 _ => spans.add_proxy(parent, &of_istio, kind, "any"),
@@ -152,7 +153,7 @@ fn sixty_services_with_sidecars_and_a_gateway_are_61_nodes() {
             ];
             call = through_sidecar(&mut spans, call, SERVER);
             for kind in [SERVER, CLIENT].into_iter().filter(|kind| has_sdk && (*kind == SERVER || !is_last)) {
-                call = spans.add(call, &sdk, (kind, "GET"), &[]);
+                call = spans.add(call, &sdk, kind, "GET", &[]);
             }
             if !is_last {
                 call = through_sidecar(&mut spans, call, CLIENT);
@@ -229,8 +230,8 @@ mod suite_sdks {
             for _ in 0..times {
                 assert_eq!(mesh.get(path, status == 403), status, "{path}");
             }
-            spans = spans + times * spans_each;
-            access_lines = access_lines + times * lines_each;
+            spans += times * spans_each;
+            access_lines += times * lines_each;
         }
         wait_for(&mut process, "spans", spans);
         // Each SDK logs two records for a request.

@@ -96,9 +96,10 @@ struct Stats {
 
 #[test]
 fn the_worst_that_one_caller_may_do_costs_that_caller() {
-    let lengths = match is_soak() {
-        true => Lengths { quiet: Duration::from_secs(60), attack: Duration::from_secs(30), record_count: 2_000_000 },
-        false => Lengths { quiet: Duration::from_secs(2), attack: Duration::from_secs(2), record_count: 100_000 },
+    let lengths = if is_soak() {
+        Lengths { quiet: Duration::from_secs(60), attack: Duration::from_secs(30), record_count: 2_000_000 }
+    } else {
+        Lengths { quiet: Duration::from_secs(2), attack: Duration::from_secs(2), record_count: 100_000 }
     };
     let dir = tempfile::tempdir().unwrap();
     let refusers = Refusers::start();

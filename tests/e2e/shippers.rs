@@ -50,7 +50,8 @@ fn run(command: &mut Command) {
 
 /// Waits for the records of a query, and checks that their times are within a span.
 #[track_caller]
-fn check_found(process: &OutriggerProcess, query: &str, count: usize, (from, to): (Timestamp, Timestamp)) {
+fn check_found(process: &OutriggerProcess, query: &str, count: usize, times: (Timestamp, Timestamp)) {
+    let (from, to) = times;
     for record in found(process, query, count) {
         let time = Timestamp::parse_rfc3339(record["time"].as_str().unwrap()).unwrap();
         assert!((from.saturating_sub(Duration::from_secs(1))..=to).contains(&time), "{query}: {record}");

@@ -47,7 +47,9 @@ impl Shop {
 
 impl Drop for Shop {
     fn drop(&mut self) {
-        self.running.take().into_iter().for_each(ExternalProcess::stop);
+        if let Some(running) = self.running.take() {
+            running.stop();
+        }
     }
 }
 

@@ -79,7 +79,7 @@ fn start_servers(dir: &Path, count: usize) -> ClickHouse {
 /// Starts three shards, and gives them the tables that the command prints.
 fn three_shards(dir: &Path) -> ClickHouse {
     let cluster = start_servers(dir, 3);
-    for node in cluster.nodes.iter() {
+    for node in &cluster.nodes {
         create_tables(node, CLUSTER);
     }
     cluster

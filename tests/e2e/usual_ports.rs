@@ -4,7 +4,7 @@
 //! runs in ours, one test at a time, and the usual ports must be free.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use testkit::eventually;
 use testkit::outrigger_process::binary_path;

@@ -57,22 +57,23 @@ impl Mesh {
 
         let mut of_gateway = Proxy::new("istio-ingressgateway", true);
         let routes = [
-            of_gateway.route("/checkout", ("checkout", ""), Some(checkout_in), ""),
-            of_gateway.route("/stock", ("stock", ""), Some(stock_in), RETRY_ONCE),
+            of_gateway.route("/checkout", "checkout", "", Some(checkout_in), ""),
+            of_gateway.route("/stock", "stock", "", Some(stock_in), RETRY_ONCE),
         ];
         of_gateway.listen(gateway, "OUTBOUND", &routes);
 
         let mut of_checkout = Proxy::sidecar("checkout", checkout_in, checkout.address);
         let routes = [
-            of_checkout.route("/cart/stock/full", ("stock", "full"), Some(stock_in), ""),
-            of_checkout.route("/cart/stock/none", ("stock", "none"), None, ""),
+            of_checkout.route("/cart/stock/full", "stock", "full", Some(stock_in), ""),
+            of_checkout.route("/cart/stock/none", "stock", "none", None, ""),
             of_checkout.route(
                 "/cart/stock",
-                ("stock", ""),
+                "stock",
+                "",
                 Some(stock_in),
                 &format!("{RETRY_ONCE}, prefix_rewrite: /stock"),
             ),
-            of_checkout.route("/cart", ("cart", ""), Some(cart_in), ""),
+            of_checkout.route("/cart", "cart", "", Some(cart_in), ""),
         ];
         of_checkout.listen(checkout_out, "OUTBOUND", &routes);
 
@@ -116,7 +117,7 @@ impl Proxy {
     }
 
     /// Adds the cluster of a service's subset, and returns a route to it.
-    fn route(&mut self, prefix: &str, (service, subset): (&str, &str), host: Option<SocketAddr>, more: &str) -> String {
+    fn route(&mut self, prefix: &str, service: &str, subset: &str, host: Option<SocketAddr>, more: &str) -> String {
         let cluster = format!("outbound|80|{subset}|{service}.shop.svc.cluster.local");
         self.cluster(&cluster, host, if subset == "full" { ALWAYS_OPEN } else { "" });
         route(prefix, service, &cluster, more)

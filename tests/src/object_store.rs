@@ -189,7 +189,7 @@ impl RealStore {
         let put = |name: &str| store.as_root("s3", &format!("{BUCKET}/{name}"), &["--request", "PUT", "--data", name]);
         for names in [&["first"][..], &["second", "third"], &["fourth", "fifth"]] {
             thread::scope(|threads| {
-                for name in names.iter() {
+                for name in names {
                     drop(threads.spawn(|| put(name)));
                 }
             });
@@ -227,9 +227,10 @@ impl RealStore {
         command.args(arguments).arg(format!("{}/{path}", self.endpoint())).stdin(Stdio::null());
         eventually("the store accepts the request", || {
             let output = command.output().expect("curl is installed");
-            match output.status.success() {
-                true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-                false => Err((output, self.server.printed())),
+            if output.status.success() {
+                Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+            } else {
+                Err((output, self.server.printed()))
             }
         })
     }

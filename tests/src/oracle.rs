@@ -64,7 +64,7 @@ impl fmt::Display for CheckCounts {
             self.invented,
             self.unanswered_but_kept
         )?;
-        for example in self.examples.iter() {
+        for example in &self.examples {
             write!(out, "\n  {example}")?;
         }
         Ok(())

@@ -46,7 +46,7 @@ pub(crate) fn copy_executable(from: &Path, to: &Path) -> Result<(), Failure> {
 }
 
 pub(crate) fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
-    for name in below(from)?.iter() {
+    for name in &below(from)? {
         copy(&from.join(name), &to.join(name))?;
     }
     Ok(())

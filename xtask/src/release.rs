@@ -179,7 +179,7 @@ fn make(release: &Release<'_>, request: &Request) -> Result<String, Failure> {
     let names = files::below(&release.out)?;
     let checksums = files::output(stage::program("sha256sum", &[]).args(names).current_dir(&release.out))?;
     files::write(&release.out.join(CHECKSUMS), &checksums)?;
-    for download in downloads.iter() {
+    for download in &downloads {
         require_small(download)?;
     }
     Ok(checksums)

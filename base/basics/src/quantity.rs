@@ -115,13 +115,17 @@ fn term(text: &str, value_of_unit: impl Fn(&str) -> Option<u64>) -> Result<(u128
     let (whole, rest) = digits(text)?;
     let (fraction, rest) = rest.strip_prefix('.').map_or(Ok(("", rest)), digits)?;
     let rest = rest.trim_start();
-    let is_letter = |next: char| next.is_ascii_alphabetic() || matches!(next, 'µ' | 'μ');
-    let (unit, rest) = rest.split_at(rest.find(|next| !is_letter(next)).unwrap_or(rest.len()));
+    let (unit, rest) = rest.split_at(rest.find(|next| !is_unit_letter(next)).unwrap_or(rest.len()));
     if unit.is_empty() {
         return Err(if rest.is_empty() { QuantityError::NoUnit } else { QuantityError::Malformed });
     }
     let unit = u128::from(value_of_unit(unit).ok_or(QuantityError::UnknownUnit(unit))?) * SCALE;
     Ok((multiply(whole, fraction, unit).ok_or(QuantityError::TooLarge)?, rest))
+}
+
+/// Accepts ASCII letters and both forms of the micro sign.
+fn is_unit_letter(next: char) -> bool {
+    next.is_ascii_alphabetic() || matches!(next, 'µ' | 'μ')
 }
 
 fn digits(text: &str) -> Result<(&str, &str), QuantityError<'_>> {
@@ -130,12 +134,16 @@ fn digits(text: &str) -> Result<(&str, &str), QuantityError<'_>> {
 }
 
 fn multiply(whole: &str, fraction: &str, unit: u128) -> Option<u128> {
-    let times_unit = |digits: &str| unit.checked_mul(digits.parse::<u64>().ok()?.into());
     if fraction.is_empty() {
-        return times_unit(whole);
+        return multiply_digits(unit, whole);
     }
     let divisor = 10u128.checked_pow(fraction.len().try_into().ok()?)?;
-    times_unit(whole)?.checked_add(times_unit(fraction)? / divisor)
+    multiply_digits(unit, whole)?.checked_add(multiply_digits(unit, fraction)? / divisor)
+}
+
+/// Multiplies a decimal integer by the unit, or returns `None` on overflow.
+fn multiply_digits(unit: u128, digits: &str) -> Option<u128> {
+    unit.checked_mul(digits.parse::<u64>().ok()?.into())
 }
 
 #[cfg(test)]

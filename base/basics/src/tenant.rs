@@ -57,14 +57,18 @@ impl FromStr for TenantName {
     type Err = TenantNameError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_' || byte == b'-';
         let starts_well = text.bytes().next().is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
-        if starts_well && text.len() <= 64 && text.bytes().all(is_allowed) {
+        if starts_well && text.len() <= 64 && text.bytes().all(is_name_byte) {
             Ok(TenantName(text.into()))
         } else {
             Err(TenantNameError(text.chars().take(80).collect()))
         }
     }
+}
+
+/// Whether a tenant name may contain this byte.
+fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_' || byte == b'-'
 }
 
 impl fmt::Display for TenantName {

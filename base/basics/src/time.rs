@@ -120,7 +120,7 @@ fn parse_rfc3339(text: &[u8]) -> Option<Timestamp> {
 /// The text after the separator at `at`, if one of `separators` is there.
 fn after<'a>(text: &'a [u8], at: usize, separators: &[u8]) -> Option<&'a [u8]> {
     let separator = text.get(at)?;
-    separators.contains(separator).then(|| text.get(at + 1..)).flatten()
+    if separators.contains(separator) { text.get(at + 1..) } else { None }
 }
 
 fn digits(text: &[u8]) -> Option<i64> {

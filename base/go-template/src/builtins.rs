@@ -18,8 +18,6 @@ pub(super) fn call(
     runtime: &dyn Runtime,
     bytes_max: usize,
 ) -> Result<Value, RunError> {
-    let is_less = |left, right| Ok::<_, RunError>(order(left, right)? == Some(Ordering::Less));
-    let is_at_most = |left, right| Ok::<_, RunError>(order(left, right)?.is_some_and(Ordering::is_le));
     let print = || printf::print(arguments, bytes_max);
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
@@ -51,6 +49,16 @@ pub(super) fn call(
         ("urlquery", _) => Value::text(&url_query(&print()?, bytes_max)?),
         _ => return Err(wrong_count(name, arguments)),
     })
+}
+
+/// Evaluates `le`, which is false for unordered values.
+fn is_at_most(left: &Value, right: &Value) -> Result<bool, RunError> {
+    Ok(order(left, right)?.is_some_and(Ordering::is_le))
+}
+
+/// Evaluates `lt`, which is false for unordered values.
+fn is_less(left: &Value, right: &Value) -> Result<bool, RunError> {
+    Ok(order(left, right)? == Some(Ordering::Less))
 }
 
 /// Returns the error for a call with too few or too many arguments.

@@ -269,7 +269,7 @@ impl<'p> Machine<'p> {
             values.push(self.operand(operand, &[], None, dot)?);
         }
         values.extend(piped);
-        for value in values.iter() {
+        for value in &values {
             self.charge(value.weight())?;
         }
         Ok(values)

@@ -32,13 +32,10 @@ pub(super) fn is_in_string_after(piece: &str, mut is_in_string: bool) -> bool {
 
 /// Appends a value as JSON. A number that JSON cannot write is `null`. `depth` starts at 0.
 pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<(), RunError> {
-    let quoted = |out: &mut TextBuffer, text: &str| {
-        out.append("\"").and_then(|()| push_escaped(out, text)).and_then(|()| out.append("\""))
-    };
     match value {
         _ if depth > DEPTH_MAX => Err(RunError::Limit(format!("the value is nested more than {DEPTH_MAX} deep"))),
-        Value::Text(text) => quoted(out, text),
-        Value::Time(nanos) => quoted(out, &Timestamp(*nanos).to_string()),
+        Value::Text(text) => push_quoted(out, text),
+        Value::Time(nanos) => push_quoted(out, &Timestamp(*nanos).to_string()),
         Value::Bool(_) | Value::Int(_) => printf::push_value(out, value),
         Value::Duration(nanos) => out.append(&nanos.to_string()),
         Value::Float(number) if number.is_finite() => printf::push_value(out, value),
@@ -49,7 +46,7 @@ pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<()
             for (index, (key, element)) in (0..).map_while(|index| value.entry(index)).enumerate() {
                 out.append(if index > 0 { "," } else { "" })?;
                 if !is_list {
-                    quoted(out, key.as_text()?).and_then(|()| out.append(":"))?;
+                    push_quoted(out, key.as_text()?).and_then(|()| out.append(":"))?;
                 }
                 push_json(out, &element, depth + 1)?;
             }
@@ -61,4 +58,11 @@ pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<()
         }
         Value::Complex(..) => Err(RunError::Invalid(format!("unsupported type: {}", value.type_name()))),
     }
+}
+
+/// Appends a JSON string.
+fn push_quoted(out: &mut TextBuffer, text: &str) -> Result<(), RunError> {
+    out.append("\"")?;
+    push_escaped(out, text)?;
+    out.append("\"")
 }

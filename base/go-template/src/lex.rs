@@ -68,14 +68,14 @@ fn after_action(text: &str) -> Option<&str> {
 
 /// The token that `text` begins with, and its length.
 fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
-    let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
-    let word_end = |from: usize| text[from..].find(|next| !is_in_word(next)).map_or(text.len(), |end| from + end);
     let first = text.chars().next().ok_or("unclosed action: missing }}")?;
     let second = text.chars().nth(1).unwrap_or(' ');
     Ok(match first {
         ':' if second == '=' => (Kind::Sign(":="), 2),
-        '$' => (Kind::Variable(&text[..word_end(1)]), word_end(1)),
-        '.' if is_in_word(second) && !second.is_ascii_digit() => (Kind::Field(&text[1..word_end(1)]), word_end(1)),
+        '$' => (Kind::Variable(&text[..word_end(text, 1)]), word_end(text, 1)),
+        '.' if is_in_word(second) && !second.is_ascii_digit() => {
+            (Kind::Field(&text[1..word_end(text, 1)]), word_end(text, 1))
+        }
         '.' if !second.is_ascii_digit() => (Kind::Sign("."), 1),
         '=' | '|' | '(' | ')' | ',' => (Kind::Sign(&text[..1]), 1),
         '"' | '`' | '\'' => {
@@ -96,16 +96,26 @@ fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
             (Kind::Constant(value), end)
         }
         _ if is_in_word(first) => {
-            let kind = match &text[..word_end(0)] {
+            let kind = match &text[..word_end(text, 0)] {
                 "true" => Kind::Constant(Value::Bool(true)),
                 "false" => Kind::Constant(Value::Bool(false)),
                 "nil" => Kind::Constant(Value::Nil),
                 word => Kind::Word(word),
             };
-            (kind, word_end(0))
+            (kind, word_end(text, 0))
         }
         _ => return Err(format!("unexpected {first:?} in an action")),
     })
+}
+
+/// Returns the offset after the identifier that starts at `from`.
+fn word_end(text: &str, from: usize) -> usize {
+    text[from..].find(|next| !is_in_word(next)).map_or(text.len(), |end| from + end)
+}
+
+/// Whether an identifier may contain this character.
+fn is_in_word(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
 }
 
 /// A number literal of Go.
@@ -117,18 +127,22 @@ fn number(written: &str) -> Option<Value> {
         return Some(Value::Complex(if real.is_empty() { 0.0 } else { real.parse().ok()? }, imaginary.parse().ok()?));
     }
     let (sign, size) = text.split_at(usize::from(text.starts_with(['+', '-'])));
-    let whole = |digits: &str, radix| i64::from_str_radix(&format!("{sign}{digits}"), radix).ok().map(Value::Int);
     match size.split_at_checked(2) {
         Some(("0x", digits)) => {
-            let Some((mantissa, exponent)) = digits.split_once('p') else { return whole(digits, 16) };
+            let Some((mantissa, exponent)) = digits.split_once('p') else { return parse_integer(sign, digits, 16) };
             let positions = i32::try_from(mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len())).ok()?;
             let exponent = exponent.parse::<i32>().ok()?.checked_sub(positions.checked_mul(4)?)?;
-            let Value::Int(mantissa) = whole(&mantissa.replace('.', ""), 16)? else { return None };
+            let Value::Int(mantissa) = parse_integer(sign, &mantissa.replace('.', ""), 16)? else { return None };
             Some(Value::Float(mantissa as f64 * 2f64.powi(exponent)))
         }
-        Some(("0o", digits)) => whole(digits, 8),
-        Some(("0b", digits)) => whole(digits, 2),
+        Some(("0o", digits)) => parse_integer(sign, digits, 8),
+        Some(("0b", digits)) => parse_integer(sign, digits, 2),
         _ if size.contains(['.', 'e']) => text.parse().ok().filter(|value: &f64| value.is_finite()).map(Value::Float),
-        _ => whole(size, if size.starts_with('0') { 8 } else { 10 }),
+        _ => parse_integer(sign, size, if size.starts_with('0') { 8 } else { 10 }),
     }
+}
+
+/// Parses digits whose radix prefix has been removed.
+fn parse_integer(sign: &str, digits: &str, radix: u32) -> Option<Value> {
+    i64::from_str_radix(&format!("{sign}{digits}"), radix).ok().map(Value::Int)
 }

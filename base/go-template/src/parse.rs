@@ -238,8 +238,6 @@ impl<'t> Parser<'t> {
         let outer = (std::mem::replace(&mut self.variables, vec!["$"]), std::mem::take(&mut self.is_in_range));
         let body = self.list_to_end(keyword)?;
         (self.variables, self.is_in_range) = outer;
-        let is_blank =
-            |nodes: &[Node]| nodes.iter().all(|node| matches!(node, Node::Text(text) if text.trim().is_empty()));
         if self.program.named.get(name).is_none_or(|known| is_blank(known)) {
             self.program.named.insert(name.to_owned(), body);
         } else if !is_blank(&body) {
@@ -371,4 +369,9 @@ impl<'t> Parser<'t> {
             self.used_names.push(name.clone());
         }
     }
+}
+
+/// Whether a template consists only of white space.
+fn is_blank(nodes: &[Node]) -> bool {
+    nodes.iter().all(|node| matches!(node, Node::Text(text) if text.trim().is_empty()))
 }

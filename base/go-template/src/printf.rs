@@ -299,11 +299,10 @@ impl Directive {
     fn text(self, text: &str) -> Option<String> {
         let most = self.precision.unwrap_or(usize::MAX);
         let cut = &text[..text.char_indices().nth(most).map_or(text.len(), |(end, _)| end)];
-        let is_raw = || cut.chars().all(|letter| letter != '`' && (letter == '\t' || !letter.is_control()));
         Some(self.padded(&match self.verb {
             'v' if self.sharp => quoted(cut, '"', false),
             'v' | 's' => cut.to_owned(),
-            'q' if self.sharp && is_raw() => format!("`{cut}`"),
+            'q' if self.sharp && can_backquote(cut) => format!("`{cut}`"),
             'q' => quoted(cut, '"', self.plus),
             'x' | 'X' => {
                 let mut hex = String::new();
@@ -317,6 +316,11 @@ impl Directive {
             _ => return None,
         }))
     }
+}
+
+/// Whether the text can be written as a raw string literal.
+fn can_backquote(text: &str) -> bool {
+    text.chars().all(|letter| letter != '`' && (letter == '\t' || !letter.is_control()))
 }
 
 /// `%g`: that many significant digits, or as many as identify the number.
@@ -363,8 +367,8 @@ fn binary(size: f64, directive: Directive) -> String {
         mantissa = (mantissa + (1 << (dropped - 1)) - 1 + (mantissa >> dropped & 1)) >> dropped << dropped;
     }
     if mantissa >> 53 != 0 {
-        mantissa = mantissa >> 1;
-        exponent = exponent + 1;
+        mantissa >>= 1;
+        exponent += 1;
     }
     let digits = format!("{:013x}", mantissa & ((1 << 52) - 1));
     let least = directive.precision.unwrap_or(0);

@@ -99,23 +99,25 @@ pub(super) fn time_text(nanos: i64) -> String {
 pub(super) fn duration_text(nanos: i64) -> String {
     let sign = if nanos < 0 { "-" } else { "" };
     let size = nanos.unsigned_abs();
-    let in_unit = |size: u64, digits: u32, unit: &str| {
-        let scale = 10u64.pow(digits);
-        let width = digits as usize;
-        let text = format!("{}.{:0width$}", size / scale, size % scale);
-        format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
-    };
     let minutes = size / 60_000_000_000;
-    let seconds = in_unit(size % 60_000_000_000, 9, "s");
+    let seconds = format_in_unit(size % 60_000_000_000, 9, "s");
     let text = match (size, minutes) {
         (1..1_000, _) => format!("{size}ns"),
-        (1_000..1_000_000, _) => in_unit(size, 3, "µs"),
-        (1_000_000..1_000_000_000, _) => in_unit(size, 6, "ms"),
+        (1_000..1_000_000, _) => format_in_unit(size, 3, "µs"),
+        (1_000_000..1_000_000_000, _) => format_in_unit(size, 6, "ms"),
         (_, 0) => seconds,
         (_, 1..60) => format!("{minutes}m{seconds}"),
         _ => format!("{}h{}m{seconds}", minutes / 60, minutes % 60),
     };
     format!("{sign}{text}")
+}
+
+/// Formats `size / 10^digits` without trailing zeros.
+fn format_in_unit(size: u64, digits: u32, unit: &str) -> String {
+    let scale = 10u64.pow(digits);
+    let width = digits as usize;
+    let text = format!("{}.{:0width$}", size / scale, size % scale);
+    format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
 /// A piece of a layout.
@@ -175,17 +177,7 @@ pub struct ParsedTime {
 
 /// Reads a time in a layout of Go. A missing year is 1970, and the name of a zone is ignored.
 pub fn parse_time(layout: &str, text: &str) -> Option<ParsedTime> {
-    let form = |piece| match piece {
-        // Go takes a fraction after the seconds, whether or not the layout has one.
-        Piece::Element("05" | "5", _) => "%S%.f".to_owned(),
-        Piece::Fraction('.', _) => String::new(),
-        Piece::Fraction(_, digits) => format!(",%{}f", digits.len()),
-        Piece::Element("MST", _) => "%Z".to_owned(),
-        Piece::Element(element, _) if element.contains("07") => "%#z".to_owned(),
-        Piece::Element(_, form) => form.to_owned(),
-        Piece::Literal(letter) => letter.to_string().replace('%', "%%"),
-    };
-    let form = pieces(layout).map(form).collect::<String>();
+    let form = pieces(layout).map(parsing_specifier).collect::<String>();
     let mut parsed = Parsed::new();
     chrono::format::parse(&mut parsed, text, StrftimeItems::new(&form)).ok()?;
     let year = parsed.year().or(parsed.year_mod_100().map(|year| year + if year < 69 { 2000 } else { 1900 }));
@@ -203,6 +195,20 @@ pub fn parse_time(layout: &str, text: &str) -> Option<ParsedTime> {
     let shown_nanos =
         date.and_hms_nano_opt(12 * half + hour, minute, second, nanos)?.and_utc().timestamp_nanos_opt()?;
     Some(ParsedTime { shown_nanos, offset_seconds: parsed.offset() })
+}
+
+/// Translates a piece of a Go layout into the specifier that parses it.
+fn parsing_specifier(piece: Piece<'_>) -> String {
+    match piece {
+        // Go takes a fraction after the seconds, whether or not the layout has one.
+        Piece::Element("05" | "5", _) => "%S%.f".to_owned(),
+        Piece::Fraction('.', _) => String::new(),
+        Piece::Fraction(_, digits) => format!(",%{}f", digits.len()),
+        Piece::Element("MST", _) => "%Z".to_owned(),
+        Piece::Element(element, _) if element.contains("07") => "%#z".to_owned(),
+        Piece::Element(_, form) => form.to_owned(),
+        Piece::Literal(letter) => letter.to_string().replace('%', "%%"),
+    }
 }
 
 /// `Jan` and `Mon` are no elements at the start of a longer word, such as `Month`.

@@ -113,12 +113,12 @@ impl Auth {
 
     /// Tells whether any sender can send telemetry as this tenant. The process itself sends as its own.
     pub fn has_sender_for(&self, tenant: &TenantName) -> bool {
-        let permits =
-            |rule: &CertificateRule| rule.scopes.has(Scope::Ingest) && rule.tenants.choose(Some(tenant)).is_some();
         *tenant == TenantName::self_tenant()
             || (!self.is_configured() && *tenant == TenantName::default_tenant())
             || self.tokens.as_ref().is_some_and(|file| file.any_permits(Scope::Ingest, tenant))
-            || self.certificates.iter().any(permits)
+            || self.certificates.iter().any(|rule: &CertificateRule| {
+                rule.scopes.has(Scope::Ingest) && rule.tenants.choose(Some(tenant)).is_some()
+            })
     }
 
     /// The token with which this process sends telemetry to itself: as its own tenant or, for spans in callers' traces,
@@ -244,16 +244,18 @@ fn token_in(headers: &HeaderMap) -> Option<Cow<'_, str>> {
     let text = value.to_str().ok().filter(|text| text.len() <= CREDENTIAL_BYTES_MAX).unwrap_or_default();
     // SDKs percent-encode the contents of OTEL_EXPORTER_OTLP_HEADERS, and some do not decode them again.
     let (scheme, credential) = text.split_once(' ').or_else(|| text.split_once("%20")).unwrap_or((text, ""));
-    let password = || {
-        let pair = String::from_utf8(STANDARD.decode(credential.trim()).ok()?).ok()?;
-        Some(Cow::Owned(pair.split_once(':')?.1.to_owned()))
-    };
     Some(match scheme.to_ascii_lowercase().as_str() {
         "bearer" => credential.trim().into(),
-        "basic" => password().unwrap_or_default(),
-        "apikey" => password().unwrap_or(credential.trim().into()),
+        "basic" => decode_password(credential).unwrap_or_default(),
+        "apikey" => decode_password(credential).unwrap_or(credential.trim().into()),
         _ => Cow::default(),
     })
+}
+
+/// Extracts the password from a Base64-encoded `user:password`.
+fn decode_password(credential: &str) -> Option<Cow<'_, str>> {
+    let pair = String::from_utf8(STANDARD.decode(credential.trim()).ok()?).ok()?;
+    Some(Cow::Owned(pair.split_once(':')?.1.to_owned()))
 }
 
 /// The subject alternative names of a certificate, written as rules write them.

@@ -117,14 +117,16 @@ pub fn bind(request: BindRequest<'_>) -> Result<Listener, BindError> {
 /// As for [`bind`].
 pub fn bind_udp(request: &BindRequest<'_>, buffer_bytes: usize) -> Result<tokio::net::UdpSocket, BindError> {
     let address = evaluate(request)?;
-    let open = || {
-        let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
-        basics::ignore_error(socket.set_recv_buffer_size(buffer_bytes), "the system's own size is smaller");
-        socket.set_nonblocking(true)?;
-        socket.bind(&address.into())?;
-        tokio::net::UdpSocket::from_std(socket.into())
-    };
-    open().map_err(|source| explain(request.key, address, source))
+    open_udp_socket(address, buffer_bytes).map_err(|source| explain(request.key, address, source))
+}
+
+/// Binds a non-blocking socket. The buffer size is best effort.
+fn open_udp_socket(address: SocketAddr, buffer_bytes: usize) -> io::Result<tokio::net::UdpSocket> {
+    let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
+    basics::ignore_error(socket.set_recv_buffer_size(buffer_bytes), "the system's own size is smaller");
+    socket.set_nonblocking(true)?;
+    socket.bind(&address.into())?;
+    tokio::net::UdpSocket::from_std(socket.into())
 }
 
 /// Returns the address to bind, if the rule permits it. `outrigger check` calls this too, without binding.

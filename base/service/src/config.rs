@@ -120,14 +120,18 @@ pub(crate) fn load_edited<T: Config>(path: &Path, edit: impl Fn(String) -> Strin
 
 fn read_bounded(path: &Path) -> Result<String, String> {
     use std::io::Read;
-    let cannot = |error: std::io::Error| format!("cannot read the file: {}", check::explained(&error));
-    let file = std::fs::File::open(path).map_err(cannot)?;
+    let file = std::fs::File::open(path).map_err(describe_read_error)?;
     let mut bytes = Vec::new();
-    file.take(CONFIG_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(cannot)?;
+    file.take(CONFIG_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(describe_read_error)?;
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > CONFIG_BYTES_MAX {
         return Err("the file is too large".to_owned());
     }
     String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".to_owned())
+}
+
+/// Explains why a config file is unreadable.
+fn describe_read_error(error: std::io::Error) -> String {
+    format!("cannot read the file: {}", check::explained(&error))
 }
 
 #[cfg(test)]

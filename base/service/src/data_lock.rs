@@ -62,20 +62,24 @@ impl DataLock {
     /// # Errors
     /// [`DataLockError`], which names the other process if one holds the lock.
     pub fn take(dir: &Path) -> Result<DataLock, DataLockError> {
-        let cannot = |source: io::Error| match source.kind() {
-            io::ErrorKind::PermissionDenied => DataLockError::NotAllowed { dir: dir.to_owned() },
-            _ => DataLockError::Disk { dir: dir.to_owned(), source },
-        };
-        make_private_dir(dir).map_err(cannot)?;
-        let mut file = open(&dir.join(FILE_NAME)).map_err(cannot)?;
+        make_private_dir(dir).map_err(|source| lock_error(dir, source))?;
+        let mut file = open(&dir.join(FILE_NAME)).map_err(|source| lock_error(dir, source))?;
         if let Err(error) = flock(&file, FlockOperation::NonBlockingLockExclusive) {
             if error != rustix::io::Errno::WOULDBLOCK {
-                return Err(cannot(error.into()));
+                return Err(lock_error(dir, error.into()));
             }
             return Err(DataLockError::InUse { dir: dir.to_owned(), owner: read_owner(&mut file) });
         }
-        write_owner(&mut file).map_err(cannot)?;
+        write_owner(&mut file).map_err(|source| lock_error(dir, source))?;
         Ok(DataLock { file })
+    }
+}
+
+/// Distinguishes a missing permission from other disk errors.
+fn lock_error(dir: &Path, source: io::Error) -> DataLockError {
+    match source.kind() {
+        io::ErrorKind::PermissionDenied => DataLockError::NotAllowed { dir: dir.to_owned() },
+        _ => DataLockError::Disk { dir: dir.to_owned(), source },
     }
 }
 

@@ -24,9 +24,11 @@ pub struct Guard {
 impl Guard {
     /// Allows these host names (without port) and origins (`https://grafana.example`) in addition to loopback.
     pub fn new(allowed_hosts: &[String], allowed_origins: &[String]) -> Guard {
-        let lower =
-            |texts: &[String]| texts.iter().map(|text| text.trim_end_matches('/').to_ascii_lowercase()).collect();
-        Guard { hosts: lower(allowed_hosts), origins: lower(allowed_origins), routes_with_names: Vec::new() }
+        Guard {
+            hosts: normalize_all(allowed_hosts),
+            origins: normalize_all(allowed_origins),
+            routes_with_names: Vec::new(),
+        }
     }
 
     /// Allows `%2F` in the parameters of these routes, such as `/api/services/{service}/operations`, where it is part of a
@@ -87,11 +89,21 @@ impl Guard {
     }
 }
 
+/// Converts hosts or origins to lower case, without trailing slashes.
+fn normalize_all(texts: &[String]) -> Vec<String> {
+    texts.iter().map(|text| text.trim_end_matches('/').to_ascii_lowercase()).collect()
+}
+
 /// A person who follows a link to our page comes from another site too, but reads the response in a tab of its own.
 fn is_followed_link(request: &Parts) -> bool {
-    let says =
-        |name: &str, value: &str| request.headers.get(name).is_some_and(|found| found.as_bytes() == value.as_bytes());
-    request.method == Method::GET && says("sec-fetch-mode", "navigate") && says("sec-fetch-dest", "document")
+    request.method == Method::GET
+        && has_header(request, "sec-fetch-mode", "navigate")
+        && has_header(request, "sec-fetch-dest", "document")
+}
+
+/// Whether a header has exactly this value.
+fn has_header(request: &Parts, name: &str, value: &str) -> bool {
+    request.headers.get(name).is_some_and(|found| found.as_bytes() == value.as_bytes())
 }
 
 /// The `:authority` or `Host`; `None` when there is none, or two that differ.
@@ -135,18 +147,29 @@ pub fn is_same_origin(origin: &str, request: &Parts) -> bool {
         "https" => ":443",
         _ => return false,
     };
-    let strip = |text: &str| text.strip_suffix(default_port).unwrap_or(text).to_ascii_lowercase();
-    strip(origin_authority) == strip(authority)
+    normalize_authority(default_port, origin_authority) == normalize_authority(default_port, authority)
+}
+
+/// Converts an authority to lower case, without the scheme's default port.
+fn normalize_authority(default_port: &str, text: &str) -> String {
+    text.strip_suffix(default_port).unwrap_or(text).to_ascii_lowercase()
 }
 
 /// True when the path is of this route, and no name in it would have a dot segment if a proxy decoded its slashes.
 fn has_names_of(route: &str, path: &str) -> bool {
-    let is_name =
-        |name: &str| name.split("%2F").flat_map(|part| part.split("%2f")).all(|part| part != "." && part != "..");
     let mut segments = path.split('/');
-    let fits = |wanted: &str, segment| if wanted.starts_with('{') { is_name(segment) } else { wanted == segment };
-    route.split('/').all(|wanted| segments.next().is_some_and(|segment| fits(wanted, segment)))
+    route.split('/').all(|wanted| segments.next().is_some_and(|segment| matches_segment(wanted, segment)))
         && segments.next().is_none()
+}
+
+/// Compares a path segment with a route's literal or placeholder.
+fn matches_segment(wanted: &str, segment: &str) -> bool {
+    if wanted.starts_with('{') { is_safe_name(segment) } else { wanted == segment }
+}
+
+/// Whether a segment is free of `.` and `..`, also between encoded slashes.
+fn is_safe_name(name: &str) -> bool {
+    name.split("%2F").flat_map(|part| part.split("%2f")).all(|part| part != "." && part != "..")
 }
 
 /// Paths that routers, proxies and files read differently are refused, not repaired.

@@ -130,13 +130,17 @@ impl HttpClient {
 }
 
 fn configured(builder: ClientBuilder, tls: Option<ClientConfig>, connect_timeout: Duration) -> ClientBuilder {
-    let trusting_none = || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
     builder
-        .tls_backend_preconfigured(tls.unwrap_or_else(trusting_none))
+        .tls_backend_preconfigured(tls.unwrap_or_else(tls_without_roots))
         .connect_timeout(connect_timeout)
         .redirect(reqwest::redirect::Policy::none())
         .retry(reqwest::retry::never())
         .no_proxy()
+}
+
+/// Builds a TLS config that trusts no server.
+fn tls_without_roots() -> ClientConfig {
+    ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
 }
 
 /// Tells whether requests to a URL go through a proxy.

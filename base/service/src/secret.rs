@@ -178,10 +178,8 @@ pub fn shown_within(message: &str) -> Cow<'_, str> {
     if !message.contains("://") && !message.contains(TOKEN_PREFIX) {
         return Cow::Borrowed(message);
     }
-    let is_border =
-        |sign: char| sign.is_whitespace() || matches!(sign, '"' | '`' | '\'' | '<' | '>' | '(' | ')' | ',' | ';');
-    let pieces = message.split_inclusive(is_border).map(|piece| {
-        let (word, border) = piece.split_at(piece.trim_end_matches(is_border).len());
+    let pieces = message.split_inclusive(is_delimiter).map(|piece| {
+        let (word, border) = piece.split_at(piece.trim_end_matches(is_delimiter).len());
         let Some((before, _)) = word.split_once("://") else { return piece.to_owned() };
         // The address may follow a key, as in `url=https://…`.
         let start = before.trim_end_matches(|sign: char| sign.is_ascii_alphanumeric()).len();
@@ -191,12 +189,21 @@ pub fn shown_within(message: &str) -> Cow<'_, str> {
     Cow::Owned(without_tokens(&pieces.collect::<String>()))
 }
 
+/// Whether the character ends a word in a message.
+fn is_delimiter(sign: char) -> bool {
+    sign.is_whitespace() || matches!(sign, '"' | '`' | '\'' | '<' | '>' | '(' | ')' | ',' | ';')
+}
+
 /// Cuts each token in a text off after its prefix.
 fn without_tokens(text: &str) -> String {
-    let is_of_token = |next: char| next.is_ascii_alphanumeric() || matches!(next, '-' | '_');
     let mut pieces = text.split(TOKEN_PREFIX);
     let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |out, piece| format!("{out}{TOKEN_PREFIX}...{}", piece.trim_start_matches(is_of_token)))
+    pieces.fold(first, |out, piece| format!("{out}{TOKEN_PREFIX}...{}", piece.trim_start_matches(is_token_char)))
+}
+
+/// Accepts the URL-safe Base64 alphabet.
+fn is_token_char(next: char) -> bool {
+    next.is_ascii_alphanumeric() || matches!(next, '-' | '_')
 }
 
 #[cfg(test)]

@@ -133,21 +133,25 @@ fn register_metrics(registry: &Registry, server: &Arc<Server>, budget: &MemoryBu
     let server = Arc::clone(server);
     let budget = budget.clone();
     registry.source(move |samples| {
-        let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let counts = &server.counts;
         let (open, freed_capacity) = server.connection_counts();
         let open = u64::try_from(open).unwrap_or(u64::MAX);
         samples.count(&Metric::Connections.def(), &[], open);
-        samples.count(&Metric::AcceptedConnections.def(), &[], count(&counts.accepted));
+        samples.count(&Metric::AcceptedConnections.def(), &[], load_counter(&counts.accepted));
         samples.count(&Metric::ClosedConnections.def(), &["made_room"], freed_capacity);
-        samples.count(&Metric::ClosedConnections.def(), &["over_cap"], count(&counts.over_cap));
-        samples.count(&Metric::ClosedConnections.def(), &["deadline"], count(&counts.timed_out));
-        samples.count(&Metric::ClosedConnections.def(), &["failed_handshake"], count(&counts.failed_handshakes));
-        samples.count(&Metric::FrontRefusedRequests.def(), &[], count(&counts.refused));
-        samples.count(&Metric::HandlerPanics.def(), &[], count(&counts.panics));
+        samples.count(&Metric::ClosedConnections.def(), &["over_cap"], load_counter(&counts.over_cap));
+        samples.count(&Metric::ClosedConnections.def(), &["deadline"], load_counter(&counts.timed_out));
+        samples.count(&Metric::ClosedConnections.def(), &["failed_handshake"], load_counter(&counts.failed_handshakes));
+        samples.count(&Metric::FrontRefusedRequests.def(), &[], load_counter(&counts.refused));
+        samples.count(&Metric::HandlerPanics.def(), &[], load_counter(&counts.panics));
         samples.count(&Metric::MemoryLimitBytes.def(), &[], budget.limit_bytes());
         samples.count(&Metric::MemoryReservedBytes.def(), &[], budget.used_bytes());
     });
+}
+
+/// Reads a counter, which needs no ordering.
+fn load_counter(counter: &AtomicU64) -> u64 {
+    counter.load(Ordering::Relaxed)
 }
 
 /// Serves one listener until `shutdown` is requested and its connections are closed.

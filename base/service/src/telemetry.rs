@@ -220,9 +220,12 @@ impl Telemetry {
     pub fn export_home(&self, endpoint: &str, token: &Secret<String>) {
         let held = self.own_inboxes.lock().take();
         let Some(OwnInboxes { logs, spans }) = held else { return };
-        let is_this_process =
-            |other: &Endpoint| other.address().trim_end_matches('/') == endpoint.trim_end_matches('/');
-        if (logs.is_some() || spans.is_some()) && self.endpoint.as_ref().is_some_and(is_this_process) {
+        if (logs.is_some() || spans.is_some())
+            && self
+                .endpoint
+                .as_ref()
+                .is_some_and(|other: &Endpoint| other.address().trim_end_matches('/') == endpoint.trim_end_matches('/'))
+        {
             tracing::warn!(
                 endpoint,
                 "telemetry.otlp.endpoint points to this process itself; use self_logs and self_traces instead"

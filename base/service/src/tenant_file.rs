@@ -217,16 +217,20 @@ fn altered<T: Entry>(
     alter: &dyn Fn(&mut Vec<T>) -> Result<(), ApiError>,
 ) -> Result<Entries<T>, ApiError> {
     let mut entries = all.remove(tenant).map(Arc::unwrap_or_clone).unwrap_or_default();
-    let size_of = |entries: &[T]| entries.iter().map(T::bytes).sum::<usize>();
-    let bytes_before = size_of(&entries);
+    let bytes_before = total_bytes(&entries);
     alter(&mut entries)?;
-    let has_grown = size_of(&entries) > bytes_before;
+    let has_grown = total_bytes(&entries) > bytes_before;
     all.extend((!entries.is_empty()).then(|| (tenant.clone(), Arc::new(entries))));
-    if has_grown && all.values().map(|entries| size_of(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
+    if has_grown && all.values().map(|entries| total_bytes(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
         let message = format!("the file `{}`, which all tenants share, is full; remove some entries", T::FILE);
         return Err(ApiError::new(ErrorClass::TooLarge, message));
     }
     Ok(all)
+}
+
+/// Sums the sizes that count towards the file's limit.
+fn total_bytes<T: Entry>(entries: &[T]) -> usize {
+    entries.iter().map(T::bytes).sum::<usize>()
 }
 
 /// Reads the file in a data directory.

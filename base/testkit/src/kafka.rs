@@ -96,7 +96,7 @@ impl Kafka {
             node.spawn()?;
             nodes.push(node);
         }
-        for node in nodes.iter_mut() {
+        for node in &mut nodes {
             node.wait_until_up()?;
         }
         Ok(Kafka { nodes })

@@ -128,8 +128,8 @@ pub fn shown_value(field: &Field, record: &Record) -> Option<Value> {
 
 /// What records also have.
 fn own_value(field: RecordField, record: &Record) -> Option<Value> {
-    let text = |text: &str| Some(Value::Str(text.into())).filter(|_| !text.is_empty());
-    let count = |count: u32| Some(Value::Int(i64::from(count))).filter(|_| count > 0);
+    let text = |text: &str| (!text.is_empty()).then(|| Value::Str(text.into()));
+    let count = |count: u32| (count > 0).then(|| Value::Int(i64::from(count)));
     match field {
         RecordField::Message => text(&record.message()),
         RecordField::SeverityNumber => count(u32::from(record.severity.0)),
@@ -224,7 +224,10 @@ fn value_has(value: &Value, sought: &Sought<'_>) -> bool {
 
 /// Bytes as they are printed: the base64 of their text form.
 fn printed(value: &Value) -> Option<String> {
-    value.to_string().split('"').nth(3).map(str::to_owned).filter(|_| matches!(value, Value::Bytes(_)))
+    if !matches!(value, Value::Bytes(_)) {
+        return None;
+    }
+    value.to_string().split('"').nth(3).map(str::to_owned)
 }
 
 /// A number that equals it, at any depth.

@@ -361,7 +361,7 @@ pub fn listening_address(printed: &str, name: &str) -> Option<SocketAddr> {
         let (scheme, rest) = line.strip_prefix("  ")?.strip_prefix(name)?.trim_start().split_once("://")?;
         // The key follows the address, so a row that is only half written is not taken for a shorter port.
         let (address, _key) = rest.split_once(' ')?;
-        address.parse().ok().filter(|_| !scheme.contains(' '))
+        if scheme.contains(' ') { None } else { address.parse().ok() }
     })
 }
 

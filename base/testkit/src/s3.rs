@@ -205,7 +205,7 @@ impl LyingBucket {
     pub fn apply_late(&self) -> usize {
         let mut state = self.shared.state();
         let late = std::mem::take(&mut state.late);
-        for request in late.iter() {
+        for request in &late {
             drop(state.store.serve(request, &[]));
         }
         late.len()

@@ -9,7 +9,8 @@ use model::{
 use std::sync::Arc;
 
 /// A span of trace `trace` with these ids; 0 for no parent. It begins at `start` and takes `duration_nanos`.
-pub fn span(service: &str, name: &str, (trace, id, parent): (u8, u8, u8), start: i64, duration_nanos: i64) -> Record {
+pub fn span(service: &str, name: &str, ids: (u8, u8, u8), start: i64, duration_nanos: i64) -> Record {
+    let (trace, id, parent) = ids;
     let resource = vec![("service.name".into(), Value::Str(service.into()))];
     Record {
         position: RecordPosition { time: Timestamp(start), sequence: 0, collector: model::CollectorId(0) },

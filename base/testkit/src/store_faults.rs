@@ -54,9 +54,10 @@ pub fn check_every_fault(workload: &impl StoreWorkload, first_call: usize) {
         for scenario in scenarios(number, call) {
             let _context = Context(number, call, scenario);
             let disk = FaultyDisk::new(number as u64);
-            match scenario.is_lasting {
-                false => disk.fail_at(number, scenario.fault),
-                true => disk.fail_from(number, scenario.fault),
+            if scenario.is_lasting {
+                disk.fail_from(number, scenario.fault);
+            } else {
+                disk.fail_at(number, scenario.fault);
             }
             let (store, written) = workload.run(&disk);
             disk.fail_no_more();

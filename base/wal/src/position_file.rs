@@ -51,12 +51,17 @@ impl RememberedPositions {
             return self;
         }
         let count = self.attempts_at(segment_id).map_or(0, |kept| kept.count).saturating_add(1);
-        // Its own slot, else a free one, else the least recently used.
-        let slot_of = |id: u64| self.attempts.iter().position(|kept| kept.segment_id == id);
-        let slot = slot_of(segment_id).or_else(|| slot_of(0)).unwrap_or(ATTEMPTS_KEPT_MAX - 1);
+        let slot = self.find_slot(segment_id).or_else(|| self.find_slot(0)).unwrap_or(ATTEMPTS_KEPT_MAX - 1);
         self.attempts[..=slot].rotate_right(1);
         self.attempts[0] = Attempts { segment_id, count };
         self
+    }
+
+    /// Finds the slot that counts a segment's attempts; ID 0 finds a free one.
+    ///
+    /// Its own slot, else a free one, else the least recently used.
+    fn find_slot(&self, id: u64) -> Option<usize> {
+        self.attempts.iter().position(|kept| kept.segment_id == id)
     }
 
     /// Says that a replay came to its end, so that only what was passed over is remembered.

@@ -43,7 +43,6 @@ impl SegmentPreparer {
                 Step::Closed => return,
                 Step::Idle => {
                     let wake = &self.shared.wake_preparer;
-                    let is_idle = |state: &mut LogState| !state.is_closed && state.spares.len() >= SPARES_PREPARED;
                     let wait = wake.wait_while_for(&mut self.shared.lock(), is_idle, SURPLUS_SPARES_KEPT_FOR);
                     if wait.timed_out() {
                         self.delete_surplus();
@@ -135,9 +134,16 @@ impl SegmentPreparer {
         if self.pauses {
             let wake = &self.shared.wake_preparer;
             let half = self.shared.settings.segment_bytes / 2;
-            let has_time =
-                |state: &mut LogState| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty());
-            wake.wait_while_for(&mut self.shared.lock(), has_time, FILL_PAUSE);
+            wake.wait_while_for(
+                &mut self.shared.lock(),
+                |state: &mut LogState| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty()),
+                FILL_PAUSE,
+            );
         }
     }
+}
+
+/// Whether the wal is open and has enough spare segments.
+fn is_idle(state: &mut LogState) -> bool {
+    !state.is_closed && state.spares.len() >= SPARES_PREPARED
 }

@@ -280,21 +280,23 @@ fn cut_unused(disk: &dyn Disk, last: &Segment, end: u64, recovery: &mut Recovery
     if last.is_damaged.load(Ordering::Acquire) || file_bytes.saturating_sub(end) <= unused_bytes_max(file_bytes) {
         return;
     }
-    let cut = || -> io::Result<bool> {
-        let file = disk.open(&last.path, OpenMode::ReadWrite)?;
-        let mut page = [0u8; PAGE];
-        let is_unused = file.read_at(&mut page, end)? == PAGE && page.iter().all(|byte| *byte == 0);
-        if is_unused {
-            file.set_len(end)?;
-        }
-        Ok(is_unused)
-    };
-    if cut().unwrap_or(false) {
+    if truncate_if_unused(disk, last, end).unwrap_or(false) {
         last.file_bytes.store(end, Ordering::Release);
         last.booked_bytes.store(end, Ordering::Release);
         last.durable_bytes.store(end, Ordering::Release);
         recovery.live_bytes -= file_bytes - end;
     }
+}
+
+/// Truncates the segment at `end` if a page of zeroes follows, and returns whether it did.
+fn truncate_if_unused(disk: &dyn Disk, last: &Segment, end: u64) -> io::Result<bool> {
+    let file = disk.open(&last.path, OpenMode::ReadWrite)?;
+    let mut page = [0u8; PAGE];
+    let is_unused = file.read_at(&mut page, end)? == PAGE && page.iter().all(|byte| *byte == 0);
+    if is_unused {
+        file.set_len(end)?;
+    }
+    Ok(is_unused)
 }
 
 impl Recovery {

@@ -139,7 +139,10 @@ impl SegmentScan {
         read?;
         // The second reading of the head is the one that counts: the two may differ when the disk is failing.
         let is_same = BatchHeader::decode(&self.batch).is_some_and(|again| again == header);
-        Ok(verify_entries(&self.batch, &header).filter(|_| is_same).map(|chain| (header, chain)))
+        match verify_entries(&self.batch, &header) {
+            Some(chain) if is_same => Ok(Some((header, chain))),
+            _ => Ok(None),
+        }
     }
 
     /// Searches after a bad spot for a whole batch of this segment. Such a batch was written only after the sync of the
@@ -155,8 +158,7 @@ impl SegmentScan {
             chunk.resize(usize::try_from(bytes).unwrap_or(0), 0);
             self.read(&mut chunk, chunk_at)?;
             for (at, page) in (chunk_at..).step_by(PAGE).zip(chunk.chunks(PAGE)) {
-                let belongs = |header: &BatchHeader| self.is_own(header) && header.first >= self.expected;
-                if BatchHeader::decode(page).is_some_and(|header| belongs(&header))
+                if BatchHeader::decode(page).is_some_and(|header| self.is_own(&header) && header.first >= self.expected)
                     && let Some((header, _)) = self.batch_at(at)?
                     && header.first >= self.expected
                 {

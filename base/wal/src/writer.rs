@@ -178,9 +178,8 @@ impl WalWriter {
         let shared_max = shared_entry_bytes_max(settings.segment_bytes);
         let fresh_space = settings.segment_bytes - PAGE_BYTES;
         let space = self.active.as_ref().map_or(fresh_space, Active::space);
-        let cost = |queued: &QueuedEntry| padded(BATCH_HEADER_BYTES as u64 + queued.cost());
         // An entry that does not fit begins a new segment, and its batch may then use all of that segment.
-        let begins_new = pending.first().is_some_and(|queued| cost(queued) > space);
+        let begins_new = pending.first().is_some_and(|queued| single_batch_bytes(queued) > space);
         let most = BATCH_BYTES_MAX.min(if begins_new { fresh_space } else { space });
         let mut bytes = BATCH_HEADER_BYTES as u64;
         let mut count = 0;
@@ -445,6 +444,11 @@ impl WalWriter {
         }
         self.seal();
     }
+}
+
+/// Returns the size of a batch that holds only this entry.
+fn single_batch_bytes(queued: &QueuedEntry) -> u64 {
+    padded(BATCH_HEADER_BYTES as u64 + queued.cost())
 }
 
 /// Spreads the seed over all bits of a salt; the constants are those of SplitMix64.

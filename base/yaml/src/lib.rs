@@ -111,18 +111,14 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
         let (event, span) = next
             .map_err(|error| YamlError::Syntax(error_at(error.marker(), format!("invalid YAML: {}", error.info()))))?;
-        let too_large = || {
-            YamlError::TooLarge(error_at(
-                &span.start,
-                "the file is nested too deeply or has too many values".to_owned(),
-            ))
-        };
         let (node, anchor) = match event {
             Event::DocumentStart(..) => {
                 document_line = span.start.line();
                 continue;
             }
-            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() > depth_max => return Err(too_large()),
+            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() > depth_max => {
+                return Err(too_large(&span.start));
+            }
             Event::SequenceStart(_, anchor, ref tag) | Event::MappingStart(_, anchor, ref tag) => {
                 let is_map = matches!(event, Event::MappingStart(..));
                 open.push(Open { at: span.start, anchor, has_tag: tag.is_some(), is_map, children: Vec::new() });
@@ -162,7 +158,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
         let is_key = open.last().is_some_and(|parent| parent.is_map && parent.children.len().is_multiple_of(2));
         values += usize::from(!is_key);
         if bytes > bytes_max || values > values_max || node.height + open.len() > depth_max {
-            return Err(too_large());
+            return Err(too_large(&span.start));
         }
         let node = Node { has_anchor: anchor != 0, ..node };
         if node.has_anchor {
@@ -174,6 +170,11 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
         }
     }
     Ok(documents)
+}
+
+/// Reports that a limit on depth or size was exceeded.
+fn too_large(at: &Marker) -> YamlError {
+    YamlError::TooLarge(error_at(at, "the file is nested too deeply or has too many values".to_owned()))
 }
 
 /// A key as an error may show it. After a typing error a key can include its value, as in `password:secret`, so it is cut there.

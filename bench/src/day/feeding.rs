@@ -93,7 +93,8 @@ pub(crate) fn send(connection: &mut HttpConnection, path: &str, body: &[u8]) -> 
 pub(crate) type Route<'r> = (&'r str, &'r str);
 
 /// Like [`send`], in any protocol.
-pub(crate) fn send_to(connection: &mut HttpConnection, (path, media): Route<'_>, body: &[u8]) -> io::Result<u64> {
+pub(crate) fn send_to(connection: &mut HttpConnection, route: Route<'_>, body: &[u8]) -> io::Result<u64> {
+    let (path, media) = route;
     let mut refused = 0;
     loop {
         let response = connection.request("POST", path, &[("content-type", media)], body)?;

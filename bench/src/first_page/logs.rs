@@ -15,7 +15,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::io;
 use std::time::Duration;
-use text_index::{JoinedShapes, PLACEHOLDER, Splitter, join_shapes};
+use text_index::{PLACEHOLDER, Splitter, join_shapes};
 
 const SEED: u64 = 4;
 const REQUEST_RECORDS: u64 = 1_000;

@@ -153,7 +153,7 @@ impl FleetTraces {
         let mut hops = Vec::with_capacity(8);
         // From 20 ms to 1.3 s; short ones are far more frequent.
         let duration = scaled(20_000_000, 2f64.powf(random.fraction() * random.fraction() * 6.0));
-        self.add_hop(&mut hops, (0, 0), None, start / 1_000 * 1_000..start / 1_000 * 1_000 + duration, &mut random);
+        self.add_hop(&mut hops, 0, 0, None, start / 1_000 * 1_000..start / 1_000 * 1_000 + duration, &mut random);
         Trace { id, hops }
     }
 
@@ -161,7 +161,8 @@ impl FleetTraces {
     fn add_hop(
         &self,
         hops: &mut Vec<Hop>,
-        (tier, service): (usize, usize),
+        tier: usize,
+        service: usize,
         caller: Option<usize>,
         times: Range<i64>,
         random: &mut Random,
@@ -190,7 +191,7 @@ impl FleetTraces {
             };
             let begins = start + scaled(duration, 0.1 + 0.4 * call as f64);
             let times = begins..begins + scaled(duration, 0.15 + 0.2 * random.fraction());
-            let has_failed = self.add_hop(hops, (tier + 1, callees.start + callee), Some(index), times, random);
+            let has_failed = self.add_hop(hops, tier + 1, callees.start + callee, Some(index), times, random);
             hops[index].has_failed |= has_failed;
         }
         hops[index].has_failed

@@ -56,9 +56,9 @@ pub(super) fn for_each_span(trace: &Trace, has_sidecars: bool, each: &mut dyn Fn
             (Some(_), true) if is_from_gateway => &[Outbound, Inbound, Server, Function],
             (Some(_), true) => &[Client, Outbound, Inbound, Server, Function],
         };
-        let mut parent = caller.filter(|_| !is_from_gateway).map(|caller| hop_span_id(caller, Server));
+        let mut parent = if is_from_gateway { None } else { caller.map(|caller| hop_span_id(caller, Server)) };
         for layer in layers.iter().copied().filter(|layer| *layer != Function || hop.has_function) {
-            let sender = caller.filter(|_| matches!(layer, Client | Outbound)).unwrap_or(hop);
+            let sender = if matches!(layer, Client | Outbound) { caller.unwrap_or(hop) } else { hop };
             each(&Span { layer, hop, sender, parent });
             parent = Some(hop_span_id(hop, layer));
         }
@@ -100,7 +100,8 @@ fn pod_name(service: usize, instance: usize) -> String {
 }
 
 /// The resource of a service's instance, or of its proxy.
-pub(super) fn resource((service, is_proxy, instance, version): Exporter) -> Vec<u8> {
+pub(super) fn resource(exporter: Exporter) -> Vec<u8> {
+    let (service, is_proxy, instance, version) = exporter;
     let name = service_name(service);
     let namespace = service_namespace(service);
     let mut out = Vec::new();

@@ -93,7 +93,7 @@ impl Lines {
     /// What there is, for people.
     pub(crate) fn describe(&self) -> Vec<String> {
         let mut counts = vec![0u64; self.servers.len()];
-        for (server, _) in self.order.iter() {
+        for (server, _) in &self.order {
             counts[*server as usize] += 1;
         }
         self.servers

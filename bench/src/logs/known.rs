@@ -88,7 +88,7 @@ impl ExpectedResults {
             || ExpectedResults::nothing(queries, Vec::new()),
             |partial, request| {
                 partial.request_bytes += request.body.len() as u64;
-                for record in request.records.iter() {
+                for record in &request.records {
                     partial.count(record, fleet.start(), &patterns);
                 }
             },

@@ -59,9 +59,10 @@ pub(super) fn loki_over_own(workload: &Workload<'_>, client: &mut RangeClient) -
     let mut loki = Vec::new();
     for (number, query) in workload.cases.words.iter().enumerate() {
         for is_loki in [number % 2 == 0, number % 2 == 1] {
-            match is_loki {
-                true => loki.push(client.loki_search(&query.query, NEWEST)?),
-                false => latencies.push(client.search(&query.query, NEWEST)?.0),
+            if is_loki {
+                loki.push(client.loki_search(&query.query, NEWEST)?);
+            } else {
+                latencies.push(client.search(&query.query, NEWEST)?.0);
             }
         }
     }

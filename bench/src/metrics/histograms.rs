@@ -95,7 +95,7 @@ fn store(dir: &Path, all: &[Latencies], classic_scale: Option<i8>, end_ms: i64) 
     for step in 0..STEPS {
         let mut body = Vec::new();
         for (total, latencies) in totals.iter_mut().zip(all) {
-            for seconds in latencies[step].iter() {
+            for seconds in &latencies[step] {
                 *total.counts.entry(index_of(seconds)).or_default() += 1;
             }
             total.sum += latencies[step].iter().sum::<f64>();

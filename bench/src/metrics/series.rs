@@ -52,7 +52,7 @@ impl Day {
         self.advance();
         let requests = self.series.chunks(batch).map(|some| {
             let mut body = Vec::new();
-            for series in some.iter() {
+            for series in some {
                 push_series(&mut body, series, time_ms);
             }
             snap::raw::Encoder::new().compress_vec(&body).expect("a body is far below 4 GiB")

@@ -55,7 +55,7 @@ impl ExpectedResults {
             let first = found.next().expect("there is a hand");
             found.fold(first, ExpectedResults::with)
         });
-        for failed in all.failed.iter_mut() {
+        for failed in &mut all.failed {
             failed.sort_unstable_by(|left, right| right.cmp(left));
         }
         all
@@ -91,7 +91,8 @@ impl ExpectedResults {
             counts[minute][0] += 1;
             counts[minute][1] += u64::from(has_failed);
             for later in &mut counts[minute + 1..=last] {
-                (later[2], later[3]) = (later[2] + 1, later[3] + u64::from(has_failed));
+                later[2] += 1;
+                later[3] += u64::from(has_failed);
             }
         }
     }

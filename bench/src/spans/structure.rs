@@ -39,7 +39,7 @@ pub(super) fn compare(
             if page["metrics"]["completedJobs"] != 1 {
                 return Err(io::Error::other(format!("the answer to {query} was cut short")));
             }
-            runs = runs + 1;
+            runs += 1;
             found = page[if is_metric { "series" } else { "traces" }].as_array().map_or(0, Vec::len);
         }
         Ok((((process_cpu(process.id())? - cpu) / runs).as_secs_f64() * 1e3, found))

@@ -114,14 +114,15 @@ fn write(trace_id: &[u8; 16], span: &Span, parent: Option<u64>, user: usize) -> 
     let mut attributes = Attributes { out: &mut out, count: 0 };
     match span.work {
         Work::Serve(route) => serve(&mut attributes, span, route, user, &mut random),
-        Work::Call { service, route } => call(&mut attributes, span, (service, route), &mut random),
+        Work::Call { service, route } => call(&mut attributes, span, service, route, &mut random),
         Work::Query(query) => ask(&mut attributes, span, query, &mut random),
         Work::Compute(function) => compute(&mut attributes, span, function, user, &mut random),
     }
     assert_eq!(attributes.count, ATTRIBUTES, "attributes of {span:?}");
     let failure = FAILURES[random.pick(FAILURES.len())];
     if span.fate == Fate::Broke {
-        put_message(&mut out, 11, &exception(span, failure));
+        let (kind, message) = failure;
+        put_message(&mut out, 11, &exception(span, kind, message));
     }
     if span.fate != Fate::Fine {
         let mut status = Vec::new();
@@ -136,7 +137,7 @@ fn write(trace_id: &[u8; 16], span: &Span, parent: Option<u64>, user: usize) -> 
     out
 }
 
-fn exception(span: &Span, (kind, message): (&str, &str)) -> Vec<u8> {
+fn exception(span: &Span, kind: &str, message: &str) -> Vec<u8> {
     let service = &SERVICES[span.service];
     let mut event = Vec::new();
     put_fixed64(&mut event, 1, u64::try_from(span.start + span.duration).unwrap_or(0));
@@ -185,7 +186,7 @@ fn serve(attributes: &mut Attributes<'_>, span: &Span, route: usize, user: usize
     attributes.put("thread.id", &int(random.pick(64) as u64));
 }
 
-fn call(attributes: &mut Attributes<'_>, span: &Span, (service, route): (usize, usize), random: &mut Random) {
+fn call(attributes: &mut Attributes<'_>, span: &Span, service: usize, route: usize, random: &mut Random) {
     let callee = SERVICES[service].name;
     let (method, route) = SERVICES[service].routes[route];
     let path = route.replace("{id}", &random.pick(200_000).to_string());

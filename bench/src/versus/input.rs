@@ -69,7 +69,7 @@ impl Input {
                  folder with --lines"
             ))
         })?;
-        for line in lines.describe().iter() {
+        for line in &lines.describe() {
             report.line(line);
         }
         let otlp: Vec<Vec<u8>> = (0..lines.batches()).flat_map(|number| lines.batch(number)).collect();

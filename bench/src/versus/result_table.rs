@@ -35,7 +35,7 @@ impl ResultTable {
             Language::LogQl => loki_rows(&response.parse().ok()?)?,
             Language::LogsQl => response.lines().map(victoria_row).collect::<Option<_>>()?,
         };
-        for row in rows.iter_mut() {
+        for row in &mut rows {
             sort(row);
         }
         sort(&mut rows);

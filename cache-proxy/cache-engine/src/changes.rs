@@ -72,16 +72,11 @@ pub(crate) fn note_remove<V: Element>(recorder: &mut Recorder, name: &[u8], old:
 
 /// Overwrites a string from `begin` on. A shorter one is padded with zeros.
 pub(crate) fn write_text(text: &mut Vec<u8>, recorder: &mut Recorder, begin: usize, part: &[u8]) {
-    let write = |out: &mut Vec<u8>, part: &[u8]| {
-        out.push(WRITE);
-        put_count(out, begin);
-        put_bytes(out, part);
-    };
     let end = begin + part.len();
-    recorder.redo(|out| write(out, part));
+    recorder.redo(|out| put_write(begin, out, part));
     recorder.undo(|out| {
         if let Some(old) = text.get(begin..end.min(text.len())) {
-            write(out, old);
+            put_write(begin, out, old);
         }
         out.push(CUT);
         put_count(out, text.len());
@@ -90,6 +85,13 @@ pub(crate) fn write_text(text: &mut Vec<u8>, recorder: &mut Recorder, begin: usi
         text.resize(end, 0);
     }
     text[begin..end].copy_from_slice(part);
+}
+
+/// Encodes the change that overwrites a string from offset `begin`.
+fn put_write(begin: usize, out: &mut Vec<u8>, part: &[u8]) {
+    out.push(WRITE);
+    put_count(out, begin);
+    put_bytes(out, part);
 }
 
 pub(crate) fn apply_to_text(text: &mut Vec<u8>, changes: &mut &[u8]) -> Option<()> {

@@ -190,11 +190,6 @@ pub(crate) struct EngineContext {
 impl EngineContext {
     pub(crate) fn new(settings: &EngineSettings) -> EngineContext {
         let EngineSettings { seed, namespaces, memory } = settings;
-        let named = |namespace: &NamespaceSettings| Namespace {
-            name: namespace.name.clone(),
-            is_durable: namespace.is_durable,
-            counts: Counts::default(),
-        };
         let in_flight = memory.in_flight().fair_share();
         let keys_bytes_max = usize::try_from(memory.bytes_max()).unwrap_or(usize::MAX);
         EngineContext {
@@ -211,7 +206,7 @@ impl EngineContext {
             longest_key: 0,
             discarded: Vec::new(),
             discarded_bytes: 0,
-            namespaces: namespaces.iter().map(named).collect(),
+            namespaces: namespaces.iter().map(empty_namespace).collect(),
             has_durable: namespaces.iter().any(|namespace| namespace.is_durable),
             durable_databases: [false; DATABASES],
             has_used_durable: false,
@@ -362,14 +357,9 @@ impl EngineContext {
     /// Notes that a key weighed `before` and weighs `after`.
     pub(crate) fn charge(&mut self, key: &[u8], before: usize, after: usize) {
         self.heaviest = self.heaviest.max(after);
-        let shift = |bytes: &mut u64| {
-            let before = u64::try_from(before).unwrap_or(0);
-            let after = u64::try_from(after).unwrap_or(0);
-            *bytes = (*bytes + after).saturating_sub(before);
-        };
-        shift(&mut self.counts.bytes);
+        adjust_bytes(before, after, &mut self.counts.bytes);
         if let Some(namespace) = self.namespace(key) {
-            shift(&mut namespace.counts.bytes);
+            adjust_bytes(before, after, &mut namespace.counts.bytes);
         }
     }
 
@@ -416,12 +406,11 @@ impl EngineContext {
     }
 
     fn publish_event(&mut self, database: DatabaseId, key: &[u8], class: Class, event: &'static str) {
-        let is_enabled = |sign: char| self.notices.contains(sign);
-        if !is_enabled(class.flag()) && (class == Class::New || !is_enabled('A')) {
+        if !self.notices.contains(class.flag()) && (class == Class::New || !self.notices.contains('A')) {
             return;
         }
-        let by_key = is_enabled('K');
-        let by_event = is_enabled('E');
+        let by_key = self.notices.contains('K');
+        let by_event = self.notices.contains('E');
         let number = database.0;
         if by_key {
             let channel = [format!("__keyspace@{number}__:").as_bytes(), key].concat();
@@ -432,4 +421,16 @@ impl EngineContext {
             self.hub.publish(channel.as_bytes(), key, &mut self.outbox);
         }
     }
+}
+
+/// Adjusts a total for a value whose size has changed.
+fn adjust_bytes(before: usize, after: usize, bytes: &mut u64) {
+    let before = u64::try_from(before).unwrap_or(0);
+    let after = u64::try_from(after).unwrap_or(0);
+    *bytes = (*bytes + after).saturating_sub(before);
+}
+
+/// Creates a namespace whose counts are zero.
+fn empty_namespace(namespace: &NamespaceSettings) -> Namespace {
+    Namespace { name: namespace.name.clone(), is_durable: namespace.is_durable, counts: Counts::default() }
 }

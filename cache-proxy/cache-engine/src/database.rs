@@ -135,7 +135,7 @@ impl Database {
             return None;
         }
         if self.has_field_times && entry.first_field_time() <= ctx.now_ms {
-            self.expire_fields(ctx, (index, key), usize::MAX);
+            self.expire_fields(ctx, index, key, usize::MAX);
             return self.keys.find(key);
         }
         Some(index)
@@ -143,8 +143,8 @@ impl Database {
 
     /// Removes at most `most` expired fields of the hash at a place, and returns how many.
     #[cold]
-    fn expire_fields(&mut self, ctx: &mut EngineContext, (index, key): (u32, &[u8]), most: usize) -> usize {
-        let expired = self.edit_at(ctx, (index, key), |hash: &mut Hash, ctx| {
+    fn expire_fields(&mut self, ctx: &mut EngineContext, index: u32, key: &[u8], most: usize) -> usize {
+        let expired = self.edit_at(ctx, index, key, |hash: &mut Hash, ctx| {
             let before = hash.len();
             hash.expire(ctx.now_ms, most);
             before - hash.len()
@@ -212,13 +212,14 @@ impl Database {
             }
             return Ok(Some(outcome));
         };
-        self.edit_at(ctx, (index, key), work)
+        self.edit_at(ctx, index, key, work)
     }
 
     fn edit_at<K: Kind + RecordedCollection, R>(
         &mut self,
         ctx: &mut EngineContext,
-        (index, key): (u32, &[u8]),
+        index: u32,
+        key: &[u8],
         work: impl FnOnce(&mut K, &mut EngineContext) -> R,
     ) -> Result<Option<R>, CommandError> {
         let Some(entry) = self.keys.at_mut(index) else { return Ok(None) };
@@ -476,7 +477,7 @@ impl Database {
             // The key at which the last step ended may be gone, so its position is taken in any case.
             let mut remaining = elements.take();
             let is_done = entry.is_none_or(|entry| entry.value.relocate(&mut remaining, defragmenter));
-            *elements = remaining.filter(|_| !is_done);
+            *elements = if is_done { None } else { remaining };
             is_done
         })
     }
@@ -490,10 +491,8 @@ impl Database {
         let begin = if self.sweep_at < positions { self.sweep_at } else { 0 };
         let end = positions.min(begin + count);
         let range = u32::try_from(begin).unwrap_or(0)..u32::try_from(end).unwrap_or(0);
-        let next_time =
-            |entry: &Entry| entry.expires_at.min(if self.has_field_times { entry.first_field_time() } else { NEVER });
         let over: Vec<Box<[u8]>> = range
-            .filter(|index| self.keys.at(*index).is_some_and(|(_, entry)| next_time(entry) <= ctx.now_ms))
+            .filter(|index| self.keys.at(*index).is_some_and(|(_, entry)| self.next_expiry(entry) <= ctx.now_ms))
             .filter_map(|index| self.keys.at(index))
             .map(|(key, _)| key.into())
             .collect();
@@ -505,13 +504,18 @@ impl Database {
             if self.keys.at(index).is_some_and(|(_, entry)| entry.expires_at <= ctx.now_ms) {
                 self.expire(ctx, index);
             } else if fields_left > 0 {
-                fields_left -= self.expire_fields(ctx, (index, key), fields_left);
+                fields_left -= self.expire_fields(ctx, index, key, fields_left);
             }
         }
         if fields_left == 0 {
             self.sweep_at = begin;
         }
         fields_left == 0 || over.len() * 10 > count
+    }
+
+    /// Returns when the key or the first of its fields expires.
+    fn next_expiry(&self, entry: &Entry) -> u64 {
+        entry.expires_at.min(if self.has_field_times { entry.first_field_time() } else { NEVER })
     }
 }
 
@@ -521,7 +525,8 @@ fn is_claim(ctx: &EngineContext, value: &Value, expires_at: u64) -> bool {
 }
 
 /// Drops what a key held, or keeps it for undo.
-fn retire(ctx: &mut EngineContext, (id, key): Key<'_>, old: Entry) {
+fn retire(ctx: &mut EngineContext, key: Key<'_>, old: Entry) {
+    let (id, key) = key;
     if ctx.journal.is_undoable {
         ctx.journal.push(Undo::Replaced((id, key.into()), Some(old)));
     } else {

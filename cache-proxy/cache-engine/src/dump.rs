@@ -63,23 +63,19 @@ enum Element<'a> {
 /// Encodes a value as `DUMP` returns it.
 pub(crate) fn encode(value: &Value) -> Vec<u8> {
     let mut out = Vec::new();
-    let mut begin = |kind: u8, count: usize| {
-        out.push(kind);
-        put_length(&mut out, count);
-    };
     match value {
         Value::Text(text) => {
             out.push(TEXT);
             put(&mut out, text);
         }
         Value::List(list) => {
-            begin(LIST, list.len());
-            for element in list.elements().iter() {
+            put_collection_header(&mut out, LIST, list.len());
+            for element in list.elements() {
                 put(&mut out, element);
             }
         }
         Value::Set(set) => {
-            begin(SET, set.len());
+            put_collection_header(&mut out, SET, set.len());
             for member in set.keys() {
                 put(&mut out, member);
             }
@@ -100,14 +96,14 @@ pub(crate) fn encode(value: &Value) -> Vec<u8> {
             }
         }
         Value::Hash(hash) => {
-            begin(HASH, hash.len());
+            put_collection_header(&mut out, HASH, hash.len());
             for (field, value) in hash.iter() {
                 put(&mut out, field);
                 put(&mut out, value);
             }
         }
         Value::Sorted(set) => {
-            begin(SORTED, set.len());
+            put_collection_header(&mut out, SORTED, set.len());
             for (member, score) in set.iter() {
                 put(&mut out, member);
                 out.extend_from_slice(&score.to_le_bytes());
@@ -119,6 +115,12 @@ pub(crate) fn encode(value: &Value) -> Vec<u8> {
     let sum = checksum(&out);
     out.extend_from_slice(&sum.to_le_bytes());
     out
+}
+
+/// Writes the type and length that begin a collection.
+fn put_collection_header(out: &mut Vec<u8>, kind: u8, count: usize) {
+    out.push(kind);
+    put_length(out, count);
 }
 
 fn put(out: &mut Vec<u8>, bytes: &[u8]) {
@@ -173,21 +175,15 @@ pub(crate) fn measure(value: &[u8]) -> Option<usize> {
 fn read_stream(value: &[u8], stream: Option<&mut Stream>) -> Option<usize> {
     let (kind, rest) = value.split_first()?;
     let mut reader = DumpReader { rest };
-    StreamReader::read(&mut reader, *kind, stream).filter(|_| reader.rest.is_empty())
+    let size = StreamReader::read(&mut reader, *kind, stream)?;
+    reader.rest.is_empty().then_some(size)
 }
 
 /// Yields the fields of a hash with expiry times, each followed by its value and its time.
 fn timed_fields(kind: u8, reader: &mut DumpReader<'_>, each: &mut dyn FnMut(Element<'_>)) -> Option<()> {
-    let mut give = |field: &[u8], value: &[u8], time: Option<u64>| {
-        each(Element::Text(field));
-        each(Element::Text(value));
-        for time in time {
-            each(Element::Time(time.min(FIELD_TIME_MS_MAX)));
-        }
-    };
     if kind == VALKEY_HASH_WITH_TIMES {
         for _ in 0..reader.count()? {
-            give(&reader.text()?, &reader.text()?, u64::try_from(i64::from_le_bytes(reader.chunk()?)).ok());
+            emit_field(each, &reader.text()?, &reader.text()?, u64::try_from(i64::from_le_bytes(reader.chunk()?)).ok());
         }
         return Some(());
     }
@@ -195,16 +191,30 @@ fn timed_fields(kind: u8, reader: &mut DumpReader<'_>, each: &mut dyn FnMut(Elem
     if kind == HASH_WITH_TIMES {
         for _ in 0..reader.count()? {
             let time = reader.number()?.checked_sub(1).map(|later| earliest.saturating_add(later));
-            give(&reader.text()?, &reader.text()?, time);
+            emit_field(each, &reader.text()?, &reader.text()?, time);
         }
         return Some(());
     }
     let packed = reader.text()?;
     let mut packed = Listpack::open(&packed)?;
     while let Some(field) = packed.next()? {
-        give(&field, &packed.next()??, Some(resp::parse_unsigned(&packed.next()??)?).filter(|time| *time > 0));
+        emit_field(
+            each,
+            &field,
+            &packed.next()??,
+            Some(resp::parse_unsigned(&packed.next()??)?).filter(|time| *time > 0),
+        );
     }
     Some(())
+}
+
+/// Passes a hash field, its value and any expiry time to `each`.
+fn emit_field(each: &mut dyn FnMut(Element<'_>), field: &[u8], value: &[u8], time: Option<u64>) {
+    each(Element::Text(field));
+    each(Element::Text(value));
+    if let Some(time) = time {
+        each(Element::Time(time.min(FIELD_TIME_MS_MAX)));
+    }
 }
 
 /// Yields the elements of a value one by one. `None` if it is damaged or of an unsupported type.
@@ -241,7 +251,8 @@ fn elements(value: &[u8], each: &mut dyn FnMut(Element<'_>)) -> Option<()> {
             let mut is_score = false;
             let mut is_right = true;
             read(&reader.text()?, &mut |text| {
-                match parse_float(text).filter(|_| is_score) {
+                let score = if is_score { parse_float(text) } else { None };
+                match score {
                     Some(score) => each(Element::Score(score)),
                     None if is_score => is_right = false,
                     None => each(Element::Text(text)),
@@ -273,27 +284,20 @@ fn elements(value: &[u8], each: &mut dyn FnMut(Element<'_>)) -> Option<()> {
 
 /// Builds a value from a payload without its trailer.
 pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
-    let texts = |each: &mut dyn FnMut(&[u8])| {
-        elements(value, &mut |element| {
-            if let Element::Text(text) = element {
-                each(text);
-            }
-        })
-    };
     match *value.first()? {
         TEXT => {
             let mut elements = Vec::new();
-            texts(&mut |text| elements = text.to_vec())?;
+            for_each_text(value, &mut |text| elements = text.to_vec())?;
             Some(elements.wrap())
         }
         LIST | LIST_ZIPLIST | LIST_OF_ZIPLISTS | LIST_OF_LISTPACKS => {
             let mut list = List::default();
-            texts(&mut |text| list.push(End::Right, text))?;
+            for_each_text(value, &mut |text| list.push(End::Right, text))?;
             (!list.is_gone()).then(|| list.wrap())
         }
         SET | SET_INTSET | SET_LISTPACK => {
             let mut set = Set::new(seed);
-            texts(&mut |text| {
+            for_each_text(value, &mut |text| {
                 set.insert(text, ());
             })?;
             (!set.is_gone()).then(|| set.wrap())
@@ -333,6 +337,15 @@ pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
             (member.is_none() && !set.is_gone()).then(|| set.wrap())
         }
     }
+}
+
+/// Like `elements`, without scores and times.
+fn for_each_text(value: &[u8], each: &mut dyn FnMut(&[u8])) -> Option<()> {
+    elements(value, &mut |element| {
+        if let Element::Text(text) = element {
+            each(text);
+        }
+    })
 }
 
 /// The bytes of a value that are yet to be read.

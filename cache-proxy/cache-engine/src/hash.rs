@@ -132,7 +132,7 @@ impl Hash {
     /// See [`Table::relocate`].
     pub(crate) fn relocate(&mut self, remaining: &mut RemainingIndexes, defragmenter: &mut Defragmenter) -> bool {
         self.fields.relocate(remaining, defragmenter, |defragmenter, _, value| {
-            for value in value {
+            if let Some(value) = value {
                 defragmenter.visit(value);
             }
             true

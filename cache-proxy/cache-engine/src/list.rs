@@ -82,8 +82,8 @@ impl List {
 
     pub(crate) fn insert(&mut self, index: usize, element: &[u8]) {
         let others = self.len();
-        self.recorder.redo(|out| write_element(out, INSERT, (index, others), element));
-        self.recorder.undo(|out| write_removal(out, (index, others), element));
+        self.recorder.redo(|out| write_element(out, INSERT, index, others, element));
+        self.recorder.undo(|out| write_removal(out, index, others, element));
         self.payload_bytes += allocated(element.len());
         match index {
             0 => self.elements.push_front(element.into()),
@@ -100,8 +100,8 @@ impl List {
             _ => self.elements.remove(index),
         }?;
         let others = self.len();
-        self.recorder.redo(|out| write_removal(out, (index, others), &element));
-        self.recorder.undo(|out| write_element(out, INSERT, (index, others), &element));
+        self.recorder.redo(|out| write_removal(out, index, others, &element));
+        self.recorder.undo(|out| write_element(out, INSERT, index, others, &element));
         self.payload_bytes -= allocated(element.len());
         self.shift_uncopied(|bound| bound - usize::from(index < bound));
         self.shrink();
@@ -111,8 +111,8 @@ impl List {
     pub(crate) fn set(&mut self, index: usize, element: &[u8]) {
         let others = self.len().saturating_sub(1);
         let Some(slot) = self.elements.get_mut(index) else { return };
-        self.recorder.redo(|out| write_element(out, SET, (index, others), element));
-        self.recorder.undo(|out| write_element(out, SET, (index, others), slot));
+        self.recorder.redo(|out| write_element(out, SET, index, others, element));
+        self.recorder.undo(|out| write_element(out, SET, index, others, slot));
         self.payload_bytes = self.payload_bytes - allocated(slot.len()) + allocated(element.len());
         *slot = element.into();
     }
@@ -135,7 +135,7 @@ impl List {
             for (kind, element) in (elements.range(..begin).rev().map(|element| (INSERT, element)))
                 .chain(elements.range(end..).map(|element| (INSERT | FROM_RIGHT, element)))
             {
-                write_element(out, kind, (0, 0), element);
+                write_element(out, kind, 0, 0, element);
             }
         });
         self.payload_bytes -= self.elements.drain(end..).map(|element| allocated(element.len())).sum::<usize>();
@@ -249,7 +249,7 @@ impl RecordedCollection for List {
         let end = out.len().saturating_add(bytes_max);
         loop {
             let index = self.uncopied.next()?;
-            write_element(out, SET, (index, self.len().saturating_sub(1)), self.elements.get(index)?);
+            write_element(out, SET, index, self.len().saturating_sub(1), self.elements.get(index)?);
             if out.len() >= end {
                 return Some(0);
             }
@@ -263,26 +263,26 @@ fn checksum(element: &[u8]) -> [u8; 4] {
 }
 
 /// Writes the kind of a change, and the place of its element among the `others`.
-fn write_position(out: &mut Vec<u8>, kind: u8, (index, others): (usize, usize)) {
+fn write_position(out: &mut Vec<u8>, kind: u8, index: usize, others: usize) {
     let (kind, distance) = if index * 2 <= others { (kind, index) } else { (kind | FROM_RIGHT, others - index) };
     out.push(kind);
     put_count(out, distance);
 }
 
-fn write_element(out: &mut Vec<u8>, kind: u8, index: (usize, usize), element: &[u8]) {
-    write_position(out, kind, index);
+fn write_element(out: &mut Vec<u8>, kind: u8, index: usize, others: usize, element: &[u8]) {
+    write_position(out, kind, index, others);
     put_bytes(out, element);
 }
 
-fn write_removal(out: &mut Vec<u8>, index: (usize, usize), element: &[u8]) {
-    write_position(out, REMOVE, index);
+fn write_removal(out: &mut Vec<u8>, index: usize, others: usize, element: &[u8]) {
+    write_position(out, REMOVE, index, others);
     out.extend_from_slice(&checksum(element));
 }
 
 fn write_many(out: &mut Vec<u8>, kind: u8, element: &[u8], positions: &[usize]) {
     out.push(kind);
     put_count(out, positions.len());
-    for index in positions.iter() {
+    for index in positions {
         put_count(out, *index);
     }
     put_bytes(out, element);

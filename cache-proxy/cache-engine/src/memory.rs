@@ -99,17 +99,21 @@ impl SharedMemory {
     /// Puts the one that is furthest beyond its part in debt for `bytes`; `false` when there is none.
     fn claim(&self, bytes: u64, part: u64) -> bool {
         let accounts = self.accounts();
-        let beyond = |account: &Arc<Account>| {
-            let owed = account.debt.load(Ordering::Relaxed).saturating_add(part);
-            account.held.load(Ordering::Relaxed).saturating_sub(owed)
-        };
-        let furthest =
-            accounts.iter().filter_map(Weak::upgrade).max_by_key(beyond).filter(|candidate| beyond(candidate) > 0);
-        furthest.is_some_and(|account| {
-            account.debt.fetch_add(bytes, Ordering::Relaxed);
-            true
-        })
+        let furthest = accounts
+            .iter()
+            .filter_map(Weak::upgrade)
+            .max_by_key(|account| excess_bytes(part, account))
+            .filter(|candidate| excess_bytes(part, candidate) > 0);
+        let Some(account) = furthest else { return false };
+        account.debt.fetch_add(bytes, Ordering::Relaxed);
+        true
     }
+}
+
+/// Returns what an account holds beyond its share and its debt.
+fn excess_bytes(part: u64, account: &Account) -> u64 {
+    let owed = account.debt.load(Ordering::Relaxed).saturating_add(part);
+    account.held.load(Ordering::Relaxed).saturating_sub(owed)
 }
 
 impl Share {

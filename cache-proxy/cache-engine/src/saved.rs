@@ -49,7 +49,7 @@ pub(crate) fn write(out: &mut Vec<u8>, value: &Value, expires_at: u64) {
         }
         Value::Stream(stream) => stream.encode(out),
         Value::List(list) => {
-            for element in list.elements().iter() {
+            for element in list.elements() {
                 put(out, element);
             }
         }

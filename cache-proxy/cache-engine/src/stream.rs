@@ -86,7 +86,7 @@ impl Stream {
         let inverse = self.apply(change);
         debug_assert!(inverse.is_some(), "commands check what they change");
         self.recorder.undo(|out| {
-            for inverse in inverse.iter() {
+            for inverse in &inverse {
                 inverse.encode(out);
             }
         });
@@ -153,14 +153,14 @@ impl Stream {
         if added == 0 || self.len() == 0 || position.last.max(deleted_max) < self.first_id() {
             return i64::try_from(self.len()).ok();
         }
-        let read = position.read.filter(|_| !self.has_gap_from(position.last));
+        let read = if self.has_gap_from(position.last) { None } else { position.read };
         added.checked_signed_diff(read.or_else(|| self.number(position.last))?)
     }
 
     /// The position of a group that reads `id` next.
     pub(crate) fn advanced(&self, position: Position, id: Id) -> Position {
         let is_counting = position.last >= self.first_id() && !self.has_gap_from(position.last);
-        let read = position.read.filter(|_| is_counting).map(|read| read.saturating_add(1));
+        let read = if is_counting { position.read.map(|read| read.saturating_add(1)) } else { None };
         Position { last: id, read: read.or_else(|| self.number(id)) }
     }
 

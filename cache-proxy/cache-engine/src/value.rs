@@ -81,7 +81,7 @@ impl Value {
             Value::Stream(stream) => stream.copy().wrap(),
             Value::List(list) => {
                 let mut copy = List::default();
-                for element in list.elements().iter() {
+                for element in list.elements() {
                     copy.push(End::Right, element);
                 }
                 copy.wrap()
@@ -146,8 +146,11 @@ impl Value {
             Value::List(_) => "quicklist",
             Value::Stream(_) => "stream",
             Value::Set(set) => {
-                let is_number = |member: &[u8]| resp::parse_integer(member).is_some();
-                if set.len() <= INTEGER_SET && set.keys().all(is_number) { "intset" } else { "hashtable" }
+                if set.len() <= INTEGER_SET && set.keys().all(|member: &[u8]| resp::parse_integer(member).is_some()) {
+                    "intset"
+                } else {
+                    "hashtable"
+                }
             }
             Value::Sorted(sorted) => {
                 let longest = sorted.iter().take(SMALL_ENTRIES + 1).map(|(member, _)| member.len()).max();

@@ -262,14 +262,12 @@ impl Interpreter {
 
     /// The reply for an error that the script did not catch.
     fn failure(&self, script: &Script, raised: Value) -> Result<String> {
-        let shown = |text: LuaString| {
-            let text = text.as_bytes();
-            String::from_utf8_lossy(text.get(..MESSAGE_BYTES_MAX).unwrap_or(&text)).into_owned()
-        };
         let line = self.error_line.get();
         let message = match guards::explain(&self.lua, &self.meter, raised, &format!("user_script:{line}: "))? {
-            Value::Table(table) => text_field(&table, "err")?.map_or_else(|| "ERR unknown error".to_owned(), shown),
-            Value::String(text) => format!("ERR {}", shown(text)),
+            Value::Table(table) => {
+                text_field(&table, "err")?.map_or_else(|| "ERR unknown error".to_owned(), truncate_message)
+            }
+            Value::String(text) => format!("ERR {}", truncate_message(text)),
             other => format!("ERR {}", other.to_string()?),
         };
         let digest = String::from_utf8_lossy(&script.digest);
@@ -277,11 +275,19 @@ impl Interpreter {
     }
 }
 
+/// Converts an error message to UTF-8, up to the size limit.
+fn truncate_message(text: LuaString) -> String {
+    let text = text.as_bytes();
+    String::from_utf8_lossy(text.get(..MESSAGE_BYTES_MAX).unwrap_or(&text)).into_owned()
+}
+
 /// The line that the innermost function of the script has reached.
 fn script_line(lua: &Lua) -> Option<usize> {
     (1..FRAMES_SEARCHED).find_map(|level| {
         lua.inspect_stack(level, |frame| {
-            frame.current_line().filter(|_| frame.source().source.as_deref() == Some(CHUNK_NAME))
+            let line = frame.current_line()?;
+            let is_in_script = frame.source().source.as_deref() == Some(CHUNK_NAME);
+            is_in_script.then_some(line)
         })?
     })
 }

@@ -21,9 +21,9 @@ pub(crate) fn format_general(number: f64, digits: usize) -> String {
     let scientific = format!("{number:.decimals$e}");
     let (mantissa, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
     let exponent: isize = exponent.parse().unwrap_or(0);
-    match decimals.checked_add_signed(-exponent).filter(|_| exponent >= -4) {
-        Some(decimals) => without_zeros(&format!("{number:.decimals$}")).to_owned(),
-        None => format!("{}e{exponent:+03}", without_zeros(mantissa)),
+    match decimals.checked_add_signed(-exponent) {
+        Some(decimals) if exponent >= -4 => without_zeros(&format!("{number:.decimals$}")).to_owned(),
+        _ => format!("{}e{exponent:+03}", without_zeros(mantissa)),
     }
 }
 
@@ -47,11 +47,10 @@ pub(crate) fn single(number: f64) -> f32 {
 pub(crate) fn parse_prefix(text: &[u8]) -> Option<(f64, usize)> {
     let signed = usize::from(matches!(text.first(), Some(b'+' | b'-')));
     let rest = &text[signed..];
-    let begins = |word: &str| rest.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()));
     let words = [("infinity", f64::INFINITY), ("inf", f64::INFINITY), ("nan", f64::NAN)];
-    let (number, length) = match words.into_iter().find(|(word, _)| begins(word)) {
+    let (number, length) = match words.into_iter().find(|(word, _)| starts_with_word(rest, word)) {
         Some((word, number)) => (number, word.len()),
-        None if begins("0x") && rest.get(2).is_some_and(u8::is_ascii_hexdigit) => {
+        None if starts_with_word(rest, "0x") && rest.get(2).is_some_and(u8::is_ascii_hexdigit) => {
             let digits = rest[2..].iter().map_while(|byte| char::from(*byte).to_digit(16));
             digits.fold((0.0, 2), |(number, length), digit| (number * 16.0 + f64::from(digit), length + 1))
         }
@@ -60,17 +59,26 @@ pub(crate) fn parse_prefix(text: &[u8]) -> Option<(f64, usize)> {
     Some((if text.first() == Some(&b'-') { -number } else { number }, signed + length))
 }
 
+/// Tests for a prefix, ignoring ASCII case.
+fn starts_with_word(rest: &[u8], word: &str) -> bool {
+    rest.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))
+}
+
 fn decimal(text: &[u8]) -> Option<(f64, usize)> {
-    let behind_digits = |from: usize| from + text.iter().skip(from).take_while(|byte| byte.is_ascii_digit()).count();
-    let mut end = behind_digits(0);
+    let mut end = skip_digits(text, 0);
     if text.get(end) == Some(&b'.') {
-        end = behind_digits(end + 1);
+        end = skip_digits(text, end + 1);
     }
     if matches!(text.get(end), Some(b'e' | b'E')) {
         let digits = end + 1 + usize::from(matches!(text.get(end + 1), Some(b'+' | b'-')));
-        if behind_digits(digits) > digits {
-            end = behind_digits(digits);
+        if skip_digits(text, digits) > digits {
+            end = skip_digits(text, digits);
         }
     }
     Some((std::str::from_utf8(&text[..end]).ok()?.parse().ok()?, end))
+}
+
+/// Returns the offset after the digits that start at `from`.
+fn skip_digits(text: &[u8], from: usize) -> usize {
+    from + text.iter().skip(from).take_while(|byte| byte.is_ascii_digit()).count()
 }

@@ -26,11 +26,10 @@ impl<'a> Reader<'a> {
         let end = self.rest.iter().position(|byte| *byte == b'\r').ok_or_else(incomplete)?;
         let (mark, line) = self.take(end)?.split_first().ok_or_else(incomplete)?;
         let count = parse_integer(line).and_then(|count| usize::try_from(count).ok());
-        let number = || std::str::from_utf8(line).ok().and_then(|text| text.parse::<f64>().ok()).ok_or_else(incomplete);
         self.meter.spend_value(0)?;
         self.meter.fit(self.lua, 0)?;
         match (mark, count) {
-            (b':', _) => number().map(Value::Number),
+            (b':', _) => parse_number(line).map(Value::Number),
             (b'$', Some(length)) => self.take(length).and_then(|text| self.string(text)),
             (b'$' | b'*', None) => Ok(Value::Boolean(false)),
             (b'_', _) => Ok(Value::Nil),
@@ -38,7 +37,7 @@ impl<'a> Reader<'a> {
             (b'+', _) => self.wrap("ok", self.string(line)?),
             (b'-', _) => self.wrap("err", self.string(line)?),
             (b'(', _) => self.wrap("big_number", self.string(line)?),
-            (b',', _) => self.wrap("double", number()?),
+            (b',', _) => self.wrap("double", parse_number(line)?),
             (b'=', Some(length)) => {
                 let [a, b, c, b':', text @ ..] = self.take(length)? else { return Err(incomplete()) };
                 let fields = [("format", self.string(&[*a, *b, *c])?), ("string", self.string(text)?)];
@@ -77,6 +76,11 @@ impl<'a> Reader<'a> {
     fn wrap(&self, field: &str, value: impl IntoLua) -> Result<Value> {
         self.lua.create_table_from([(field, value)]).map(Value::Table)
     }
+}
+
+/// Parses the line of an integer or double reply.
+fn parse_number(line: &[u8]) -> Result<f64> {
+    std::str::from_utf8(line).ok().and_then(|text| text.parse::<f64>().ok()).ok_or_else(incomplete)
 }
 
 fn incomplete() -> Error {

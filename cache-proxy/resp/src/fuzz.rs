@@ -11,25 +11,27 @@ pub fn requests(input: &[u8]) {
 
 /// Any bytes from a backend: each is passed on once, and replies end at the same places however they are cut.
 pub fn replies(input: &[u8]) {
-    let ends = |step: usize| {
-        let mut scanner = ReplyScanner::default();
-        let mut ends = Vec::new();
-        let mut begin = 0;
-        let mut seen = 0;
-        while seen < input.len() {
-            seen = (seen + step).min(input.len());
-            while begin < seen {
-                let Ok(scanned) = scanner.scan(input.get(begin..seen).unwrap_or_default()) else { return ends };
-                assert!(scanned.length > 0, "a scan goes on");
-                begin += scanned.length;
-                if scanned.is_complete {
-                    ends.push(begin);
-                }
+    assert_eq!(reply_ends(input, input.len().max(1)), reply_ends(input, 1), "replies do not depend on how they arrive");
+}
+
+/// Scans the input `step` bytes at a time and returns where each reply ends.
+fn reply_ends(input: &[u8], step: usize) -> Vec<usize> {
+    let mut scanner = ReplyScanner::default();
+    let mut ends = Vec::new();
+    let mut begin = 0;
+    let mut seen = 0;
+    while seen < input.len() {
+        seen = (seen + step).min(input.len());
+        while begin < seen {
+            let Ok(scanned) = scanner.scan(input.get(begin..seen).unwrap_or_default()) else { return ends };
+            assert!(scanned.length > 0, "a scan goes on");
+            begin += scanned.length;
+            if scanned.is_complete {
+                ends.push(begin);
             }
         }
-        ends
-    };
-    assert_eq!(ends(input.len().max(1)), ends(1), "replies do not depend on how they arrive");
+    }
+    ends
 }
 
 type Arguments = Vec<Vec<u8>>;

@@ -43,6 +43,11 @@ impl<'a> Request<'a> {
         self.get(index).unwrap_or_default()
     }
 
+    /// Whether the argument at an index is the given keyword, ignoring ASCII case.
+    pub fn is_word(&self, index: usize, word: &str) -> bool {
+        self.arg(index).eq_ignore_ascii_case(word.as_bytes())
+    }
+
     /// The arguments from an index on.
     pub fn from(
         &self,

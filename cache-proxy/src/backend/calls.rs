@@ -120,8 +120,11 @@ pub(super) struct Pool {
 
 impl Default for Pool {
     fn default() -> Pool {
-        let permits = || Semaphore::new(POOLED_CONNECTIONS_MAX);
-        Pool { idle: Mutex::default(), reads: permits(), writes: permits() }
+        Pool {
+            idle: Mutex::default(),
+            reads: Semaphore::new(POOLED_CONNECTIONS_MAX),
+            writes: Semaphore::new(POOLED_CONNECTIONS_MAX),
+        }
     }
 }
 
@@ -156,7 +159,7 @@ impl Backend {
         let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?;
         let replies = self.call_node(Arc::clone(node), &mut call).await;
         if let Some(near) = &self.near {
-            for key in call.written_keys.iter() {
+            for key in &call.written_keys {
                 near.forget(key);
             }
         }

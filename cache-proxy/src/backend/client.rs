@@ -70,7 +70,10 @@ impl RedisClient {
         *self.meter.lock() = Meter { memory: Some(memory), ..Meter::default() };
         let values = self.exchange(commands).await;
         let mut meter = self.meter.lock();
-        let mut memory = meter.memory.take().filter(|_| !meter.is_exceeded).ok_or(BackendError::NoMemory)?;
+        let mut memory = meter.memory.take().ok_or(BackendError::NoMemory)?;
+        if meter.is_exceeded {
+            return Err(BackendError::NoMemory);
+        }
         memory.shrink_to(meter.read_bytes as u64);
         Ok((values?, memory))
     }

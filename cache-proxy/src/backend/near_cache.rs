@@ -198,8 +198,7 @@ impl NearCache {
 
     /// What reads have found since the start: names of namespaces, and counts in the order of [`ReadOutcome::NAMES`].
     pub(crate) fn found(&self) -> Vec<(&str, [u64; ReadOutcome::NAMES.len()])> {
-        let counts = |namespace: &NearNamespace| namespace.found.each_ref().map(|count| count.load(Ordering::Relaxed));
-        self.namespaces.iter().map(|namespace| (namespace.name.as_str(), counts(namespace))).collect()
+        self.namespaces.iter().map(|namespace| (namespace.name.as_str(), outcome_counts(namespace))).collect()
     }
 
     /// Those counts summed over all namespaces.
@@ -272,7 +271,7 @@ impl NearCache {
             let waiters = std::mem::take(&mut flight.waiters);
             flight.reply = Some((reply.to_vec(), generation));
             drop(shard);
-            for waiter in waiters.iter() {
+            for waiter in &waiters {
                 waiter.respond(reply);
             }
             return;
@@ -282,7 +281,7 @@ impl NearCache {
         let late = flight.waiters;
         let Some((value, came)) = flight.reply else {
             drop(shard);
-            for waiter in late.iter() {
+            for waiter in &late {
                 waiter.fail(NO_VALUE);
             }
             return;
@@ -314,7 +313,7 @@ impl NearCache {
             forget_if_empty(&mut shard, &fetch.key);
         }
         drop(shard);
-        for waiter in late.iter() {
+        for waiter in &late {
             waiter.respond(&value);
         }
     }
@@ -369,7 +368,7 @@ impl NearCache {
         let Some(entry) = entries.get_mut(key) else { return };
         entry.kept.clear();
         *bytes -= std::mem::take(&mut entry.bytes);
-        for flight in entry.flights.iter_mut() {
+        for flight in &mut entry.flights {
             flight.is_outdated = true;
         }
         // Its entry in the order stays, and is skipped when it is reached.
@@ -398,7 +397,7 @@ impl NearCache {
             for entry in shard.entries.values_mut() {
                 entry.kept.clear();
                 entry.bytes = 0;
-                for flight in entry.flights.iter_mut() {
+                for flight in &mut entry.flights {
                     flight.is_outdated = true;
                 }
             }
@@ -444,12 +443,9 @@ impl NearCache {
         let allowed = self.namespace(&fetch.key).map_or(Duration::ZERO, |namespace| namespace.old_values);
         let lost = *self.lost.lock();
         let is_allowed = lost.is_some_and(|lost| now.saturating_duration_since(lost) < allowed);
-        let old = entry
-            .kept
-            .iter()
-            .find(|kept| kept.request == flight.request && kept.until.is_none_or(|until| now < until))
-            .filter(|_| is_allowed)
-            .map(|kept| Arc::clone(&kept.reply));
+        let kept =
+            entry.kept.iter().find(|kept| kept.request == flight.request && kept.until.is_none_or(|until| now < until));
+        let old = if is_allowed { kept.map(|kept| Arc::clone(&kept.reply)) } else { None };
         forget_if_empty(&mut shard, &fetch.key);
         drop(shard);
         for waiter in &flight.waiters {
@@ -473,6 +469,11 @@ impl NearCache {
         let index = usize::try_from(xxh3_64(key) % u64::try_from(NEAR_SHARDS).unwrap_or(1)).unwrap_or_default();
         self.shards[index].lock()
     }
+}
+
+/// Reads a namespace's counter for each read outcome.
+fn outcome_counts(namespace: &NearNamespace) -> [u64; ReadOutcome::NAMES.len()] {
+    namespace.found.each_ref().map(|count| count.load(Ordering::Relaxed))
 }
 
 const NO_VALUE: &str = "the cache backend replied out of order; try again";
@@ -549,7 +550,7 @@ impl Invalidation {
     pub(crate) fn run(&self) {
         match &self.keys {
             Some(keys) => {
-                for key in keys.iter() {
+                for key in keys {
                     self.near.forget(key);
                 }
             }

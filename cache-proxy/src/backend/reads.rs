@@ -19,14 +19,8 @@ pub(crate) struct Reads(Vec<GroupReads>);
 
 impl Reads {
     pub(crate) fn new(namespaces: &[NamespaceConfig]) -> Reads {
-        let group = |name: &str, prefix: String| GroupReads {
-            name: name.to_owned(),
-            prefix: prefix.into_bytes(),
-            hits: AtomicU64::new(0),
-            misses: AtomicU64::new(0),
-        };
-        let namespaces = namespaces.iter().map(|namespace| group(&namespace.name, format!("{}:", namespace.name)));
-        Reads([group("_all", String::new())].into_iter().chain(namespaces).collect())
+        let namespaces = namespaces.iter().map(|namespace| new_group(&namespace.name, format!("{}:", namespace.name)));
+        Reads([new_group("_all", String::new())].into_iter().chain(namespaces).collect())
     }
 
     /// The index of the namespace that a key belongs to; 0 for none.
@@ -45,11 +39,27 @@ impl Reads {
             let count = if is_hit { &group.hits } else { &group.misses };
             count.fetch_add(1, Ordering::Relaxed);
         };
-        self.0.first().into_iter().for_each(count);
-        self.0.get(usize::from(group)).filter(|_| group > 0).into_iter().for_each(count);
+        if let Some(all) = self.0.first() {
+            count(all);
+        }
+        if group > 0
+            && let Some(namespace) = self.0.get(usize::from(group))
+        {
+            count(namespace);
+        }
     }
 
     pub(crate) fn groups(&self) -> &[GroupReads] {
         &self.0
+    }
+}
+
+/// Creates zeroed counters for the keys with a prefix.
+fn new_group(name: &str, prefix: String) -> GroupReads {
+    GroupReads {
+        name: name.to_owned(),
+        prefix: prefix.into_bytes(),
+        hits: AtomicU64::new(0),
+        misses: AtomicU64::new(0),
     }
 }

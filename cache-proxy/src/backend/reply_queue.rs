@@ -241,7 +241,7 @@ impl ReplyQueue {
         let mut inner = self.inner.lock();
         let is_late = |slot: &Slot| slot.expected.since <= before && !slot.is_done;
         let late: Vec<usize> = (0..inner.slots.len()).filter(|index| is_late(&inner.slots[*index])).collect();
-        for index in late.iter() {
+        for index in &late {
             self.fail_slot(&mut inner, *index, error);
         }
         self.release(inner);

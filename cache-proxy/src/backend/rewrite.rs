@@ -54,13 +54,11 @@ impl Rewrite {
                 *left = left.saturating_sub(1);
                 let end = reply.iter().position(|byte| *byte == b'\n').map_or(reply.len(), |end| end + 1);
                 let (line, rest) = reply.split_at(end);
-                let number =
-                    || line.get(1..).and_then(|digits| parse_integer(digits.trim_ascii_end())).unwrap_or_default();
                 match line.first() {
                     Some(b'-') => *error = Some(reply.to_vec()),
-                    Some(b':') if *how == Join::Sum => *sum += number(),
+                    Some(b':') if *how == Join::Sum => *sum += header_number(line),
                     Some(b'*') if *how == Join::List => {
-                        *count += number();
+                        *count += header_number(line);
                         items.extend_from_slice(rest);
                     }
                     _ => {}
@@ -98,6 +96,11 @@ impl Rewrite {
             Rewrite::Scan { .. } | Rewrite::Alone | Rewrite::Prefixed { first: None, .. } => 0,
         }
     }
+}
+
+/// Parses the integer after a reply's type marker, or returns zero.
+fn header_number(line: &[u8]) -> i64 {
+    line.get(1..).and_then(|digits| parse_integer(digits.trim_ascii_end())).unwrap_or_default()
 }
 
 /// The server that a cluster cursor points to, and that server's cursor.

@@ -77,18 +77,19 @@ fn joined(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
             }
             joined
         }
-        _ => {
-            let count = |reply: &[u8]| parse_integer(reply.strip_prefix(b":")?.trim_ascii_end());
-            format!(":{}\r\n", replies().filter_map(count).sum::<i64>()).into_bytes()
-        }
+        _ => format!(":{}\r\n", replies().filter_map(parse_integer_reply).sum::<i64>()).into_bytes(),
     }
+}
+
+/// Returns `None` for a reply of any other type.
+fn parse_integer_reply(reply: &[u8]) -> Option<i64> {
+    parse_integer(reply.strip_prefix(b":")?.trim_ascii_end())
 }
 
 /// Keeps the code of the first error, by which clients decide whether to retry, and names the keys under each error.
 fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
     let mut failed: Vec<(&[u8], &[u8])> = parts.iter().copied().filter(|(_, reply)| reply.starts_with(b"-")).collect();
-    let text = |reply: &[u8]| String::from_utf8_lossy(reply.get(1..).unwrap_or_default().trim_ascii_end()).into_owned();
-    let code = failed.first().map(|(_, error)| text(error)).unwrap_or_default();
+    let code = failed.first().map(|(_, error)| error_text(error)).unwrap_or_default();
     let name = command.name().to_ascii_uppercase();
     let count = failed.len();
     let all = parts.len();
@@ -107,13 +108,18 @@ fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
             named += 1;
         }
         if !keys.is_empty() {
-            error += &format!("; keys{keys}: {}", text(alike[0].1));
+            error += &format!("; keys{keys}: {}", error_text(alike[0].1));
         }
     }
     if named < count {
         error += &format!("; and {} more", count - named);
     }
     (error + "\r\n").into_bytes()
+}
+
+/// Strips the type marker and line ending from an error reply.
+fn error_text(reply: &[u8]) -> String {
+    String::from_utf8_lossy(reply.get(1..).unwrap_or_default().trim_ascii_end()).into_owned()
 }
 
 #[cfg(test)]

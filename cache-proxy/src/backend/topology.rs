@@ -74,16 +74,15 @@ impl Cluster {
     /// Reads the reply to `CLUSTER SLOTS`. Known nodes keep their state. Returns `None` if no node has slots.
     fn read(reply: &Value, queried_host: &str, known: &[Arc<Node>]) -> Option<Cluster> {
         let host = queried_host.rsplit_once(':').map_or(queried_host, |(host, _)| host);
-        let number = |value: &Value| from_redis_value_ref::<u16>(value).ok();
         let mut ranges = Vec::new();
         for range in reply.as_sequence()? {
             let Some([first, last, primary, ..]) = range.as_sequence() else { continue };
             let Some([name, port, ..]) = primary.as_sequence() else { continue };
             // A node that does not know its own name is on the host that was queried.
             let name = from_redis_value_ref::<String>(name).ok().filter(|name| !name.is_empty() && name != "?");
-            let port = number(port)?;
+            let port = read_u16(port)?;
             let address = name.map_or_else(|| format!("{host}:{port}"), |name| join_address(&name, port));
-            ranges.push((address, number(first)?, number(last)?));
+            ranges.push((address, read_u16(first)?, read_u16(last)?));
         }
         let mut addresses: Vec<&String> = ranges.iter().map(|(address, ..)| address).collect();
         addresses.sort();
@@ -116,6 +115,11 @@ impl Cluster {
         self.positions == other.positions
             && self.nodes.iter().map(|node| &node.address).eq(other.nodes.iter().map(|node| &node.address))
     }
+}
+
+/// Reads a port or slot number.
+fn read_u16(value: &Value) -> Option<u16> {
+    from_redis_value_ref::<u16>(value).ok()
 }
 
 /// The connection over which the slots were last read, with its address.
@@ -202,7 +206,9 @@ impl Backend {
         while !matches!(**self.topology.borrow(), Topology::One(_)) {
             let found = self.discover(&mut last).await;
             // The server may close a connection that is idle for long.
-            last = last.filter(|_| self.near.is_some());
+            if self.near.is_none() {
+                last = None;
+            }
             let is_cluster = matches!(found, Topology::Cluster(_));
             self.topology.send_if_modified(|topology| self.update(topology, found));
             // While a node is down, a replica is about to replace it.

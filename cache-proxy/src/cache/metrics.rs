@@ -5,7 +5,6 @@ use crate::backend::near_cache::ReadOutcome;
 use crate::command::Outcome;
 use crate::metrics::Metric;
 use crate::tenants::counters::Counters;
-use cache_engine::Counts;
 use service::Registry;
 use service::metrics::Samples;
 use std::sync::atomic::Ordering;
@@ -30,7 +29,7 @@ fn number(count: usize) -> u64 {
 
 fn read(cache: &Cache, samples: &mut Samples) {
     let tenants = cache.tenants.all();
-    for tenant in tenants.iter() {
+    for tenant in &tenants {
         read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples);
     }
     // A counter must be seen at 0, or a rate misses its first increase.
@@ -81,8 +80,12 @@ fn read_tenant(cache: &Cache, tenant: &str, counters: &Counters, samples: &mut S
     samples.count(&Metric::Keys.def(), &[tenant], number(*keys));
     samples.count(&Metric::RemovedKeys.def(), &[tenant, "expired"], counts.expired);
     samples.count(&Metric::RemovedKeys.def(), &[tenant, "evicted"], counts.evicted);
-    let reads = cache.backend.as_ref().filter(|_| tenant == DEFAULT_TENANT).map(|backend| backend.reads.groups());
-    let mut show = |namespace: &str, counts: &Counts| {
+    let reads = match &cache.backend {
+        Some(backend) if tenant == DEFAULT_TENANT => Some(backend.reads.groups()),
+        _ => None,
+    };
+    let named = namespaces.iter().map(|namespace| (&*namespace.name, &namespace.counts));
+    for (namespace, counts) in std::iter::once(("_all", counts)).chain(named) {
         let behind = reads.and_then(|groups| groups.iter().find(|group| group.name == namespace));
         let (hits, misses) = behind.map_or((counts.hits, counts.misses), |group| {
             (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed))
@@ -90,9 +93,5 @@ fn read_tenant(cache: &Cache, tenant: &str, counters: &Counters, samples: &mut S
         samples.count(&Metric::Reads.def(), &[tenant, namespace, "hit"], hits);
         samples.count(&Metric::Reads.def(), &[tenant, namespace, "miss"], misses);
         samples.count(&Metric::Bytes.def(), &[tenant, namespace], counts.bytes);
-    };
-    show("_all", counts);
-    for namespace in namespaces.iter() {
-        show(&namespace.name, &namespace.counts);
     }
 }

@@ -35,7 +35,10 @@ impl BackendUrl {
             return Err("the backend URL must have a port of digits, and no query: redis://HOST:PORT");
         }
         let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-        let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();
+        let host = match address.rsplit_once(':') {
+            Some((host, _)) if has_port => host.to_owned(),
+            _ => address.to_owned(),
+        };
         let address = if has_port { address.to_owned() } else { format!("{address}:6379") };
         let (user, password) = match login.map(|login| login.split_once(':').unwrap_or((login, ""))) {
             None => (String::new(), None),

@@ -35,13 +35,17 @@ pub(crate) fn pieces(body: Bytes, most: usize) -> Vec<(u8, Bytes)> {
     if body.len() <= most {
         return vec![(WHOLE, body)];
     }
-    let kind = |begin: usize| match begin {
-        0 => FIRST_PIECE,
-        begin if begin + most < body.len() => NEXT_PIECE,
-        _ => LAST_PIECE,
-    };
-    let begins = (0..body.len()).step_by(most);
-    begins.map(|begin| (kind(begin), body.slice(begin..body.len().min(begin + most)))).collect()
+    let mut pieces = Vec::with_capacity(body.len().div_ceil(most));
+    for begin in (0..body.len()).step_by(most) {
+        let end = body.len().min(begin + most);
+        let kind = match begin {
+            0 => FIRST_PIECE,
+            _ if end < body.len() => NEXT_PIECE,
+            _ => LAST_PIECE,
+        };
+        pieces.push((kind, body.slice(begin..end)));
+    }
+    pieces
 }
 
 /// Why there is no entry to read.

@@ -61,13 +61,15 @@ struct Wait {
 
 /// Waits until a change is durable; `false` if the write failed. The process log says why.
 pub(crate) async fn is_durable(SyncingEntry(wait): SyncingEntry) -> bool {
-    let synced = || async {
-        // The other clients of this thread whose requests have arrived add their changes first.
-        tokio::task::yield_now().await;
-        let Some(log) = wait.log.upgrade() else { return false };
-        log.sync(wait.number).await
-    };
-    *wait.outcome.get_or_init(synced).await
+    *wait.outcome.get_or_init(|| sync_entry(&wait)).await
+}
+
+/// Syncs the log up to the awaited entry, and returns whether that succeeded.
+async fn sync_entry(wait: &Wait) -> bool {
+    // The other clients of this thread whose requests have arrived add their changes first.
+    tokio::task::yield_now().await;
+    let Some(log) = wait.log.upgrade() else { return false };
+    log.sync(wait.number).await
 }
 
 impl Log {

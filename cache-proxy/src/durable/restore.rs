@@ -39,7 +39,9 @@ impl Replays {
             "entries in the log of durable cache keys are damaged; those changes are lost"
         );
         self.is_damaged = true;
-        self.by_tenant.values_mut().for_each(Replay::note_damage);
+        for replay in self.by_tenant.values_mut() {
+            replay.note_damage();
+        }
     }
 }
 

@@ -172,7 +172,7 @@ impl Session {
             }
             Err(refusal) => {
                 turn.tally.refused += 1;
-                for command in command {
+                if let Some(command) = command {
                     turn.statistics.count_rejected(command);
                 }
                 self.refuse_request(&refusal, out)
@@ -390,7 +390,6 @@ impl From<CommandError> for Refusal {
 /// The error for an unknown command, which quotes the start of the request.
 fn unknown(request: &Request<'_>) -> Refusal {
     const REPEATED: usize = resp::limits::REPEATED_BYTES_MAX;
-    let shown = |text: &[u8], most: usize| String::from_utf8_lossy(text.get(..most).unwrap_or(text)).into_owned();
     let name = request.arg(0);
     // A web page can make a browser send this; nothing that follows may be taken for commands.
     if name.eq_ignore_ascii_case(b"post") || name.eq_ignore_ascii_case(b"host:") {
@@ -404,10 +403,15 @@ fn unknown(request: &Request<'_>) -> Refusal {
         if arguments.len() >= REPEATED {
             break;
         }
-        arguments.push_str(&format!("'{}' ", shown(argument, REPEATED - arguments.len())));
+        arguments.push_str(&format!("'{}' ", truncate_lossy(argument, REPEATED - arguments.len())));
     }
-    let name = shown(name, REPEATED);
+    let name = truncate_lossy(name, REPEATED);
     Refusal::new(format!("ERR unknown command '{name}', with args beginning with: {arguments}"))
+}
+
+/// Converts the first `most` bytes to text for an error message.
+fn truncate_lossy(text: &[u8], most: usize) -> String {
+    String::from_utf8_lossy(text.get(..most).unwrap_or(text)).into_owned()
 }
 
 /// Refuses a command about the connection or the server that has too many arguments.

@@ -82,13 +82,19 @@ pub struct SlowCommand {
 }
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
-    let operation = |path, id, summary| Operation::get(path, summary).named("inspection", id).errors(&[409, 429, 503]);
-    let list = operation("/v1/databases", "list_databases", "List the databases with their numbers of keys");
+    let list = inspection_operation("/v1/databases", "list_databases", "List the databases with their numbers of keys");
     routes.add(list.json::<Databases>(200, "The databases."), databases);
-    let list = operation("/v1/keys", "browse_keys", "Browse keys by prefix").query::<BrowseParameters>().errors(&[400]);
+    let list = inspection_operation("/v1/keys", "browse_keys", "Browse keys by prefix")
+        .query::<BrowseParameters>()
+        .errors(&[400]);
     routes.add(list.json::<KeyPage>(200, "One step of the scan."), browse);
-    let list = operation("/v1/slow-commands", "list_slow_commands", "List the latest slow commands");
+    let list = inspection_operation("/v1/slow-commands", "list_slow_commands", "List the latest slow commands");
     routes.add(list.json::<SlowCommands>(200, "The commands."), slow_commands);
+}
+
+/// Declares a GET with the tag and errors that these routes share.
+fn inspection_operation(path: &str, id: &str, summary: &'static str) -> Operation {
+    Operation::get(path, summary).named("inspection", id).errors(&[409, 429, 503])
 }
 
 async fn databases(context: RequestContext) -> ApiResult {
@@ -135,7 +141,7 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
             }
         }
         page.keys.extend(summaries(&*keys, &at, &leaves).await?);
-        node = node + usize::from(next == 0);
+        node += usize::from(next == 0);
         cursor = next;
     }
     page.keys.sort_by(|left, right| left.key.cmp(&right.key));

@@ -119,19 +119,21 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
 }
 
 fn command_entries(command: Command, reply: &Value) -> Vec<Vec<String>> {
-    let shown = |texts: &[String]| {
-        texts.iter().map(|text| text[..text.floor_char_boundary(SHOWN_ELEMENT_BYTES_MAX)].to_owned()).collect()
-    };
     if let Command::Xrange = command
         && let Value::Array(entries) = reply
     {
-        return entries.iter().map(|entry| shown(&texts_in(entry))).collect();
+        return entries.iter().map(|entry| truncate_elements(&texts_in(entry))).collect();
     }
     // A scan returns its cursor first.
     let texts = texts_in(reply);
     let skipped = usize::from(matches!(command, Command::Sscan | Command::Hscan));
     let width = if matches!(command, Command::Hscan | Command::Zrange) { 2 } else { 1 };
-    texts.get(skipped..).unwrap_or_default().chunks(width).take(SHOWN_ELEMENTS_MAX).map(shown).collect()
+    texts.get(skipped..).unwrap_or_default().chunks(width).take(SHOWN_ELEMENTS_MAX).map(truncate_elements).collect()
+}
+
+/// Cuts each element to the size limit, at a character boundary.
+fn truncate_elements(texts: &[String]) -> Vec<String> {
+    texts.iter().map(|text| text[..text.floor_char_boundary(SHOWN_ELEMENT_BYTES_MAX)].to_owned()).collect()
 }
 
 /// Describes keys that are all in one place, in two round trips. Those that do not exist are left out.

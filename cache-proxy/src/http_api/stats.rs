@@ -115,7 +115,7 @@ async fn overview(context: RequestContext, State(state): State<ApiState>) -> Api
     let cache = &context.cache;
     let counters = counters(&context).await;
     let (bounds, counts) = if context.is_admin() { state.turns.buckets() } else { context.tenant.seconds.buckets() };
-    let backend = cache.backend.as_ref().filter(|_| context.is_admin() || context.owns_backend());
+    let backend = if context.is_admin() || context.owns_backend() { cache.backend.as_ref() } else { None };
     let tally = counters.tally;
     context.json(&Overview {
         usage: usage(&context, &counters),

@@ -37,15 +37,19 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method, id_suff
 }
 
 async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailParameters>) -> ApiResult {
-    let given = |text: Option<String>| text.filter(|text| !text.is_empty());
-    let command = given(parameters.command).map(|name| name.to_ascii_lowercase());
+    let command = non_empty(parameters.command).map(|name| name.to_ascii_lowercase());
     if let Some(name) = command.as_ref().filter(|name| Command::find(name.as_bytes()).is_none()) {
         return Err(ApiError::invalid(format_args!("{name:?} is not a Redis 7.0 command")));
     }
     context.admit_to_all_keys()?;
-    let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };
+    let filter = Filter { service: non_empty(parameters.service), namespace: non_empty(parameters.namespace), command };
     let lines = context.cache.telemetry.tail.begin(&context.caller, filter);
     let lines =
         lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are already open; try again later")))?;
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::new(lines)).into_response())
+}
+
+/// Treats an empty parameter as missing.
+fn non_empty(text: Option<String>) -> Option<String> {
+    text.filter(|text| !text.is_empty())
 }

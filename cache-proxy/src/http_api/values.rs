@@ -52,12 +52,6 @@ struct CountParameters {
 }
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
-    let conditional = |operation: Operation| {
-        operation
-            .header("If-Match", "Only if the value still has this ETag.")
-            .header("If-None-Match", "`*`: only if there is no value.")
-            .errors(&[400, 409, 412, 429, 503])
-    };
     let reading = Operation::get(PATH, "Get a value, or the lease to fill it")
         .named("values", "get_value")
         .query::<GetParameters>()
@@ -67,15 +61,16 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
         .empty(404, "There is no value. If the response has a Cache-Lease header, this caller should fill it.")
         .errors(&[400, 409, 429, 503]);
     routes.add(reading, get);
-    let putting = conditional(Operation::put(PATH, "Set a value").named("values", "set_value"))
+    let putting = with_preconditions(Operation::put(PATH, "Set a value").named("values", "set_value"))
         .query::<PutParameters>()
         .header("Cache-Lease", "The lease that a get granted. The value is refused if the lease has ended.")
         .body_as::<String>(BYTES)
         .empty(204, "The value is set. The response has its ETag.")
         .errors(&[413]);
     routes.add(putting, put);
-    let deleting =
-        conditional(Operation::delete(PATH, "Delete a key, whether or not it exists").named("values", "delete_key"));
+    let deleting = with_preconditions(
+        Operation::delete(PATH, "Delete a key, whether or not it exists").named("values", "delete_key"),
+    );
     routes.add(deleting.empty(204, "The key no longer exists."), delete);
     let counting = Operation::post(PATH, "Increment a counter")
         .named("values", "increment_counter")
@@ -83,6 +78,14 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
         .text(200, "text/plain", "The new value.")
         .errors(&[400, 409, 429, 503]);
     routes.add(counting, count);
+}
+
+/// Declares the headers and errors of a conditional write.
+fn with_preconditions(operation: Operation) -> Operation {
+    operation
+        .header("If-Match", "Only if the value still has this ETag.")
+        .header("If-None-Match", "`*`: only if there is no value.")
+        .errors(&[400, 409, 412, 429, 503])
 }
 
 /// The key that the path names. axum's `Path` is of no use here, because keys need not be UTF-8.
@@ -200,8 +203,7 @@ async fn count(
 }
 
 fn precondition(headers: &HeaderMap) -> Result<Precondition, ApiError> {
-    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok()).map(str::trim);
-    match (text(header::IF_MATCH), text(header::IF_NONE_MATCH)) {
+    match (header_text(headers, header::IF_MATCH), header_text(headers, header::IF_NONE_MATCH)) {
         (None, None) => Ok(Precondition::None),
         (Some(etag), None) => Ok(Precondition::Matches(etag.to_owned())),
         (None, Some("*")) => Ok(Precondition::Absent),
@@ -209,7 +211,13 @@ fn precondition(headers: &HeaderMap) -> Result<Precondition, ApiError> {
     }
 }
 
+/// Returns a header's trimmed value, if it is ASCII.
+fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name).and_then(|value| value.to_str().ok()).map(str::trim)
+}
+
 fn lease_token(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
-    let parse = |value: &http::HeaderValue| u64::from_str_radix(value.to_str().ok()?, 16).ok();
-    headers.get(LEASE).map(|value| parse(value).ok_or(ApiError::NoLease)).transpose()
+    let Some(value) = headers.get(LEASE) else { return Ok(None) };
+    let text = value.to_str().map_err(|_| ApiError::NoLease)?;
+    u64::from_str_radix(text, 16).map(Some).map_err(|_| ApiError::NoLease)
 }

@@ -52,10 +52,9 @@ impl ServerState {
 
     /// Notes what a command leaves behind on its connection.
     pub(super) fn note(&mut self, command: Option<Command>, request: &Request<'_>) {
-        let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
         match command {
             Some(Command::Auth) => self.has_logged_in = true,
-            Some(Command::Hello) => self.has_logged_in |= is_word(2, "auth"),
+            Some(Command::Hello) => self.has_logged_in |= request.is_word(2, "auth"),
             Some(Command::Multi) => self.in_multi = true,
             // The server refuses these, and the transaction stays open.
             Some(Command::Discard | Command::Unwatch) if request.len() > 1 => {}
@@ -65,8 +64,10 @@ impl ServerState {
                 self.in_multi = false;
                 self.is_watching = false;
             }
-            Some(Command::Client) if is_word(1, "tracking") => self.has_flags = !is_word(2, "off"),
-            Some(Command::Client) if is_word(1, "no-evict") || is_word(1, "no-touch") => self.has_flags = true,
+            Some(Command::Client) if request.is_word(1, "tracking") => self.has_flags = !request.is_word(2, "off"),
+            Some(Command::Client) if request.is_word(1, "no-evict") || request.is_word(1, "no-touch") => {
+                self.has_flags = true
+            }
             _ => {}
         }
     }
@@ -186,7 +187,6 @@ impl ClientState {
     #[inline]
     pub(super) fn plan(&mut self, command: Option<Command>, request: &Request<'_>) -> Plan {
         let Some(command) = command else { return plan_unlisted(request) };
-        let is_word = |word: &str| request.arg(1).eq_ignore_ascii_case(word.as_bytes());
         match command {
             Command::Quit => Plan::End(OK),
             Command::Reset => Plan::Reset,
@@ -198,8 +198,8 @@ impl ClientState {
                 self.log_in(user, password).map_or_else(error, |()| Plan::Reply(OK.to_vec()))
             }
             Command::Hello => self.plan_hello(request),
-            Command::Script | Command::Function if is_word("kill") => Plan::Urgent,
-            Command::Function if is_word("stats") => Plan::Urgent,
+            Command::Script | Command::Function if request.is_word(1, "kill") => Plan::Urgent,
+            Command::Function if request.is_word(1, "stats") => Plan::Urgent,
             Command::Client => self.plan_client_command(request),
             Command::Select => Plan::Stateful(Some(Setting::Database(request.arg(1).to_vec()))),
             Command::Auth | Command::Debug | Command::Wait => Plan::Stateful(None),
@@ -210,7 +210,7 @@ impl ClientState {
             | Command::Punsubscribe
             | Command::Sunsubscribe
             | Command::Monitor => Plan::Subscribe,
-            Command::Script if is_word("debug") => error("ERR SCRIPT DEBUG is not supported with a backend"),
+            Command::Script if request.is_word(1, "debug") => error("ERR SCRIPT DEBUG is not supported with a backend"),
             Command::Set if request.len() > 5 && !self.server_state.in_multi && has_two_replies(request) => {
                 error(resp::BAD_DIGEST)
             }
@@ -238,14 +238,13 @@ impl ClientState {
     }
 
     fn plan_mute(&mut self, mode: &[u8]) -> Plan {
-        let is_word = |word: &str| mode.eq_ignore_ascii_case(word.as_bytes());
         let mute = &mut self.server_state.mute;
-        if is_word("off") || is_word("skip") {
-            *mute = if is_word("off") || *mute == Mute::All { Mute::All } else { Mute::Next };
+        if mode.eq_ignore_ascii_case(b"off") || mode.eq_ignore_ascii_case(b"skip") {
+            *mute = if mode.eq_ignore_ascii_case(b"off") || *mute == Mute::All { Mute::All } else { Mute::Next };
             return Plan::Silence;
         }
         *mute = Mute::None;
-        if is_word("on") { Plan::Reply(OK.to_vec()) } else { error("ERR syntax error") }
+        if mode.eq_ignore_ascii_case(b"on") { Plan::Reply(OK.to_vec()) } else { error("ERR syntax error") }
     }
 
     /// Takes the name out of `HELLO`, and the password if it is a token of this process.
@@ -306,22 +305,22 @@ fn error(text: &str) -> Plan {
 
 /// Plans commands that are not in the list: those of newer servers and of modules.
 fn plan_unlisted(request: &Request<'_>) -> Plan {
-    let is_name = |name: &str| request.arg(0).eq_ignore_ascii_case(name.as_bytes());
-    if is_name("sync") || is_name("psync") || is_name("replconf") {
+    if request.is_word(0, "sync") || request.is_word(0, "psync") || request.is_word(0, "replconf") {
         // The server would send a copy of all data, which is no reply.
         return error("ERR replication is not supported through the proxy; connect to the backend directly");
     }
-    if is_name("post") || is_name("host:") {
+    if request.is_word(0, "post") || request.is_word(0, "host:") {
         return Plan::End(b"-ERR this port uses the Redis protocol, not HTTP\r\n");
     }
-    if is_name("waitaof") { Plan::Stateful(None) } else { Plan::Stateless }
+    if request.is_word(0, "waitaof") { Plan::Stateful(None) } else { Plan::Stateless }
 }
 
 /// Whether a `SET` has `GET` and a digest of the wrong length. Redis 8.8 then sends the old value and an error, and each
 /// later reply on a shared connection would go to the wrong request.
 fn has_two_replies(request: &Request<'_>) -> bool {
-    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let mut options = request.from(3).zip(request.from(4));
-    options.any(|(word, digest)| (is(word, "ifdeq") || is(word, "ifdne")) && digest.len() != resp::DIGEST_BYTES)
-        && request.from(3).any(|word| is(word, "get"))
+    options.any(|(word, digest)| {
+        (word.eq_ignore_ascii_case(b"ifdeq") || word.eq_ignore_ascii_case(b"ifdne"))
+            && digest.len() != resp::DIGEST_BYTES
+    }) && request.from(3).any(|word| word.eq_ignore_ascii_case(b"get"))
 }

@@ -239,8 +239,8 @@ impl Relay {
 
     /// Tells whether the client waits for something that may never come.
     pub(super) fn is_blocked(&self) -> bool {
-        let is_pending = |number| !self.replies.status().has_reply(number);
-        self.dedicated.is_subscribed || self.dedicated.last_blocking.is_some_and(is_pending)
+        self.dedicated.is_subscribed
+            || self.dedicated.last_blocking.is_some_and(|number| !self.replies.status().has_reply(number))
     }
 
     /// Makes the open transaction fail, because one of its commands was refused here.
@@ -451,7 +451,7 @@ fn fail_pending(backend: &Backend, connection: &mut BackendConnection, closed: &
         CloseReason::NotConnected(error) => not_carried_out(error),
         CloseReason::TimedOut | CloseReason::Broken(_) => outcome_unknown(closed.event()),
     };
-    for request in connection.pending().iter() {
+    for request in &connection.pending() {
         request.in_flight.fail(backend, &error);
     }
     error

@@ -145,7 +145,8 @@ impl Router {
         &mut self,
         topology: &Topology,
         settings: &ConnectionSettings,
-        (index, class): (usize, Class),
+        index: usize,
+        class: Class,
     ) -> Option<&MultiplexedConnection> {
         if self.connections.len() <= index {
             self.connections.resize(index + 1, Default::default());
@@ -233,7 +234,7 @@ impl Relay {
         for (index, Part { node, request, group }) in (0..).zip(&parts) {
             let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), request.len());
             let in_flight = InFlight { is_read, needs_whole_reply: true, group: *group, part: Some(index), ..plain };
-            match self.router.connection(&self.topology, &self.state.settings, (*node, class)) {
+            match self.router.connection(&self.topology, &self.state.settings, *node, class) {
                 Some(connection) => self.router.is_congested = connection.send(in_flight, request),
                 None => in_flight.fail(&self.backend, TOO_MANY_CONNECTIONS),
             }
@@ -366,11 +367,11 @@ impl Relay {
             self.is_output_closed = true;
             return Continue(());
         }
-        let is_full = |index| {
-            let connection = self.router.connection(&self.topology, &self.state.settings, (index, Class::LastRead));
+        let is_full = (0..self.topology.nodes().len()).any(|index| {
+            let connection = self.router.connection(&self.topology, &self.state.settings, index, Class::LastRead);
             connection.is_some_and(|connection| connection.waiting() >= LAST_READS_MAX)
-        };
-        if (0..self.topology.nodes().len()).any(is_full) {
+        });
+        if is_full {
             return self.refuse(TOO_MANY_LAST_READS, outgoing.arrived);
         }
         self.send_by_route(outgoing)
@@ -391,7 +392,7 @@ impl Relay {
         let (number, class) = self.expect_multiplexed(outgoing, rewrite, forget)?;
         let group = if is_read { self.backend.reads.group(request.arg(1)) } else { 0 };
         for index in nodes {
-            let Some(connection) = self.router.connection(&self.topology, &self.state.settings, (index, class)) else {
+            let Some(connection) = self.router.connection(&self.topology, &self.state.settings, index, class) else {
                 self.backend.failed.fetch_add(1, Ordering::Relaxed);
                 self.replies.fail(number, TOO_MANY_CONNECTIONS);
                 break;

@@ -54,10 +54,9 @@ pub(super) fn stride(command: Option<Command>, request: &Request<'_>) -> Option<
 impl Stores {
     /// Keeps a request if it is of this kind and fits. Conditions such as `NX` build locks, which need a real transaction.
     pub(super) fn add(&mut self, command: Command, request: &Request<'_>) -> bool {
-        let has_expiry = || [b"ex", b"px"].iter().any(|word| request.arg(3).eq_ignore_ascii_case(*word));
         let keys = match (command, request.len()) {
             (Command::Mset, length @ 3..) if length % 2 == 1 => length / 2,
-            (Command::Set, 5) if has_expiry() => 1,
+            (Command::Set, 5) if request.is_word(3, "ex") || request.is_word(3, "px") => 1,
             (Command::Setex | Command::Psetex, 4) | (Command::Set | Command::Expire | Command::Pexpire, 3) => 1,
             _ => return false,
         };
@@ -65,8 +64,8 @@ impl Stores {
             return false;
         }
         let request = request.to_owned();
-        self.keys = self.keys + keys;
-        self.bytes = self.bytes + request.held_bytes();
+        self.keys += keys;
+        self.bytes += request.held_bytes();
         self.requests.push((command, request));
         true
     }

@@ -59,11 +59,10 @@ impl Prefix {
     /// # Errors
     /// The refusal, as Redis clients know it.
     pub(crate) fn check(command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
-        let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
-        let has_word = |word: &str| (2..request.len()).any(|index| is_word(index, word));
+        let has_word = |word: &str| (2..request.len()).any(|index| request.is_word(index, word));
         let what = match command {
             Some(Command::Sort | Command::SortRo) if has_word("by") || has_word("get") => "SORT with BY or GET",
-            Some(Command::Client) if is_word(1, "trackinginfo") => "CLIENT TRACKINGINFO",
+            Some(Command::Client) if request.is_word(1, "trackinginfo") => "CLIENT TRACKINGINFO",
             Some(Command::Subscribe | Command::Psubscribe)
                 if request.from(1).any(|name| name.starts_with(b"__key")) =>
             {
@@ -112,7 +111,7 @@ impl Prefix {
                 None => prefixed.push(argument),
             }
         }
-        for argument in more.iter() {
+        for argument in &more {
             prefixed.push(argument);
         }
         Some(PrefixedRequest { request: prefixed, keys_in_reply })

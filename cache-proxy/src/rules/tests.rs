@@ -22,10 +22,10 @@ fn admits(rules: &Rules, line: &str) -> bool {
 
 #[track_caller]
 fn check(rules: &Rules, allowed: &[&str], refused: &[&str]) {
-    for line in allowed.iter() {
+    for line in allowed {
         assert!(admits(rules, line), "{line}");
     }
-    for line in refused.iter() {
+    for line in refused {
         assert!(!admits(rules, line), "{line}");
     }
 }

@@ -130,7 +130,7 @@ impl Client {
         all.observe(took.as_secs_f64());
         tenant.observe(took.as_secs_f64());
         self.with_rules(|rules| {
-            for seconds in rules.seconds.iter() {
+            for seconds in &rules.seconds {
                 seconds.observe(took.as_secs_f64());
             }
         });
@@ -269,7 +269,7 @@ impl Clients {
 
     /// Ends the connections of a tenant.
     pub(crate) fn close_for(&self, tenant: &Tenant) {
-        for client in self.for_tenant(tenant).iter() {
+        for client in &self.for_tenant(tenant) {
             client.mailbox.close();
         }
     }

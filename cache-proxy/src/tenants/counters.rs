@@ -44,12 +44,7 @@ pub(crate) struct Counters {
 impl Counters {
     /// Creates counters that are all zero.
     pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Counters {
-        let named = |settings: &NamespaceSettings| Namespace {
-            name: settings.name.clone(),
-            is_durable: settings.is_durable,
-            counts: Counts::default(),
-        };
-        Counters { namespaces: namespaces.iter().map(named).collect(), ..Counters::default() }
+        Counters { namespaces: namespaces.iter().map(empty_namespace).collect(), ..Counters::default() }
     }
 
     pub(crate) fn from_engine(engine: &Engine, tally: Tally) -> Counters {
@@ -73,4 +68,9 @@ impl Counters {
             total.counts.add(&other.counts);
         }
     }
+}
+
+/// Creates a namespace whose counts are zero.
+fn empty_namespace(settings: &NamespaceSettings) -> Namespace {
+    Namespace { name: settings.name.clone(), is_durable: settings.is_durable, counts: Counts::default() }
 }

@@ -130,8 +130,8 @@ impl Statistics {
         let used = Command::ALL.iter().zip(&self.calls).filter(|(_, calls)| calls.count + calls.rejected > 0);
         used.map(|(command, Calls { count, nanos, rejected, failed, .. })| {
             let name = command.name();
-let micros = nanos / 1000;
-let mean = nanos / count.max(&1);
+            let micros = nanos / 1000;
+            let mean = nanos / count.max(&1);
             let mean = format!("{}.{:02}", mean / 1000, mean % 1000 / 10);
             format!(
                 "cmdstat_{name}:calls={count},usec={micros},usec_per_call={mean},rejected_calls={rejected},failed_calls={failed}"
@@ -174,7 +174,7 @@ impl SlowEntry {
             reply.integer(number);
         }
         reply.array(self.arguments.len());
-        for argument in self.arguments.iter() {
+        for argument in &self.arguments {
             reply.bulk(argument);
         }
         reply.bulk(self.peer.as_bytes());

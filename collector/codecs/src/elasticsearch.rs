@@ -124,7 +124,11 @@ fn parse_action(line: &str) -> Option<(Action, Option<&str>)> {
         let mut actions = [Action::Index, Action::Create, Action::Update, Action::Delete].into_iter();
         if let Some(action) = actions.find(|action| action.name() == key && value.starts_with('{')) {
             let mut index = None;
-            json::members(value, &mut |key, value| index = index.or(json::string(value).filter(|_| key == "_index")));
+            json::members(value, &mut |key, value| {
+                if index.is_none() && key == "_index" {
+                    index = json::string(value);
+                }
+            });
             found = Some((action, index));
         }
     })?;

@@ -97,7 +97,7 @@ impl<'a> Page<'a> {
             let (line, rest) =
                 self.rest.split_at(memchr::memchr(b'\n', self.rest).map_or(self.rest.len(), |end| end + 1));
             self.rest = rest;
-            self.line_number = self.line_number + 1;
+            self.line_number += 1;
             match line.trim_ascii() {
                 [] => {}
                 b"# EOF" if self.syntax == Syntax::OpenMetrics => return Ok(None),

@@ -278,8 +278,8 @@ pub fn remote_write(input: &[u8]) {
     let mut exemplars = 0;
     let mut bytes = 0;
     let metadata = crate::remote_write::read(body, &rejected, &limits, |_, samples, of_series| {
-        records = records + samples.len();
-        exemplars = exemplars + of_series.len();
+        records += samples.len();
+        exemplars += of_series.len();
         for histogram in samples.iter().filter_map(|sample| sample.histogram.as_ref()) {
             for buckets in [&histogram.positive, &histogram.negative] {
                 assert!(buckets.is_sorted_by(|current, next| current.index < next.index), "{histogram:?}");

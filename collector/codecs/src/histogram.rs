@@ -84,15 +84,14 @@ impl HistogramBuilder {
         let (index, lowest, highest) = match &self.histogram.layout {
             BucketLayout::Exponential { scale, .. } => {
                 let scale = i32::from(*scale);
-                let of_power = |exponent: i64| if scale >= 0 { exponent << scale } else { exponent >> -scale };
                 let index = ((index - 1) >> (self.sent_scale - scale)) + 1;
                 // The bucket after that of the largest double counts infinity.
-                (index, of_power(EXPONENT_MIN), of_power(EXPONENT_MAX) + 1)
+                (index, power_index(scale, EXPONENT_MIN), power_index(scale, EXPONENT_MAX) + 1)
             }
             BucketLayout::Custom(_) if sign == Sign::Negative => return None,
             BucketLayout::Custom(bounds) => (index, 0, i64::try_from(bounds.len()).ok()?),
         };
-        i32::try_from(index).ok().filter(|_| (lowest..=highest).contains(&index))
+        if (lowest..=highest).contains(&index) { i32::try_from(index).ok() } else { None }
     }
 
     /// The histogram with its buckets, and without its totals.
@@ -101,6 +100,11 @@ impl HistogramBuilder {
         self.histogram.negative.shrink_to_fit();
         self.fault.map_or(Ok(self.histogram), Err)
     }
+}
+
+/// Returns the index of the bucket that holds two to the power of `exponent`.
+fn power_index(scale: i32, exponent: i64) -> i64 {
+    if scale >= 0 { exponent << scale } else { exponent >> -scale }
 }
 
 /// Exact up to 2^53, and the nearest double beyond.

@@ -138,8 +138,9 @@ impl LogFile {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.unfinished.0.extend_from_slice(piece);
             while self.unfinished.0.len() > LINE_BYTES_MAX {
-                let is_start = |at: &usize| self.unfinished.0.get(*at).is_some_and(|byte| byte & 0xc0 != 0x80);
-                self.end_line((LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(is_start).unwrap_or(LINE_BYTES_MAX), out);
+                let end = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX)
+                    .rfind(|at| self.unfinished.0.get(*at).is_some_and(|byte| byte & 0xc0 != 0x80));
+                self.end_line(end.unwrap_or(LINE_BYTES_MAX), out);
             }
             if piece.ends_with(b"\n") {
                 self.end_line(self.unfinished.0.len(), out);
@@ -243,27 +244,19 @@ impl LogFile {
             && pending.has_writer_of(&entry)
             && uncertain.iter().fold(pending.text.len(), |sum, (line, _)| sum + line.text.len() + 1) + entry.text.len()
                 < LINE_BYTES_MAX
+            && trace.is_continued_by(&entry.text, &mut || reports_problem(pending, self.reader.severity(&pending.text)))
         {
-            let mut is_problem = || {
-                let level = self
-                    .reader
-                    .severity(&pending.text)
-                    .max(Level::parse(pending.priority).map(|level| level.lowest().0));
-                level.map_or_else(|| pending.text.contains("Error"), |level| level >= Level::Warn.lowest().0)
-            };
-            if trace.is_continued_by(&entry.text, &mut is_problem) {
-                let is_printed = matches!(trace, Trace::Printed { .. });
-                if crash::is_frame(&entry.text) || (!is_printed && uncertain.is_empty()) {
-                    for (line, _) in uncertain.drain(..) {
-                        pending.text.extend(["\n", &line.text]);
-                    }
-                    pending.text.extend(["\n", &entry.text]);
-                    return *trace = trace.after(&entry.text);
+            let is_printed = matches!(trace, Trace::Printed { .. });
+            if crash::is_frame(&entry.text) || (!is_printed && uncertain.is_empty()) {
+                for (line, _) in uncertain.drain(..) {
+                    pending.text.extend(["\n", &line.text]);
                 }
-                if is_printed {
-                    *trace = trace.after(&entry.text);
-                    return uncertain.push((entry, offset));
-                }
+                pending.text.extend(["\n", &entry.text]);
+                return *trace = trace.after(&entry.text);
+            }
+            if is_printed {
+                *trace = trace.after(&entry.text);
+                return uncertain.push((entry, offset));
             }
         }
         if self.add_maybe_duplicate(lane, out) {
@@ -315,6 +308,15 @@ impl LogFile {
         self.counts.add(Counts { untimed, times, ..Counts::default() });
         entry.time = entry.time.or(entry.read_at);
         entry.write(&self.origin, out);
+    }
+}
+
+/// Whether an entry is a warning or worse, by its priority or the severity found in its text.
+fn reports_problem(entry: &Entry, text_severity: Option<u8>) -> bool {
+    let priority = Level::parse(entry.priority).map(|level| level.lowest().0);
+    match text_severity.max(priority) {
+        Some(severity) => severity >= Level::Warn.lowest().0,
+        None => entry.text.contains("Error"),
     }
 }
 

@@ -162,7 +162,8 @@ impl JsonPush<'_> {
             self.out.log(LogRecord { body: first, ..record }, |_| ());
             return Ok(());
         }
-        (record.time, record.body) = (parse_timestamp(first), reader.text(line)?);
+        record.time = parse_timestamp(first);
+        record.body = reader.text(line)?;
         let mut result = Ok(());
         self.out.log(record, |attributes| result = json_metadata(reader, other, attributes));
         result

@@ -50,14 +50,18 @@ pub(crate) fn is_record_mark(key: &[u8]) -> bool {
 
 /// The same for an attribute of a resource. `value` contains its text.
 pub(crate) fn is_resource_mark(key: &[u8], value: &[u8]) -> bool {
-    let has = |text: &str| value.windows(text.len()).any(|window| window == text.as_bytes());
     match key {
         b"log_name" => true,
-        b"telemetry.sdk.name" => has("envoy"),
-        b"service.name" => has(linkerd::NAME),
-        b"k8s.container.name" => SIDECAR_CONTAINERS.into_iter().any(has),
+        b"telemetry.sdk.name" => contains_text(value, "envoy"),
+        b"service.name" => contains_text(value, linkerd::NAME),
+        b"k8s.container.name" => SIDECAR_CONTAINERS.into_iter().any(|text| contains_text(value, text)),
         _ => false,
     }
+}
+
+/// Whether `text` occurs anywhere in the bytes.
+fn contains_text(value: &[u8], text: &str) -> bool {
+    value.windows(text.len()).any(|window| window == text.as_bytes())
 }
 
 /// What a request with a mark may take in addition, given the number of its streams, their charge, and its records.
@@ -87,14 +91,9 @@ struct Verdict {
 
 /// Assigns the records of proxies to their services.
 pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
-    let is_marked = |stream: &Stream| {
-        let mut resource = stream.resource.iter();
-        resource
-            .any(|(key, value)| matches!(value, Value::Str(text) if is_resource_mark(key.as_bytes(), text.as_bytes())))
-    };
     let are_spans_marked =
         signal == Signal::Spans && batch.attributes.keys.iter().any(|key| is_record_mark(key.as_bytes()));
-    if !are_spans_marked && !batch.streams.iter().any(is_marked) {
+    if !are_spans_marked && !batch.streams.iter().any(has_resource_mark) {
         return;
     }
     let (owners, verdicts) = match signal {
@@ -108,6 +107,12 @@ pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
     new_attributes::insert(batch, &refusals);
 }
 
+/// Whether a resource attribute suggests that a proxy sent the stream.
+fn has_resource_mark(stream: &Stream) -> bool {
+    let mut resource = stream.resource.iter();
+    resource.any(|(key, value)| matches!(value, Value::Str(text) if is_resource_mark(key.as_bytes(), text.as_bytes())))
+}
+
 /// The owner of each stream that has one, and the verdict of each record.
 type Verdicts = (Vec<Option<Owner>>, Vec<Verdict>);
 
@@ -116,9 +121,8 @@ fn evaluate_logs(batch: &DecodedRecords) -> Verdicts {
         .streams
         .iter()
         .map(|stream| {
-            envoy::owner_of_access_log(stream)
-                .or_else(|| owner_of_container(stream))
-                .filter(|_| !has_final_role(stream))
+            let owner = envoy::owner_of_access_log(stream).or_else(|| owner_of_container(stream))?;
+            if has_final_role(stream) { None } else { Some(owner) }
         })
         .collect();
     let spans = Spans::from_batch(batch);
@@ -162,9 +166,8 @@ enum Sender<'a> {
 fn evaluate_spans(batch: &DecodedRecords) -> Verdicts {
     let spans = Spans::from_batch(batch);
     let mut senders: Vec<Option<Sender<'_>>> = batch.streams.iter().map(stream_sender).collect();
-    let stream_of = |row: usize| batch.stream.get(row).map_or(usize::MAX, |stream| *stream as usize);
     for row in 0..batch.len() {
-        match senders.get_mut(stream_of(row)) {
+        match senders.get_mut(stream_index(batch, row)) {
             Some(Some(Sender::Envoy(sender))) => sender.observe(&spans.tags(row)),
             Some(Some(Sender::Linkerd(sender))) => sender.observe(&spans, row),
             Some(None) | None => {}
@@ -177,18 +180,32 @@ fn evaluate_spans(batch: &DecodedRecords) -> Verdicts {
             Sender::Linkerd(sender) => sender.owner(),
         })
         .collect();
-    let verdict = |row: usize| {
-        let owner = owners.get(stream_of(row))?.as_ref()?;
-        let tags: Tags<'_> = spans.tags(row);
-        let (role, refusal) = match senders.get(stream_of(row))?.as_ref()? {
-            Sender::Envoy(sender) => sender.evaluate(owner, &spans, &tags)?,
-            Sender::Linkerd(sender) => sender.evaluate(&spans, &tags)?,
-        };
-        let refusal = if tags.refusal.is_empty() { refusal } else { None };
-        Some(Verdict { role: Some(role), refusal })
-    };
-    let verdicts = (0..batch.len()).map(|row| verdict(row).unwrap_or_default()).collect();
+    let verdicts =
+        (0..batch.len()).map(|row| evaluate_span(batch, &spans, &senders, &owners, row).unwrap_or_default()).collect();
     (owners, verdicts)
+}
+
+/// Determines the role and the refusal of a span, if a proxy sent it.
+fn evaluate_span<'a>(
+    batch: &DecodedRecords,
+    spans: &Spans<'a>,
+    senders: &[Option<Sender<'a>>],
+    owners: &[Option<Owner>],
+    row: usize,
+) -> Option<Verdict> {
+    let owner = owners.get(stream_index(batch, row))?.as_ref()?;
+    let tags: Tags<'_> = spans.tags(row);
+    let (role, refusal) = match senders.get(stream_index(batch, row))?.as_ref()? {
+        Sender::Envoy(sender) => sender.evaluate(owner, spans, &tags)?,
+        Sender::Linkerd(sender) => sender.evaluate(spans, &tags)?,
+    };
+    let refusal = if tags.refusal.is_empty() { refusal } else { None };
+    Some(Verdict { role: Some(role), refusal })
+}
+
+/// Returns the index of a record's stream, or an invalid index if there is no such record.
+fn stream_index(batch: &DecodedRecords, row: usize) -> usize {
+    batch.stream.get(row).map_or(usize::MAX, |stream| *stream as usize)
 }
 
 fn stream_sender(stream: &Stream) -> Option<Sender<'_>> {
@@ -200,14 +217,17 @@ fn stream_sender(stream: &Stream) -> Option<Sender<'_>> {
 
 /// The name that the attributes of Kubernetes give a stream's service.
 fn stream_workload(stream: &Stream) -> Option<String> {
-    let is_of_pod = |key: &str| matches!(key, "service.name" | "k8s.pod.name" | "k8s.container.name");
-    let resource = stream.resource.iter().filter(|(key, _)| !is_of_pod(key)).cloned().collect();
+    let resource = stream.resource.iter().filter(|(key, _)| !is_pod_key(key)).cloned().collect();
     Stream { resource, ..Stream::default() }.service().map(str::to_owned)
+}
+
+/// Whether an attribute may name the proxy or its pod instead of the workload.
+fn is_pod_key(key: &str) -> bool {
+    matches!(key, "service.name" | "k8s.pod.name" | "k8s.container.name")
 }
 
 /// Gives each role within a stream a stream of its own. No stream is left without records.
 fn move_records(batch: &mut DecodedRecords, owners: &[Option<Owner>], verdicts: &[Verdict]) {
-    let slot_of = |role: Option<ProxyRole>| role.map_or(0, |role| role as usize + 1);
     // The role that stays in each sent stream, and the numbers of the streams for all roles.
     let mut kept: Vec<Option<Option<ProxyRole>>> = vec![None; owners.len()];
     let mut numbers = vec![[None; ProxyRole::ALL.len() + 1]; owners.len()];
@@ -215,7 +235,7 @@ fn move_records(batch: &mut DecodedRecords, owners: &[Option<Owner>], verdicts: 
     for (stream, Verdict { role, .. }) in stream_of_record.iter_mut().zip(verdicts) {
         let sent = *stream as usize;
         let Some(Some(owner)) = owners.get(sent) else { continue };
-        let number = numbers.get_mut(sent).and_then(|numbers| numbers.get_mut(slot_of(*role)));
+        let number = numbers.get_mut(sent).and_then(|numbers| numbers.get_mut(role_slot(*role)));
         let Some(number) = number else { continue };
         let Some(kept) = kept.get_mut(sent) else { continue };
         *stream = *number.get_or_insert_with(|| {
@@ -233,6 +253,11 @@ fn move_records(batch: &mut DecodedRecords, owners: &[Option<Owner>], verdicts: 
             describe(stream, owner, role.flatten());
         }
     }
+}
+
+/// Numbers the roles from one; zero stands for no role.
+fn role_slot(role: Option<ProxyRole>) -> usize {
+    role.map_or(0, |role| role as usize + 1)
 }
 
 /// Adds what the stream of a proxy does not say yet.

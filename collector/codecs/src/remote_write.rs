@@ -58,8 +58,8 @@ impl<'a> WrittenSeries<'a> {
         while let Ok(Some(field)) = fields.next() {
             if field.number == time_series::LABELS {
                 let Ok((name, value)) = field.bytes().and_then(read_label) else { break };
-                let text = |bytes| simdutf8::basic::from_utf8(bytes);
-                let (Ok(name), Ok(value)) = (text(name), text(value)) else { break };
+                let Ok(name) = simdutf8::basic::from_utf8(name) else { break };
+                let Ok(value) = simdutf8::basic::from_utf8(value) else { break };
                 labels.push((name, value));
             }
         }
@@ -111,7 +111,7 @@ pub fn validate(body: &[u8], limits: &RecordLimits) -> Result<Validation, CodecE
     while let Some(field) = fields.next()? {
         match field.number {
             write_request::TIMESERIES => {
-                validate_series(field.bytes()?, body.len(), limits, (&mut labels, &mut samples), &mut validation)?;
+                validate_series(field.bytes()?, body.len(), limits, &mut labels, &mut samples, &mut validation)?;
                 samples_max = samples_max.max(samples.len());
                 series_bytes += field.bytes()?.len() as u64;
             }
@@ -136,7 +136,8 @@ fn validate_series<'a>(
     message: &'a [u8],
     request_bytes: usize,
     limits: &RecordLimits,
-    (labels, samples): (&mut Labels<'a>, &mut Vec<Option<RejectReason>>),
+    labels: &mut Labels<'a>,
+    samples: &mut Vec<Option<RejectReason>>,
     validation: &mut Validation,
 ) -> Result<(), CodecError> {
     labels.clear();
@@ -315,7 +316,8 @@ fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<
             _ => rest = message,
         }
     }
-    Ok(WalkedSeries { key: message.get(..end).filter(|_| is_together), rest })
+    let key = if is_together { message.get(..end) } else { None };
+    Ok(WalkedSeries { key, rest })
 }
 
 /// The labels of a series, up to one more than it may have.
@@ -363,10 +365,11 @@ fn has_valid_labels(message: &[u8], limits: &RecordLimits) -> Result<bool, Malfo
 fn each_exemplar(series: &[u8], limits: &RecordLimits, mut each: impl FnMut(Exemplar)) -> Result<(), Malformation> {
     let mut fields = Fields::new(series);
     while let Some(field) = fields.next_numbered(time_series::EXEMPLARS)? {
-        read_exemplar(field)
-            .filter(|read| fault_of_time(read.time_ms, limits).is_none())
-            .into_iter()
-            .for_each(&mut each);
+        if let Some(exemplar) = read_exemplar(field)
+            && fault_of_time(exemplar.time_ms, limits).is_none()
+        {
+            each(exemplar);
+        }
     }
     Ok(())
 }
@@ -398,10 +401,14 @@ fn read_exemplar(field: Field<'_>) -> Option<Exemplar> {
 /// Whether names and values are UTF-8. When they are short and contiguous, only ASCII bytes separate them, so they are
 /// checked as one text.
 fn is_text(key: Option<&[u8]>, labels: &[(&[u8], &[u8])]) -> bool {
-    let is_text = |bytes: &[u8]| simdutf8::basic::from_utf8(bytes).is_ok();
     let plain_bytes: usize = labels.iter().map(|(name, value)| SHORT_LABEL_BYTES + name.len() + value.len()).sum();
-    key.is_some_and(|key| key.len() == plain_bytes && is_text(key))
-        || labels.iter().all(|(name, value)| is_text(name) && is_text(value))
+    key.is_some_and(|key| key.len() == plain_bytes && is_utf8(key))
+        || labels.iter().all(|(name, value)| is_utf8(name) && is_utf8(value))
+}
+
+/// Validates text with SIMD instructions.
+fn is_utf8(bytes: &[u8]) -> bool {
+    simdutf8::basic::from_utf8(bytes).is_ok()
 }
 
 /// What a label takes beside its name and value: three keys and three lengths, each of one byte when it is short.

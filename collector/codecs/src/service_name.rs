@@ -115,11 +115,15 @@ fn without_date(name: &str) -> &str {
 /// `shop` for `shop-12-31` and `shop-31-12`.
 fn without_day_and_month(text: &str) -> Option<&str> {
     let mut words = text.rsplitn(3, SEPARATORS);
-    let mut number = || words.next().filter(|word| word.len() == 2)?.parse::<u8>().ok();
-    let second = number()?;
-    let first = number()?;
+    let second = parse_two_digits(words.next()?)?;
+    let first = parse_two_digits(words.next()?)?;
     let is_date = matches!((first, second), (1..=12, 1..=31) | (1..=31, 1..=12));
     is_date.then(|| words.next().unwrap_or(""))
+}
+
+/// Reads a day or a month that is padded with a zero.
+fn parse_two_digits(word: &str) -> Option<u8> {
+    if word.len() == 2 { word.parse().ok() } else { None }
 }
 
 /// True for `20261229`, `2026-12-29`, and the month or week in `2026.12`.

@@ -85,13 +85,17 @@ struct Call<'a> {
 pub(crate) fn mark(batch: &mut DecodedRecords) {
     let (failures, uncounted) = evaluate(batch);
     for (row, _) in &failures {
-        for status in batch.spans.status.get_mut(*row) {
+        if let Some(status) = batch.spans.status.get_mut(*row) {
             *status = SpanStatus::Error.number();
         }
     }
-    let as_field = |field| move |(row, text)| NewAttribute { row, key: NewKey::Field(field), text };
-    let failures = failures.into_iter().map(as_field(AddedAttribute::Failure));
-    let mut marks: Vec<_> = failures.chain(uncounted.into_iter().map(as_field(AddedAttribute::Uncounted))).collect();
+    let mut marks = Vec::with_capacity(failures.len() + uncounted.len());
+    for (row, text) in failures {
+        marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Failure), text });
+    }
+    for (row, text) in uncounted {
+        marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Uncounted), text });
+    }
     marks.sort_by_key(|mark| mark.row);
     new_attributes::insert(batch, &marks);
 }
@@ -116,7 +120,7 @@ fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
             continue;
         }
         let facts = read_facts(batch, &meanings, row);
-        let failure = (*status == SpanStatus::Unset.number()).then(|| find_failure(batch, row, &facts)).flatten();
+        let failure = if *status == SpanStatus::Unset.number() { find_failure(batch, row, &facts) } else { None };
         failures.extend(failure.map(|reason| (row, reason)));
         if kind.is_call() && is_proxy.get(*stream as usize) == Some(&false) {
             let is_failed = failure.is_some() || *status == SpanStatus::Error.number();
@@ -205,28 +209,49 @@ fn is_connect(name: &str) -> bool {
 
 /// Of a call within a call, the span that names a database or a queue counts. Otherwise the inner one does: the callee answers it.
 fn mark_nested(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
-    let key = |trace: &[u8; 16], span: &[u8; 8]| u128::from_le_bytes(*trace) ^ u128::from(u64::from_le_bytes(*span));
     let with_id = calls.iter().enumerate().filter(|(_, call)| *call.ids.1 != [0; 8]);
     let positions: HashMap<u128, usize, TextHash> =
-        with_id.map(|(at, call)| (key(call.ids.0, call.ids.1), at)).collect();
-    let service_of = |call: &Call<'_>| batch.streams.get(call.stream as usize).and_then(|stream| stream.service());
-    let duplicate_of = |(at, inner): (usize, &Call<'_>)| {
-        let above = *positions.get(&key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
-        let outer = calls.get(above).filter(|outer| service_of(outer) == service_of(inner))?;
-        match (outer.facts.peer, inner.facts.peer) {
-            _ if inner.uncounted.is_some() => None,
-            (Some(PeerKind::Database | PeerKind::Cache), _) => Some(at),
-            // A job queue that is kept in a cache calls both.
-            (_, Some(PeerKind::Database | PeerKind::Cache)) => None,
-            (Some(PeerKind::Queue), _) | (Some(PeerKind::External), None) => Some(at),
-            (Some(PeerKind::External) | None, _) => Some(above),
-        }
-    };
-    for at in calls.iter().enumerate().filter_map(duplicate_of).collect::<Vec<_>>() {
-        for call in calls.get_mut(at) {
+        with_id.map(|(at, call)| (span_key(call.ids.0, call.ids.1), at)).collect();
+    for at in calls
+        .iter()
+        .enumerate()
+        .filter_map(|(at, inner)| find_duplicate(batch, calls, &positions, at, inner))
+        .collect::<Vec<_>>()
+    {
+        if let Some(call) = calls.get_mut(at) {
             call.uncounted = call.uncounted.or(Some(DUPLICATE_CALL));
         }
     }
+}
+
+/// If a call is nested in another call of its service, returns the index of the one that must not be counted.
+fn find_duplicate(
+    batch: &DecodedRecords,
+    calls: &[Call<'_>],
+    positions: &HashMap<u128, usize, TextHash>,
+    at: usize,
+    inner: &Call<'_>,
+) -> Option<usize> {
+    let above = *positions.get(&span_key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
+    let outer = calls.get(above).filter(|outer| calling_service(batch, outer) == calling_service(batch, inner))?;
+    match (outer.facts.peer, inner.facts.peer) {
+        _ if inner.uncounted.is_some() => None,
+        (Some(PeerKind::Database | PeerKind::Cache), _) => Some(at),
+        // A job queue that is kept in a cache calls both.
+        (_, Some(PeerKind::Database | PeerKind::Cache)) => None,
+        (Some(PeerKind::Queue), _) | (Some(PeerKind::External), None) => Some(at),
+        (Some(PeerKind::External) | None, _) => Some(above),
+    }
+}
+
+/// Returns the name of the service that made a call.
+fn calling_service<'a>(batch: &'a DecodedRecords, call: &Call<'_>) -> Option<&'a str> {
+    batch.streams.get(call.stream as usize).and_then(|stream| stream.service())
+}
+
+/// Combines both ids of a span into one number.
+fn span_key(trace: &[u8; 16], span: &[u8; 8]) -> u128 {
+    u128::from_le_bytes(*trace) ^ u128::from(u64::from_le_bytes(*span))
 }
 
 /// An ORM and its driver may each report a statement, side by side. The outer span counts.

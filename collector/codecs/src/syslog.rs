@@ -138,11 +138,15 @@ pub(crate) fn write_process(process: &str, attributes: &mut Attributes<'_, '_>) 
 ///
 /// It takes an indented or a blank line, as stack traces have them, since `#012` may also be a colour or a number.
 pub(crate) fn unescaped(text: &str) -> Cow<'_, str> {
-    let has_lines = || ["#012#011", "#012#012", "#012  "].iter().any(|lines| text.contains(lines));
-    if memchr::memchr(b'#', text.as_bytes()).is_none() || !has_lines() {
+    if memchr::memchr(b'#', text.as_bytes()).is_none() || !has_escaped_lines(text) {
         return Cow::Borrowed(text);
     }
     Cow::Owned(text.replace("#012", "\n").replace("#011", "\t").replace("#015", "\r"))
+}
+
+/// Whether a text has an escaped line break followed by indentation or a blank line.
+fn has_escaped_lines(text: &str) -> bool {
+    ["#012#011", "#012#012", "#012  "].iter().any(|lines| text.contains(lines))
 }
 
 impl<'t> Message<'t> {
@@ -162,7 +166,7 @@ impl<'t> Message<'t> {
                 host => resource.text(HOST_NAME, host),
             }
         });
-        out.line((time, self.severity(), &unescaped(self.text)), |attributes| {
+        out.line(time, self.severity(), &unescaped(self.text), |attributes| {
             self.each_field(&mut |key, value| attributes.text(key, value));
             write_process(self.process, attributes);
         });
@@ -196,12 +200,11 @@ impl<'t> Message<'t> {
     /// Reads `1 TIME HOST PROGRAM PROCESS ID DATA TEXT`, where a dash is a missing value.
     fn rfc5424(rest: &'t str) -> Option<Message<'t>> {
         let mut parts = rest.strip_prefix("1 ")?.splitn(6, ' ');
-        let mut field = || parts.next().filter(|part| is_name(part)).map(|part| if part == "-" { "" } else { part });
-        let time = field()?;
-        let host = field()?;
-        let program = field()?;
-        let process = field()?;
-        let message_id = field()?;
+        let time = next_field(&mut parts)?;
+        let host = next_field(&mut parts)?;
+        let program = next_field(&mut parts)?;
+        let process = next_field(&mut parts)?;
+        let message_id = next_field(&mut parts)?;
         let time = match time {
             "" => None,
             written => Some(header_time::find(written, Timestamp(0))?),
@@ -223,9 +226,10 @@ impl<'t> Message<'t> {
         let time = header_time::find(start, now).filter(|time| time.bytes.0 == 0)?;
         let (written, header) = start.split_at_checked(time.bytes.1)?;
         let is_rfc3339 = time.zone.is_some() && !written.contains(' ');
-        let header = header
-            .strip_prefix(' ')
-            .filter(|_| is_rfc3339 || parse_month(written.as_bytes().get(..3).unwrap_or_default()).is_some())?;
+        let header = header.strip_prefix(' ')?;
+        if !is_rfc3339 && parse_month(written.as_bytes().get(..3).unwrap_or_default()).is_none() {
+            return None;
+        }
         let (first, after) = header.split_once(' ').unwrap_or((header, ""));
         // An application's own line may begin with a time too, but has its level where a host would be.
         if level::from_text(first.trim_matches(['[', ']', ':'])).is_some() || first.starts_with(['[', '-', '|']) {
@@ -258,11 +262,16 @@ impl<'t> Message<'t> {
     }
 }
 
+/// Takes a header field. The nil value `-` becomes empty.
+fn next_field<'t>(parts: &mut impl Iterator<Item = &'t str>) -> Option<&'t str> {
+    parts.next().filter(|part| is_name(part)).map(|part| if part == "-" { "" } else { part })
+}
+
 /// True for a word that is more likely a host than the start of a sentence: `web-1`, `db.shop` or `localhost`.
 fn is_host_name(word: &str) -> bool {
-    let is_of_host = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b':');
     let has_sign = word.trim_end_matches('.').bytes().any(|byte| !byte.is_ascii_alphabetic());
-    word.bytes().all(is_of_host) && (has_sign || word == "localhost")
+    word.bytes().all(|byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b':'))
+        && (has_sign || word == "localhost")
 }
 
 /// False for what begins a text instead: a level, JSON, a pair, or the kind of event that switches write as `%LINK-3-UPDOWN`.

@@ -177,7 +177,7 @@ impl RequestBuilder {
             let outer = out.begin_about(export_request::RESOURCES, resource.len() + bytes + 4);
             out.bytes(resource_records::RESOURCE, resource);
             let scope = out.begin_about(resource_records::SCOPES, bytes);
-            for run in runs.iter() {
+            for run in runs {
                 out.raw(self.records.get(run.clone()).unwrap_or_default());
             }
             out.end_short(scope);
@@ -304,7 +304,9 @@ impl RequestBuilder {
     /// `notice`, so the line's own level outranks these two. The priority is then kept as an attribute.
     pub(crate) fn line(
         &mut self,
-        (time, priority, text): (Option<Timestamp>, &str, &str),
+        time: Option<Timestamp>,
+        priority: &str,
+        text: &str,
         attributes: impl FnOnce(&mut Attributes<'_, '_>),
     ) {
         let access = access::parse(text);
@@ -322,10 +324,10 @@ impl RequestBuilder {
                 out.text("syslog.severity", priority);
             }
             if let Some(access) = access {
-                for (key, value) in access.numbers.iter() {
+                for (key, value) in &access.numbers {
                     out.int(key, *value);
                 }
-                for (key, value) in access.texts.iter() {
+                for (key, value) in &access.texts {
                     out.text(key, value);
                 }
             }

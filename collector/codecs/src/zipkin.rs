@@ -118,7 +118,8 @@ impl<'a> Span<'a> {
 
     fn write_attributes(&self, out: &mut Attributes<'_, '_>) {
         for (key, value) in &self.tags {
-            match text::checked(value).filter(|_| NUMBER_TAGS.contains(&&**key)).and_then(|text| text.parse().ok()) {
+            let digits = if NUMBER_TAGS.contains(&&**key) { text::checked(value) } else { None };
+            match digits.and_then(|digits| digits.parse().ok()) {
                 Some(number) => out.int(&text::lossy(key), number),
                 None => out.bytes(key, value),
             }

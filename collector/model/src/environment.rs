@@ -47,16 +47,23 @@ impl Environment {
 
     /// Matches the records of its streams.
     pub fn filter(&self) -> Filter {
-        let is = |field: &Field, value: &str| Filter::Equals { field: field.clone(), value: value.into() };
-        let lacks =
-            |field: &Field| Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(field.clone()))), is(field, "")]);
         let [current, former] = &ENVIRONMENT_KEYS.map(|key| Field::Scoped(AttributeScope::Resource, key.into()));
         let by_former = match &*self.0 {
-            Environment::NONE => Filter::Or(vec![is(former, &self.0), lacks(former)]),
-            name => is(former, name),
+            Environment::NONE => Filter::Or(vec![equals(former, &self.0), lacks(former)]),
+            name => equals(former, name),
         };
-        Filter::Or(vec![is(current, &self.0), Filter::And(vec![lacks(current), by_former])])
+        Filter::Or(vec![equals(current, &self.0), Filter::And(vec![lacks(current), by_former])])
     }
+}
+
+/// Builds a filter for records whose field is missing or empty.
+fn lacks(field: &Field) -> Filter {
+    Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(field.clone()))), equals(field, "")])
+}
+
+/// Builds a filter for the exact value of a field.
+fn equals(field: &Field, value: &str) -> Filter {
+    Filter::Equals { field: field.clone(), value: value.into() }
 }
 
 /// Hides the series of other environments.

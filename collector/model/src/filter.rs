@@ -354,7 +354,7 @@ fn is_number(text: &[u8]) -> bool {
 /// The text after its leading digits; `None` without any.
 fn behind_digits(text: &[u8]) -> Option<&[u8]> {
     let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    text.get(length..).filter(|_| length > 0)
+    if length > 0 { text.get(length..) } else { None }
 }
 
 #[cfg(test)]

@@ -175,13 +175,17 @@ impl BucketLayout {
                 (if upper > *zero_threshold { lower.max(*zero_threshold) } else { lower }, upper)
             }
             BucketLayout::Custom(bounds) => {
-                let bound = |index: i32| match usize::try_from(index) {
-                    Ok(index) => bounds.get(index).copied().unwrap_or(f64::INFINITY),
-                    Err(_) => f64::NEG_INFINITY,
-                };
-                (bound(index.saturating_sub(1)), bound(index))
+                (custom_bound(bounds, index.saturating_sub(1)), custom_bound(bounds, index))
             }
         }
+    }
+}
+
+/// Returns the upper bound of a custom bucket, which is infinite outside the list.
+fn custom_bound(bounds: &[f64], index: i32) -> f64 {
+    match usize::try_from(index) {
+        Ok(index) => bounds.get(index).copied().unwrap_or(f64::INFINITY),
+        Err(_) => f64::NEG_INFINITY,
     }
 }
 

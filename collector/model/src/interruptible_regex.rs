@@ -116,11 +116,10 @@ impl From<Regex> for InterruptibleRegex {
 }
 
 fn tree_width(tree: &Ast) -> usize {
-    let sum = |parts: &[Ast]| parts.iter().map(tree_width).fold(1, usize::saturating_add);
     match tree {
         Ast::Group(group) => tree_width(&group.ast).saturating_add(2 * usize::from(group.is_capturing())),
-        Ast::Concat(concat) => sum(&concat.asts),
-        Ast::Alternation(alternation) => sum(&alternation.asts),
+        Ast::Concat(concat) => total_width(&concat.asts),
+        Ast::Alternation(alternation) => total_width(&alternation.asts),
         Ast::Repetition(repetition) => {
             use RepetitionRange::{AtLeast, Bounded, Exactly};
             let times = match repetition.op.kind {
@@ -133,6 +132,11 @@ fn tree_width(tree: &Ast) -> usize {
     }
 }
 
+/// Adds up the widths of subexpressions, plus one for their parent.
+fn total_width(parts: &[Ast]) -> usize {
+    parts.iter().map(tree_width).fold(1, usize::saturating_add)
+}
+
 impl Automata {
     fn new(regex: &str) -> Option<Automata> {
         let nfa = NFA::new(regex).ok()?;
@@ -140,17 +144,16 @@ impl Automata {
             DFA::config().unicode_word_boundary(true).cache_capacity(CACHE_BYTES).skip_cache_capacity_check(true);
         // The DFA would also find an empty match inside a character, where it does not count.
         let is_exact = !nfa.has_empty() || nfa.look_set_any().is_empty();
-        let dfa = DFA::builder().configure(config).build_from_nfa(nfa.clone()).ok().filter(|_| is_exact);
+        let dfa = if is_exact { DFA::builder().configure(config).build_from_nfa(nfa.clone()).ok() } else { None };
         Some(Automata { nfa, dfa, caches: Mutex::default() })
     }
 
     /// `None` if the DFA cannot tell, as for word boundaries beyond ASCII.
     fn is_match<E>(&self, text: &str, width: usize, spend: Spend<'_, E>) -> Result<Option<bool>, E> {
         let Some(dfa) = &self.dfa else { return Ok(None) };
-        let caches = || self.caches.lock();
-        let mut cache = caches().pop().unwrap_or_else(|| dfa.create_cache());
+        let mut cache = self.caches.lock().pop().unwrap_or_else(|| dfa.create_cache());
         let is_match = walk(dfa, &mut cache, text, width, spend);
-        caches().push(cache);
+        self.caches.lock().push(cache);
         is_match
     }
 }

@@ -311,10 +311,9 @@ pub fn push_unescaped(written: &str, out: &mut String) {
 
 /// The character of `XXXX`, or of the surrogate pair `XXXX\uXXXX`, and the text after it.
 pub(crate) fn code_point(text: &str) -> (char, &str) {
-    let unit = |text: &str| text.get(..4).and_then(|digits| u32::from_str_radix(digits, 16).ok());
     let behind = text.get(4..).unwrap_or("");
-    let Some(first) = unit(text) else { return (char::REPLACEMENT_CHARACTER, behind) };
-    let second = behind.strip_prefix("\\u").and_then(unit);
+    let Some(first) = code_unit(text) else { return (char::REPLACEMENT_CHARACTER, behind) };
+    let second = behind.strip_prefix("\\u").and_then(code_unit);
     if let 0xd800..0xdc00 = first
         && let Some(second @ 0xdc00..0xe000) = second
     {
@@ -322,6 +321,11 @@ pub(crate) fn code_point(text: &str) -> (char, &str) {
         return (char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER), behind.get(6..).unwrap_or(""));
     }
     (char::from_u32(first).unwrap_or(char::REPLACEMENT_CHARACTER), behind)
+}
+
+/// Reads a UTF-16 code unit from four hexadecimal digits.
+fn code_unit(text: &str) -> Option<u32> {
+    text.get(..4).and_then(|digits| u32::from_str_radix(digits, 16).ok())
 }
 
 impl Walk<'_> {

@@ -30,7 +30,10 @@ pub fn find<'t>(text: &'t str, wanted: &str) -> Vec<Word<'t>> {
 pub fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, RawValue<'t>)) -> Option<()> {
     let line = text.trim();
     // Every logfmt line has a pair, and a text that looks like JSON is not logfmt.
-    memchr(b'=', line.as_bytes()).filter(|_| !line.starts_with('{'))?;
+    if line.starts_with('{') {
+        return None;
+    }
+    memchr(b'=', line.as_bytes())?;
     let mut rest = line;
     let mut pairs = 0usize;
     let mut bare_keys = 0usize;

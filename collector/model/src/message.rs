@@ -129,8 +129,6 @@ fn in_object(object: &str, depth: usize) -> Option<Cow<'_, str>> {
             "stream" => is_wrapper = matches!(value, "\"stdout\"" | "\"stderr\""),
             _ => best.offer(key, || json::string(value).filter(|text| !text.is_empty())),
         }
-        // The usual keys end the search, unless their text may be a template of Logback or the line in a wrapper.
-        let is_sentence = |text: &str| !text.contains('{') && LineSyntax::new(text.as_bytes()) == LineSyntax::Plain;
         !(matches!(key, "message" | "msg")
             && best.0.is_some_and(|(rank, text)| MESSAGE_KEYS[rank] == key && is_sentence(text)))
     });
@@ -138,15 +136,21 @@ fn in_object(object: &str, depth: usize) -> Option<Cow<'_, str>> {
     if depth >= WRAPPERS_MAX || message.is_some() && !is_wrapper {
         return message;
     }
-    let in_nested = || nested.and_then(|nested| in_object(nested, depth + 1));
     let line = match message {
         Some(line) => line,
-        None => in_nested().or_else(|| log.map(json::unescaped))?,
+        None => nested.and_then(|nested| in_object(nested, depth + 1)).or_else(|| log.map(json::unescaped))?,
     };
     Some(match line {
         Cow::Borrowed(line) => unwrapped(line, depth + 1),
         Cow::Owned(line) => Cow::Owned(unwrapped(&line, depth + 1).into_owned()),
     })
+}
+
+/// Whether a text has no structure that could hold another message.
+///
+/// The usual keys end the search, unless their text may be a template of Logback or the line in a wrapper.
+fn is_sentence(text: &str) -> bool {
+    !text.contains('{') && LineSyntax::new(text.as_bytes()) == LineSyntax::Plain
 }
 
 /// The message of a line that a wrapper held.

@@ -63,26 +63,27 @@ impl Peer {
     /// The peer that the values of [`PEER_KEYS`] name. Takes the values that it uses out of `found`.
     pub fn named_by(found: &mut [Option<Box<str>>; PEER_KEYS.len()]) -> Option<Peer> {
         let routing_key = found[ROUTING_KEY].clone().unwrap_or_default();
-        let mut first = |numbers: &[usize]| numbers.iter().find_map(|number| found[*number].take());
-        if let Some(system) = first(&DATABASE) {
+        if let Some(system) = take_first(found, &DATABASE) {
             let kind = if CACHES.contains(&&*system) { PeerKind::Cache } else { PeerKind::Database };
             // A namespace may go on with a schema or a user: `shop|public`.
-            let name = first(&DATABASE_NAME);
+            let name = take_first(found, &DATABASE_NAME);
             let name = name.as_deref().and_then(|name| name.split('|').next());
             return Some(Peer { kind, name: joined(Some(&system), name) });
         }
-        let system = first(&MESSAGING);
-        let destination = first(&DESTINATION);
+        let system = take_first(found, &MESSAGING);
+        let destination = take_first(found, &DESTINATION);
         if system.is_some() || destination.is_some() {
             let name = destination.as_deref().map(|name| without_routing_key(name, &routing_key).trim_end_matches(':'));
             return Some(Peer { kind: PeerKind::Queue, name: joined(system.as_deref(), name) });
         }
-        let name = match first(&SERVER) {
+        let name = match take_first(found, &SERVER) {
             Some(host) if needs_port(&host) => {
-                first(&PORT).map_or(host.clone(), |port| format!("{host}:{port}").into())
+                take_first(found, &PORT).map_or(host.clone(), |port| format!("{host}:{port}").into())
             }
             Some(host) => host,
-            None => first(&URL).and_then(|url| url_host(&url)).or_else(|| first(&[RPC_SERVICE]))?,
+            None => {
+                take_first(found, &URL).and_then(|url| url_host(&url)).or_else(|| take_first(found, &[RPC_SERVICE]))?
+            }
         };
         Some(Peer { kind: PeerKind::External, name })
     }
@@ -95,7 +96,7 @@ impl Peer {
         let is_server = DATABASE.iter().chain(&MESSAGING).chain(&DESTINATION).all(|number| values[*number].is_empty());
         let host = SERVER.iter().map(|number| values[*number]).find(|host| !host.is_empty());
         if !(is_server && host.is_some_and(needs_port)) {
-            for number in PORT.iter() {
+            for number in &PORT {
                 values[*number] = "";
             }
         }
@@ -129,13 +130,22 @@ impl Peer {
 
     /// The kind of callee that a key of [`PEER_KEYS`] names by itself. A cache counts as a database here.
     pub fn kind_of_key(key: &str) -> Option<PeerKind> {
-        let is_among = |numbers: &[usize]| numbers.iter().any(|number| PEER_KEYS[*number] == key);
         match () {
-            () if is_among(&DATABASE) => Some(PeerKind::Database),
-            () if is_among(&MESSAGING) || is_among(&DESTINATION) => Some(PeerKind::Queue),
-            () => (is_among(&SERVER) || is_among(&PARTICULAR)).then_some(PeerKind::External),
+            () if is_among(key, &DATABASE) => Some(PeerKind::Database),
+            () if is_among(key, &MESSAGING) || is_among(key, &DESTINATION) => Some(PeerKind::Queue),
+            () => (is_among(key, &SERVER) || is_among(key, &PARTICULAR)).then_some(PeerKind::External),
         }
     }
+}
+
+/// Whether a key is at one of the given indexes of [`PEER_KEYS`].
+fn is_among(key: &str, numbers: &[usize]) -> bool {
+    numbers.iter().any(|number| PEER_KEYS[*number] == key)
+}
+
+/// Takes the first value that is present at one of the given indexes.
+fn take_first(found: &mut [Option<Box<str>>], numbers: &[usize]) -> Option<Box<str>> {
+    numbers.iter().find_map(|number| found[*number].take())
 }
 
 /// Services on one machine differ only in their ports.

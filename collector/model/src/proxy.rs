@@ -114,11 +114,11 @@ impl ProxyFacts {
     pub fn from_values(values: &[&str; PROXY_KEYS.len()]) -> ProxyFacts {
         let [flags, cluster, retries, refusal, reset_reason, hosts @ ..] = *values;
         // Envoy repeats the flags on the attempt that it did not make, and gives only that span a reason.
-        let of_flags = || ProxyRefusal::from_flags(flags).filter(|_| reset_reason.is_empty());
-        let of_hosts = || hosts.into_iter().find(|host| !host.is_empty()).map(Box::from);
+        let from_flags = if reset_reason.is_empty() { ProxyRefusal::from_flags(flags) } else { None };
         ProxyFacts {
-            refusal: ProxyRefusal::named(refusal).or_else(of_flags),
-            upstream: host_of_cluster(cluster).or_else(of_hosts),
+            refusal: ProxyRefusal::named(refusal).or(from_flags),
+            upstream: host_of_cluster(cluster)
+                .or_else(|| hosts.into_iter().find(|host| !host.is_empty()).map(Box::from)),
             is_retry: !matches!(retries, "" | "0"),
         }
     }

@@ -105,15 +105,17 @@ impl Record {
             return None;
         }
         match self.body_text() {
-            Cow::Borrowed("") => {
-                let attribute = |wanted: &str| match self.attributes.iter().find(|(key, _)| **key == *wanted)? {
-                    (_, Value::Str(text)) if !text.is_empty() => Some(Cow::Borrowed(&**text)),
-                    _ => None,
-                };
-                message_without_body(&attribute, &self.event_name)
-            }
+            Cow::Borrowed("") => message_without_body(&|wanted| self.attribute_text(wanted), &self.event_name),
             Cow::Borrowed(text) => message_in_body(self.body.kind(), text),
             Cow::Owned(text) => message_in_body(self.body.kind(), &text).map(|found| Cow::Owned(found.into_owned())),
+        }
+    }
+
+    /// Returns an attribute if it is a string that is not empty.
+    fn attribute_text(&self, wanted: &str) -> Option<Cow<'_, str>> {
+        match self.attributes.iter().find(|(key, _)| **key == *wanted)? {
+            (_, Value::Str(text)) if !text.is_empty() => Some(Cow::Borrowed(&**text)),
+            _ => None,
         }
     }
 

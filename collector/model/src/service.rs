@@ -116,11 +116,15 @@ impl ServiceId {
 
     /// True when both have one name, and disagree about no namespace that both state.
     pub fn may_be(&self, other: &ServiceId) -> bool {
-        let agree = |left: &str, right: &str| left == right || left.is_empty() || right.is_empty();
         self.name == other.name
-            && agree(&self.namespace, &other.namespace)
-            && agree(&self.k8s_namespace, &other.k8s_namespace)
+            && namespaces_agree(&self.namespace, &other.namespace)
+            && namespaces_agree(&self.k8s_namespace, &other.k8s_namespace)
     }
+}
+
+/// Whether two namespaces are equal, or one is unknown.
+fn namespaces_agree(left: &str, right: &str) -> bool {
+    left == right || left.is_empty() || right.is_empty()
 }
 
 /// The services that a result is about.

@@ -58,9 +58,10 @@ impl Stream {
 
     /// Its service with the namespaces. Allocates, so loops over records call it once for each stream.
     pub fn service_id(&self) -> ServiceId {
-        let text = |key| self.resource_text(key).unwrap_or_default().into();
         let name = self.service().unwrap_or(UNNAMED_SERVICE).into();
-        ServiceId { name, namespace: text("service.namespace"), k8s_namespace: text("k8s.namespace.name") }
+        let namespace = self.resource_text("service.namespace").unwrap_or_default().into();
+        let k8s_namespace = self.resource_text("k8s.namespace.name").unwrap_or_default().into();
+        ServiceId { name, namespace, k8s_namespace }
     }
 
     /// The role of the proxy that sent its records; `None` for those of the service itself.

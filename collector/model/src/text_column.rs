@@ -28,8 +28,11 @@ impl TextColumn {
         let start = other.start(rows.start);
         let before = self.text.len();
         self.text.push_str(&other.text[start..other.start(rows.end)]);
-        let moved = |end: &u32| u32::try_from(*end as usize - start + before).expect("a column stays under 4 GiB");
-        self.ends.extend(other.ends[rows].iter().map(moved));
+        self.ends.extend(
+            other.ends[rows]
+                .iter()
+                .map(|end: &u32| u32::try_from(*end as usize - start + before).expect("a column stays under 4 GiB")),
+        );
     }
 
     /// Appends a text.

@@ -232,7 +232,7 @@ impl Spanset {
                 }
             }
             Spanset::Pipeline(stages) => {
-                for stage in stages.iter() {
+                for stage in stages {
                     stage.visit(each);
                 }
             }

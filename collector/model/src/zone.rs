@@ -168,7 +168,7 @@ impl TimeStep {
     fn days(self) -> Option<i64> {
         let seconds = self.width.as_secs();
         let is_whole = seconds > 0 && self.width.subsec_nanos() == 0 && seconds.is_multiple_of(DAY.as_secs());
-        is_whole.then(|| i64::try_from(seconds / DAY.as_secs()).ok()).flatten()
+        if is_whole { i64::try_from(seconds / DAY.as_secs()).ok() } else { None }
     }
 }
 
@@ -188,14 +188,16 @@ fn offset(text: &str) -> Option<i32> {
         None if digits.len() == 4 => digits.split_at_checked(2)?,
         None => (digits, "0"),
     };
-    let number = |text: &str| {
-        let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
-        is_number.then(|| text.parse::<i32>().ok()).flatten()
-    };
-    let hours = number(hours)?;
-    let minutes = number(minutes)?;
+    let hours = parse_digits(hours)?;
+    let minutes = parse_digits(minutes)?;
     let is_offset = hours <= OFFSET_HOURS_MAX && minutes < 60;
     is_offset.then_some(sign * (hours * SECONDS_PER_HOUR + minutes * SECONDS_PER_MINUTE))
+}
+
+/// Reads hours or minutes of one or two digits, without a sign.
+fn parse_digits(text: &str) -> Option<i32> {
+    let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
+    if is_number { text.parse().ok() } else { None }
 }
 
 #[cfg(test)]

@@ -70,20 +70,19 @@ impl BridgesConfig {
 
     /// The checked settings of caches and queues, including those in the same process.
     pub(crate) fn settings(&self, beside: LocalBridges) -> [BridgesOfKind; 2] {
-        let named = |bridges: &[BridgeConfig]| {
-            let remote = |bridge: &BridgeConfig| {
-                // The check of the configuration has reported a file that cannot be read.
-                let token = bridge.token_file.as_deref().and_then(|path| Secret::read(path).ok());
-                RemoteBridge::new(&bridge.url, bridge.ca_file.clone(), token)
-            };
-            bridges.iter().map(|bridge| (bridge.name.clone(), remote(bridge))).collect()
-        };
         let LocalBridges { cache, queue, .. } = beside;
         [
-            BridgesOfKind { named: named(&self.caches), beside: cache },
-            BridgesOfKind { named: named(&self.queues), beside: queue },
+            BridgesOfKind { named: self.caches.iter().map(remote_bridge).collect(), beside: cache },
+            BridgesOfKind { named: self.queues.iter().map(remote_bridge).collect(), beside: queue },
         ]
     }
+}
+
+/// Returns the name of a configured bridge and a client for it.
+fn remote_bridge(bridge: &BridgeConfig) -> (String, RemoteBridge) {
+    // The check of the configuration has reported a file that cannot be read.
+    let token = bridge.token_file.as_deref().and_then(|path| Secret::read(path).ok());
+    (bridge.name.clone(), RemoteBridge::new(&bridge.url, bridge.ca_file.clone(), token))
 }
 
 /// The bridges that run in the same process.

@@ -119,10 +119,11 @@ impl ChatConfig {
         const ALLOWED: &str = "one address that begins with http:// or https://, without a user";
         let (key, url) = match (&self.url, &self.url_file) {
             (Some(url), None) => ("url", url.clone()),
-            (None, Some(path)) => {
-                let unread = |error| ("url_file", format!("cannot read {}: {error}", path.display()), ALLOWED);
-                ("url_file", Secret::read(path).map_err(unread)?)
-            }
+            (None, Some(path)) => (
+                "url_file",
+                Secret::read(path)
+                    .map_err(|error| ("url_file", format!("cannot read {}: {error}", path.display()), ALLOWED))?,
+            ),
             _ => return Err(("url", "a chat needs exactly one URL".to_owned(), "either `url` or `url_file`")),
         };
         if is_webhook_address(url.expose()) {
@@ -133,7 +134,6 @@ impl ChatConfig {
     }
 
     fn body(&self) -> Result<ChatBody, ChatError> {
-        let invalid = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
         if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
             let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";
             return invalid("chat_id", "`chat_id` is required for Telegram and not allowed for other formats", allowed);
@@ -157,6 +157,11 @@ impl ChatConfig {
             _ => invalid("format", "a chat needs exactly one message format", "either `format` or `template`"),
         }
     }
+}
+
+/// Refuses the value of a key and says what is allowed.
+fn invalid<T>(key: &'static str, message: &str, allowed: &'static str) -> Result<T, ChatError> {
+    Err((key, message.to_owned(), allowed))
 }
 
 /// Unlike other addresses, that of a webhook may have its key in a query.

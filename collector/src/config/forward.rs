@@ -60,16 +60,20 @@ pub(crate) struct ForwardSettings {
 
 impl ForwardConfig {
     pub(super) fn settings(&self) -> ForwardSettings {
-        let signal = |signal: &ForwardSignal| match signal {
-            ForwardSignal::Logs => Telemetry::Logs,
-            ForwardSignal::Traces => Telemetry::Spans,
-            ForwardSignal::Metrics => Telemetry::Metrics,
-        };
         ForwardSettings {
             destination: Destination::new(&self.name, &self.endpoint, self.token_file.clone(), self.ca_file.clone()),
-            signals: self.signals.iter().map(signal).collect(),
+            signals: self.signals.iter().map(to_telemetry).collect(),
             tenants: self.tenants.iter().filter_map(|name| name.parse().ok()).collect(),
         }
+    }
+}
+
+/// Converts a signal as the configuration names it.
+fn to_telemetry(signal: &ForwardSignal) -> Telemetry {
+    match signal {
+        ForwardSignal::Logs => Telemetry::Logs,
+        ForwardSignal::Traces => Telemetry::Spans,
+        ForwardSignal::Metrics => Telemetry::Metrics,
     }
 }
 

@@ -87,18 +87,23 @@ impl RetentionRuleConfig {
         fn includes<T: PartialEq>(values: &[T], other: &[T]) -> bool {
             values.is_empty() || (!other.is_empty() && other.iter().all(|item| values.contains(item)))
         }
-        let is_any = |pattern: &String| !pattern.is_empty() && pattern.bytes().all(|byte| byte == b'*');
-        let includes_attribute =
-            |(key, value)| other.resource.get(key).is_some_and(|other| other == value || is_any(value));
         includes(&self.tenants, &other.tenants)
-            && (self.services.iter().any(is_any) || includes(&self.services, &other.services))
+            && (self.services.iter().any(|service| matches_everything(service))
+                || includes(&self.services, &other.services))
             && includes(&self.levels, &other.levels)
-            && self.resource.iter().all(includes_attribute)
+            && self.resource.iter().all(|(key, value)| {
+                other.resource.get(key).is_some_and(|other| other == value || matches_everything(value))
+            })
     }
 
     fn has_condition(&self) -> bool {
         !(self.tenants.is_empty() && self.services.is_empty() && self.levels.is_empty() && self.resource.is_empty())
     }
+}
+
+/// Whether a pattern consists only of wildcards.
+fn matches_everything(pattern: &str) -> bool {
+    !pattern.is_empty() && pattern.bytes().all(|byte| byte == b'*')
 }
 
 impl RetentionLevel {
@@ -128,10 +133,11 @@ pub(super) fn check(section: &str, rules: &[RetentionRuleConfig], check: &mut Ch
                 format!("a condition; {section}.retention is the default"),
             );
         }
-        let is_before = |(index, earlier): &(usize, &RetentionRuleConfig)| {
-            !check.is_invalid(&key_of(*index)) && earlier.covers(rule)
-        };
-        if let Some((index, _)) = rules[..index].iter().enumerate().find(is_before) {
+        if let Some((index, _)) =
+            rules[..index].iter().enumerate().find(|(index, earlier): &(usize, &RetentionRuleConfig)| {
+                !check.is_invalid(&key_of(*index)) && earlier.covers(rule)
+            })
+        {
             let message =
                 format!("the rule never applies, because retention_rules[{index}] matches all its records first");
             check.refuse(&[&key], message, "narrower rules before wider ones");

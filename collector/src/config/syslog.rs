@@ -50,7 +50,6 @@ fn default_tenant() -> String {
 impl SyslogConfig {
     /// The checked settings of the listener at this index.
     pub(crate) fn settings(&self, index: usize) -> SyslogSettings {
-        let local = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name)).unwrap_or(Zone::Utc);
         SyslogSettings {
             key: format!("{KEY}[{index}].listen"),
             address: self.listen.clone(),
@@ -65,9 +64,14 @@ impl SyslogConfig {
                 .timezone
                 .as_deref()
                 .and_then(Zone::parse)
-                .map_or_else(|| SenderZone::Detected(local()), SenderZone::Fixed),
+                .map_or_else(|| SenderZone::Detected(local_zone()), SenderZone::Fixed),
         }
     }
+}
+
+/// Returns the time zone of this host, or UTC if it is unknown.
+fn local_zone() -> Zone {
+    service::clock::local_zone_name().and_then(|name| Zone::parse(&name)).unwrap_or(Zone::Utc)
 }
 
 /// Reports invalid values, and listeners that no sender could use.

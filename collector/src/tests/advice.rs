@@ -182,9 +182,10 @@ fn shift(json: &mut Value, by: i64) {
         }
         Value::Object(fields) => {
             for (key, value) in fields.iter_mut() {
-                match key.ends_with("UnixNano") {
-                    true => *value = (value.as_str().unwrap().parse::<i64>().unwrap() + by).to_string().into(),
-                    false => shift(value, by),
+                if key.ends_with("UnixNano") {
+                    *value = (value.as_str().unwrap().parse::<i64>().unwrap() + by).to_string().into();
+                } else {
+                    shift(value, by);
                 }
             }
         }

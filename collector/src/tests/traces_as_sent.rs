@@ -25,14 +25,8 @@ impl Sender {
     }
 
     /// A span in OTLP's JSON, named after its service; parent 0 is none.
-    pub(super) fn span(
-        &self,
-        service: &str,
-        kind: u8,
-        (trace, id, parent): (u32, u8, u8),
-        start: i64,
-        millis: i64,
-    ) -> Value {
+    pub(super) fn span(&self, service: &str, kind: u8, ids: (u32, u8, u8), start: i64, millis: i64) -> Value {
+        let (trace, id, parent) = ids;
         let time = |millis: i64| ((self.base_seconds * 1_000 + millis) * 1_000_000).to_string();
         json!({
             "service": service, "name": service, "kind": kind, "traceId": trace_id(trace), "spanId": format!("{id:016x}"),

@@ -196,9 +196,13 @@ fn page_from_response(SearchResponse { records, summary }: SearchResponse) -> Pa
 fn marked(query: &str, start: usize, end: usize) -> String {
     let Some(before) = query.get(..start) else { return String::new() };
     let Some(inside) = query.get(start..end) else { return String::new() };
-    let columns = |text: &str| display_width(&escaped(text));
-    let mark = "^".repeat(columns(inside).max(1));
-    format!("\n  {}\n  {:indent$}{mark}", escaped(query), "", indent = columns(before))
+    let mark = "^".repeat(escaped_width(inside).max(1));
+    format!("\n  {}\n  {:indent$}{mark}", escaped(query), "", indent = escaped_width(before))
+}
+
+/// Returns the columns that a text takes once it is escaped.
+fn escaped_width(text: &str) -> usize {
+    display_width(&escaped(text))
 }
 
 /// True for a place in the order of arrival that can be sent back as it is.

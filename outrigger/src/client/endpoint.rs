@@ -61,11 +61,9 @@ struct Token {
 
 impl Endpoint {
     pub(crate) fn new(kind: &'static ServiceKind, connection: &Connection) -> Result<Endpoint, Failure> {
-        let no_url =
-            || Failure::usage(format!("{:?} is not a URL; examples: {}", shown(&connection.url), kind.url_examples));
         let url = connection.whole_url();
-        let parsed: Uri = url.parse().map_err(|_| no_url())?;
-        let host = parsed.authority().ok_or_else(no_url)?.to_string();
+        let parsed: Uri = url.parse().map_err(|_| invalid_url(kind, connection))?;
+        let host = parsed.authority().ok_or_else(|| invalid_url(kind, connection))?.to_string();
         // Credentials in the URL would never be sent, but would appear in messages.
         if !is_host_and_port(&host) || url.contains(['?', '#']) {
             let message =
@@ -75,7 +73,7 @@ impl Endpoint {
         let tls = match parsed.scheme_str() {
             Some("https") => Some(connection.tls()?),
             Some("http") => connection.refuse_tls_options().map(|()| None)?,
-            Some(_) | None => return Err(no_url()),
+            Some(_) | None => return Err(invalid_url(kind, connection)),
         };
         let token = connection.token_file.as_deref().map(|file| read_token(file, kind)).transpose()?;
         let tenant = connection.tenant.as_deref().map(HeaderValue::from_str).transpose();
@@ -237,6 +235,11 @@ impl Endpoint {
         };
         Failure::unavailable(format!("request to {host} failed: {cause}\n  {advice}"))
     }
+}
+
+/// Reports a malformed URL, with examples for this kind of service.
+fn invalid_url(kind: &ServiceKind, connection: &Connection) -> Failure {
+    Failure::usage(format!("{:?} is not a URL; examples: {}", shown(&connection.url), kind.url_examples))
 }
 
 /// An error and its sources.

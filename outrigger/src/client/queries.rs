@@ -41,10 +41,10 @@ fn with_parameters<'a>(path: &str, parameters: impl Iterator<Item = &'a (&'a str
 /// Says once if the selected environment has sent nothing in the time range of `parameters`: a misspelt one would look healthy.
 pub(crate) async fn check_environment(connection: &Connection, parameters: &[(&str, String)]) {
     static IS_CHECKED: AtomicBool = AtomicBool::new(false);
-    let Some(environment) = connection.environment.as_deref().filter(|_| !IS_CHECKED.swap(true, Ordering::Relaxed))
-    else {
+    let Some(environment) = connection.environment.as_deref() else { return };
+    if IS_CHECKED.swap(true, Ordering::Relaxed) {
         return;
-    };
+    }
     let times = parameters.iter().filter(|(name, _)| ["since", "start", "end", "tz"].contains(name));
     // The command's own request reports what is wrong with the connection.
     let Ok(client) = ApiClient::from_connection(connection, &with_parameters("/api/v1/environments", times)) else {

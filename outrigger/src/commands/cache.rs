@@ -156,10 +156,9 @@ fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
 }
 
 fn stats_text(Stats { usage, commands, refused }: &Stats) -> String {
-    let used = |counts: &KeyCounts| size(counts.bytes.unwrap_or(0));
     let mut rows = vec![
         ("keys", usage.keys.to_string()),
-        ("memory", format!("{} of {}", used(&usage.counts), size(usage.limit_bytes))),
+        ("memory", format!("{} of {}", used_memory(&usage.counts), size(usage.limit_bytes))),
         ("clients", usage.clients.to_string()),
         ("commands", format!("{commands} ({refused} refused)")),
         ("reads", reads(&usage.counts)),
@@ -167,9 +166,17 @@ fn stats_text(Stats { usage, commands, refused }: &Stats) -> String {
         ("evicted", usage.counts.evicted.unwrap_or(0).to_string()),
     ];
     for namespace in &usage.namespaces {
-        rows.push((&namespace.name, format!("{}, reads: {}", used(&namespace.counts), reads(&namespace.counts))));
+        rows.push((
+            &namespace.name,
+            format!("{}, reads: {}", used_memory(&namespace.counts), reads(&namespace.counts)),
+        ));
     }
     Table::new(rows.iter().map(|(name, value)| [*name, value.as_str()])).to_string()
+}
+
+/// Formats the memory that keys use; an unknown size counts as zero.
+fn used_memory(counts: &KeyCounts) -> String {
+    size(counts.bytes.unwrap_or(0))
 }
 
 /// The number of reads, and how many of them were hits.

@@ -29,7 +29,7 @@ use crate::failure::Failure;
 use crate::plural::counted;
 use basics::{Disk, OsDisk};
 use clap::{Args, Subcommand};
-use collector::{CollectorError, PartId, RebuildReport, Signal, StoreCheck, Telemetry};
+use collector::{PartId, RebuildReport, Signal, StoreCheck, Telemetry};
 use service::DataLock;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -77,7 +77,7 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let body =
         json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
     let response: SeriesDeleteResponse = decode(client.post(&body, &args.query).await?)?;
-    for note in response.notes.iter() {
+    for note in &response.notes {
         eprintln!("note: {note}");
     }
     let matched = response.matched;

@@ -68,9 +68,15 @@ fn shown(names: &[NameHit], options: &str) -> String {
     if names.is_empty() {
         return String::new();
     }
-    let kind = |hit: &NameHit| json!(hit.kind).as_str().unwrap_or_default().to_owned();
-    let row = |hit: &NameHit| [kind(hit), hit.name.clone(), about(hit), command(hit, options)];
-    Table::new(names.iter().map(row)).header(["kind", "name", "details", "open with"]).to_string()
+    Table::new(names.iter().map(|hit| table_row(options, hit)))
+        .header(["kind", "name", "details", "open with"])
+        .to_string()
+}
+
+/// Returns the cells of the table for one name.
+fn table_row(options: &str, hit: &NameHit) -> [String; 4] {
+    let kind = json!(hit.kind).as_str().unwrap_or_default().to_owned();
+    [kind, hit.name.clone(), about(hit), command(hit, options)]
 }
 
 fn about(hit: &NameHit) -> String {

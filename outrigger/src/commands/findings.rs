@@ -66,14 +66,6 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
 fn shown(response: &Findings, options: &str) -> String {
     let mut text = String::new();
     let end = response.range.end;
-    let mut paragraph = |lines: Vec<String>| {
-        if !text.is_empty() {
-            text.push('\n');
-        }
-        for line in lines.iter() {
-            text.push_str(&format!("{line}\n"));
-        }
-    };
     // The findings of an older incident file have no incidents.
     let ids = response.incidents.iter().map(|incident| (incident.id.as_str(), Some(incident))).chain([("", None)]);
     for (id, incident) in ids {
@@ -102,7 +94,7 @@ fn shown(response: &Findings, options: &str) -> String {
                     if index > 0 { Some(related) } else { incident.is_open.then_some(open).or(dismissed) },
                 );
             }
-            paragraph(lines);
+            push_paragraph(&mut text, lines);
         }
     }
     let releases = response.releases.iter().map(|release| {
@@ -110,9 +102,19 @@ fn shown(response: &Findings, options: &str) -> String {
     });
     let releases: Vec<String> = releases.collect();
     if !releases.is_empty() {
-        paragraph(releases);
+        push_paragraph(&mut text, releases);
     }
     text
+}
+
+/// Appends lines, separated from earlier text by a blank line.
+fn push_paragraph(text: &mut String, lines: Vec<String>) {
+    if !text.is_empty() {
+        text.push('\n');
+    }
+    for line in lines {
+        text.push_str(&format!("{line}\n"));
+    }
 }
 
 fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
@@ -135,24 +137,22 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     }
     lines.push(match fault.detail.as_ref().map(|detail| (detail.kind.as_str(), &detail.q)) {
         Some(("metric", query)) => format!("  outrigger metrics{options} {}", quoted(&escaped(query))),
-        Some(("sent", query)) => command("traces", query, (start, fault.until), end, options),
-        _ => command("traces", &fault.q, (start, fault.until), end, options),
+        Some(("sent", query)) => command("traces", query, start, fault.until, end, options),
+        _ => command("traces", &fault.q, start, fault.until, end, options),
     });
     lines
 }
 
 fn detail(FaultDetail { kind, names: listed, value, before, .. }: &FaultDetail) -> Option<String> {
-    let percent = |share: &f64| format!("{:.0}%", share * 100.0);
-    let wait = |nanos: &f64| format!("{:.2} s", nanos / 1e9);
     let text = match kind.as_str() {
         "exception" => format!("new exception {}", names(listed)),
         "span" => format!("the time is spent in {}", names(listed)),
         "callees" => format!("it waits longer for {}, whose own spans are as fast as before", names(listed)),
         "repeats" => format!("a sampled request makes {value} calls of {}, was {before}", names(listed)),
         "missing_spans" | "missing_lines" => {
-            format!("{} of sampled requests have it, was {}", percent(value), percent(before))
+            format!("{:.0}% of sampled requests have it, was {:.0}%", value * 100.0, before * 100.0)
         }
-        "wait" => format!("sampled messages wait {}, was {}", wait(value), wait(before)),
+        "wait" => format!("sampled messages wait {:.2} s, was {:.2} s", value / 1e9, before / 1e9),
         _ => return None,
     };
     Some(format!("  {text}"))
@@ -176,9 +176,12 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
     let during = &fault.during;
     let before = &fault.before;
     let slow = duration(fault.slow_from_nano);
-    let share = |of: &FaultStats| match is_failure {
-        true => format!("{} of {} failed", of.errors, of.spans),
-        false => format!("{} of {} took {slow} or more", of.slow, of.spans),
+    let share = |of: &FaultStats| {
+        if is_failure {
+            format!("{} of {} failed", of.errors, of.spans)
+        } else {
+            format!("{} of {} took {slow} or more", of.slow, of.spans)
+        }
     };
     let only = fault.only.as_ref();
     let value = only.map_or_else(String::new, |only| format!(" for {}", attribute(&only.field, &only.value)));
@@ -224,7 +227,8 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
     lines.push(command(
         "logs",
         &pattern.q,
-        (pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start), pattern.until),
+        pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start),
+        pattern.until,
         end,
         options,
     ));
@@ -241,7 +245,7 @@ fn attribute(field: &str, value: &str) -> String {
 }
 
 /// The command that shows the records of a finding.
-fn command(name: &str, query: &str, (start, until): (Time, Option<Time>), end: Time, options: &str) -> String {
+fn command(name: &str, query: &str, start: Time, until: Option<Time>, end: Time, options: &str) -> String {
     // The end of a range is exclusive.
     let end = until.map_or(end.timestamp(), |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
     format!("  outrigger {name} --start {start} --end {end}{options} {}", quoted(&escaped(query)))

@@ -102,7 +102,6 @@ fn warn_unless_written(result: std::io::Result<()>, what: &str) {
 async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value), Failure> {
     let length = args.length.or(args.at.is_none().then_some(LENGTH_DEFAULT));
     let pause = (length.unwrap_or(LENGTH_DEFAULT).0 / 20).clamp(PAUSES.0, PAUSES.1);
-    let milliseconds = |duration: Option<ConfigDuration>| duration.map(|it| format!("{}ms", it.0.as_millis()));
     let needs_time = args.version.is_none() || args.field.is_some();
     let mut since = args.since.clone().or_else(|| needs_time.then(|| "now".to_owned()));
     if args.at.is_some() && needs_time && args.since.is_none() {
@@ -118,8 +117,8 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
             ("against", args.against.clone()),
             ("field", args.field.clone()),
             ("since", since.clone()),
-            ("for", milliseconds(length)),
-            ("warm_up", milliseconds(args.warm_up)),
+            ("for", format_millis(length)),
+            ("warm_up", format_millis(args.warm_up)),
             ("at", args.at.clone()),
         ];
         let parameters: Vec<_> = given.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
@@ -150,4 +149,9 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
         }
         tokio::time::sleep(pause).await;
     }
+}
+
+/// Formats an optional duration as a request parameter.
+fn format_millis(duration: Option<ConfigDuration>) -> Option<String> {
+    duration.map(|it| format!("{}ms", it.0.as_millis()))
 }

@@ -90,9 +90,8 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
 
 async fn save(args: SaveArgs) -> Result<(), Failure> {
     let SaveArgs { file, since, until, tz, about, mask, keep_secrets, view, connection } = args;
-    let exists = || Failure::usage(format!("{} already exists; remove it, or choose another name", file.display()));
     if file.exists() {
-        return Err(exists());
+        return Err(already_exists(&file));
     }
     let parameters = [
         ("start", since),
@@ -111,13 +110,12 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
     let partial = Temporary(file.with_added_extension(format!("{:x}.partial", random_u64())));
     let cannot_write = |error| Failure::unavailable(format!("cannot write {}: {error}", file.display()));
-    let broke_off = |cause: String| Failure::unavailable(format!("the download was interrupted: {cause}"));
     let mut out = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).map_err(cannot_write)?;
     while let Some(frame) = tokio::select! {
-        frame = tokio::time::timeout(STALL_DEADLINE, body.frame()) => frame.map_err(|error| broke_off(error.to_string()))?,
-        signal = signals.next() => return Err(broke_off(signal.to_owned())),
+        frame = tokio::time::timeout(STALL_DEADLINE, body.frame()) => frame.map_err(|error| interrupted(&error))?,
+        signal = signals.next() => return Err(interrupted(&signal)),
     } {
-        let data = frame.map_err(|error| broke_off(error.to_string()))?.into_data().unwrap_or_default();
+        let data = frame.map_err(|error| interrupted(&error))?.into_data().unwrap_or_default();
         out.write_all(&data).map_err(cannot_write)?;
     }
     let bytes = out.sync_all().and_then(|()| out.metadata()).map_err(cannot_write)?.len();
@@ -125,10 +123,20 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
     // Unlike a rename, a link never replaces a file that has appeared meanwhile. Some file systems have no links.
     match std::fs::hard_link(&partial.0, &file) {
         Ok(()) => {}
-        Err(_) if file.symlink_metadata().is_ok() => return Err(exists()),
+        Err(_) if file.symlink_metadata().is_ok() => return Err(already_exists(&file)),
         Err(_) => std::fs::rename(&partial.0, &file).map_err(cannot_write)?,
     }
     crate::terminal::print(&described(&summary, Some(("saved", &format!("{}, {bytes} bytes", file.display())))))
+}
+
+/// Refuses to overwrite a file.
+fn already_exists(file: &std::path::Path) -> Failure {
+    Failure::usage(format!("{} already exists; remove it, or choose another name", file.display()))
+}
+
+/// Reports a download that ended before the file was complete.
+fn interrupted(cause: &dyn std::fmt::Display) -> Failure {
+    Failure::unavailable(format!("the download was interrupted: {cause}"))
 }
 
 async fn open(path: &Path, port: u16) -> Result<(), Failure> {

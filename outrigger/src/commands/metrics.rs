@@ -57,7 +57,7 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let Some(query) = &args.query else { return names(&connection, args.json).await };
     let is_built = !args.matchers.is_empty() || !args.by.is_empty();
     let built = if is_built { Some(builder::query(&connection, query, &args.matchers, &args.by).await?) } else { None };
-    for built in built.iter() {
+    for built in &built {
         note(&format!("the query is {}", escaped(built)));
     }
     let query = built.as_ref().unwrap_or(query);
@@ -155,8 +155,12 @@ fn drawn(response: &Value, columns: usize) -> String {
 /// The labels except the name, each as `name="value"`.
 fn series_labels(series: &Value) -> Vec<String> {
     let labels = series["metric"].as_object().into_iter().flatten().filter(|(name, _)| *name != "__name__");
-    let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
-    labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), text(value))).collect()
+    labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), printable(value))).collect()
+}
+
+/// Makes a JSON string safe to print; other values become empty.
+fn printable(value: &Value) -> String {
+    escaped(value.as_str().unwrap_or_default())
 }
 
 /// The labels that several series all have. They are printed once, so that a row has room for those that differ.

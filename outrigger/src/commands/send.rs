@@ -78,12 +78,15 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
         .timezone
         .or_else(|| service::clock::local_zone_name().and_then(|name| Zone::parse(&name)))
         .unwrap_or(Zone::Utc);
-    let source = |path: &PathBuf| Source::new(path, args.service.as_deref(), &args.attributes, zone);
-    let sources = args.files.iter().map(source).collect::<Result<Vec<_>, _>>()?;
+    let sources = args
+        .files
+        .iter()
+        .map(|path: &PathBuf| Source::new(path, args.service.as_deref(), &args.attributes, zone))
+        .collect::<Result<Vec<_>, _>>()?;
     // A pipe ends by itself, so there is nothing to follow.
     let is_following = args.follow && !matches!(&sources[..], [only] if only.is_pipe());
     if !is_following {
-        for source in sources.iter() {
+        for source in &sources {
             source.check_readable()?;
         }
     }
@@ -97,36 +100,25 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
     let endpoint = crate::client::otlp::otlp_endpoint(&args.connection, &args.otlp).await?;
     let tenant = args.connection.resolve().tenant;
     let uploader = Uploader::new(endpoint, tenant.as_deref(), is_following || sources.iter().any(Source::is_pipe));
-    let progress = progress_bar(sources.iter().map(Source::bytes).sum::<Option<u64>>().filter(|_| !is_following));
+    let total_bytes: Option<u64> = if is_following { None } else { sources.iter().map(Source::bytes).sum() };
+    let progress = progress_bar(total_bytes);
     let mut position_files = Vec::new();
     if is_following {
         follow::check(&sources)?;
-        let open =
-            |source: &Source| PositionFile::open(args.state_dir.as_deref(), uploader.destination(), &source.path);
-        position_files = sources.iter().map(open).collect::<Result<_, _>>()?;
+        position_files = sources
+            .iter()
+            .map(|source: &Source| PositionFile::open(args.state_dir.as_deref(), uploader.destination(), &source.path))
+            .collect::<Result<_, _>>()?;
     }
 
     let stop = Shutdown::new();
     let (tx, mut rx) = mpsc::channel(BATCHES_MAX);
-    let mut batcher = Batcher::new(tx, stop.clone(), progress.clone());
+    let batcher = Batcher::new(tx, stop.clone(), progress.clone());
     let positions: Vec<_> = position_files.iter().map(PositionFile::saved).collect();
-    let read = move || {
-        if is_following {
-            follow::run(
-                sources.into_iter().zip(positions).map(|(source, saved)| Follower::new(source, saved)).collect(),
-                &mut batcher,
-            );
-        } else {
-            for source in sources.iter() {
-                source.read_all(&mut batcher);
-            }
-        }
-        batcher.hand_over(Vec::new());
-    };
     let mut signals = Signals::listen()?;
     let tasks = Tasks::new();
     tasks
-        .thread("reader", ThreadKind::Writer, read)
+        .thread("reader", ThreadKind::Writer, move || read_sources(sources, positions, is_following, batcher))
         .map_err(|error| Failure::unavailable(format!("cannot start: {error}")))?;
 
     let mut summary = Summary::new(progress.clone());
@@ -160,6 +152,26 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
         return Err(Failure::unavailable("interrupted before the end of the input".to_owned()));
     }
     summary.outcome()
+}
+
+/// Reads or follows the sources, and then flushes the last batch.
+fn read_sources(
+    sources: Vec<Source>,
+    positions: Vec<Option<positions::Position>>,
+    is_following: bool,
+    mut batcher: Batcher,
+) {
+    if is_following {
+        follow::run(
+            sources.into_iter().zip(positions).map(|(source, saved)| Follower::new(source, saved)).collect(),
+            &mut batcher,
+        );
+    } else {
+        for source in &sources {
+            source.read_all(&mut batcher);
+        }
+    }
+    batcher.hand_over(Vec::new());
 }
 
 /// It is drawn only on a terminal.

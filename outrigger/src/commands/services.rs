@@ -117,13 +117,16 @@ fn call_row(edge: GraphEdge<'_>) -> StatsRow {
 
 /// The given columns, followed by the columns of figures.
 fn stats_table(names: &[&str], rows: &[StatsRow]) -> String {
-    let cells = |StatsRow { names, stats, .. }: &StatsRow| {
-        let rate = stats.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
-        let counts = [stats.requests.to_string(), rate, errors(stats)];
-        let percentiles = [stats.p50_nano, stats.p95_nano, stats.p99_nano].map(duration);
-        names.iter().cloned().chain(counts).chain(percentiles).collect()
-    };
-    table(&[names, &STATS].concat(), names.len()..names.len() + STATS.len(), rows.iter().map(cells))
+    table(&[names, &STATS].concat(), names.len()..names.len() + STATS.len(), rows.iter().map(stats_cells))
+}
+
+/// Formats a row's names, counts and percentiles.
+fn stats_cells(row: &StatsRow) -> Vec<String> {
+    let StatsRow { names, stats, .. } = row;
+    let rate = stats.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
+    let counts = [stats.requests.to_string(), rate, errors(stats)];
+    let percentiles = [stats.p50_nano, stats.p95_nano, stats.p99_nano].map(duration);
+    names.iter().cloned().chain(counts).chain(percentiles).collect()
 }
 
 /// How many failed, and their share.

@@ -56,28 +56,35 @@ pub(crate) struct AddArgs {
 
 /// `outrigger silence`
 pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
-    let client = |connection: &ConnectionArgs, path| ApiClient::from_connection(&connection.resolve(), path);
     match command {
         SilenceCommand::Add(AddArgs { matchers, duration, until, reason, by, connection }) => {
             let matchers: Vec<Value> = matchers.iter().map(|text| parse_matcher(text)).collect();
             let by = by.or_else(|| std::env::var("USER").ok());
             let body = json!({ "matchers": matchers, "for": duration, "until": until, "reason": reason, "by": by });
-            let added: AddedSilence =
-                client(&connection, "/api/v1/silences/add")?.post(&body, "").await.and_then(decode)?;
+            let added: AddedSilence = ApiClient::from_connection(&connection.resolve(), "/api/v1/silences/add")?
+                .post(&body, "")
+                .await
+                .and_then(decode)?;
             eprintln!("silenced until {}; alerts that match now: {}", added.until, added.alerts);
             crate::terminal::print(&format!("{}\n", text(&added.id)))
         }
         SilenceCommand::List { json, connection } => {
-            let SilenceList::<Value> { silences } = decode(client(&connection, "/api/v1/silences")?.get("").await?)?;
+            let SilenceList::<Value> { silences } =
+                decode(ApiClient::from_connection(&connection.resolve(), "/api/v1/silences")?.get("").await?)?;
             if silences.is_empty() {
                 eprintln!("there are no silences");
             }
-            let shown =
-                |silence: &Value| if json { Ok(format!("{silence}\n")) } else { decode(silence).map(described) };
-            crate::terminal::print(&silences.iter().map(shown).collect::<Result<String, _>>()?)
+            let mut text = String::new();
+            for silence in &silences {
+                let line = if json { format!("{silence}\n") } else { described(decode(silence)?) };
+                text.push_str(&line);
+            }
+            crate::terminal::print(&text)
         }
         SilenceCommand::End { id, connection } => {
-            client(&connection, "/api/v1/silences/end")?.post(&json!({ "id": id }), "").await?;
+            ApiClient::from_connection(&connection.resolve(), "/api/v1/silences/end")?
+                .post(&json!({ "id": id }), "")
+                .await?;
             crate::terminal::print("ended\n")
         }
     }

@@ -28,9 +28,9 @@ fn added(mut sum: Explanation, other: &Explanation) -> Explanation {
     sum.row_groups.skipped_by_words += other.row_groups.skipped_by_words;
     if let Some(other) = &other.clickhouse {
         let all = sum.clickhouse.get_or_insert_default();
-        all.statements = all.statements + other.statements;
-        all.rows = all.rows + other.rows;
-        all.bytes = all.bytes + other.bytes;
+        all.statements += other.statements;
+        all.rows += other.rows;
+        all.bytes += other.bytes;
         for statement in &other.sql {
             match all.sql.iter_mut().find(|known| known.sql == statement.sql) {
                 Some(known) => known.rows += statement.rows,
@@ -45,39 +45,52 @@ fn added(mut sum: Explanation, other: &Explanation) -> Explanation {
 pub(crate) fn describe(explained: &Explanation, scanned: u64, took_ms: f64) -> String {
     let Explanation { batches_in_memory, bytes_read, clickhouse, parts, row_groups: groups } = explained;
     let mut out = String::new();
-    let mut line = |text: std::fmt::Arguments<'_>| {
-        out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
-    };
-    line(format_args!("scanned {} in {took_ms:.1} ms", counted(scanned, "record")));
+    push_line(&mut out, format_args!("scanned {} in {took_ms:.1} ms", counted(scanned, "record")));
     if let Some(reads) = clickhouse {
         let rows = counted(reads.rows, "row");
         let bytes = basics::ByteSize(reads.bytes).rounded();
-        line(format_args!("fetched from ClickHouse: {rows} ({bytes}) in {}", counted(reads.statements, "statement")));
-        for read in reads.sql.iter() {
-            line(format_args!("{}: {}", counted(read.rows, "row"), escaped(&read.sql)));
+        push_line(
+            &mut out,
+            format_args!("fetched from ClickHouse: {rows} ({bytes}) in {}", counted(reads.statements, "statement")),
+        );
+        for read in &reads.sql {
+            push_line(&mut out, format_args!("{}: {}", counted(read.rows, "row"), escaped(&read.sql)));
         }
         if parts.all + batches_in_memory == 0 {
             return out;
         }
     }
-    line(format_args!("batches in memory: {batches_in_memory}, all scanned"));
-    line(format_args!("on disk: {}, {} skipped by time", counted(parts.all, "part"), parts.skipped_by_time));
-    line(format_args!(
-        "row groups in the remaining parts: {}, {} skipped by time, {} by the text index, {} precounted, {} not \
+    push_line(&mut out, format_args!("batches in memory: {batches_in_memory}, all scanned"));
+    push_line(
+        &mut out,
+        format_args!("on disk: {}, {} skipped by time", counted(parts.all, "part"), parts.skipped_by_time),
+    );
+    push_line(
+        &mut out,
+        format_args!(
+            "row groups in the remaining parts: {}, {} skipped by time, {} by the text index, {} precounted, {} not \
          reached",
-        groups.all, groups.skipped_by_time, groups.skipped_by_words, groups.counted_in_advance, groups.not_reached
-    ));
-    line(format_args!(
-        "read: {}, {} without text columns",
-        counted(groups.read, "row group"),
-        groups.read_without_texts
-    ));
-    line(format_args!(
-        "read from files: {} of indexes, {} of records",
-        basics::ByteSize(bytes_read.index).rounded(),
-        basics::ByteSize(bytes_read.records).rounded()
-    ));
+            groups.all, groups.skipped_by_time, groups.skipped_by_words, groups.counted_in_advance, groups.not_reached
+        ),
+    );
+    push_line(
+        &mut out,
+        format_args!("read: {}, {} without text columns", counted(groups.read, "row group"), groups.read_without_texts),
+    );
+    push_line(
+        &mut out,
+        format_args!(
+            "read from files: {} of indexes, {} of records",
+            basics::ByteSize(bytes_read.index).rounded(),
+            basics::ByteSize(bytes_read.records).rounded()
+        ),
+    );
     out
+}
+
+/// Appends a line with the prefix `explain:`.
+fn push_line(out: &mut String, text: std::fmt::Arguments<'_>) {
+    out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
 }
 
 #[cfg(test)]

@@ -38,12 +38,10 @@ pub(crate) fn describe(nothing: Option<&Nothing>) -> String {
 /// The known reasons why nothing was found, one per line.
 pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
     let mut lines = Vec::new();
-    let text = |query: &Option<String>| escaped(query.as_deref().unwrap_or("that condition"));
     if let Some(nothing) = nothing {
         let conditions = &nothing.conditions;
-        let is_unmet = |condition: &&CountedQuery| condition.matched == 0;
-        for condition in conditions.iter().filter(is_unmet) {
-            lines.push(format!("  nothing in this range matches {}", text(&condition.q)));
+        for condition in conditions.iter().filter(|condition| condition.matched == 0) {
+            lines.push(format!("  nothing in this range matches {}", query_text(&condition.q)));
             if let Some(id) = trace_id_in(condition.q.as_deref().unwrap_or_default()) {
                 lines.push(format!(
                     "  this looks like a trace ID; try: outrigger trace {id}, or outrigger logs trace_id:{id}"
@@ -53,12 +51,12 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
         // Similar names are suggested below, as complete queries.
         lines.extend(has_not(nothing, &field_name).map(|text| format!("  {text}")));
         if conditions.len() > 1 {
-            for condition in conditions.iter().filter(|condition| !is_unmet(condition)) {
-                lines.push(format!("  {} {}", count(condition), text(&condition.q)));
+            for condition in conditions.iter().filter(|condition| condition.matched != 0) {
+                lines.push(format!("  {} {}", count(condition), query_text(&condition.q)));
             }
         }
-        for without in nothing.without.iter().filter(|without| !is_unmet(without)) {
-            lines.push(format!("  without the rest, {} {}", count(without), text(&without.q)));
+        for without in nothing.without.iter().filter(|without| without.matched != 0) {
+            lines.push(format!("  without the rest, {} {}", count(without), query_text(&without.q)));
         }
         for near in &nothing.near {
             let asked = escaped(&near.asked);
@@ -85,6 +83,11 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
         }
     }
     lines
+}
+
+/// Makes a query safe to print, with a placeholder if it has no text.
+fn query_text(query: &Option<String>) -> String {
+    escaped(query.as_deref().unwrap_or("that condition"))
 }
 
 /// A trace id that the user searched for as if it were a word.

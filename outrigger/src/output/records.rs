@@ -92,9 +92,7 @@ fn message(record: &Value, own_message: Option<&Value>) -> String {
         }
     }
     if let Some(Value::Object(attributes)) = record.get("attributes") {
-        // Fluent Bit's metadata describes the resource, which is not shown either.
-        let is_of_resource = |key: &str| key == "kubernetes" && record["resource"]["k8s.pod.name"].is_string();
-        for (key, value) in attributes.iter().filter(|(key, _)| !is_of_resource(key)) {
+        for (key, value) in attributes.iter().filter(|(key, _)| !repeats_resource(record, key)) {
             let shown = match value {
                 Value::String(value) => uncoloured(value),
                 other => other.to_string(),
@@ -107,6 +105,13 @@ fn message(record: &Value, own_message: Option<&Value>) -> String {
         push(&mut text, format_args!(" trace_id={}", escaped(trace)));
     }
     text
+}
+
+/// Whether an attribute holds Kubernetes metadata that the resource also has.
+///
+/// Fluent Bit's metadata describes the resource, which is not shown either.
+fn repeats_resource(record: &Value, key: &str) -> bool {
+    key == "kubernetes" && record["resource"]["k8s.pod.name"].is_string()
 }
 
 /// Quotes a value that would otherwise read as several words.

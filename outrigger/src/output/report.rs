@@ -104,8 +104,11 @@ impl Report {
 
     pub(crate) fn markdown(&self) -> String {
         let sides: String = self.sides.iter().map(|side| format!("{}\n\n", code(side))).collect();
-        let line = |it: &Line| format!("- [{}](<{}>): {}\n", it.effect, it.link, code(&it.text));
-        format!("### {}\n\n{sides}{}\n", code(&self.summary), self.changes.iter().map(line).collect::<String>())
+        format!(
+            "### {}\n\n{sides}{}\n",
+            code(&self.summary),
+            self.changes.iter().map(markdown_item).collect::<String>()
+        )
     }
 
     /// One test case, which fails if the version is worse and is an error if that cannot be told.
@@ -123,6 +126,11 @@ impl Report {
             xml(&escaped(service))
         )
     }
+}
+
+/// Formats a change as a list item with a link.
+fn markdown_item(line: &Line) -> String {
+    format!("- [{}](<{}>): {}\n", line.effect, line.link, code(&line.text))
 }
 
 fn annotation(effect: &str, text: &str) -> String {

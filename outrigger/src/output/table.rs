@@ -54,8 +54,7 @@ impl Table {
     /// Splits a row into the cells to align and the cells that overflow. comfy-table has no overflow, and wraps at 65,535.
     fn split<'r>(&self, cells: &'r [String]) -> (Row, &'r [String]) {
         if let Some(width) = self.width {
-            let shorten = |cell: &String| if display_width(cell) > width { fitted(cell, width) } else { cell.clone() };
-            return (cells.iter().map(shorten).into(), &[]);
+            return (cells.iter().map(|cell| fit_cell(width, cell)).into(), &[]);
         }
         let aligned_count = cells.iter().take_while(|cell| display_width(cell) <= ALIGNED_WIDTH_MAX).count();
         let (aligned, overflow) = cells.split_at(aligned_count);
@@ -79,6 +78,11 @@ impl Table {
             }
         }
     }
+}
+
+/// Shortens a cell only if it is wider than `width`.
+fn fit_cell(width: usize, cell: &str) -> String {
+    if display_width(cell) > width { fitted(cell, width) } else { cell.to_owned() }
 }
 
 impl fmt::Display for Table {

@@ -115,10 +115,10 @@ fn log_certificate_reload(reloaded: Result<bool, TlsError>) {
 
 fn certificate_rule(rule: &ClientCertificateConfig) -> CertificateRule {
     let is_any = rule.tenants.iter().any(|tenant| tenant == "*");
-    let listed = || rule.tenants.iter().filter_map(|tenant| parse_tenant(tenant)).flatten().collect();
+    let listed = rule.tenants.iter().filter_map(|tenant| parse_tenant(tenant)).flatten();
     CertificateRule {
         subject: rule.subject.clone(),
         scopes: rule.scopes.iter().map(|scope| scope.scope()).collect(),
-        tenants: if is_any { Tenants::Any } else { Tenants::Listed(listed()) },
+        tenants: if is_any { Tenants::Any } else { Tenants::Listed(listed.collect()) },
     }
 }

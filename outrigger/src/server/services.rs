@@ -51,9 +51,10 @@ impl PreparedServices {
         context: &ProcessContext,
     ) -> Result<PreparedServices, Failure> {
         // The collector's files are in the data directory itself; the other services lock their own subdirectories.
-        let lock = match chosen.collector {
-            true => Some(DataLock::take(&context.data_dir).map_err(|error| Failure::new(error.class(), &error))?),
-            false => None,
+        let lock = if chosen.collector {
+            Some(DataLock::take(&context.data_dir).map_err(|error| Failure::new(error.class(), &error))?)
+        } else {
+            None
         };
         let mut services = PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, lock };
         if chosen.cache_proxy {

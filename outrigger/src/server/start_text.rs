@@ -150,9 +150,8 @@ impl StartFacts {
         }
         if let Some(collector) = &self.collector {
             let own_logs = if collector.keeps_own_logs { "kept as tenant _self" } else { "not kept" };
-            let at_most = |bytes| format!("at most {}", basics::ByteSize(bytes).rounded());
-            rows.push(("write-ahead log", at_most(collector.wal_budget_bytes), "collector.wal.budget"));
-            rows.push(("request size", at_most(collector.request_bytes_max), "collector.otlp.request_size"));
+            rows.push(("write-ahead log", format_limit(collector.wal_budget_bytes), "collector.wal.budget"));
+            rows.push(("request size", format_limit(collector.request_bytes_max), "collector.otlp.request_size"));
             rows.push(("own logs", own_logs.to_owned(), "telemetry.self_logs"));
             let days_left = collector.storage_left_days;
             rows.extend(days_left.map(|days| ("storage left", storage_left(days), "collector.logs.retention_bytes")));
@@ -225,6 +224,11 @@ impl StartFacts {
     }
 }
 
+/// Formats a size limit, rounded for display.
+fn format_limit(bytes: u64) -> String {
+    format!("at most {}", basics::ByteSize(bytes).rounded())
+}
+
 /// How long the space lasts, rounded to the precision of the estimate.
 fn storage_left(days: f64) -> String {
     let hours = days * 24.0;
@@ -238,11 +242,12 @@ fn storage_left(days: f64) -> String {
 
 /// The name by which this program was called; a name that a shell would misread is replaced.
 pub(crate) fn program_name(called: Option<&str>) -> String {
-    let is_plain = |name: &&str| {
-        !name.is_empty()
-            && name.chars().all(|sign| sign.is_ascii_alphanumeric() || matches!(sign, '/' | '.' | '_' | '-'))
-    };
-    called.filter(is_plain).unwrap_or("outrigger").to_owned()
+    called.filter(|name| is_plain_path(name)).unwrap_or("outrigger").to_owned()
+}
+
+/// Whether a path can be pasted into a shell without quotes.
+fn is_plain_path(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|sign| sign.is_ascii_alphanumeric() || matches!(sign, '/' | '.' | '_' | '-'))
 }
 
 #[cfg(test)]

@@ -141,18 +141,22 @@ impl BackendKind {
 
 /// The table in Markdown.
 pub fn table() -> String {
-    let cell = |support| match support {
-        Yes("") => "yes".to_owned(),
-        Yes(note) => format!("yes: {note}"),
-        No(note) => format!("**no**: {note}"),
-    };
     let names = BackendKind::ALL.map(BackendKind::name).join(" | ");
     let mut text = format!("| | {names} |\n|---|{}\n", "---|".repeat(BackendKind::ALL.len()));
     for capability in Capability::ALL {
-        let cells = BackendKind::ALL.map(|backend| cell(backend.support(capability))).join(" | ");
+        let cells = BackendKind::ALL.map(|backend| table_cell(backend.support(capability))).join(" | ");
         text.push_str(&format!("| {} | {cells} |\n", capability.name()));
     }
     text
+}
+
+/// Formats a backend's support for a capability as Markdown.
+fn table_cell(support: Support) -> String {
+    match support {
+        Yes("") => "yes".to_owned(),
+        Yes(note) => format!("yes: {note}"),
+        No(note) => format!("**no**: {note}"),
+    }
 }
 
 #[cfg(test)]

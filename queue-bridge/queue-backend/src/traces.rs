@@ -76,7 +76,8 @@ impl Traces {
     /// Notes messages that were published from `began` on. Those of one request and one trace are one span.
     pub fn published(
         &self,
-        (tenant, topic): (&TenantName, &Name),
+        tenant: &TenantName,
+        topic: &Name,
         messages: &[NewMessage],
         verdicts: &Verdicts,
         began: Timestamp,
@@ -119,14 +120,9 @@ impl Traces {
             DeliveryStep::Process => "process",
             DeliveryStep::Push => "push",
         };
-        let describe = |span: SpanReport| {
-            span.with("messaging.message.id", message.id().to_owned())
-                .with("messaging.destination.subscription.name", of.subscription.as_str().to_owned())
-                .with("outrigger.queue.attempt", i64::from(delivery.attempt))
-        };
         let waited = topic_span(&context, SpanKind::Internal, "wait in", of.topic)?;
-        describe(waited).report(of.tenant, message.published_at(), began);
-        let span = describe(topic_span(&context, SpanKind::Consumer, name, of.topic)?);
+        describe_delivery(of, delivery, waited).report(of.tenant, message.published_at(), began);
+        let span = describe_delivery(of, delivery, topic_span(&context, SpanKind::Consumer, name, of.topic)?);
         Some(Work { span, tenant: of.tenant.clone(), began })
     }
 
@@ -179,6 +175,13 @@ impl Traces {
             work.end(&Action::Nack { delay: None, error }, lease_until);
         }
     }
+}
+
+/// Adds the attributes that identify a delivery.
+fn describe_delivery(of: SubscriptionRef<'_>, delivery: &Delivery, span: SpanReport) -> SpanReport {
+    span.with("messaging.message.id", delivery.message.id().to_owned())
+        .with("messaging.destination.subscription.name", of.subscription.as_str().to_owned())
+        .with("outrigger.queue.attempt", i64::from(delivery.attempt))
 }
 
 /// A span about a topic, named and described as OpenTelemetry does it for messaging.

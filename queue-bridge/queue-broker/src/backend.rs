@@ -192,7 +192,7 @@ impl QueueBackend for BrokerBackend {
         of: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<SettleOutcome>, BackendError> {
-        for (_, action) in actions.iter() {
+        for (_, action) in &actions {
             action.check()?;
         }
         self.settle_in_session(&self.find(of)?.queue.name, actions).await

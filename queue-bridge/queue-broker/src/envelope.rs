@@ -79,12 +79,8 @@ impl Sequences {
 impl Envelope {
     /// The envelope of a message that is published at `now`.
     pub(crate) fn for_new(message: &NewMessage, sequence: u64, now: Timestamp) -> Envelope {
-        let at = |when| match when {
-            When::In(time) => now.saturating_add(time),
-            When::At(at) => at,
-        };
-        let deliver_at = message.not_before.map(at);
-        let expires_at = message.expires_at.map(at);
+        let deliver_at = message.not_before.map(|when| resolve_time(now, when));
+        let expires_at = message.expires_at.map(|when| resolve_time(now, when));
         Envelope { sequence, deliver_at, expires_at, ..Envelope::default() }
     }
 
@@ -95,24 +91,23 @@ impl Envelope {
 
     /// Its headers.
     pub fn headers(&self) -> impl Iterator<Item = (&'static str, String)> {
-        let time = |at: Option<Timestamp>| at.map(|at| at.to_string());
         let destination = self.delayed.as_ref().map(|(destination, _)| match destination {
             Destination::Topic(name) => format!("topic:{name}"),
             Destination::Queue(name) | Destination::DeadLetters(name) => format!("queue:{name}"),
         });
         [
             (SEQUENCE, Some(self.sequence.to_string())),
-            (PUBLISHED_AT, time(self.published_at)),
-            (DELIVER_AT, time(self.deliver_at)),
-            (EXPIRES_AT, time(self.expires_at)),
+            (PUBLISHED_AT, format_time(self.published_at)),
+            (DELIVER_AT, format_time(self.deliver_at)),
+            (EXPIRES_AT, format_time(self.expires_at)),
             (ATTEMPTS, (self.attempts > 0).then(|| self.attempts.to_string())),
             (ERROR, (!self.error.is_empty()).then(|| self.error.clone())),
             (REQUEUED, self.is_requeued.then(|| "true".to_owned())),
             (DEAD_REASON, self.dead.map(|(reason, _)| reason.name().to_owned())),
-            (DEAD_SINCE, time(self.dead.map(|(_, since)| since))),
+            (DEAD_SINCE, format_time(self.dead.map(|(_, since)| since))),
             (DESTINATION, destination),
             (GENERATION, (self.generation > 0 && self.delayed.is_some()).then(|| self.generation.to_string())),
-            (WAKE_AT, time(self.delayed.as_ref().map(|(_, at)| *at))),
+            (WAKE_AT, format_time(self.delayed.as_ref().map(|(_, at)| *at))),
         ]
         .into_iter()
         .filter_map(|(name, text)| Some((name, text?)))
@@ -159,6 +154,19 @@ impl Envelope {
         }
         let of_sequence = Timestamp::from_unsigned_nanos(envelope.sequence.saturating_mul(1_000)).unwrap_or(now);
         (Message::from_broker(message, envelope.sequence, envelope.published_at.unwrap_or(of_sequence)), envelope)
+    }
+}
+
+/// Formats an optional time as the value of a header.
+fn format_time(at: Option<Timestamp>) -> Option<String> {
+    at.map(|at| at.to_string())
+}
+
+/// Converts a relative time to an absolute one.
+fn resolve_time(now: Timestamp, when: When) -> Timestamp {
+    match when {
+        When::In(time) => now.saturating_add(time),
+        When::At(at) => at,
     }
 }
 

@@ -184,8 +184,6 @@ impl Session {
         });
         state.is_out_of_memory = bytes > 0 && (!is_reserved || bytes >= self.bytes_max());
         let window = &state.window;
-        let is_earlier =
-            |next: Option<Duration>, before: Option<Duration>| next.is_some_and(|at| before.is_none_or(|was| at < was));
         // One waiting pull is woken at a time, and its own change wakes the next if messages remain. A pull sleeps
         // until the first timer that it saw, so an earlier timer must wake it too.
         if window.has_ready() || is_earlier(window.next_timer(), timer_before) {
@@ -225,4 +223,9 @@ impl Session {
         let ended = phase.wait_for(|phase| matches!(phase, Phase::Failed(_) | Phase::Ended)).await;
         basics::ignore_error(ended, "the sender outlives this call");
     }
+}
+
+/// Whether a timer is newly set, or fires sooner than it did.
+fn is_earlier(next: Option<Duration>, before: Option<Duration>) -> bool {
+    next.is_some_and(|at| before.is_none_or(|was| at < was))
 }

@@ -129,10 +129,6 @@ impl Spool {
     async fn forward(&self, of: SubscriptionRef<'_>, is_new: &mut bool) -> Result<(), BackendError> {
         if *is_new {
             self.local.change_topic(of.tenant, of.topic, Box::new(|topic| topic.retention = Duration::ZERO)).await?;
-            let keep_refused = |settings: &mut SubscriptionSettings| {
-                settings.dead_kept_for = REFUSED_KEPT_FOR;
-                settings.dead_bytes_max = u64::MAX;
-            };
             self.local.change_subscription(of, Box::new(keep_refused), TopicPosition::Earliest).await?;
             // The operator may have raised the limit that they exceeded.
             self.local.redrive(of, DeadLetterSelection::All).await?;
@@ -161,7 +157,6 @@ impl Spool {
             Ok(topic) => self.remote.publish_admitted(of.tenant, &topic, admitted.collect()).await,
             Err(error) => Err(error.into()),
         };
-        let is_temporary = |error: &BackendError| error.class().is_retryable() && error.code() != "too_many";
         let outcomes: Vec<Result<(), &BackendError>> = match &published {
             Ok(verdicts) => verdicts.iter().map(|verdict| verdict.as_ref().map(drop)).collect(),
             Err(error) => vec![Err(error); run.len()],
@@ -191,15 +186,30 @@ impl Spool {
     }
 }
 
+/// Whether a message should stay in the spool after this error.
+fn is_temporary(error: &BackendError) -> bool {
+    error.class().is_retryable() && error.code() != "too_many"
+}
+
+/// Keeps refused messages as dead letters, without a size limit.
+fn keep_refused(settings: &mut SubscriptionSettings) {
+    settings.dead_kept_for = REFUSED_KEPT_FOR;
+    settings.dead_bytes_max = u64::MAX;
+}
+
 fn wrap(outgoing: &OutgoingMessage<'_>, topic: &Name) -> NewMessage {
     let mut message =
         NewMessage { is_id_idempotent: false, not_before: None, expires_at: None, ..outgoing.message.clone() };
-    let is_own = |name: &str| Envelope::is_own_header(name) || name.to_ascii_lowercase().starts_with(SPOOL);
-    message.headers.retain(|(name, _)| !is_own(name));
+    message.headers.retain(|(name, _)| !is_reserved_header(name));
     let key = message.ordering_key.take().map(|key| (ORDERING_KEY, key));
     let internal = outgoing.envelope.headers().chain([(TOPIC, topic.to_string())]).chain(key);
     message.headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
     message
+}
+
+/// Whether the envelope or the spool uses this header.
+fn is_reserved_header(name: &str) -> bool {
+    Envelope::is_own_header(name) || name.to_ascii_lowercase().starts_with(SPOOL)
 }
 
 fn unwrap(delivery: &Delivery) -> (NewMessage, Envelope) {

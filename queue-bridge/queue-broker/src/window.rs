@@ -250,32 +250,34 @@ impl Window {
         let mut tags: Vec<u64> = self.leaving.range(..=(now.steady, u64::MAX)).map(|(_, tag)| *tag).collect();
         // Tags follow the broker's order of delivery, which the copies must keep even if their due times differ.
         tags.sort_unstable();
-        for tag in tags.iter() {
+        for tag in &tags {
             self.set(*tag, State::Moving);
         }
-        let republish = |tag: u64| {
-            let held = self.held.get(&tag)?;
-            let HeldMessage { message, envelope, .. } = held;
-            // A message of a delay step continues to its destination. Any other goes to this subscription's dead
-            // letters or its own queue, never to the topic, whose other subscriptions would get it twice.
-            let destination = match (&envelope.dead, &envelope.delayed) {
-                (_, Some((destination, _))) => destination.clone(),
-                (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
-                (None, None) => Destination::Queue(self.queue.name.clone()),
-            };
-            let is_requeued = matches!(destination, Destination::Queue(_));
-            let mut envelope = Envelope { is_requeued, ..envelope.clone() };
-            // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
-            if held.is_refused() {
-                // The pause is the message's age, so it doubles each time. That keeps it short when the cause was an
-                // outage that ended while the ladder was tried.
-                let pause = now.wall.since(message.published_at()).clamp(REFUSED_PAUSE_MIN, REFUSED_PAUSE_MAX);
-                envelope.delayed = Some((destination.clone(), now.wall));
-                envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(pause)));
-            }
-            Some(Republish { tag, message: message.clone(), envelope, destination })
+        tags.into_iter().filter_map(|tag| self.plan_republish(now, tag)).collect()
+    }
+
+    /// Chooses the destination and envelope for the copy of a held message.
+    fn plan_republish(&self, now: Now, tag: u64) -> Option<Republish> {
+        let held = self.held.get(&tag)?;
+        let HeldMessage { message, envelope, .. } = held;
+        // A message of a delay step continues to its destination. Any other goes to this subscription's dead
+        // letters or its own queue, never to the topic, whose other subscriptions would get it twice.
+        let destination = match (&envelope.dead, &envelope.delayed) {
+            (_, Some((destination, _))) => destination.clone(),
+            (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
+            (None, None) => Destination::Queue(self.queue.name.clone()),
         };
-        tags.into_iter().filter_map(republish).collect()
+        let is_requeued = matches!(destination, Destination::Queue(_));
+        let mut envelope = Envelope { is_requeued, ..envelope.clone() };
+        // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
+        if held.is_refused() {
+            // The pause is the message's age, so it doubles each time. That keeps it short when the cause was an
+            // outage that ended while the ladder was tried.
+            let pause = now.wall.since(message.published_at()).clamp(REFUSED_PAUSE_MIN, REFUSED_PAUSE_MAX);
+            envelope.delayed = Some((destination.clone(), now.wall));
+            envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(pause)));
+        }
+        Some(Republish { tag, message: message.clone(), envelope, destination })
     }
 
     /// Records whether the broker has confirmed a parcel. If not, it is sent again after a pause.
@@ -295,11 +297,8 @@ impl Window {
     /// Removes the waiting messages that have expired.
     pub(crate) fn expire(&mut self, now: Now) {
         self.end_timers(now);
-        // A leased message may still be settled, and one that is leaving is removed when its copy is confirmed.
-        let is_waiting = |state| !matches!(state, State::Leased { .. } | State::Leaving { .. } | State::Moving);
-        let is_expired =
-            |held: &HeldMessage| is_waiting(held.state) && held.envelope.expires_at.is_some_and(|at| at <= now.wall);
-        let tags: Vec<u64> = self.held.iter().filter(|(_, held)| is_expired(held)).map(|(tag, _)| *tag).collect();
+        let tags: Vec<u64> =
+            self.held.iter().filter(|(_, held)| should_expire(held, now)).map(|(tag, _)| *tag).collect();
         self.counts.expired += tags.len() as u64;
         for tag in tags {
             self.remove(tag);
@@ -336,9 +335,10 @@ impl Window {
 
     /// Tells whether giving all messages back would forget nothing: no lease, no pause, no attempt.
     pub(crate) fn is_untouched(&self) -> bool {
-        let is_waiting = |held: &HeldMessage| matches!(held.state, State::Ready | State::Blocked);
         // Attempts that arrived in a header survive a redelivery. Those that were counted here exist only in memory.
-        self.held.values().all(|held| is_waiting(held) && (held.deliveries == 0 || held.envelope.attempts == 0))
+        self.held.values().all(|held| {
+            matches!(held.state, State::Ready | State::Blocked) && (held.deliveries == 0 || held.envelope.attempts == 0)
+        })
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -442,6 +442,13 @@ impl Window {
             None => drop(self.by_key.remove(&held.key)),
         }
     }
+}
+
+/// Whether a waiting message is past its expiry time.
+fn should_expire(held: &HeldMessage, now: Now) -> bool {
+    // A leased message may still be settled, and one that is leaving is removed when its copy is confirmed.
+    let is_waiting = !matches!(held.state, State::Leased { .. } | State::Leaving { .. } | State::Moving);
+    is_waiting && held.envelope.expires_at.is_some_and(|at| at <= now.wall)
 }
 
 #[cfg(test)]

@@ -110,7 +110,10 @@ fn estimate_view(topic: &Topic, subscription: &mut Subscription, now: Now) -> Es
     let oldest_open = subscription.oldest_open();
     let stored = topic.oldest_from(first_deferred.unwrap_or(subscription.next), now);
     let oldest = [oldest_open, stored.map(|(time, _)| time)];
-    let on_disk = stored.and_then(|(time, sequence)| sequence.filter(|_| oldest_open.is_none_or(|open| open > time)));
+    let on_disk = match stored {
+        Some((time, sequence)) if oldest_open.is_none_or(|open| open > time) => sequence,
+        _ => None,
+    };
     let on_disk = on_disk.map(|sequence| OldestOnDisk { topic: subscription.topic, sequence, oldest_open });
     let mut counts = subscription.counts;
     subscription.expired_reported = subscription.expired_reported.max(counts.expired + unseen.expired);
@@ -154,7 +157,8 @@ impl QueueState {
 
 impl Engine {
     /// Blocks on the disk. If that fails, the estimate stays.
-    fn exact(&self, (mut view, on_disk): Estimate) -> SubscriptionView {
+    fn exact(&self, estimate: Estimate) -> SubscriptionView {
+        let (mut view, on_disk) = estimate;
         if let Some(OldestOnDisk { topic, sequence, oldest_open }) = on_disk
             && let Ok(Some(message)) = self.fetch_from(topic, sequence)
         {
@@ -163,7 +167,7 @@ impl Engine {
         view
     }
 
-    fn exact_topic(&self, (view, subscriptions): (TopicView, Vec<Estimate>)) -> TopicView {
+    fn exact_topic(&self, view: TopicView, subscriptions: Vec<Estimate>) -> TopicView {
         TopicView {
             subscriptions: subscriptions.into_iter().map(|subscription| self.exact(subscription)).collect(),
             ..view
@@ -188,7 +192,7 @@ impl Engine {
                 from = id + 1;
             }
         }
-        views.into_iter().map(|view| self.exact_topic(view)).collect()
+        views.into_iter().map(|(view, estimates)| self.exact_topic(view, estimates)).collect()
     }
 
     /// The subscriptions that carry a note from the API, each with its note.
@@ -213,7 +217,8 @@ impl Engine {
         let id = state.topic_id(tenant, name)?;
         let view = state.view(id, now);
         drop(state);
-        view.map(|view| self.exact_topic(view)).ok_or_else(|| QueueError::NoTopic(name.to_string()))
+        view.map(|(view, estimates)| self.exact_topic(view, estimates))
+            .ok_or_else(|| QueueError::NoTopic(name.to_string()))
     }
 
     /// Creates a topic with these settings, or applies them to the existing one.

@@ -197,7 +197,7 @@ impl Engine {
         }
         let dir = &shared.parts_dir;
         if let Err(error) = shared.disk.sync_dir(dir) {
-            for result in results.iter() {
+            for result in &results {
                 self.remove_begun(&result.begun);
             }
             return Err(QueueError::disk("sync", dir)(error));
@@ -210,7 +210,7 @@ impl Engine {
             let subscriptions =
                 state.topics.get(&topic).into_iter().flat_map(|topic| topic.subscriptions.values().copied());
             // Messages that waited for dropped ones may be due.
-            let woken: Vec<u32> = subscriptions.filter(|_| is_dropping).collect();
+            let woken: Vec<u32> = if is_dropping { subscriptions.collect() } else { Vec::new() };
             let remains = std::mem::take(&mut state.remains);
             drop(state);
             drop(remains);
@@ -341,7 +341,7 @@ impl Engine {
         let disk = self.shared.disk.as_ref();
         for Garbage { path, is_damaged } in garbage {
             let kept = self.shared.settings.dir.join("damaged");
-            let name = path.file_name().map(|name| kept.join(name)).filter(|_| is_damaged);
+            let name = if is_damaged { path.file_name().map(|name| kept.join(name)) } else { None };
             match name {
                 Some(name) => {
                     let moved = disk.create_dir_all(&kept).and_then(|()| disk.rename(&path, &name));

@@ -71,17 +71,16 @@ impl CompactionInput<'_> {
         let first = self.topic.recent.front().map_or(self.sealed_to, Message::sequence).min(self.sealed_to);
         let cursor = self.cursor();
         let open = self.open_within(first..=self.sealed_to);
-        let mut is_needed = |message: &&Message| {
+        let mut messages = Vec::new();
+        for message in self.topic.recent.iter().take_while(|message| message.sequence() <= self.sealed_to) {
             let sequence = message.sequence();
-            let is_replayable = || excess == 0 && self.is_replayable(message.published_at());
-            if open.contains(&sequence) || (!message.is_expired(self.now) && (sequence >= cursor || is_replayable())) {
-                return true;
+            let is_reachable = sequence >= cursor || (excess == 0 && self.is_replayable(message.published_at()));
+            if open.contains(&sequence) || (!message.is_expired(self.now) && is_reachable) {
+                messages.push(message.clone());
+            } else {
+                excess = excess.saturating_sub(message.bytes().len() as u64);
             }
-            excess = excess.saturating_sub(message.bytes().len() as u64);
-            false
-        };
-        let sealed = self.topic.recent.iter().take_while(|message| message.sequence() <= self.sealed_to);
-        let messages = sealed.filter(|message| is_needed(message)).cloned().collect();
+        }
         (jobs, messages)
     }
 
@@ -165,8 +164,6 @@ impl CompactionInput<'_> {
         if expired_count == 0 || part.has_damage() {
             return 0;
         }
-        let of_group =
-            |group: &Group| u64::from(group.bytes) * group.expiries.past(self.now) / u64::from(group.count.max(1));
         // Leased, dead and redriven messages stay although they have expired, and must not cause one rewrite after the other.
         let open = self.subscriptions.iter().flat_map(|of| of.open_within(part.first()..=part.last()));
         let staying: BTreeSet<u64> = open
@@ -174,13 +171,20 @@ impl CompactionInput<'_> {
             .map(|(sequence, _)| sequence)
             .collect();
         let freed_count = expired_count.saturating_sub(staying.len() as u64);
-        let bytes = part.groups.iter().map(of_group).sum::<u64>().saturating_mul(freed_count) / expired_count;
+        let bytes =
+            part.groups.iter().map(|group| self.expired_group_bytes(group)).sum::<u64>().saturating_mul(freed_count)
+                / expired_count;
         let worthwhile_bytes = match (is_over || self.is_short_of_space, part.bytes() < SMALL_PART_BYTES) {
             (true, true) => 0,
             (true, false) => part.bytes() / EXPIRED_SHARE,
             (false, _) => part.bytes() / 2,
         };
         if bytes >= worthwhile_bytes { bytes } else { 0 }
+    }
+
+    /// Estimates a group's expired bytes, assuming messages of equal size.
+    fn expired_group_bytes(&self, group: &Group) -> u64 {
+        u64::from(group.bytes) * group.expiries.past(self.now) / u64::from(group.count.max(1))
     }
 }
 

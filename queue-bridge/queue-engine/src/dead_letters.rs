@@ -101,9 +101,7 @@ impl Engine {
         let again = |open: OpenMessage| {
             redriven.count += 1;
             redriven.without_ttl += usize::from(open.expires.is_some());
-            // Messages with a key go one after the other, the lowest sequence first.
-            let state = if open.key == 0 { OpenState::Waiting } else { OpenState::Blocked };
-            Some(OpenMessage { state, due: AT_ONCE, attempts: 0, expires: None, error: "".into(), ..open })
+            Some(reset_for_redrive(open))
         };
         self.change_dead(of, which, again, done)?;
         Ok(redriven)
@@ -184,4 +182,11 @@ impl Engine {
             }
         }
     }
+}
+
+/// Makes a dead letter deliverable at once, without its attempts, expiry time and error.
+fn reset_for_redrive(open: OpenMessage) -> OpenMessage {
+    // Messages with a key go one after the other, the lowest sequence first.
+    let state = if open.key == 0 { OpenState::Waiting } else { OpenState::Blocked };
+    OpenMessage { state, due: AT_ONCE, attempts: 0, expires: None, error: "".into(), ..open }
 }

@@ -164,11 +164,15 @@ impl Chunk {
     pub(crate) fn read(reader: &mut Reader<'_>) -> Option<Chunk> {
         let first = reader.u64().filter(|first| first.is_multiple_of(CHUNK_SEQUENCES))?;
         let bits = reader.array()?;
-        let mut earliest = || Some(Earliest { steady: Timestamp(reader.i64()?), wall: Timestamp(reader.i64()?) });
-        let due = earliest()?;
-        let expires = earliest()?;
+        let due = read_earliest(reader)?;
+        let expires = read_earliest(reader)?;
         Some(Chunk { first, bits, due, expires, review_from: reader.u64()? })
     }
+}
+
+/// Reads a time on the steady clock, then one on the wall clock.
+fn read_earliest(reader: &mut Reader<'_>) -> Option<Earliest> {
+    Some(Earliest { steady: Timestamp(reader.i64()?), wall: Timestamp(reader.i64()?) })
 }
 
 impl DeferredMessages {

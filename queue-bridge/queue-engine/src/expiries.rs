@@ -42,14 +42,16 @@ pub(crate) fn ttl_precision(ttl: Duration) -> u8 {
 
 /// The moment from which a message that expires at `until` counts as expired.
 pub(crate) fn rounded(until: Moment, precision: u8) -> Moment {
-    let round = |at: Timestamp| {
-        let below_step = (1_i64 << precision.min(62)) - 1;
-        Timestamp(at.0.saturating_add(below_step) & !below_step).max(at)
-    };
     match until {
-        Moment::Steady(at) => Moment::Steady(round(at)),
-        Moment::Wall(at) => Moment::Wall(round(at)),
+        Moment::Steady(at) => Moment::Steady(round_up(precision, at)),
+        Moment::Wall(at) => Moment::Wall(round_up(precision, at)),
     }
+}
+
+/// Rounds up to a multiple of `2^precision` nanoseconds.
+fn round_up(precision: u8, at: Timestamp) -> Timestamp {
+    let below_step = (1_i64 << precision.min(62)) - 1;
+    Timestamp(at.0.saturating_add(below_step) & !below_step).max(at)
 }
 
 impl Expiries {
@@ -59,7 +61,7 @@ impl Expiries {
     }
 
     pub(crate) fn absorb(&mut self, other: &Expiries) {
-        for (until, count) in other.0.iter() {
+        for (until, count) in &other.0 {
             self.put(*until, *count);
         }
     }

@@ -27,12 +27,7 @@ impl Engine {
             let (found, next) = {
                 let state = self.shared.lock();
                 let mut examined = state.subscriptions.range(maintenance.expiry_from..);
-                let has_expired = |of: &crate::subscription::Subscription| {
-                    !of.expired(now, 1).is_empty()
-                        || !of.excess_dead(now, 1).is_empty()
-                        || Cause::ALL.into_iter().any(|cause| of.deferred(cause).first_expired(now).is_some())
-                };
-                let found = examined.by_ref().take(EXAMINED_AT_ONCE).filter(|(_, of)| has_expired(of));
+                let found = examined.by_ref().take(EXAMINED_AT_ONCE).filter(|(_, of)| has_expired(now, of));
                 let found: Vec<u32> = found.map(|(id, _)| *id).collect();
                 (found, examined.next().map(|(id, _)| *id))
             };
@@ -155,4 +150,11 @@ impl Engine {
         }
         Ok(count)
     }
+}
+
+/// Whether a subscription has expired messages or excess dead letters.
+fn has_expired(now: Now, subscription: &crate::subscription::Subscription) -> bool {
+    !subscription.expired(now, 1).is_empty()
+        || !subscription.excess_dead(now, 1).is_empty()
+        || Cause::ALL.into_iter().any(|cause| subscription.deferred(cause).first_expired(now).is_some())
 }

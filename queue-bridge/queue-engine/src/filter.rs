@@ -148,15 +148,21 @@ fn write_list(out: &mut Vec<u8>, kind: u8, filters: &[Filter]) {
 }
 
 fn attribute<'m>(message: &'m Message, headers: &Texts<'m>, name: &str) -> Option<&'m [u8]> {
-    let find =
-        |is_meant: &dyn Fn(&str) -> bool| headers.iter().find(|(other, _)| is_meant(other)).map(|(_, text)| *text);
-    let of_event = |other: &str| {
-        let rest = other.get(..3).filter(|prefix| prefix.eq_ignore_ascii_case("ce-")).and_then(|_| other.get(3..));
-        rest.is_some_and(|rest| rest.eq_ignore_ascii_case(name))
-    };
     match name {
         "id" => Some(message.id().as_bytes()),
         "datacontenttype" => Some(message.content_type().as_bytes()),
-        name => find(&of_event).or_else(|| find(&|other| other.eq_ignore_ascii_case(name))),
+        name => find_header(headers, &|header| is_event_header(name, header))
+            .or_else(|| find_header(headers, &|other| other.eq_ignore_ascii_case(name))),
     }
+}
+
+/// Returns the value of the first header whose name satisfies the predicate.
+fn find_header<'m>(headers: &Texts<'m>, is_meant: &dyn Fn(&str) -> bool) -> Option<&'m [u8]> {
+    headers.iter().find(|(other, _)| is_meant(other)).map(|(_, text)| *text)
+}
+
+/// Whether `header` is `ce-` followed by the attribute's name, ignoring case.
+fn is_event_header(name: &str, header: &str) -> bool {
+    let rest = header.get(..3).filter(|prefix| prefix.eq_ignore_ascii_case("ce-")).and_then(|_| header.get(3..));
+    rest.is_some_and(|rest| rest.eq_ignore_ascii_case(name))
 }

@@ -55,9 +55,10 @@ impl KnownIds {
     pub(crate) fn prune(&mut self, now: Timestamp, kept_max: usize, count_max: usize) -> bool {
         let oldest_kept = now.saturating_sub(IDS_WINDOW);
         for _ in 0..count_max {
-            let is_over = |(at, _): &mut (Timestamp, u128)| *at <= oldest_kept;
             let is_full = self.in_order.len() > kept_max;
-            let Some((at, id)) = self.in_order.pop_front_if(|oldest| is_full || is_over(oldest)) else { return true };
+            let Some((at, id)) = self.in_order.pop_front_if(|(at, _)| is_full || *at <= oldest_kept) else {
+                return true;
+            };
             self.pruned += 1;
             // A key that was used again since is remembered for its later use.
             if self.by_id.get(&id).is_some_and(|known| known.at == at) {

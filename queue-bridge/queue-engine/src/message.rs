@@ -397,7 +397,8 @@ impl Message {
         let mut headers = Vec::with_capacity(count.min(HEADERS_MAX));
         for _ in 0..count {
             let name_length = usize::from(reader.u16()?);
-            let (tag, _) = (reader.u8()?, reader.u8()?);
+            let tag = reader.u8()?;
+            let _reserved = reader.u8()?;
             let length = usize::try_from(reader.u32()?).ok()?;
             let name = std::str::from_utf8(reader.take(name_length)?).ok()?;
             headers.push((name, tag, reader.take(length)?));
@@ -408,12 +409,7 @@ impl Message {
     /// Names and values, in order.
     pub fn headers(&self) -> Vec<(String, HeaderValue)> {
         let (headers, _) = self.walk().unwrap_or_default();
-        let value = |tag: u8, bytes: &[u8]| match tag {
-            0 => HeaderValue::Text(String::from_utf8_lossy(bytes).into_owned()),
-            1 => HeaderValue::Bytes(bytes.to_vec()),
-            tag => HeaderValue::Amqp { tag, bytes: bytes.to_vec() },
-        };
-        headers.into_iter().map(|(name, tag, bytes)| (name.to_owned(), value(tag, bytes))).collect()
+        headers.into_iter().map(|(name, tag, bytes)| (name.to_owned(), decode_header_value(tag, bytes))).collect()
     }
 
     /// Names and bytes of the headers that are texts, in order, and the length of everything before the payload.
@@ -450,5 +446,14 @@ impl Message {
     pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
         let source = self.header(SOURCE).unwrap_or_default();
         self.is_id_idempotent().then(|| Fingerprint::new(source, self.id(), &self.payload()))
+    }
+}
+
+/// Decodes a stored header value by its type tag.
+fn decode_header_value(tag: u8, bytes: &[u8]) -> HeaderValue {
+    match tag {
+        0 => HeaderValue::Text(String::from_utf8_lossy(bytes).into_owned()),
+        1 => HeaderValue::Bytes(bytes.to_vec()),
+        tag => HeaderValue::Amqp { tag, bytes: bytes.to_vec() },
     }
 }

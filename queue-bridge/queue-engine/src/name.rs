@@ -20,9 +20,8 @@ impl FromStr for Name {
     type Err = QueueError;
 
     fn from_str(text: &str) -> Result<Name, QueueError> {
-        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
         let begins_well = text.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric());
-        if begins_well && text.len() <= NAME_BYTES_MAX && text.bytes().all(is_allowed) {
+        if begins_well && text.len() <= NAME_BYTES_MAX && text.bytes().all(is_name_byte) {
             return Ok(Name(text.into()));
         }
         let shown: String = text.chars().take(40).collect();
@@ -31,6 +30,11 @@ impl FromStr for Name {
              `.`, `_` and `-`, beginning with a letter or digit"
         )))
     }
+}
+
+/// Whether the name of a topic or subscription may contain this byte.
+fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
 }
 
 impl fmt::Display for Name {

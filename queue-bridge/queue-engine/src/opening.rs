@@ -166,7 +166,7 @@ fn compare_parts(state: &QueueState, disk: &dyn Disk, dir: &Path) -> Result<Vec<
         let path = part.path(dir);
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         if files.get(name.as_str()).is_none_or(|bytes| *bytes < part.bytes()) {
-            for group in part.groups.iter() {
+            for group in &part.groups {
                 group.is_damaged.store(true, Ordering::Relaxed);
             }
             damaged.push(name.clone());

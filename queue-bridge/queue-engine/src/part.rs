@@ -96,7 +96,7 @@ impl Group {
 impl Part {
     pub(crate) fn new(id: u64, topic: u32, ends_at: Timestamp, groups: Vec<Group>) -> Part {
         let mut expiries = Expiries::default();
-        for group in groups.iter() {
+        for group in &groups {
             expiries.absorb(&group.expiries);
         }
         let count = groups.iter().map(|group| u64::from(group.count)).sum();
@@ -228,7 +228,7 @@ impl PartWriter {
         self.file.write_all_at(&mut slices, self.written_bytes).map_err(QueueError::disk("write", &self.path))?;
         let bytes = length + length_u32(GROUP_HEADER_BYTES);
         let mut expiries = Expiries::default();
-        for message in waiting.iter() {
+        for message in &waiting {
             message.count_into(&mut expiries);
         }
         self.groups.push(Group {
@@ -252,7 +252,7 @@ impl PartWriter {
         self.end_group()?;
         self.file.sync_data().map_err(QueueError::disk("sync", &self.path))?;
         let mut bytes = Vec::new();
-        for group in self.groups.iter() {
+        for group in &self.groups {
             group.read(self.file.as_ref(), &self.path, &mut bytes)?;
         }
         Ok(Part::new(self.id, self.topic, self.ends_at, self.groups))

@@ -84,7 +84,7 @@ impl Engine {
         let id = self.shared.topic_for(&mut state, tenant, topic, now.wall)?;
         self.shared.check_space(&mut state, id, bytes)?;
         let target = state.topics.get(&id).ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
-        let plan = plan((id, target), encoded, verdicts, fingerprints, now.steady);
+        let plan = plan(id, target, encoded, verdicts, fingerprints, now.steady);
         self.shared.store(&mut state, id, plan, done)
     }
 }
@@ -99,7 +99,8 @@ fn check(message: &NewMessage, now: Now) -> Result<u64, QueueError> {
 /// Gives new messages their sequences, and finds those that are there already. `fingerprints` are those of the encoded messages
 /// that have one, with their index among the encoded.
 fn plan(
-    (id, topic): (u32, &Topic),
+    id: u32,
+    topic: &Topic,
     encoded: EncodedMessages,
     mut verdicts: Verdicts,
     fingerprints: Vec<(usize, Fingerprint)>,
@@ -110,7 +111,8 @@ fn plan(
     let mut old_ids = Vec::new();
     let mut fingerprints = fingerprints.into_iter().peekable();
     let mut of_this_publish = BTreeMap::new();
-    let decide = |(index, verdict): (usize, &mut Result<PublishOutcome, QueueError>)| {
+    let accepted = verdicts.iter_mut().filter(|verdict| verdict.is_ok());
+    let assigned = accepted.enumerate().map(|(index, verdict)| {
         let sequence = sequences.end;
         if let Some((_, new)) = fingerprints.next_if(|(at, _)| *at == index) {
             let earlier = of_this_publish.get(&new.id).copied();
@@ -133,8 +135,8 @@ fn plan(
         sequences.end += 1;
         *verdict = Ok(PublishOutcome { sequence, is_duplicate: false });
         Some(sequence)
-    };
-    let messages = encoded.position(id, verdicts.iter_mut().filter(|verdict| verdict.is_ok()).enumerate().map(decide));
+    });
+    let messages = encoded.position(id, assigned);
     Plan { verdicts, sequences, new_ids, old_ids, messages }
 }
 
@@ -226,16 +228,22 @@ impl EngineShared {
         if !has_log || !has_memory || !self.reserve(recent_bytes) {
             return Err(QueueError::Busy);
         }
-        let full = |used_bytes, limit_bytes, key| Err(QueueError::Full { used_bytes, limit_bytes, key });
         let used_bytes = self.stored_bytes.load(Ordering::Relaxed) + recent_bytes;
         if !fits(used_bytes, self.settings.storage_bytes_max, |topic| topic.stored_bytes + topic.recent_bytes) {
-            return full(used_bytes, self.settings.storage_bytes_max, "queue.storage");
+            return Err(QueueError::Full {
+                used_bytes,
+                limit_bytes: self.settings.storage_bytes_max,
+                key: "queue.storage",
+            });
         }
         let used_bytes = topic.stored_bytes + topic.recent_bytes + bytes;
-        match topic.settings.bytes_max.filter(|_| topic.settings.overflow == Overflow::Refuse) {
+        let limit = if topic.settings.overflow == Overflow::Refuse { topic.settings.bytes_max } else { None };
+        match limit {
             // Waiting would never help.
             Some(limit_bytes) if bytes > limit_bytes => Err(QueueError::TooLarge { bytes, limit_bytes }),
-            Some(most) if used_bytes > most => full(used_bytes, most, "bytes_max of the topic"),
+            Some(limit_bytes) if used_bytes > limit_bytes => {
+                Err(QueueError::Full { used_bytes, limit_bytes, key: "bytes_max of the topic" })
+            }
             Some(_) | None => Ok(()),
         }
     }
@@ -270,7 +278,7 @@ impl EngineShared {
                 }
             };
             if outcome.is_ok() && count > 0 {
-                for subscription in subscriptions.iter() {
+                for subscription in &subscriptions {
                     (owner.on_ready)(*subscription);
                 }
             }
@@ -299,13 +307,13 @@ impl EngineShared {
             return Ok(());
         }
         let state = self.lock();
-        let is_known = |(id, sequence): &(u128, u64)| {
-            let topic = state.topics.get(&topic);
-            topic.is_none_or(|topic| {
-                topic.ids.find(*id, Timestamp::MIN).is_some_and(|known| known.sequence == *sequence)
-            })
-        };
-        if ids.iter().all(is_known) { Ok(()) } else { Err(QueueError::OutcomeUnknown(wal::WalError::ReadOnly)) }
+        let Some(topic) = state.topics.get(&topic) else { return Ok(()) };
+        for (id, sequence) in ids {
+            if topic.ids.find(*id, Timestamp::MIN).is_none_or(|known| known.sequence != *sequence) {
+                return Err(QueueError::OutcomeUnknown(wal::WalError::ReadOnly));
+            }
+        }
+        Ok(())
     }
 
     /// Forgets messages whose entry was not written.
@@ -318,7 +326,7 @@ impl EngineShared {
         let mut bytes = Vec::new();
         topic.restated(undo.topic).write(&mut bytes);
         state.unwritten.insert(undo.entry, bytes.into());
-        for known in undo.ids.iter() {
+        for known in &undo.ids {
             topic.ids.undo(known.fingerprint.id, known.sequence);
         }
         topic.counts.published -= undo.sequences.end - undo.sequences.start;

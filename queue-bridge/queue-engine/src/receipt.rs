@@ -46,19 +46,21 @@ impl FromStr for Receipt {
     type Err = QueueError;
 
     fn from_str(text: &str) -> Result<Receipt, QueueError> {
-        let parse = || {
-            let (counters, run_id) = text.split_once('.').unwrap_or((text, "0"));
-            let run_id = u64::from_str_radix(run_id, 16).ok()?;
-            let mut numbers = counters.split('-');
-            let subscription = u32::from_str_radix(numbers.next()?, 16).ok()?;
-            let sequence = u64::from_str_radix(numbers.next()?, 16).ok()?;
-            let delivery = u32::from_str_radix(numbers.next()?, 16).ok()?;
-            let epoch = numbers.next().map_or(Some(0), |epoch| u32::from_str_radix(epoch, 16).ok())?;
-            numbers.next().is_none().then_some(Receipt { subscription, sequence, delivery, epoch, run_id })
-        };
-        parse().ok_or_else(|| {
+        parse_receipt(text).ok_or_else(|| {
             let shown: String = text.chars().take(60).collect();
             QueueError::Invalid(format!("{shown:?} is not a receipt; a pull returns one with each message"))
         })
     }
+}
+
+/// Parses the hexadecimal fields of a receipt. The epoch and run ID default to zero.
+fn parse_receipt(text: &str) -> Option<Receipt> {
+    let (counters, run_id) = text.split_once('.').unwrap_or((text, "0"));
+    let run_id = u64::from_str_radix(run_id, 16).ok()?;
+    let mut numbers = counters.split('-');
+    let subscription = u32::from_str_radix(numbers.next()?, 16).ok()?;
+    let sequence = u64::from_str_radix(numbers.next()?, 16).ok()?;
+    let delivery = u32::from_str_radix(numbers.next()?, 16).ok()?;
+    let epoch = numbers.next().map_or(Some(0), |epoch| u32::from_str_radix(epoch, 16).ok())?;
+    numbers.next().is_none().then_some(Receipt { subscription, sequence, delivery, epoch, run_id })
 }

@@ -106,18 +106,17 @@ impl SubscriptionSettings {
     /// # Errors
     /// [`QueueError::Invalid`], naming the setting and its limits.
     pub fn check(&self) -> Result<(), QueueError> {
-        let refused = |text: &str| Err(QueueError::Invalid(text.to_owned()));
         if self.attempts_max == 0 {
-            return refused("at least one attempt is needed");
+            return refuse("at least one attempt is needed");
         }
         if self.lease.is_zero() || self.lease > LEASE_MAX {
-            return refused("a lease must be between 1 ms and 12 hours");
+            return refuse("a lease must be between 1 ms and 12 hours");
         }
         if self.backoff_min > self.backoff_max || self.backoff_max > LEASE_MAX * 2 {
-            return refused("the minimum backoff must not exceed the maximum, which must be at most one day");
+            return refuse("the minimum backoff must not exceed the maximum, which must be at most one day");
         }
         if self.note.len() > NOTE_BYTES_MAX {
-            return refused("the settings of this subscription are too long");
+            return refuse("the settings of this subscription are too long");
         }
         self.filter.as_ref().map_or(Ok(()), Filter::check)
     }
@@ -136,4 +135,9 @@ impl SubscriptionSettings {
         let share = u32::try_from(lot % 200).unwrap_or(0);
         pause.saturating_sub(pause / 1000 * share)
     }
+}
+
+/// Fails the validation with this reason.
+fn refuse(text: &str) -> Result<(), QueueError> {
+    Err(QueueError::Invalid(text.to_owned()))
 }

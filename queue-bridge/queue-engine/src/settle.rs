@@ -84,7 +84,7 @@ impl Engine {
         done: WhenDurable,
     ) -> Result<Vec<SettleOutcome>, QueueError> {
         let now = self.shared.now();
-        for (_, action) in actions.iter() {
+        for (_, action) in &actions {
             action.check()?;
         }
         let mut state = self.shared.lock();
@@ -136,14 +136,18 @@ impl Engine {
 /// Tells whether this queue may have made a delivery. A restored copy knows the start that it was copied from, but
 /// not the deliveries that the original made afterwards.
 fn is_own(state: &QueueState, receipt: Receipt) -> bool {
-    let was_made = |of: &Subscription| match of.get(receipt.sequence) {
-        _ if receipt.epoch != of.epoch => receipt.epoch < of.epoch,
+    state.run_ids.iter().rev().any(|id| *id == receipt.run_id)
+        && state.subscriptions.get(&receipt.subscription).is_none_or(|subscription| was_issued(receipt, subscription))
+}
+
+/// Whether the subscription can have made the delivery that a receipt names.
+fn was_issued(receipt: Receipt, subscription: &Subscription) -> bool {
+    match subscription.get(receipt.sequence) {
+        _ if receipt.epoch != subscription.epoch => receipt.epoch < subscription.epoch,
         Some(open) if open.deliveries == receipt.delivery => open.run_id == receipt.run_id,
         Some(open) => receipt.delivery < open.deliveries,
-        None => receipt.sequence < of.next,
-    };
-    state.run_ids.iter().rev().any(|id| *id == receipt.run_id)
-        && state.subscriptions.get(&receipt.subscription).is_none_or(was_made)
+        None => receipt.sequence < subscription.next,
+    }
 }
 
 /// Applies an action; `false` if the receipt is not that of the message's current lease.
@@ -151,9 +155,11 @@ fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: 
     let Receipt { sequence, delivery, epoch, run_id, .. } = receipt;
     let Some(subscription) = changes.subscription() else { return false };
     let open = if subscription.epoch == epoch { subscription.get(sequence) } else { None };
-    let is_current =
-        |open: &&OpenMessage| open.state == OpenState::Leased && (open.deliveries, open.run_id) == (delivery, run_id);
-    let Some(open) = open.filter(is_current).cloned() else { return false };
+    let Some(open) = open else { return false };
+    if open.state != OpenState::Leased || open.deliveries != delivery || open.run_id != run_id {
+        return false;
+    }
+    let open = open.clone();
     let key = open.key;
     let settings = &subscription.settings;
     let next = match action {

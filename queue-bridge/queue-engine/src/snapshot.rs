@@ -25,7 +25,7 @@ pub(crate) fn body(shared: &EngineShared, bytes_max: u64) -> Vec<u8> {
     body.piece(|state, take| {
         take(Edit::Ids { topic: state.next_topic, subscription: state.next_subscription, part: state.next_part });
         take(Edit::Clocks(shared.now().stored()));
-        for id in state.run_ids.iter() {
+        for id in &state.run_ids {
             take(Edit::Run { id: *id });
         }
     });
@@ -81,7 +81,9 @@ impl Body<'_> {
                     // The cursor before the messages: what is handed out meanwhile is found open behind it.
                     if open_from == 0 || *id != from {
                         open_from = 0;
-                        subscription.restated(*id).for_each(&mut *take);
+                        for change in subscription.restated(*id) {
+                            take(change);
+                        }
                     }
                     for (sequence, message) in subscription.open_from(open_from) {
                         if count >= EXAMINED_AT_ONCE {

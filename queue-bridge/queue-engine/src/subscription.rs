@@ -222,9 +222,13 @@ impl Subscription {
     /// Messages leased to consumers. Those with an expired lease wait for the next pull, though they are still marked
     /// as leased.
     pub(crate) fn leased_count(&self, now: Now) -> usize {
-        let is_leased = |sequence: &u64| self.get(*sequence).is_some_and(|open| open.state == OpenState::Leased);
-        let ended = past(&self.alive.due, now).filter(|(_, sequence)| is_leased(sequence)).count();
+        let ended = past(&self.alive.due, now).filter(|(_, sequence)| self.is_marked_leased(*sequence)).count();
         self.alive.leased - ended
+    }
+
+    /// Whether a message is marked as leased, even if its lease has ended.
+    fn is_marked_leased(&self, sequence: u64) -> bool {
+        self.get(sequence).is_some_and(|open| open.state == OpenState::Leased)
     }
 
     /// Records the state of a message.
@@ -301,11 +305,17 @@ impl Subscription {
 
     /// Up to `count_max` expired messages that are not leased.
     pub(crate) fn expired(&self, now: Now, count_max: usize) -> Vec<u64> {
-        let is_free = |sequence: &u64| {
-            let open = self.alive.messages.get(sequence);
-            open.is_some_and(|open| open.state != OpenState::Leased || open.due().is_past(now))
-        };
-        past(&self.alive.expiring, now).map(|(_, sequence)| sequence).filter(is_free).take(count_max).collect()
+        past(&self.alive.expiring, now)
+            .map(|(_, sequence)| sequence)
+            .filter(|sequence| self.is_unleased(now, *sequence))
+            .take(count_max)
+            .collect()
+    }
+
+    /// Whether a message is open and has no running lease.
+    fn is_unleased(&self, now: Now, sequence: u64) -> bool {
+        let open = self.alive.messages.get(&sequence);
+        open.is_some_and(|open| open.state != OpenState::Leased || open.due().is_past(now))
     }
 
     /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.

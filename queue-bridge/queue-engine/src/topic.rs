@@ -112,9 +112,9 @@ impl Topic {
         let behind = self.parts.range(sequence.saturating_add(1)..);
         for (_, part) in before.into_iter().chain(behind) {
             let from = part.group_at(sequence);
-            let whole =
-                |index: &usize| part.groups.get(*index).is_some_and(|group| !group.is_damaged.load(Ordering::Relaxed));
-            if let Some(index) = (from..part.groups.len()).find(whole) {
+            if let Some(index) = (from..part.groups.len()).find(|index: &usize| {
+                part.groups.get(*index).is_some_and(|group| !group.is_damaged.load(Ordering::Relaxed))
+            }) {
                 return MessageLocation::Stored(part.clone(), index);
             }
         }

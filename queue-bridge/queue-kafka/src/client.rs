@@ -79,9 +79,10 @@ impl Broker for Kafka {
 
     fn check(&self, message: &NewMessage) -> Result<(), BackendError> {
         // librdkafka would read such a name back as a shorter one.
-        match message.headers.iter().any(|(name, _)| name.contains('\0')) {
-            true => Err(QueueError::Invalid("a header name contains a null character".to_owned()).into()),
-            false => Ok(()),
+        if message.headers.iter().any(|(name, _)| name.contains('\0')) {
+            Err(QueueError::Invalid("a header name contains a null character".to_owned()).into())
+        } else {
+            Ok(())
         }
     }
 

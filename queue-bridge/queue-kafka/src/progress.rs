@@ -35,21 +35,11 @@ pub(crate) enum FetchAction {
 impl Progress {
     /// Resumes from a commit. Metadata that another client wrote is ignored.
     pub(crate) fn resume(offset: Option<i64>, metadata: &str) -> Progress {
-        let ranges = |mut end: i64| {
-            let mut words = metadata.strip_prefix(PREFIX)?.split(' ');
-            // The lengths are relative to the offset that they were written with. If a tool has moved the offset and
-            // kept the metadata, they would skip messages that were never settled.
-            words.next().filter(|word| word.parse() == Ok(end))?;
-            words
-                .map(|pair| {
-                    let (open, settled) = pair.split_once('.')?;
-                    let start = end.checked_add_unsigned(u64::from_str_radix(open, 16).ok()?)?;
-                    end = start.checked_add_unsigned(u64::from_str_radix(settled, 16).ok()?)?;
-                    Some(start..end)
-                })
-                .collect()
-        };
-        Progress { next: offset, open: BTreeSet::new(), settled_ahead: offset.and_then(ranges).unwrap_or_default() }
+        Progress {
+            next: offset,
+            open: BTreeSet::new(),
+            settled_ahead: offset.and_then(|end| parse_settled_ranges(metadata, end)).unwrap_or_default(),
+        }
     }
 
     pub(crate) fn fetched(&mut self, offset: i64) -> FetchAction {
@@ -108,13 +98,29 @@ impl Progress {
     }
 
     /// Messages that have not been fetched, in a partition with these watermarks.
-    pub(crate) fn waiting(&self, (low, high): (i64, i64)) -> u64 {
+    pub(crate) fn waiting(&self, low: i64, high: i64) -> u64 {
         // Retention may have deleted records beyond the position, and those no longer count.
         let from = self.next.unwrap_or(low).max(low);
         let settled: i64 =
             self.settled_ahead.iter().map(|range| (range.end.min(high) - range.start.max(from)).max(0)).sum();
         u64::try_from(high - from - settled).unwrap_or(0)
     }
+}
+
+/// Decodes the ranges that are settled beyond the committed offset `end`.
+fn parse_settled_ranges(metadata: &str, mut end: i64) -> Option<VecDeque<Range<i64>>> {
+    let mut words = metadata.strip_prefix(PREFIX)?.split(' ');
+    // The lengths are relative to the offset that they were written with. If a tool has moved the offset and
+    // kept the metadata, they would skip messages that were never settled.
+    words.next().filter(|word| word.parse() == Ok(end))?;
+    words
+        .map(|pair| {
+            let (open, settled) = pair.split_once('.')?;
+            let start = end.checked_add_unsigned(u64::from_str_radix(open, 16).ok()?)?;
+            end = start.checked_add_unsigned(u64::from_str_radix(settled, 16).ok()?)?;
+            Some(start..end)
+        })
+        .collect()
 }
 
 #[cfg(test)]

@@ -89,8 +89,7 @@ impl KafkaSettings {
         all.extend(ca_file.map(|path| ("ssl.ca.location", path.display().to_string())));
         if let Some(user) = user {
             let (name, password) = user.split_once(':').ok_or(SettingsError::NoPassword)?;
-            let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
-            all.extend([("sasl.username", decoded(name)), ("sasl.password", decoded(password))]);
+            all.extend([("sasl.username", decode_credential(name)), ("sasl.password", decode_credential(password))]);
             // librdkafka has two names for this property.
             if !properties.contains_key("sasl.mechanisms") {
                 all.push(("sasl.mechanism", "SCRAM-SHA-512".to_owned()));
@@ -129,13 +128,22 @@ impl KafkaSettings {
     }
 }
 
+/// Decodes the user name or password of a URL.
+fn decode_credential(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
+}
+
 fn broker(address: &str) -> Option<(String, u16)> {
     let (host, port) = match address.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')) {
         Some((host, port)) => (host, port.parse().ok()?),
         None => (address, DEFAULT_PORT),
     };
-    let is_allowed = |sign: char| sign.is_ascii_alphanumeric() || "-._[]:".contains(sign);
-    (!host.is_empty() && host.chars().all(is_allowed)).then(|| (host.to_owned(), port))
+    (!host.is_empty() && host.chars().all(is_host_char)).then(|| (host.to_owned(), port))
+}
+
+/// Accepts the characters of host names and bracketed IPv6 addresses.
+fn is_host_char(sign: char) -> bool {
+    sign.is_ascii_alphanumeric() || "-._[]:".contains(sign)
 }
 
 #[cfg(test)]

@@ -140,7 +140,7 @@ impl Broker for RabbitMq {
     }
 
     async fn purge(&self, queue: &Queue) -> Result<(), BackendError> {
-        let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
+        let backlog = if queue.takes_backlog { queue.topic.as_deref().map(layout::unrouted) } else { None };
         for name in backlog.iter().chain([&queue.name]) {
             self.admin.run(async |connection| purge_queue(connection, name).await).await?;
         }

@@ -50,9 +50,12 @@ pub(crate) fn read_message(properties: &BasicProperties, routing_key: &str, payl
     let mut headers = read_headers(properties, routing_key);
     let message_id = properties.message_id().as_ref().map(ShortString::as_str).filter(|id| !id.is_empty());
     // Clients that use CloudEvents but not message ids set only the event's id.
-    let of_event = || headers.iter().find(|(name, _)| name == "ce-id")?.1.text();
     NewMessage {
-        id: message_id.or_else(of_event).filter(|id| id.len() <= FIELD_BYTES_MAX).unwrap_or_default().to_owned(),
+        id: message_id
+            .or_else(|| headers.iter().find(|(name, _)| name == "ce-id")?.1.text())
+            .filter(|id| id.len() <= FIELD_BYTES_MAX)
+            .unwrap_or_default()
+            .to_owned(),
         is_id_idempotent: false,
         ordering_key: take_ordering_key(&mut headers),
         content_type: properties.content_type().as_ref().map(|text| text.as_str().to_owned()).unwrap_or_default(),
@@ -95,11 +98,15 @@ fn read_headers(properties: &BasicProperties, routing_key: &str) -> Vec<(String,
 /// Takes the ordering key out of the headers of a message from the broker; an event keeps its `partitionkey`. A key that
 /// is too long is cut, which at worst orders more messages than it has to.
 fn take_ordering_key(headers: &mut Vec<(String, HeaderValue)>) -> Option<String> {
-    let text_of = |wanted: &str| attribute_text(headers.iter().find(|(name, _)| name == wanted)?.1.clone());
-    let mut key = text_of(ORDERING_KEY).or_else(|| text_of(PARTITION_KEY))?;
+    let mut key = find_header_text(headers, ORDERING_KEY).or_else(|| find_header_text(headers, PARTITION_KEY))?;
     key.truncate(key.floor_char_boundary(FIELD_BYTES_MAX));
     headers.retain(|(name, _)| name != ORDERING_KEY);
     Some(key)
+}
+
+/// Returns the first header with this name, as text.
+fn find_header_text(headers: &[(String, HeaderValue)], wanted: &str) -> Option<String> {
+    attribute_text(headers.iter().find(|(name, _)| name == wanted)?.1.clone())
 }
 
 /// When a message expires: the broker has milliseconds as a text, counted anew in each queue.
@@ -138,8 +145,6 @@ pub fn value_json(value: HeaderValue) -> Option<Value> {
 
 fn to_json(value: &AMQPValue, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
-    // Converted through text, so that the 32-bit float 1.1 stays 1.1 instead of its nearest 64-bit value.
-    let number = |text: String| Number::from_f64(text.parse().ok()?).map(Value::Number);
     match value {
         AMQPValue::Boolean(value) => Some((*value).into()),
         AMQPValue::ShortShortInt(value) => Some((*value).into()),
@@ -149,9 +154,9 @@ fn to_json(value: &AMQPValue, depth: usize) -> Option<Value> {
         AMQPValue::LongInt(value) => Some((*value).into()),
         AMQPValue::LongUInt(value) => Some((*value).into()),
         AMQPValue::LongLongInt(value) => Some((*value).into()),
-        AMQPValue::Float(value) => number(value.to_string()),
-        AMQPValue::Double(value) => number(value.to_string()),
-        AMQPValue::DecimalValue(value) => number(format!("{}e-{}", value.value, value.scale)),
+        AMQPValue::Float(value) => parse_json_number(&value.to_string()),
+        AMQPValue::Double(value) => parse_json_number(&value.to_string()),
+        AMQPValue::DecimalValue(value) => parse_json_number(&format!("{}e-{}", value.value, value.scale)),
         AMQPValue::Timestamp(seconds) => Some((*seconds).into()),
         AMQPValue::LongString(text) => std::str::from_utf8(text.as_bytes()).ok().map(Value::from),
         AMQPValue::FieldArray(values) => values.as_slice().iter().map(|value| to_json(value, depth)).collect(),
@@ -162,6 +167,13 @@ fn to_json(value: &AMQPValue, depth: usize) -> Option<Value> {
         AMQPValue::Void => Some(Value::Null),
         _ => None,
     }
+}
+
+/// Parses a decimal number; JSON has no form for NaN or infinity.
+///
+/// Converted through text, so that the 32-bit float 1.1 stays 1.1 instead of its nearest 64-bit value.
+fn parse_json_number(text: &str) -> Option<Value> {
+    Number::from_f64(text.parse().ok()?).map(Value::Number)
 }
 
 fn event_name(name: &str) -> String {
@@ -210,14 +222,14 @@ pub(crate) struct PropertySource<'m> {
 
 /// The properties of a message that goes to the broker.
 pub(crate) fn message_properties(message: PropertySource<'_>) -> BasicProperties {
-    let short = |text: &str| ShortString::truncated(text);
-    let mut properties = BasicProperties::default().with_delivery_mode(2).with_message_id(short(message.id));
+    let mut properties =
+        BasicProperties::default().with_delivery_mode(2).with_message_id(ShortString::truncated(message.id));
     if !message.content_type.is_empty() {
-        properties = properties.with_content_type(short(message.content_type));
+        properties = properties.with_content_type(ShortString::truncated(message.content_type));
     }
     let expiration = message.expires_in.map(|time| time.as_millis()).filter(|millis| *millis <= EXPIRATION_MS_MAX);
     if let Some(millis) = expiration {
-        properties = properties.with_expiration(short(&millis.to_string()));
+        properties = properties.with_expiration(ShortString::truncated(millis.to_string()));
     }
     let mut table = FieldTable::default();
     for (name, value) in message.headers {
@@ -236,11 +248,13 @@ pub(crate) fn message_properties(message: PropertySource<'_>) -> BasicProperties
             }
         }
         properties = match (name.as_str(), &value) {
-            (CORRELATION_ID, HeaderValue::Text(text)) => properties.with_correlation_id(short(text)),
-            (REPLY_TO, HeaderValue::Text(text)) => properties.with_reply_to(short(text)),
-            (KIND, HeaderValue::Text(text)) => properties.with_type(short(text)),
-            (APP_ID, HeaderValue::Text(text)) => properties.with_app_id(short(text)),
-            (CONTENT_ENCODING, HeaderValue::Text(text)) => properties.with_content_encoding(short(text)),
+            (CORRELATION_ID, HeaderValue::Text(text)) => properties.with_correlation_id(ShortString::truncated(text)),
+            (REPLY_TO, HeaderValue::Text(text)) => properties.with_reply_to(ShortString::truncated(text)),
+            (KIND, HeaderValue::Text(text)) => properties.with_type(ShortString::truncated(text)),
+            (APP_ID, HeaderValue::Text(text)) => properties.with_app_id(ShortString::truncated(text)),
+            (CONTENT_ENCODING, HeaderValue::Text(text)) => {
+                properties.with_content_encoding(ShortString::truncated(text))
+            }
             (_, _) => {
                 if let Ok(name) = ShortString::try_new(name)
                     && let Some(value) = restored(value)

@@ -57,8 +57,8 @@ impl Search {
         let Some(mut client) = self.client.take() else { return Ok(None) };
         let mut left = self.left;
         let before = self.found.take();
-        let search = move || {
-            for method in before.iter() {
+        let search = blocking(move || {
+            if let Some(method) = &before {
                 client.ack(method)?;
             }
             while left > 0 {
@@ -69,8 +69,8 @@ impl Search {
                 }
             }
             client.close().map(|()| None)
-        };
-        let Some((client, left, message, properties)) = blocking(search).await? else { return Ok(None) };
+        });
+        let Some((client, left, message, properties)) = search.await? else { return Ok(None) };
         self.client = Some(client);
         self.left = left;
         self.found = Some(message.method);

@@ -37,7 +37,7 @@ const STEPS: &[(&str, &str, &str, u16)] = &[
 
 /// Calls an operation, with its example unless `body` is given, and checks request and response against the document.
 #[track_caller]
-fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body: Option<&Value>, status: u16) {
+fn check(bridge: &Harness, document: &Value, method: &str, path: &str, body: Option<&Value>, status: u16) {
     let operation = &document["paths"][path][method];
     let location = format!("{method} {path}");
     let mut contents = operation["requestBody"]["content"].as_object().into_iter().flat_map(|content| content.values());
@@ -69,7 +69,7 @@ fn every_operation_responds_as_documented() {
         untried.extend(operations.as_object().unwrap().keys().map(|method| format!("{method} {path}")));
     }
     for (method, base, rest, status) in STEPS {
-        check(&bridge, &document, (method, &format!("{base}{rest}")), None, *status);
+        check(&bridge, &document, method, &format!("{base}{rest}"), None, *status);
         if *rest == "/settle" {
             // The receipts of the example are foreign, so the dead letter for the next steps is made here.
             bridge.publish(&[], "bad");
@@ -89,7 +89,7 @@ fn the_optional_parts_of_messages_and_subscriptions_are_described() {
     let bridge = Harness::new();
     let document = crate::openapi_document();
     let call = |method, base: &str, rest: &str, body: Value| {
-        check(&bridge, &document, (method, &format!("{base}{rest}")), Some(&body), 200);
+        check(&bridge, &document, method, &format!("{base}{rest}"), Some(&body), 200);
     };
     let filter = json!({ "not": { "any": [{ "exact": { "type": "a" } }, { "prefix": { "type": "b" } }] } });
     call(

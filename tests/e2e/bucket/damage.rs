@@ -60,7 +60,7 @@ mod suite_bucket {
         let rotten: Vec<String> = log_objects().into_iter().filter(|key| !sound.contains(key)).collect();
         send_logs(&b, &["later"]);
         stopped_cleanly(b);
-        for key in rotten.iter() {
+        for key in &rotten {
             rot(&fleet, key, 20);
         }
         let refused = fleet.run(&["data", "adopt", "b", "--bucket", &fleet.url(), "--data-dir", &dir(&fleet, "new")]);

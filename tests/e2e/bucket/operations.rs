@@ -18,7 +18,7 @@ mod suite_bucket {
         let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
         panels.retain(|query| query.row == BUCKET_ROW);
         assert!(panels.len() >= 4);
-        for query in panels.iter() {
+        for query in &panels {
             drop(evaluate(&Prometheus::at(process.web, Some("_self")), query));
         }
     }

@@ -75,7 +75,7 @@ fn check_lists_and_deletes(bucket: &Bucket) {
         (0..LISTED_KEYS).map(|number| format!("a{}{number}", ["/", "-"][number % 2])).collect();
     names.sort();
     let mut keys: Vec<Key> = names.iter().map(|name| key(&format!("many/{name}"))).collect();
-    for key in keys.iter() {
+    for key in &keys {
         bucket.wait(bucket.put(key, "four".into())).unwrap();
     }
     let listed = bucket.wait(bucket.list(&key("many"))).unwrap();

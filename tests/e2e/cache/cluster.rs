@@ -142,7 +142,7 @@ mod suite_redis {
             assert_eq!(client.hear(), key);
         }
         // A pipeline keeps its order, and a key that is repeated counts as on one server.
-        for line in [
+        for line in &[
             "set k:1 new",
             "mget k:1 none k:2",
             "exists k:1 k:2 k:1",
@@ -150,9 +150,7 @@ mod suite_redis {
             "del k:1 k:2 k:1",
             "get k:2",
             "unlink k:3 k:4",
-        ]
-        .iter()
-        {
+        ] {
             client.send(line);
         }
         let replies: Vec<String> = (0..10).map(|_| client.hear()).collect();

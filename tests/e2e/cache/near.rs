@@ -103,7 +103,7 @@ mod suite_redis {
         assert_eq!(cache.say("get page:other"), "");
         let known = gets(&mut control);
         let mut clients: Vec<RespClient> = (0..30).map(|_| cache.open()).collect();
-        for client in clients.iter_mut() {
+        for client in &mut clients {
             assert_eq!(client.say("ping"), "PONG");
         }
         server.freeze();

@@ -219,7 +219,7 @@ mod suite_redis {
         let mut setup = Setup::start();
         let mut clients = [(); 3].map(|()| setup.cache.open());
         // The multiplexed connections are open, and stay usable.
-        for client in clients.iter_mut() {
+        for client in &mut clients {
             check(client, "set a 1|get a", "OK|1");
         }
         assert_eq!(setup.direct.say("config set maxclients 1"), "OK");
@@ -382,7 +382,7 @@ mod suite_redis {
             }
             deaf_clients.push((deaf, vec!["get big"; depth].join("\r\n")));
         }
-        for (deaf, pipeline) in deaf_clients.iter_mut() {
+        for (deaf, pipeline) in &mut deaf_clients {
             deaf.send(pipeline);
         }
         for _ in 0..20 {

@@ -233,9 +233,10 @@ fn announced(endpoints: &Endpoints) {
     let mut held = Vec::new();
     for bytes in [16 << 20, 1 << 20, 64 << 10, 4 << 10, 256] {
         for at in [endpoints.cache_http, endpoints.queue].into_iter().cycle().take(32) {
-            let (path, token) = match at == endpoints.queue {
-                true => ("POST /api/v1/queue/topics/a/messages", &endpoints.queue_token),
-                false => ("PUT /v1/cache/a/1", &endpoints.cache_token),
+            let (path, token) = if at == endpoints.queue {
+                ("POST /api/v1/queue/topics/a/messages", &endpoints.queue_token)
+            } else {
+                ("PUT /v1/cache/a/1", &endpoints.cache_token)
             };
             let Ok(mut stream) = TcpStream::connect_timeout(&at, Duration::from_secs(1)) else { continue };
             let head = format!(

@@ -116,7 +116,7 @@ fn dead_letters(endpoints: &Endpoints) -> BTreeSet<usize> {
         let page = page.json().unwrap();
         let messages = page["dead_letters"].as_array().unwrap_or_else(|| panic!("{path}: {page}"));
         numbers.extend(messages.iter().filter_map(|message| usize::try_from(message["data"]["n"].as_u64()?).ok()));
-        from = page["next"].as_u64().filter(|_| !messages.is_empty());
+        from = if messages.is_empty() { None } else { page["next"].as_u64() };
     }
     numbers
 }

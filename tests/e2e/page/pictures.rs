@@ -1,6 +1,6 @@
 //! The pictures of the README, taken of the demo with a fixed seed. `cargo xtask pictures` keeps them; else they are only made.
 
-use super::{KEPT_PICTURES, run_browser, demo};
+use super::{KEPT_PICTURES, demo, run_browser};
 use crate::endings::stopped_cleanly;
 use std::fs;
 use std::path::PathBuf;

@@ -102,7 +102,8 @@ fn check(cluster: Cluster) {
         let begun = Instant::now();
         let plan = fleet.plan();
         for &fault in &plan {
-            let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
+            let confirmed = load.confirmed.lock().len();
+            let processed = load.processed.lock().len();
             println!("{:4} s: {confirmed} confirmed, {processed} processed; {fault:?}", begun.elapsed().as_secs());
             fleet.inject(fault, load);
             // Every second fault meets a fleet that has recovered, and so has messages in flight.
@@ -124,7 +125,8 @@ fn check(cluster: Cluster) {
             if view["depth"] == 0 { Ok(()) } else { Err(view) }
         });
         check_order(&load.processed.lock(), &dead);
-        let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
+        let confirmed = load.confirmed.lock().len();
+        let processed = load.processed.lock().len();
         println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
         assert!(dead.len() < confirmed / 20, "too little was processed to prove anything");
     });
@@ -190,7 +192,7 @@ impl Fleet {
                 self.cluster.run(node);
             }
             Fault::CutConnections => {
-                for wire in self.cluster.wires.iter() {
+                for wire in &self.cluster.wires {
                     wire.cut();
                 }
             }

@@ -38,7 +38,7 @@ fn pages_tails_and_traces_cover_both_collectors() {
         send_json(process, "/v1/logs", &logs_at((0..).zip(&bodies).map(|(index, body)| (time + index / 4, &**body))));
         sent.extend(bodies);
     }
-    for process in both.iter() {
+    for process in &both {
         finds(process, "service=shop", 20);
     }
     let search = "/api/v1/logs/search?q=service%3Dshop";
@@ -356,7 +356,8 @@ fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
         a = fleet.start("a");
         shown();
     }
-    [a, b].into_iter().for_each(stopped_cleanly);
+    stopped_cleanly(a);
+    stopped_cleanly(b);
 }
 
 #[test]
@@ -421,5 +422,6 @@ fn calls_count_once_when_their_spans_go_to_different_collectors() {
     let a = fleet.start("a");
     send(&a, "cron", SpanKind::Producer, [9, 0, 0]);
     has_edges(3);
-    [a, b].into_iter().for_each(stopped_cleanly);
+    stopped_cleanly(a);
+    stopped_cleanly(b);
 }

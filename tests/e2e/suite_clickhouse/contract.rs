@@ -84,7 +84,9 @@ impl Shards {
             insert.send(&self.client, Run(self.position + 1)).await.unwrap();
             insert.commit(Run(self.position + 1), self.position + 1).publish(&self.client).await.unwrap();
         });
-        self.records.extend(records.into_iter().filter(|_| tenant == "shop"));
+        if tenant == "shop" {
+            self.records.extend(records);
+        }
         self.records.sort_by_key(|record| Reverse(record.position));
     }
 
@@ -160,7 +162,7 @@ fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
     let mut shards = Shards::start();
     let map = ("code", Value::Map(vec![("x".into(), Value::Int(1))]));
     let mut records = [record_with(&[("code", Value::Int(5)), map.clone()]), record_with(&[map])];
-    for record in records.iter_mut() {
+    for record in &mut records {
         record.position.time = NOW;
     }
     shards.store("shop", 1, records.into());
@@ -182,7 +184,7 @@ fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
     shards.store("shop", 1, vec![record("paid")]);
     let delete = || shards.snapshot().delete_external(&[(CollectorId(9), vec![1])].into(), TimeRange::ALL);
     let on_all = |sql: &str| {
-        for node in shards.cluster.nodes.iter() {
+        for node in &shards.cluster.nodes {
             node.sql(sql).unwrap();
         }
     };

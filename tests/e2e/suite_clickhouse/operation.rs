@@ -164,10 +164,11 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
     panels.retain(|query| query.row == CLICKHOUSE_ROW);
     assert_eq!(panels.len(), 4);
-    for query in panels.iter() {
+    for query in &panels {
         drop(evaluate(&Prometheus::at(first.web, Some("_self")), query));
     }
-    [first, other].into_iter().for_each(stopped_cleanly);
+    stopped_cleanly(first);
+    stopped_cleanly(other);
     check_refused(&embedded, "set collector.clickhouse.url");
 }
 

@@ -87,9 +87,12 @@ fn evaluate(source: &dyn SeriesSource, line: &str) -> String {
     let engine = Engine { source, watch: &Patient, workers: &Alone, settings: &Settings::default() };
     let words = Vec::from_iter(line.splitn(if is_instant { 4 } else { 8 }, char::is_whitespace));
     let time = |word: usize| milliseconds(words[word]);
-    let result = Query::parse(words.last().unwrap()).and_then(|query| match is_instant {
-        true => engine.instant(&query, time(2)),
-        false => engine.range(&query, Steps { first_ms: time(2), last_ms: time(4), step_ms: time(6) }),
+    let result = Query::parse(words.last().unwrap()).and_then(|query| {
+        if is_instant {
+            engine.instant(&query, time(2))
+        } else {
+            engine.range(&query, Steps { first_ms: time(2), last_ms: time(4), step_ms: time(6) })
+        }
     });
     format!("{:?}", result.map(|output| (output.value, output.warnings, output.infos)))
 }
@@ -120,7 +123,7 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     let mut insert = SampleInsert::new(CollectorId(1), batch.sequence);
     let mut known = KnownSeries::default();
     batch.read(0, &mut |tenant, labels, samples| {
-        insert.add((&format!("t{}", tenant.0).parse().unwrap(), KEEP), labels, samples, &mut known);
+        insert.add(&format!("t{}", tenant.0).parse().unwrap(), KEEP, labels, samples, &mut known);
         true
     });
     runtime.block_on(async {

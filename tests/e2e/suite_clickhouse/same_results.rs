@@ -175,7 +175,9 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     let in_view: u64 = in_view.unwrap().parse().unwrap();
     assert!(in_view > 0, "the demo has no failed spans");
     assert_eq!(failed["rows"], json!([[in_view]]));
-    [embedded, writer, reader].into_iter().for_each(stopped_cleanly);
+    for process in [embedded, writer, reader] {
+        stopped_cleanly(process);
+    }
 }
 
 /// Two small incidents, a delay and a lack of CPU, for which both stores must have the same findings. A soak replays all 46.

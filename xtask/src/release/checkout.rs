@@ -60,7 +60,7 @@ impl Checkout {
 
     /// Copies the tracked files below `prefix`, which is empty or ends in a slash.
     pub(super) fn export(&self, prefix: &str, to: &Path) -> Result<(), Failure> {
-        let mut names = self.tracked.iter().filter_map(|path| path.strip_prefix(prefix));
+        let names = self.tracked.iter().filter_map(|path| path.strip_prefix(prefix));
         for name in names {
             files::copy(&self.folder.join(prefix).join(name), &to.join(name))?;
         }

@@ -112,7 +112,7 @@ pub(super) fn root(release: &Release<'_>, program: &Program) -> Result<PathBuf, 
     for library in Needs::from_binary(&program.binary)?.libraries {
         take(&libc, &format!("usr/lib/{}-linux-gnu/{library}", architecture.name))?;
     }
-    for path in BASE_FILES.iter() {
+    for path in BASE_FILES {
         take(&base, path)?;
     }
     files::copy(&root.join("usr/lib/os-release"), &root.join("etc/os-release"))?;

@@ -43,7 +43,7 @@ pub(super) fn documents(
         (zig.join("LICENSE"), "zig-runtime.txt"),
         (zig.join("lib/libunwind/LICENSE.TXT"), "libunwind.txt"),
     ];
-    for (from, name) in copied.iter() {
+    for (from, name) in &copied {
         files::copy(from, &notices.join(name))?;
     }
     files::write(&notices.join("crates.txt"), &crate_notices(&libraries.crates)?)?;
@@ -53,10 +53,10 @@ pub(super) fn documents(
 /// Puts the guides and the files for deployments beside the README in `folder`.
 pub(super) fn add_guides(release: &Release<'_>, folder: &Path) -> Result<(), Failure> {
     let checkout = release.checkout;
-    for name in GUIDE_FOLDERS.iter() {
+    for name in GUIDE_FOLDERS {
         checkout.export(name, &folder.join(name))?;
     }
-    for name in GUIDE_FILES.iter() {
+    for name in GUIDE_FILES {
         files::copy(&checkout.folder.join(name), &folder.join(name))?;
     }
     Ok(())

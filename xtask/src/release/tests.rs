@@ -9,7 +9,7 @@ impl Scratch {
     fn with(name: &str, texts: &[(&str, &str)]) -> Scratch {
         let folder = std::env::temp_dir().join(format!("xtask-release-{name}-{}", std::process::id()));
         files::empty_folder(&folder).unwrap();
-        for (path, text) in texts.iter() {
+        for (path, text) in texts {
             files::write(&folder.join(path), text).unwrap();
         }
         Scratch(folder)

@@ -77,7 +77,7 @@ impl<'s> NewSlot<'s> {
 /// Reads the intact slot with the highest generation.
 pub(super) fn read_newest(format: &StateFormat, file: &dyn DiskFile, path: &Path) -> Result<FoundSlot, StateError> {
     let file_bytes = file.len().map_err(StateError::disk("measure", path))?;
-    let read = |number, slot_bytes| retry_once(|| read_slot(format, file, path, (number, slot_bytes)));
+    let read = |number, slot_bytes| retry_once(|| read_slot(format, file, path, number, slot_bytes));
     if format.layout == StateLayout::Single {
         return read(0, file_bytes);
     }
@@ -110,7 +110,8 @@ fn read_slot(
     format: &StateFormat,
     file: &dyn DiskFile,
     path: &Path,
-    (number, slot_bytes): (u64, u64),
+    number: u64,
+    slot_bytes: u64,
 ) -> Result<FoundSlot, StateError> {
     let offset = number * slot_bytes;
     let damaged = |reason: &str| StateError::damaged(path, format!("at byte {offset}, {reason}"));
@@ -118,17 +119,20 @@ fn read_slot(
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, offset).map_err(StateError::disk("read", path))?;
     let mut input = ByteReader(&header);
-    let mut fields = || Some((input.array::<8>()?, input.u32()?, input.u64()?, input.u64()?, input.u32()?));
-    let (magic, version, generation, length, expected) = fields().expect("the fields fill the header");
+    let (magic, version, generation, length, expected) =
+        read_header_fields(&mut input).expect("the fields fill the header");
     if magic != format.magic {
         return Err(damaged(&format!("the header does not start with {}", format.magic.escape_ascii())));
     }
     // Until the checksum fits, another version may just as well be a flipped bit.
-    let misfit = |reason: &str| match version == format.version {
-        true => damaged(reason),
-        false => damaged("the header has an unknown format; a different version of this program may have written it"),
+    let misfit = |reason: &str| {
+        if version == format.version {
+            damaged(reason)
+        } else {
+            damaged("the header has an unknown format; a different version of this program may have written it")
+        }
     };
-    let length = usize::try_from(length).ok().filter(|_| length <= available.min(format.bytes_max));
+    let length = if length <= available.min(format.bytes_max) { usize::try_from(length).ok() } else { None };
     let mut state = vec![0; length.ok_or_else(|| misfit("the length in the header exceeds the size of the file"))?];
     file.read_exact_at(&mut state, offset + HEADER_BYTES as u64).map_err(StateError::disk("read", path))?;
     let found = crc32c_append(crc32c(&header[..CHECKSUM_AT]), &state);
@@ -139,6 +143,11 @@ fn read_slot(
         return Err(StateError::OtherVersion { path: path.to_owned(), version, supported: format.version });
     }
     Ok(FoundSlot { number, slot_bytes, generation, state, other_damage: None })
+}
+
+/// Reads the magic, version, generation, length and checksum.
+fn read_header_fields(input: &mut ByteReader<'_>) -> Option<([u8; 8], u32, u64, u64, u32)> {
+    Some((input.array::<8>()?, input.u32()?, input.u64()?, input.u64()?, input.u32()?))
 }
 
 /// A second read tells a bit that flipped on its way from a bit that flipped on the disk.

@@ -80,7 +80,11 @@ fn scalar(value: &Value) -> String {
 
 fn is_plain_word(text: &str) -> bool {
     let starts_well = text.starts_with(|sign: char| sign.is_ascii_alphanumeric() || sign == '.' || sign == '/');
-    let is_plain = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '.' | ':' | '/' | '-' | '_' | '%');
     let is_other_type = matches!(text, "true" | "false" | "null") || text.parse::<f64>().is_ok();
-    starts_well && text.chars().all(is_plain) && !text.ends_with(':') && !is_other_type
+    starts_well
+        && text
+            .chars()
+            .all(|sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '.' | ':' | '/' | '-' | '_' | '%'))
+        && !text.ends_with(':')
+        && !is_other_type
 }

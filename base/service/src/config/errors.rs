@@ -114,9 +114,7 @@ impl ValidationErrors {
 
     /// Tells whether a key or one below it is invalid.
     pub(crate) fn is_invalid(&self, key: &str) -> bool {
-        let is_below =
-            |found: &str| found.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']));
-        self.listed.iter().any(|error| is_below(&error.key))
+        self.listed.iter().any(|error| is_within(key, &error.key))
     }
 
     pub(crate) fn in_order(mut self) -> ValidationErrors {
@@ -125,8 +123,10 @@ impl ValidationErrors {
     }
 
     /// Rewords each error.
-    pub(crate) fn reworded(mut self, reword: impl FnMut(&mut ValidationError)) -> ValidationErrors {
-        self.listed.iter_mut().for_each(reword);
+    pub(crate) fn reworded(mut self, mut reword: impl FnMut(&mut ValidationError)) -> ValidationErrors {
+        for error in &mut self.listed {
+            reword(error);
+        }
         self
     }
 
@@ -139,6 +139,11 @@ impl ValidationErrors {
     pub fn class(&self) -> ErrorClass {
         ErrorClass::Invalid
     }
+}
+
+/// Whether `found` is `key` or a key nested in it.
+fn is_within(key: &str, found: &str) -> bool {
+    found.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
 }
 
 impl std::error::Error for ValidationErrors {}

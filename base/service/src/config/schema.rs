@@ -26,9 +26,8 @@ pub(crate) fn resolve<'a>(root: &'a Value, schema: &'a Value) -> ResolvedSchema<
             continue;
         }
         let variants = schema["anyOf"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let is_null = |variant: &&Value| variant["type"] == "null";
-        let Some(real) = variants.iter().find(|variant| !is_null(variant)) else { break };
-        if variants.len() != 2 || !variants.iter().any(|variant| is_null(&variant)) {
+        let Some(real) = variants.iter().find(|variant| variant["type"] != "null") else { break };
+        if variants.len() != 2 || !variants.iter().any(|variant| variant["type"] == "null") {
             break;
         }
         is_nullable = true;
@@ -68,15 +67,9 @@ pub(crate) fn describe(schema: &Value) -> String {
     if let Some(words) = words(schema) {
         return words.join(", ");
     }
-    let from_to = |least: Option<String>, most: Option<String>| match (least, most) {
-        (Some(least), Some(most)) => format!(" from {least} to {most}"),
-        (Some(least), None) => format!(" of at least {least}"),
-        (None, Some(most)) => format!(" of at most {most}"),
-        (None, None) => String::new(),
-    };
     let number = |key: &str| schema.get(key).filter(|bound| bound.is_number()).map(Value::to_string);
     let text = |key: &str| schema.get(key).and_then(Value::as_str).map(str::to_owned);
-    let bounds = from_to(text("x-least"), text("x-most"));
+    let bounds = describe_bounds(text("x-least"), text("x-most"));
     match schema["format"].as_str() {
         Some("duration") => return format!("a duration such as 500ms, 10s, 5m, 1h, 30d{bounds}"),
         Some("size") => return format!("a size such as 64KiB, 16MiB, 4GiB{bounds}"),
@@ -87,10 +80,10 @@ pub(crate) fn describe(schema: &Value) -> String {
         Some(_) | None => {}
     }
     if has_type(schema, "integer") {
-        return format!("a whole number{}", from_to(number("minimum"), number("maximum")));
+        return format!("a whole number{}", describe_bounds(number("minimum"), number("maximum")));
     }
     if has_type(schema, "number") {
-        return format!("a number{}", from_to(number("minimum"), number("maximum")));
+        return format!("a number{}", describe_bounds(number("minimum"), number("maximum")));
     }
     if has_type(schema, "boolean") {
         return "true, false".to_owned();
@@ -112,12 +105,26 @@ pub(crate) fn describe(schema: &Value) -> String {
     }
 }
 
+/// Formats optional bounds as a phrase with a leading space.
+fn describe_bounds(least: Option<String>, most: Option<String>) -> String {
+    match (least, most) {
+        (Some(least), Some(most)) => format!(" from {least} to {most}"),
+        (Some(least), None) => format!(" of at least {least}"),
+        (None, Some(most)) => format!(" of at most {most}"),
+        (None, None) => String::new(),
+    }
+}
+
 /// The allowed word that a wrong one was probably meant to be.
 pub(crate) fn nearest<'a>(wrong: &str, allowed: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let budget = (wrong.chars().count() / 3).clamp(1, 3);
     let wrong = wrong.to_lowercase();
-    let is_longer_form =
-        |word: &str| word.len() > 2 && wrong.len() > 2 && (wrong.starts_with(word) || word.starts_with(&wrong));
-    let ranked = allowed.map(|word| (if is_longer_form(word) { 1 } else { strsim::osa_distance(&wrong, word) }, word));
+    let ranked =
+        allowed.map(|word| (if is_longer_form(&wrong, word) { 1 } else { strsim::osa_distance(&wrong, word) }, word));
     ranked.filter(|(distance, _)| *distance <= budget).min().map(|(_, word)| word)
+}
+
+/// Whether one word begins with the other, and both have at least three bytes.
+fn is_longer_form(wrong: &str, word: &str) -> bool {
+    word.len() > 2 && wrong.len() > 2 && (wrong.starts_with(word) || word.starts_with(wrong))
 }

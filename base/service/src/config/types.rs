@@ -192,10 +192,14 @@ pub(crate) fn check_format(text: &str, schema: &Value) -> Result<(), String> {
 
 fn bounded<T: FromStr<Err = ValueError> + PartialOrd>(text: &str, schema: &Value) -> Result<(), String> {
     let value = text.parse::<T>().map_err(|error| error.to_string())?;
-    let bound = |name: &str| schema.get(name).and_then(Value::as_str).and_then(|bound| bound.parse::<T>().ok());
-    let is_below = bound("x-least").is_some_and(|least| value < least);
-    let is_above = bound("x-most").is_some_and(|most| value > most);
+    let is_below = parse_bound(schema, "x-least").is_some_and(|least: T| value < least);
+    let is_above = parse_bound(schema, "x-most").is_some_and(|most: T| value > most);
     if is_below || is_above { Err(format!("{text:?} is out of range")) } else { Ok(()) }
+}
+
+/// Reads a bound that the schema gives as text.
+fn parse_bound<T: FromStr>(schema: &Value, name: &str) -> Option<T> {
+    schema.get(name).and_then(Value::as_str).and_then(|bound| bound.parse::<T>().ok())
 }
 
 /// A type that is a text with a format in files and schemas.

@@ -38,7 +38,7 @@ fn one_peer_cannot_take_all_places() {
 fn a_peer_on_this_machine_may_speak_for_many_but_not_for_all() {
     let connections = Connections::new(8, 1);
     let local: Vec<_> = (1..=6).map(|port| connections.take(address(&format!("127.0.0.{port}:9"))).unwrap()).collect();
-    for slot in local.iter() {
+    for slot in &local {
         slot.note(Activity::Working);
     }
     assert!(connections.take(address("[::1]:9")).is_none());

@@ -28,20 +28,14 @@ pub(super) struct Proxy {
 
 impl Proxies {
     fn read(value_of: &dyn Fn(&str) -> Option<String>) -> Proxies {
-        let first_of = |variables: [&'static str; 2]| {
-            variables.into_iter().chain(["ALL_PROXY", "all_proxy"]).find_map(|variable| {
-                let value = value_of(variable).filter(|value| !value.trim().is_empty())?;
-                Some(Proxy { variable, url: parse(value.trim()) })
-            })
-        };
         let mut direct = ["NO_PROXY", "no_proxy"].map(|name| value_of(name).unwrap_or_default()).join(",");
         // The matcher applies `*` to names only.
         if direct.split(',').any(|entry| entry.trim() == "*") {
             direct.push_str(",0.0.0.0/0,::/0");
         }
         Proxies {
-            http: first_of(["HTTP_PROXY", "http_proxy"]),
-            https: first_of(["HTTPS_PROXY", "https_proxy"]),
+            http: find_proxy(value_of, ["HTTP_PROXY", "http_proxy"]),
+            https: find_proxy(value_of, ["HTTPS_PROXY", "https_proxy"]),
             hosts: Matcher::builder().all("proxy.invalid").no(format!("{ALWAYS_DIRECT},{direct}")).build(),
         }
     }
@@ -55,6 +49,14 @@ impl Proxies {
         let proxy = if url.scheme() == "https" { self.https.as_ref() } else { self.http.as_ref() }?;
         self.hosts.intercept(&url.origin().ascii_serialization().parse().ok()?).map(|_| proxy)
     }
+}
+
+/// Reads the first variable that is set, falling back to `ALL_PROXY`.
+fn find_proxy(lookup: &dyn Fn(&str) -> Option<String>, variables: [&'static str; 2]) -> Option<Proxy> {
+    variables.into_iter().chain(["ALL_PROXY", "all_proxy"]).find_map(|variable| {
+        let value = lookup(variable).filter(|value| !value.trim().is_empty())?;
+        Some(Proxy { variable, url: parse(value.trim()) })
+    })
 }
 
 fn parse(value: &str) -> Option<Url> {

@@ -99,17 +99,10 @@ impl Generators {
     }
 
     fn parameters(&mut self, operation: &Operation) -> Vec<Value> {
-        let text = |location: &str, name: &str| {
-            let mut schema = json!({ "type": "string" });
-            if let Some(found) =
-                operation.parameters.iter().find(|parameter| parameter.location == location && parameter.name == name)
-            {
-                schema["description"] = json!(found.description);
-            }
-            parameter(location, name, schema)
-        };
-        let mut out: Vec<Value> =
-            operation.path_parameters().map(|name| text("path", name.trim_start_matches('*'))).collect();
+        let mut out: Vec<Value> = operation
+            .path_parameters()
+            .map(|name| text_parameter(operation, "path", name.trim_start_matches('*')))
+            .collect();
         for schema in &operation.query_structs {
             let mut schema = schema(&mut self.requests);
             omitted_is_not_null(&mut schema);
@@ -120,7 +113,7 @@ impl Generators {
             }
         }
         let others = operation.parameters.iter().filter(|parameter| parameter.location != "path");
-        out.extend(others.map(|other| text(other.location, other.name)));
+        out.extend(others.map(|other| text_parameter(operation, other.location, other.name)));
         out
     }
 
@@ -143,6 +136,17 @@ impl Generators {
         }
         out
     }
+}
+
+/// Declares a string parameter, with the operation's description of it.
+fn text_parameter(operation: &Operation, location: &str, name: &str) -> Value {
+    let mut schema = json!({ "type": "string" });
+    if let Some(found) =
+        operation.parameters.iter().find(|parameter| parameter.location == location && parameter.name == name)
+    {
+        schema["description"] = json!(found.description);
+    }
+    parameter(location, name, schema)
 }
 
 fn settings() -> SchemaSettings {
@@ -185,13 +189,14 @@ fn as_object(schema: &mut Value) {
 }
 
 fn properties_as_objects(schema: &mut Schema) {
-    schema
-        .get_mut("properties")
-        .and_then(Value::as_object_mut)
-        .into_iter()
-        .flat_map(Map::values_mut)
-        .for_each(as_object);
-    schema.get_mut("items").into_iter().for_each(as_object);
+    if let Some(properties) = schema.get_mut("properties").and_then(Value::as_object_mut) {
+        for property in properties.values_mut() {
+            as_object(property);
+        }
+    }
+    if let Some(items) = schema.get_mut("items") {
+        as_object(items);
+    }
 }
 
 fn parse_example(text: &str) -> Value {

@@ -70,8 +70,9 @@ pub(crate) struct Notes {
 
 /// Decides about a connection of which `notes` are known; `age_max` is its own, jittered.
 pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duration) -> Verdict {
-    let is_over = |time: Option<Duration>, limit: Duration| time.is_some_and(|time| time >= limit);
-    if is_over(notes.write_blocked, settings.write_stalled) || is_over(notes.oldest_unsent, settings.write_stalled) {
+    if has_elapsed(notes.write_blocked, settings.write_stalled)
+        || has_elapsed(notes.oldest_unsent, settings.write_stalled)
+    {
         return Verdict::Abort("stalled_write");
     }
     if !notes.has_bytes && notes.age >= settings.first_byte {
@@ -91,13 +92,18 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
     }
     // Before its first request, HTTP/2 owes the preface; afterwards bytes may be pings and window updates.
     let owes_header = !(notes.is_http2 && notes.has_preface);
-    if owes_header && is_over(notes.since_first_byte, settings.header) {
+    if owes_header && has_elapsed(notes.since_first_byte, settings.header) {
         return Verdict::Abort("slow_header");
     }
     if notes.resting >= settings.idle {
         return Verdict::Retire("idle");
     }
     if notes.age >= age_max { Verdict::Retire("old") } else { Verdict::Stay }
+}
+
+/// Whether a timer is running and has reached its limit.
+fn has_elapsed(time: Option<Duration>, limit: Duration) -> bool {
+    time.is_some_and(|time| time >= limit)
 }
 
 impl Watch {

@@ -36,9 +36,10 @@ pub(crate) fn begin(request: &Parts, caller: &Caller) -> Span {
         return Span::none();
     }
     let parent = TraceContext::from_headers(&request.headers);
-    let span = match parent.as_ref().is_some_and(TraceContext::is_sampled) {
-        true => request_span!(module_path!(), request, caller),
-        false => request_span!(UNTRACED_TARGET, request, caller),
+    let span = if parent.as_ref().is_some_and(TraceContext::is_sampled) {
+        request_span!(module_path!(), request, caller)
+    } else {
+        request_span!(UNTRACED_TARGET, request, caller)
     };
     if span.is_disabled() {
         return span;

@@ -45,7 +45,10 @@ impl SpanOutlet {
     }
 
     pub(crate) fn put(&self, span: SpanData) {
-        let local = self.own.as_ref().filter(|_| span_tenant(&span).is_some());
+        let local = match &self.own {
+            Some(local) if span_tenant(&span).is_some() => Some(local),
+            _ => None,
+        };
         match (local, &self.endpoint) {
             (Some(local), Some(endpoint)) => {
                 local.put(span.clone());
@@ -82,11 +85,15 @@ impl SpanProcessor for SpanOutlet {
 
 /// The tenant of a span; `None` for traces that go to the configured endpoint only.
 fn span_tenant(span: &SpanData) -> Option<String> {
-    let text = |key: &str| span.attributes.iter().find(|pair| pair.key.as_str() == key).map(|pair| pair.value.as_str());
-    match text("target") {
+    match attribute_text(span, "target") {
         Some(target) if target == UNTRACED_TARGET => None,
-        Some(_) | None => text(TENANT).map(std::borrow::Cow::into_owned),
+        Some(_) | None => attribute_text(span, TENANT).map(std::borrow::Cow::into_owned),
     }
+}
+
+/// Returns the first attribute with this key, as text.
+fn attribute_text<'s>(span: &'s SpanData, key: &str) -> Option<std::borrow::Cow<'s, str>> {
+    span.attributes.iter().find(|pair| pair.key.as_str() == key).map(|pair| pair.value.as_str())
 }
 
 /// Sends spans to a configured endpoint until their outbox is gone.

@@ -369,7 +369,7 @@ struct TraceHex<'a>(&'a [u8]);
 
 impl std::fmt::Display for TraceHex<'_> {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        for byte in self.0.iter() {
+        for byte in self.0 {
             write!(out, "{byte:02x}")?;
         }
         Ok(())

@@ -18,9 +18,10 @@ impl TraceContext {
     /// `tracestate` is left out.
     pub fn parse(trace_parent: &str, trace_state: &str) -> Option<TraceContext> {
         let (trace_id, span_id, flags) = parse_trace_parent(trace_parent)?;
-        let state = match trace_state.len() <= TRACE_STATE_BYTES_MAX {
-            true => trace_state.parse().unwrap_or_default(),
-            false => TraceState::NONE,
+        let state = if trace_state.len() <= TRACE_STATE_BYTES_MAX {
+            trace_state.parse().unwrap_or_default()
+        } else {
+            TraceState::NONE
         };
         Some(TraceContext(SpanContext::new(trace_id, span_id, flags, true, state)))
     }

@@ -81,10 +81,10 @@ fn escape(behind: &[char]) -> Option<(char, usize)> {
 }
 
 fn number(digits: &[char]) -> Option<u32> {
-    digits
-        .iter()
-        .fold(Some(0), |sum: Option<u32>, digit: &char| Some(sum? * 16 + digit.to_digit(16)?))
-        .filter(|_| !digits.is_empty())
+    if digits.is_empty() {
+        return None;
+    }
+    digits.iter().try_fold(0, |sum: u32, digit| Some(sum * 16 + digit.to_digit(16)?))
 }
 
 /// Takes out what colours a text. Between two word characters a space is left.

@@ -177,7 +177,7 @@ fn distinct(from: Vec<usize>, step: impl Fn(usize) -> Vec<usize>) -> Vec<usize> 
 fn holds(regex: &Regex, set: &Set, character: char) -> bool {
     let folded = |character: char| {
         let folded = unicode_case_mapping::case_folded(character).and_then(|folded| char::from_u32(folded.get()));
-        folded.filter(|_| regex.is_case_blind).unwrap_or(character)
+        if regex.is_case_blind { folded.unwrap_or(character) } else { character }
     };
     match set {
         Set::Char(expected) => folded(*expected) == folded(character),
@@ -186,13 +186,16 @@ fn holds(regex: &Regex, set: &Set, character: char) -> bool {
         Set::White => character.is_whitespace(),
         Set::Ranges { ranges, is_negated } => {
             let is_in = |character: char| ranges.iter().any(|(first, last)| (*first..=*last).contains(&character));
-            let alike = |character: char| match regex.is_case_blind {
-                // Ranges here are of ASCII; so are their other cases, but for two.
-                true => "ſK"
-                    .chars()
-                    .chain((0..128u8).map(char::from))
-                    .any(|other| folded(other) == folded(character) && is_in(other)),
-                false => false,
+            let alike = |character: char| {
+                if regex.is_case_blind {
+                    // Ranges here are of ASCII; so are their other cases, but for two.
+                    "ſK"
+                        .chars()
+                        .chain((0..128u8).map(char::from))
+                        .any(|other| folded(other) == folded(character) && is_in(other))
+                } else {
+                    false
+                }
             };
             (is_in(character) || alike(character)) != *is_negated
         }

@@ -140,7 +140,10 @@ fn json_string(rest: &mut &str) -> Option<String> {
                 'u' => {
                     let digits: String = characters.by_ref().take(4).collect();
                     let is_code = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-                    units.push(u16::from_str_radix(&digits, 16).ok().filter(|_| is_code)?);
+                    if !is_code {
+                        return None;
+                    }
+                    units.push(u16::from_str_radix(&digits, 16).ok()?);
                 }
                 escape => {
                     let index = "\"\\/bfnrt".find(escape)?;
@@ -181,7 +184,10 @@ fn json_number(rest: &mut &str) -> Option<Value> {
     let is_whole = !number.contains(['.', 'e', 'E']);
     let double = number.parse::<f64>().ok().filter(|double| double.is_finite());
     let is_exact = !is_whole && digits.trim_start_matches('0').trim_end_matches('0').len() <= 17;
-    Some(double.filter(|_| is_exact).map_or_else(|| Value::Str(number.into()), Value::Double))
+    match double {
+        Some(double) if is_exact => Some(Value::Double(double)),
+        _ => Some(Value::Str(number.into())),
+    }
 }
 
 /// The text after any colour codes at its start.

@@ -95,7 +95,7 @@ impl Store {
         let mut entries = BTreeMap::new();
         let below = self.objects.range(prefix.to_owned()..).take_while(|(key, _)| key.starts_with(prefix));
         for (key, object) in below.filter(|(_, object)| object.write <= writes_max) {
-            let folder_end = key[prefix.len()..].find('/').filter(|_| request.query.contains_key("delimiter"));
+            let folder_end = if request.query.contains_key("delimiter") { key[prefix.len()..].find('/') } else { None };
             let name = folder_end.map_or(key.as_str(), |end| &key[..=prefix.len() + end]);
             entries.insert(name.replace('/', slash), (name, folder_end.is_none().then_some(object.bytes.len())));
         }

@@ -22,9 +22,9 @@ const CHUNK_BYTES: u64 = 256 * PAGE as u64;
 /// # Errors
 /// When the disk fails, or the log was trimmed. The caller removes `to`.
 pub fn copy(disk: &Arc<dyn Disk>, from: &Path, to: &Path) -> Result<(), WalError> {
-    let unusable = |reason: &str| WalError::disk("copy", from)(io::Error::other(reason.to_owned()));
-    let position =
-        || position_file::read(&**disk, from)?.ok_or_else(|| unusable("its position file is missing or damaged"));
+    let position = || {
+        position_file::read(&**disk, from)?.ok_or_else(|| copy_error(from, "its position file is missing or damaged"))
+    };
     let remembered = position()?;
     // One listing could miss a segment and see its successor. All up to the newest of the first listing exist during the second.
     let newest = segments(&**disk, from, remembered.kept_from)?.last().map_or(0, |(_, header)| header.id);
@@ -39,10 +39,15 @@ pub fn copy(disk: &Arc<dyn Disk>, from: &Path, to: &Path) -> Result<(), WalError
         }
     }
     if position()?.kept_from != remembered.kept_from {
-        return Err(unusable("it was trimmed during the copy"));
+        return Err(copy_error(from, "it was trimmed during the copy"));
     }
     PositionFile::open(Arc::clone(disk), to)?.0.write(remembered)?;
     disk.sync_dir(to).map_err(WalError::disk("sync", to))
+}
+
+/// Reports why the wal in `from` cannot be copied.
+fn copy_error(from: &Path, reason: &str) -> WalError {
+    WalError::disk("copy", from)(io::Error::other(reason.to_owned()))
 }
 
 /// The file names and headers of all segments, in the order of their ids.

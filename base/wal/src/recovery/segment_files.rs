@@ -55,18 +55,18 @@ impl SegmentFiles {
             files.next_file = files.next_file.max(number.saturating_add(1));
             let path = dir.join(&entry.name);
             let kind = classify_file(disk, &path, entry.bytes, kept_from)?;
-            let file = |header, is_damaged| Candidate {
+            let file = Candidate {
                 path: path.clone(),
                 bytes: entry.bytes,
                 booked_bytes: entry.bytes,
-                header,
-                is_damaged,
+                header: SegmentHeader::SPARE,
+                is_damaged: false,
                 is_suspect: false,
             };
             match kind {
-                Kind::Segment(header) => files.candidates.push(file(header, false)),
-                Kind::Damaged(header) => files.candidates.push(file(header, true)),
-                Kind::Spare => files.spares.push(file(SegmentHeader::SPARE, false)),
+                Kind::Segment(header) => files.candidates.push(Candidate { header, ..file }),
+                Kind::Damaged(header) => files.candidates.push(Candidate { header, is_damaged: true, ..file }),
+                Kind::Spare => files.spares.push(file),
                 Kind::Nothing => {
                     ignore_error(disk.remove_file(&path), "it is found to be empty again at the next start");
                 }
@@ -183,7 +183,7 @@ fn taken_bytes(disk: &dyn Disk, candidate: &Candidate, end: u64) -> Option<u64> 
         if !is_next || batch.count == 0 {
             return None;
         }
-        at = at + padded(u64::from(batch.length));
+        at += padded(u64::from(batch.length));
         due = batch.end();
     }
     (at <= candidate.bytes).then_some(at)

@@ -23,7 +23,7 @@ pub(super) fn during(what: impl FnOnce() -> String) -> impl FnOnce(Violation) ->
 
 /// Begins a run that a fault ends at `call`, and carries the script out up to there; then `end` follows, on a disk that
 /// has `capacity` from then on.
-fn run_to_the_end(seed: u64, (call, fault): (usize, Fault), end: End, capacity: Option<u64>) -> Verdict<(Run, usize)> {
+fn run_to_the_end(seed: u64, call: usize, fault: Fault, end: End, capacity: Option<u64>) -> Verdict<(Run, usize)> {
     let mut run = Run::new(seed, Excuse::default());
     run.disk.fail_at(call, fault);
     run.start()?;
@@ -63,7 +63,7 @@ fn power_cuts_at(calls: impl Iterator<Item = (usize, Call)>) -> Verdict<usize> {
                 let end = End::PowerCut(unsynced);
                 let what = || format!("{fault:?} of call {call} ({kind:?}), unsynced {unsynced:?}, seed {lot}");
                 let check = || {
-                    let (mut run, index) = run_to_the_end(lot, (call, fault), end, None)?;
+                    let (mut run, index) = run_to_the_end(lot, call, fault, end, None)?;
                     // The rest tells nothing new when the lot has spoken; it is gone through twice for each call.
                     if lot < 2 {
                         run.perform_all(script.get(index..).unwrap_or_default(), end)?;
@@ -91,7 +91,7 @@ pub(super) fn kills() -> Verdict<usize> {
                     let cut = if number == 1 { UnsyncedFate::ByLot } else { UnsyncedFate::Lost };
                     // What a start makes durable it must make durable on a full disk too.
                     let capacity = (number == 3).then_some(0);
-                    let (mut run, index) = run_to_the_end(call as u64, (call, fault), End::Kill, capacity)?;
+                    let (mut run, index) = run_to_the_end(call as u64, call, fault, End::Kill, capacity)?;
                     if number > 0 {
                         run.perform(Op::Append { count: 1, bytes: 300 })?;
                         run.perform(Op::Step)?;

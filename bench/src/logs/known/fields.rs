@@ -80,7 +80,7 @@ impl<'f> KnownFields<'f> {
         let index = |time: i64| self.rows.partition_point(|row| row.time < time);
         let rows = &self.rows[index(range.start.0)..index(range.end.0)];
         let mut cells = vec![0; CELLS];
-        for row in rows.iter() {
+        for row in rows {
             cells[row.cell as usize] += 1;
         }
         Within { fleet: self.fleet, rows, cells }

@@ -45,7 +45,10 @@ impl<'r> Increment<'r> {
                     found.keeps_earlier_time = true
                 }
                 word => {
-                    let unit = parse_unit(word).filter(|_| found.expires_at.is_none()).ok_or(CommandError::Syntax)?;
+                    if found.expires_at.is_some() {
+                        return Err(CommandError::Syntax);
+                    }
+                    let unit = parse_unit(word).ok_or(CommandError::Syntax)?;
                     found.expires_at = Some(call.time_of_value(index + 1, unit, "increx")?);
                 }
             }
@@ -96,7 +99,12 @@ impl<'r> Increment<'r> {
         }
         let mut sum = add_decimals(old, self.step.unwrap_or_default())?;
         let number = parse_float(sum.as_bytes()).unwrap_or_default();
-        if let Some(bound) = self.low.filter(|_| number < low).or(self.high.filter(|_| number > high)) {
+        let exceeded = match (self.low, self.high) {
+            (Some(bound), _) if number < low => Some(bound),
+            (_, Some(bound)) if number > high => Some(bound),
+            _ => None,
+        };
+        if let Some(bound) = exceeded {
             if !self.saturates {
                 return Ok(None);
             }

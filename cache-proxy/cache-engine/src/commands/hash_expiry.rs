@@ -83,8 +83,11 @@ impl<'r> Call<'_, 'r, '_> {
     }
 
     fn check_hash(&mut self) -> Result<(), CommandError> {
-        let is_other = |entry: &crate::database::Entry| !matches!(entry.value, crate::value::Value::Hash(_));
-        if self.db.peek(self.ctx, self.request.arg(1)).is_some_and(is_other) {
+        if self
+            .db
+            .peek(self.ctx, self.request.arg(1))
+            .is_some_and(|entry: &crate::database::Entry| !matches!(entry.value, crate::value::Value::Hash(_)))
+        {
             Err(CommandError::WrongType)
         } else {
             Ok(())
@@ -100,7 +103,8 @@ impl<'r> Call<'_, 'r, '_> {
     fn fields_among_options(
         &self,
         mut index: usize,
-        (width, bad_count): (usize, &'static str),
+        width: usize,
+        bad_count: &'static str,
         mut option: impl FnMut(&[u8], usize) -> Result<usize, CommandError>,
     ) -> Result<Range<usize>, CommandError> {
         let mut fields = None;
@@ -193,17 +197,16 @@ fn expire_fields(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Resu
     let time = call.time_of_fields(2, unit, command)?;
     let now = call.ctx.now_ms;
     let mut conditions: Vec<fn(u64, u64) -> bool> = Vec::new();
-    let fields =
-        call.fields_among_options(3, (1, "ERR Parameter `numFields` should be greater than 0"), |word, _| {
-            conditions.push(match word {
-                b"nx" => |_, current| current == NEVER,
-                b"xx" => |_, current| current != NEVER,
-                b"gt" => |wanted, current| wanted > current,
-                b"lt" => |wanted, current| wanted < current,
-                _ => return Ok(0),
-            });
-            Ok(1)
-        })?;
+    let fields = call.fields_among_options(3, 1, "ERR Parameter `numFields` should be greater than 0", |word, _| {
+        conditions.push(match word {
+            b"nx" => |_, current| current == NEVER,
+            b"xx" => |_, current| current != NEVER,
+            b"gt" => |wanted, current| wanted > current,
+            b"lt" => |wanted, current| wanted < current,
+            _ => return Ok(0),
+        });
+        Ok(1)
+    })?;
     if conditions.len() > 1 {
         return Err(CommandError::other("ERR Multiple condition flags specified").into());
     }
@@ -272,8 +275,10 @@ const BAD_COUNT: &str = "ERR invalid number of fields";
 /// arguments the option takes.
 fn time_option(
     call: &Call<'_, '_, '_>,
-    (word, index): (&[u8], usize),
-    (command, other): (&str, &str),
+    word: &[u8],
+    index: usize,
+    command: &str,
+    other: &str,
     time: &mut Option<u64>,
 ) -> Result<usize, CommandError> {
     let unit = parse_unit(word);
@@ -296,8 +301,8 @@ fn time_option(
 pub(super) fn hgetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.check_hash()?;
     let mut time = None;
-    let fields = call.fields_among_options(2, (1, BAD_COUNT), |word, index| {
-        time_option(call, (word, index), ("hgetex", "PERSIST"), &mut time)
+    let fields = call.fields_among_options(2, 1, BAD_COUNT, |word, index| {
+        time_option(call, word, index, "hgetex", "PERSIST", &mut time)
     })?;
     call.get_fields(fields, time)
 }
@@ -310,13 +315,13 @@ pub(super) fn hsetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut time = None;
     let mut key_must_exist = None;
     let mut fields_must_exist = None;
-    let positions = call.fields_among_options(2, (2, BAD_COUNT), |word, index| match word {
+    let positions = call.fields_among_options(2, 2, BAD_COUNT, |word, index| match word {
         b"nx" | b"xx" => key_must_exist.replace(word == b"xx").map_or(Ok(1), |_| Err(CommandError::Syntax)),
         b"fnx" | b"fxx" => {
             let twice = CommandError::other("ERR Only one of FXX or FNX arguments can be specified");
             fields_must_exist.replace(word == b"fxx").map_or(Ok(1), |_| Err(twice))
         }
-        _ => time_option(call, (word, index), ("hsetex", "KEEPTTL"), &mut time),
+        _ => time_option(call, word, index, "hsetex", "KEEPTTL", &mut time),
     })?;
     let pairs = positions.step_by(2).map(|index| (request.arg(index), request.arg(index + 1)));
     let hash = call.db.read::<Hash>(call.ctx, key)?;

@@ -113,7 +113,7 @@ fn pop_many(call: &mut Call<'_, '_, '_>, index: usize) -> Result<bool, CommandEr
         call.reply.array(2);
         call.reply.bulk(key);
         call.reply.array(popped.len());
-        for element in popped.iter() {
+        for element in &popped {
             call.reply.bulk(element);
         }
         return Ok(true);

@@ -68,7 +68,7 @@ fn pop(call: &mut Call<'_, '_, '_>, end: End) -> Result<(), Stop> {
         (Some(_), None) => call.reply.null_array(),
         (Some(_), Some(popped)) => {
             call.reply.array(popped.len());
-            for element in popped.iter() {
+            for element in &popped {
                 call.reply.bulk(element);
             }
         }
@@ -248,7 +248,7 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         (None, None) => call.reply.null(),
         (Some(_), _) => {
             call.reply.array(found.len());
-            for index in found.iter() {
+            for index in &found {
                 call.reply.count(*index);
             }
         }

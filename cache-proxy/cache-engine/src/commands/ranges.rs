@@ -5,13 +5,17 @@ use crate::error::CommandError;
 /// Converts them to a half-open range within `count` elements, which may be empty.
 pub(crate) fn positions(first: i64, last: i64, count: usize) -> (usize, usize) {
     let count = i64::try_from(count).unwrap_or(i64::MAX);
-    let from_end = |index: i64| if index < 0 { index.saturating_add(count) } else { index };
-    let first = from_end(first).max(0);
-    let last = from_end(last).min(count - 1);
+    let first = resolve_index(count, first).max(0);
+    let last = resolve_index(count, last).min(count - 1);
     if first > last {
         return (0, 0);
     }
     (usize::try_from(first).unwrap_or(0), usize::try_from(last + 1).unwrap_or(0))
+}
+
+/// Counts a negative index from the end.
+fn resolve_index(count: i64, index: i64) -> i64 {
+    if index < 0 { index.saturating_add(count) } else { index }
 }
 
 /// `LIMIT offset count`: how many to skip, and how many to take at most. A negative offset takes none.

@@ -33,7 +33,7 @@ fn step(call: &Call<'_, '_, '_>, index: usize, only_names: Option<&str>) -> Resu
     while option < call.request.len() {
         if only_names.is_some_and(|word| call.is_word(option, word)) {
             step.wants_only_names = true;
-            option = option + 1;
+            option += 1;
             continue;
         } else if call.is_word(option, "novalues") {
             return Err(CommandError::other("ERR NOVALUES option can only be used in HSCAN"));
@@ -76,10 +76,10 @@ pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.reply.array(2);
     call.reply.bulk(cursor.to_string().as_bytes());
     call.reply.array(found.len());
-    for key in found.iter() {
+    for key in &found {
         call.reply.bulk(key);
     }
-    for key in over.iter() {
+    for key in &over {
         call.db.contains(call.ctx, key);
     }
     Ok(())
@@ -138,10 +138,13 @@ pub(super) fn hscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(super) fn sscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, None)?;
     let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
-    let has_only_integers =
-        |set: &Set| set.len() <= PACKED_INTEGERS_MAX && set.keys().all(|member| parse_integer(member).is_some());
-    respond(set, |set| is_packed(set, |()| 0) || has_only_integers(set), &step, call.reply, 1, |_, ()| {});
+    respond(set, |set| is_packed(set, |()| 0) || is_small_integer_set(set), &step, call.reply, 1, |_, ()| {});
     Ok(())
+}
+
+/// Whether Redis would store the set as an intset.
+fn is_small_integer_set(set: &Set) -> bool {
+    set.len() <= PACKED_INTEGERS_MAX && set.keys().all(|member| parse_integer(member).is_some())
 }
 
 pub(super) fn zscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {

@@ -95,7 +95,7 @@ fn together(call: &mut Call<'_, '_, '_>, keys: &[&[u8]], way: SetOperation) -> R
                     .filter(|member| !set.is_some_and(|set| set.contains(member)))
                     .map(Into::into)
                     .collect();
-                for member in missing.iter() {
+                for member in &missing {
                     result.remove(member);
                 }
             }

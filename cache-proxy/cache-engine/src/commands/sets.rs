@@ -126,7 +126,7 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         None => call.reply.bulk_or_null(popped.first().map(|member| &**member)),
         Some(_) => {
             call.reply.set(popped.len());
-            for member in popped.iter() {
+            for member in &popped {
                 call.reply.bulk(member);
             }
         }

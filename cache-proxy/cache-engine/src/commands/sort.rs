@@ -90,7 +90,7 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     match query.store {
         None => {
             call.reply.array(response.len());
-            for value in response.iter() {
+            for value in &response {
                 call.reply.bulk_or_null(value.as_deref());
             }
         }
@@ -195,7 +195,7 @@ fn look_up(call: &mut Call<'_, '_, '_>, pattern: &[u8], element: &[u8]) -> Optio
 
 fn store(call: &mut Call<'_, '_, '_>, target: &[u8], values: &[Option<Vec<u8>>]) {
     let mut list = List::default();
-    for value in values.iter() {
+    for value in values {
         list.push(End::Right, value.as_deref().unwrap_or_default());
     }
     if values.is_empty() {

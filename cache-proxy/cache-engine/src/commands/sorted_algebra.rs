@@ -97,13 +97,19 @@ fn scores(call: &mut Call<'_, '_, '_>, key: &[u8], weight: f64) -> Result<BTreeM
     // They are held temporarily, sorted by name, and then again in the result.
     let bytes = call.db.peek(call.ctx, key).map_or(0, |entry| entry.value.weight());
     call.ctx.borrow_memory(bytes.saturating_mul(2))?;
-    let weighted = |score: f64| Some(score * weight).filter(|score| !score.is_nan()).unwrap_or_default();
     match call.db.value(call.ctx, key) {
         None => Ok(BTreeMap::new()),
-        Some(Value::Sorted(set)) => Ok(set.iter().map(|(member, score)| (member.into(), weighted(score))).collect()),
-        Some(Value::Set(set)) => Ok(set.keys().map(|member| (member.into(), weighted(1.0))).collect()),
+        Some(Value::Sorted(set)) => {
+            Ok(set.iter().map(|(member, score)| (member.into(), apply_weight(weight, score))).collect())
+        }
+        Some(Value::Set(set)) => Ok(set.keys().map(|member| (member.into(), apply_weight(weight, 1.0))).collect()),
         Some(Value::Text(_) | Value::Hash(_) | Value::List(_) | Value::Stream(_)) => Err(CommandError::WrongType),
     }
+}
+
+/// Multiplies a score by its weight; NaN becomes zero.
+fn apply_weight(weight: f64, score: f64) -> f64 {
+    Some(score * weight).filter(|score| !score.is_nan()).unwrap_or_default()
 }
 
 fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: SetOperation) -> Result<SortedSet, CommandError> {

@@ -177,7 +177,7 @@ pub(super) fn xadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     while index < request.len() {
         if call.is_word(index, "nomkstream") {
             may_create = false;
-            index = index + 1;
+            index += 1;
         } else if call.is_word(index, "idmp") || call.is_word(index, "idmpauto") {
             return Err(CommandError::Lacking("xadd idmp".into()).into());
         } else if let Some(next) = trim.take_option(&request, index)? {
@@ -189,8 +189,10 @@ pub(super) fn xadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let wanted = request.get(index).map(NewId::parse).transpose()?;
     trim.check()?;
     let words = request.from(index + 1);
-    let Some(wanted) = wanted.filter(|_| words.len() > 0 && words.len().is_multiple_of(2)) else {
-        return Err(call.arity_error(Command::Xadd));
+    let has_pairs = words.len() > 0 && words.len().is_multiple_of(2);
+    let wanted = match wanted {
+        Some(wanted) if has_pairs => wanted,
+        _ => return Err(call.arity_error(Command::Xadd)),
     };
     if matches!(wanted, NewId::Exactly(Id::MIN)) {
         return Err(CommandError::other("ERR The ID specified in XADD must be greater than 0-0").into());
@@ -262,7 +264,6 @@ fn range(call: &mut Call<'_, '_, '_>, write: impl FnOnce(&mut Reply<'_>, &Stream
 
 /// `XSETID key id [ENTRIESADDED count] [MAXDELETEDID id]`
 pub(super) fn xsetid(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let refuse = |text: &'static str| Err(CommandError::other(text).into());
     let key = call.key();
     let last = call.id(2)?;
     let mut added = None;
@@ -298,4 +299,9 @@ pub(super) fn xsetid(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.group_changed(key, "xsetid");
     call.reply.ok();
     Ok(())
+}
+
+/// Ends a command with an error reply.
+fn refuse(text: &'static str) -> Result<(), Stop> {
+    Err(CommandError::other(text).into())
 }

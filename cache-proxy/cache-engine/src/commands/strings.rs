@@ -84,7 +84,10 @@ fn set_options<'r>(
             b"keepttl" if options.expires_at.is_none() => options.keeps_time = true,
             word => {
                 let unit = if !options.keeps_time && options.expires_at.is_none() { parse_unit(word) } else { None };
-                let unit = unit.filter(|_| index + 1 < call.request.len()).ok_or(CommandError::Syntax)?;
+                if index + 1 >= call.request.len() {
+                    return Err(CommandError::Syntax);
+                }
+                let unit = unit.ok_or(CommandError::Syntax)?;
                 index += 1;
                 options.expires_at = Some(call.time_of_value(index, unit, command.name())?);
             }
@@ -352,8 +355,10 @@ pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     }
     let wrong = |_| CommandError::other("ERR The specified keys must contain string values");
     let [first, second] = [call.arg(1), call.arg(2)];
-    let mut length = |key| call.db.read::<Vec<u8>>(call.ctx, key).map(|text| text.map_or(0, Vec::len)).map_err(wrong);
-    let (length, other) = (length(first)?, length(second)?);
+    let mut read_length =
+        |key| call.db.read::<Vec<u8>>(call.ctx, key).map(|text| text.map_or(0, Vec::len)).map_err(wrong);
+    let length = read_length(first)?;
+    let other = read_length(second)?;
     let pairs = (length + 1).saturating_mul(other + 1);
     if pairs > LCS_PAIRS_MAX {
         return Err(CommandError::other(
@@ -442,8 +447,8 @@ fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<CommonPiece>) {
                 }
                 _ => pieces.push(CommonPiece { first_end: row, second_end: column, length: 1 }),
             }
-            row = row - 1;
-            column = column - 1;
+            row -= 1;
+            column -= 1;
         } else if at(&lengths, row - 1, column) > at(&lengths, row, column - 1) {
             row -= 1;
         } else {

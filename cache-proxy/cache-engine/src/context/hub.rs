@@ -188,7 +188,7 @@ fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], outbox: &mut Outbox
         outbox.publish(|outbox| {
             outbox.send(receivers, protocol, parts.iter().map(|part| part.len()).sum(), |reply| {
                 reply.push(parts.len());
-                for part in parts.iter() {
+                for part in parts {
                     reply.bulk(part);
                 }
             });

@@ -39,9 +39,11 @@ impl Leases {
     /// more.
     pub(crate) fn give(
         &mut self,
-        (database, key): (DatabaseId, &[u8]),
+        database: DatabaseId,
+        key: &[u8],
         token: u64,
-        (now, ends_at): (u64, u64),
+        now: u64,
+        ends_at: u64,
     ) -> Option<bool> {
         if self.bytes + key_bytes(key) > self.bytes_max {
             self.forget_ended(now);

@@ -38,7 +38,7 @@ impl Queues {
         }
         if self.bytes + name_bytes(name) > QUEUE_NAMES_BYTES_MAX {
             // Names used for a single reply are short-lived; any that are reused get recorded again.
-            for (id, names) in self.names.iter_mut() {
+            for (id, names) in &mut self.names {
                 names.retain(|name| is_there(*id, name));
             }
             self.bytes = self.names.values().flatten().map(|name| name_bytes(name)).sum();

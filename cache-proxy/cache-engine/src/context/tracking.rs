@@ -218,7 +218,7 @@ impl Tracking {
     pub(crate) fn invalidate_all(&mut self, hub: &Hub, outbox: &mut Outbox) {
         self.readers.clear();
         self.readings = 0;
-        for (client, tracker) in self.trackers.iter() {
+        for (client, tracker) in &self.trackers {
             tracker.tell(*client, None, hub, outbox);
         }
     }
@@ -237,15 +237,6 @@ impl Tracker {
                 reply.integer(i64::try_from(to).unwrap_or(i64::MAX));
             });
         }
-        let write_keys = |reply: &mut resp::Reply<'_>| match keys {
-            Some(keys) => {
-                reply.array(keys.len());
-                for key in keys.iter() {
-                    reply.bulk(key);
-                }
-            }
-            None => reply.null_array(),
-        };
         if protocol == Protocol::Two && (to == client || !hub.is_listening(to)) {
             return;
         }
@@ -256,10 +247,23 @@ impl Tracker {
                 Protocol::Two => &[b"message", b"__redis__:invalidate"],
             };
             reply.push(words.len() + 1);
-            for word in words.iter() {
+            for word in words {
                 reply.bulk(word);
             }
-            write_keys(reply);
+            write_keys(keys, reply);
         });
+    }
+}
+
+/// Writes the invalidated keys, or a null for all keys.
+fn write_keys(keys: Option<&[&[u8]]>, reply: &mut resp::Reply<'_>) {
+    match keys {
+        Some(keys) => {
+            reply.array(keys.len());
+            for key in keys {
+                reply.bulk(key);
+            }
+        }
+        None => reply.null_array(),
     }
 }

@@ -83,17 +83,16 @@ impl<'a> Listpack<'a> {
     pub(super) fn next(&mut self) -> Option<Option<Cow<'a, [u8]>>> {
         let rest = self.0;
         let first = *rest.first()?;
-        let second = || rest.get(1).copied();
         let packed = match first {
             0xff => return (rest.len() == 1).then_some(None),
             0..=0x7f => PackedElement::Number { bytes: 1, value: i64::from(first) },
             0x80..=0xbf => PackedElement::Text { head: 1, bytes: usize::from(first & 0x3f) },
             0xc0..=0xdf => {
-                let value = i64::from(u16::from_be_bytes([first & 0x1f, second()?]));
+                let value = i64::from(u16::from_be_bytes([first & 0x1f, *rest.get(1)?]));
                 PackedElement::Number { bytes: 2, value: if value < 1 << 12 { value } else { value - (1 << 13) } }
             }
             0xe0..=0xef => {
-                PackedElement::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x0f, second()?])) }
+                PackedElement::Text { head: 2, bytes: usize::from(u16::from_be_bytes([first & 0x0f, *rest.get(1)?])) }
             }
             0xf0 => {
                 let length = rest.get(1..)?.first_chunk::<4>()?;
@@ -156,8 +155,10 @@ impl ListpackWriter {
         let length = head.len() + body.len();
         let bytes = trailer_bytes(length);
         // Seven bits a byte, highest first; all bytes but the first have the top bit set.
-        let byte = |index: usize| (length >> (7 * (bytes - 1 - index))).to_le_bytes()[0] & 0x7f;
-        self.elements.extend((0..bytes).map(|index| byte(index) | if index > 0 { 0x80 } else { 0 }));
+        for index in 0..bytes {
+            let byte = (length >> (7 * (bytes - 1 - index))).to_le_bytes()[0] & 0x7f;
+            self.elements.push(if index > 0 { byte | 0x80 } else { byte });
+        }
         self.count += 1;
     }
 
@@ -218,14 +219,9 @@ pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
             packed = behind;
             continue;
         }
-        let mut next = || {
-            let (next, behind) = rest.split_first()?;
-            rest = behind;
-            Some(usize::from(*next))
-        };
         // A back reference: it repeats earlier output, and may overlap the bytes that it writes.
-        let length = 2 + if first >> 5 == 7 { 7 + next()? } else { first >> 5 };
-        let back = ((first & 0x1f) << 8) + next()? + 1;
+        let length = 2 + if first >> 5 == 7 { 7 + take_operand(&mut rest)? } else { first >> 5 };
+        let back = ((first & 0x1f) << 8) + take_operand(&mut rest)? + 1;
         let begin = out.len().checked_sub(back)?;
         (out.len() + length <= bytes).then_some(())?;
         for index in begin..begin + length {
@@ -234,4 +230,11 @@ pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
         packed = rest;
     }
     (out.len() == bytes).then_some(out)
+}
+
+/// Consumes one byte of a back reference.
+fn take_operand(rest: &mut &[u8]) -> Option<usize> {
+    let (next, behind) = rest.split_first()?;
+    *rest = behind;
+    Some(usize::from(*next))
 }

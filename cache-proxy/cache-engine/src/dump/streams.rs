@@ -25,11 +25,6 @@ const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 2;
 
 pub(super) fn write(out: &mut Vec<u8>, stream: &Stream) {
-    let put_id = |out: &mut Vec<u8>, id: Id| {
-        for half in [id.ms, id.sequence] {
-            put_number(out, half);
-        }
-    };
     put_length(out, stream.entries().blocks().len());
     for block in stream.entries().blocks() {
         let Some(first) = block.iter().next() else { continue };
@@ -80,6 +75,13 @@ pub(super) fn write(out: &mut Vec<u8>, stream: &Stream) {
     }
 }
 
+/// Writes an entry ID as two numbers.
+fn put_id(out: &mut Vec<u8>, id: Id) {
+    for half in [id.ms, id.sequence] {
+        put_number(out, half);
+    }
+}
+
 fn write_pending(out: &mut Vec<u8>, group: &Group) {
     put_length(out, group.pending.len());
     for (id, delivery) in &group.pending {
@@ -87,26 +89,32 @@ fn write_pending(out: &mut Vec<u8>, group: &Group) {
         out.extend_from_slice(&delivery.at_ms.to_le_bytes());
         put_number(out, delivery.count);
     }
-    let is_nameless = |delivery: &Delivery| delivery.consumer.as_ref().is_none_or(|name| name.is_empty());
     let nameless = group.pending.iter().filter(|(_, delivery)| is_nameless(delivery)).map(|(id, _)| id);
     let empty = group.consumers.get(b"".as_slice());
     let has_nameless = empty.is_some() || nameless.clone().next().is_some();
     put_length(out, group.consumers.len() + usize::from(has_nameless && empty.is_none()));
-    let mut put_consumer = |name: &[u8], seen_ms: u64, count: usize, ids: &mut dyn Iterator<Item = &Id>| {
-        put(out, name);
-        out.extend_from_slice(&seen_ms.to_le_bytes());
-        put_length(out, count);
-        for id in ids {
-            out.extend_from_slice(&id.to_bytes());
-        }
-    };
     if has_nameless {
         let seen_ms = empty.map_or(0, |consumer| consumer.activity.seen_ms);
-        put_consumer(b"", seen_ms, nameless.clone().count(), &mut nameless.clone());
+        put_consumer(out, b"", seen_ms, nameless.clone().count(), &mut nameless.clone());
     }
     for (name, consumer) in group.consumers.iter().filter(|(name, _)| !name.is_empty()) {
-        put_consumer(name, consumer.activity.seen_ms, consumer.pending.len(), &mut consumer.pending.iter());
+        put_consumer(out, name, consumer.activity.seen_ms, consumer.pending.len(), &mut consumer.pending.iter());
     }
+}
+
+/// Writes a consumer and the IDs of its `count` pending entries.
+fn put_consumer(out: &mut Vec<u8>, name: &[u8], seen_ms: u64, count: usize, ids: &mut dyn Iterator<Item = &Id>) {
+    put(out, name);
+    out.extend_from_slice(&seen_ms.to_le_bytes());
+    put_length(out, count);
+    for id in ids {
+        out.extend_from_slice(&id.to_bytes());
+    }
+}
+
+/// Whether a delivery has no consumer, or one with an empty name.
+fn is_nameless(delivery: &Delivery) -> bool {
+    delivery.consumer.as_ref().is_none_or(|name| name.is_empty())
 }
 
 /// Reads a stream twice: to measure it, and then to build it.
@@ -135,7 +143,8 @@ impl<'r, 'a> StreamReader<'r, 'a> {
         let mut counters = Counters { last, deleted_max: Id::MIN, added: len as u64 };
         if kind >= WITH_COUNTERS {
             this.id()?;
-            (counters.deleted_max, counters.added) = (this.id()?, this.reader.number()?);
+            counters.deleted_max = this.id()?;
+            counters.added = this.reader.number()?;
         }
         this.apply(StreamChange::Counters(counters))?;
         for _ in 0..this.reader.count()? {
@@ -166,34 +175,29 @@ impl<'r, 'a> StreamReader<'r, 'a> {
     fn node(&mut self, base: Id, mut node: Listpack<'_>) -> Option<()> {
         /// The ID and the lengths of an entry, and its share of a block.
         const ENTRY_BYTES: usize = 32;
-        let number = |node: &mut Listpack<'_>| parse_integer(&node.next()??);
-        let count = |node: &mut Listpack<'_>| usize::try_from(number(node)?).ok();
-        let bytes = |node: &mut Listpack<'_>, count: usize| -> Option<usize> {
-            (0..count).map(|_| Some(node.next()??.len() + 1)).sum()
-        };
-        let entries = count(&mut node)?.checked_add(count(&mut node)?)?;
-        let name_count = count(&mut node)?;
+        let entries = next_count(&mut node)?.checked_add(next_count(&mut node)?)?;
+        let name_count = next_count(&mut node)?;
         let names = node;
-        let name_bytes = bytes(&mut node, name_count)?;
-        number(&mut node)?;
+        let name_bytes = measure_elements(&mut node, name_count)?;
+        next_integer(&mut node)?;
         for _ in 0..entries {
-            let flags = number(&mut node)?;
-            let ms = base.ms.wrapping_add_signed(number(&mut node)?);
-            let id = Id { ms, sequence: base.sequence.wrapping_add_signed(number(&mut node)?) };
+            let flags = next_integer(&mut node)?;
+            let ms = base.ms.wrapping_add_signed(next_integer(&mut node)?);
+            let id = Id { ms, sequence: base.sequence.wrapping_add_signed(next_integer(&mut node)?) };
             let mut names = (flags & SAME_NAMES != 0).then_some(names);
-            let pairs = if names.is_some() { name_count } else { count(&mut node)? };
+            let pairs = if names.is_some() { name_count } else { next_count(&mut node)? };
             let mut words = node;
             let size = match names {
-                Some(_) => bytes(&mut node, pairs)? + name_bytes,
-                None => bytes(&mut node, pairs.checked_mul(2)?)?,
+                Some(_) => measure_elements(&mut node, pairs)? + name_bytes,
+                None => measure_elements(&mut node, pairs.checked_mul(2)?)?,
             };
-            number(&mut node)?;
+            next_integer(&mut node)?;
             if flags & DELETED != 0 {
                 continue;
             }
             (id > self.last && pairs > 0).then_some(())?;
             self.last = id;
-            self.len = self.len + 1;
+            self.len += 1;
             self.bytes = self.bytes.saturating_add(allocated(size) + ENTRY_BYTES);
             if self.stream.is_some() {
                 let mut fields = Fields::default();
@@ -264,4 +268,19 @@ impl<'r, 'a> StreamReader<'r, 'a> {
         }
         self.id().map(drop)
     }
+}
+
+/// Consumes `count` elements and returns their size, plus one byte for each.
+fn measure_elements(node: &mut Listpack<'_>, count: usize) -> Option<usize> {
+    (0..count).map(|_| Some(node.next()??.len() + 1)).sum()
+}
+
+/// Consumes an integer that must not be negative.
+fn next_count(node: &mut Listpack<'_>) -> Option<usize> {
+    usize::try_from(next_integer(node)?).ok()
+}
+
+/// Consumes an element that must be an integer.
+fn next_integer(node: &mut Listpack<'_>) -> Option<i64> {
+    parse_integer(&node.next()??)
 }

@@ -33,14 +33,16 @@ impl Replay {
         self.is_damaged = true;
     }
 
-    fn note_misfit(&mut self, (database, key): Key<'_>) {
+    fn note_misfit(&mut self, key: Key<'_>) {
+        let (database, key) = key;
         if self.is_damaged && self.damaged.len() < DAMAGED_KEYS_MAX {
             self.damaged.insert((database, key.into()));
         }
     }
 
     /// Notes that earlier records of a key do not matter.
-    fn note_replaced(&mut self, (database, key): Key<'_>) {
+    fn note_replaced(&mut self, key: Key<'_>) {
+        let (database, key) = key;
         if !self.damaged.is_empty() {
             self.damaged.remove(&(database, key.into()));
         }
@@ -82,8 +84,9 @@ impl Engine {
 
     /// Whether the reply of a blocked client may depend on a durable key.
     pub fn is_blocked_on_durable(&self, client: ClientId) -> bool {
-        let is_durable = |(database, key): &DatabaseKey| self.ctx.is_durable(*database, key);
-        self.ctx.waiting.get(client).is_none_or(|waiter| waiter.keys.iter().any(is_durable))
+        self.ctx.waiting.get(client).is_none_or(|waiter| {
+            waiter.keys.iter().any(|(database, key): &DatabaseKey| self.ctx.is_durable(*database, key))
+        })
     }
 
     /// Refuses writes to durable keys while their log accepts no records, or allows them again.
@@ -109,7 +112,7 @@ impl Engine {
 
     /// Starts to copy all durable keys into the records; see [`Engine::rewrite`].
     pub fn begin_rewrite(&mut self) {
-        for database in self.databases.iter_mut() {
+        for database in &mut self.databases {
             database.begin_rewrite();
         }
     }
@@ -126,7 +129,7 @@ impl Engine {
 
     /// Gives up a copy.
     pub fn end_rewrite(&mut self) {
-        for database in self.databases.iter_mut() {
+        for database in &mut self.databases {
             database.end_rewrite();
         }
     }

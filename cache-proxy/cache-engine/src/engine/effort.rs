@@ -114,18 +114,15 @@ impl Engine {
         let value = |index: usize| database.keys().get(request.arg(index)).map(|entry| &entry.value);
         let number = |index: usize| request.get(index).and_then(parse_integer);
         let all = || -> usize { command.keys(request).into_iter().filter_map(value).map(whole).sum() };
-        let each_key = |pattern_bytes: usize| {
-            matching(pattern_bytes + 1, self.ctx.longest_key).saturating_add(self.change_effort(0))
-        };
         let others = match command {
-            Command::Keys => database.keys().len().saturating_mul(each_key(request.arg(1).len())),
+            Command::Keys => database.keys().len().saturating_mul(self.key_match_effort(request.arg(1).len())),
             Command::Flushdb => database.keys().len() + self.noted(),
             Command::Flushall => self.key_count() + self.noted(),
             Command::Swapdb => self.key_count() + self.noted(),
-            Command::Scan => {
-                scanned(request).min(database.keys().len()).saturating_mul(each_key(pattern_bytes(request)))
-            }
-            Command::Randomkey => database.expiring.saturating_mul(each_key(0)),
+            Command::Scan => scanned(request)
+                .min(database.keys().len())
+                .saturating_mul(self.key_match_effort(pattern_bytes(request))),
+            Command::Randomkey => database.expiring.saturating_mul(self.key_match_effort(0)),
             Command::Publish | Command::Spublish => self.publish_effort(request.arg(1).len(), request.payload_bytes()),
             Command::Pubsub => matching(request.arg(2).len() + 1, self.ctx.hub.bytes()),
             Command::Unsubscribe | Command::Punsubscribe | Command::Sunsubscribe if request.len() == 1 => self.noted(),
@@ -219,6 +216,11 @@ impl Engine {
             .saturating_add(self.expired_fields(database, command, request))
     }
 
+    /// Estimates the effort of matching one key against a pattern.
+    fn key_match_effort(&self, pattern_bytes: usize) -> usize {
+        matching(pattern_bytes + 1, self.ctx.longest_key).saturating_add(self.change_effort(0))
+    }
+
     /// The steps to remove the expired fields of a command's keys, which it does first.
     fn expired_fields(&self, database: &Database, command: Command, request: &Request<'_>) -> usize {
         if !database.may_have_field_times() {
@@ -235,13 +237,12 @@ impl Engine {
     fn weigh_durable(&self, database: &Database, command: Command, request: &Request<'_>) -> usize {
         let from = request.arg(1);
         let to = request.arg(2);
-        let is_durable = |key: &[u8]| self.ctx.is_durable(database.id, key);
         let may_become_durable = match command {
-            Command::Rename | Command::Renamenx => is_durable(to),
+            Command::Rename | Command::Renamenx => self.ctx.is_durable(database.id, to),
             Command::Move => self.ctx.durable_databases.contains(&true),
             _ => false,
         };
-        if !may_become_durable || is_durable(from) {
+        if !may_become_durable || self.ctx.is_durable(database.id, from) {
             return 0;
         }
         database.keys().get(from).map_or(0, |entry: &Entry| whole(&entry.value))
@@ -298,7 +299,7 @@ fn searched(value: &Value, wanted: i64, element: &[u8]) -> usize {
     let near = from_end(list, if wanted < 0 { End::Right } else { End::Left }, LONG_EFFORT / 10 / each);
     let mut found = near.enumerate().filter(|(_, candidate)| ***candidate == *element);
     let most = count(wanted.saturating_abs());
-    let last = (1..=SINGLY_REMOVED_MAX).contains(&most).then(|| found.nth(most - 1)).flatten();
+    let last = if (1..=SINGLY_REMOVED_MAX).contains(&most) { found.nth(most - 1) } else { None };
     last.map_or_else(|| whole(value) * 2, |(index, _)| (index + 1) * each)
 }
 

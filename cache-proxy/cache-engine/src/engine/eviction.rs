@@ -108,8 +108,7 @@ impl Engine {
         command: Command,
         request: &Request<'_>,
     ) -> Result<(), CommandError> {
-        let creates = || request.arg(1).get(..6).is_some_and(|word| word.eq_ignore_ascii_case(b"create"));
-        if only_moves(command) || only_notes(command) || (command == Command::Xgroup && creates()) {
+        if only_moves(command) || only_notes(command) || (command == Command::Xgroup && is_create_subcommand(request)) {
             let sent = sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request));
             let wanted = self.needed().saturating_add(u64::try_from(sent).unwrap_or(u64::MAX));
             if wanted <= self.memory.bytes() + MOVED_BYTES_FREE { Ok(()) } else { self.free_capacity(sent) }
@@ -194,7 +193,6 @@ impl Engine {
             .or_else(|| self.sample(EvictionOrder::Last));
         let Some((id, index)) = found else { return false };
         let entry = self.database(id.0).and_then(|database| database.keys().at(index));
-        let is_kept_collection = |entry: &Entry| entry.expires_at == NEVER && !matches!(entry.value, Value::Text(_));
         if let Some((key, _)) = entry.filter(|(_, entry)| entry.is_claim || is_kept_collection(entry)) {
             let count = self.ctx.evicted_work.as_ref().map_or(0, |evicted| evicted.count) + 1;
             self.ctx.evicted_work = Some(EvictedWork { count, last_key: key.into() });
@@ -297,4 +295,14 @@ impl Engine {
     pub(super) fn database(&self, number: usize) -> Option<&Database> {
         self.databases.get(number)
     }
+}
+
+/// Whether the entry is a collection without a TTL.
+fn is_kept_collection(entry: &Entry) -> bool {
+    entry.expires_at == NEVER && !matches!(entry.value, Value::Text(_))
+}
+
+/// Whether the subcommand begins with `CREATE`.
+fn is_create_subcommand(request: &Request<'_>) -> bool {
+    request.arg(1).get(..6).is_some_and(|word| word.eq_ignore_ascii_case(b"create"))
 }

@@ -3,7 +3,6 @@
 use super::Engine;
 use crate::caller::{Caller, ClientId};
 use crate::context::{Subscriptions, TrackingSettings};
-use crate::database::Entry;
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::limits::HOT_KEYS_SAMPLED;
@@ -47,7 +46,7 @@ impl Engine {
     pub fn lease(&mut self, caller: &Caller, key: &[u8], token: u64, time: Duration) -> Result<bool, CommandError> {
         let now = self.ctx.now_ms;
         let ends_at = now.saturating_add(basics::unsigned_millis(time));
-        let given = self.ctx.leases.give((DatabaseId(caller.database), key), token, (now, ends_at));
+        let given = self.ctx.leases.give(DatabaseId(caller.database), key, token, now, ends_at);
         given.ok_or(CommandError::OutOfMemory)
     }
 
@@ -109,11 +108,13 @@ impl Engine {
         let is_known = letters.len() <= KNOWN.len() * 2 && letters.chars().all(|letter| KNOWN.contains(letter));
         if is_known {
             let has_all = letters.contains('A') || ALL.chars().all(|letter| letters.contains(letter));
-            let is_kept = |letter: &char| match *letter {
-                'A' => has_all,
-                letter => letters.contains(letter) && !(has_all && ALL.contains(letter)),
-            };
-            self.ctx.notices = KNOWN.chars().filter(is_kept).collect();
+            self.ctx.notices = KNOWN
+                .chars()
+                .filter(|letter: &char| match *letter {
+                    'A' => has_all,
+                    letter => letters.contains(letter) && !(has_all && ALL.contains(letter)),
+                })
+                .collect();
         }
         is_known
     }
@@ -155,14 +156,13 @@ impl Engine {
         let all = self.databases.iter();
         let keys = all.flat_map(|database| database.keys().iter().map(|(key, entry)| (database.id.0, key, entry)));
         let live = keys.filter(|(_, _, entry)| entry.expires_at > self.ctx.now_ms);
-        let frequency = |entry: &Entry| entry.frequency(self.ctx.now_s);
         let mut found: Vec<_> = live.take(HOT_KEYS_SAMPLED).collect();
-        found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((frequency(entry), entry.seen_s)));
+        found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((entry.frequency(self.ctx.now_s), entry.seen_s)));
         let hottest = found.into_iter().take(most).map(|(database, key, entry)| HotKey {
             key: key.to_vec(),
             database,
             kind: entry.value.kind(),
-            frequency: frequency(entry),
+            frequency: entry.frequency(self.ctx.now_s),
             bytes: entry.weight(),
         });
         hottest.collect()

@@ -200,10 +200,9 @@ impl Engine {
         };
         let value = dump::checked(payload)
             .ok_or_else(|| CommandError::other("ERR DUMP payload version or checksum are wrong"))?;
-        let damaged = || CommandError::other("ERR Bad data format");
         // It may be larger than it was sent.
-        self.free_capacity(dump::measure(value).ok_or_else(damaged)?)?;
-        let value = dump::decode(value, seed).ok_or_else(damaged)?;
+        self.free_capacity(dump::measure(value).ok_or_else(bad_format)?)?;
+        let value = dump::decode(value, seed).ok_or_else(bad_format)?;
         let Some(database) = self.databases.get_mut(caller.database) else { return Ok(()) };
         if expires_at > now {
             database.put(&mut self.ctx, key, value, expires_at);
@@ -214,6 +213,11 @@ impl Engine {
         reply.ok();
         Ok(())
     }
+}
+
+/// Returns the error for a `RESTORE` payload that cannot be decoded.
+fn bad_format() -> CommandError {
+    CommandError::other("ERR Bad data format")
 }
 
 /// A number that `SELECT` takes.

@@ -143,7 +143,8 @@ fn number(database: DatabaseId) -> u8 {
     u8::try_from(database.0).expect("there are 16 databases")
 }
 
-fn put_key(out: &mut Vec<u8>, (database, key): Key<'_>) {
+fn put_key(out: &mut Vec<u8>, key: Key<'_>) {
+    let (database, key) = key;
     out.push(number(database));
     put_bytes(out, key);
 }

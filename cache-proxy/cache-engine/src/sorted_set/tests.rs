@@ -11,7 +11,7 @@ proptest! {
         let mut plain: std::collections::BTreeMap<Vec<u8>, f64> = std::collections::BTreeMap::new();
         for (member, score, is_removed) in changes {
             let member = member.to_string().into_bytes();
-let score = f64::from(score);
+            let score = f64::from(score);
             if is_removed {
                 prop_assert_eq!(set.remove(&member), plain.remove(&member));
             } else {

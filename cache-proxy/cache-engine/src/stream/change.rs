@@ -78,41 +78,61 @@ impl StreamChange {
 
     /// Reads the next change; `None` if the bytes are damaged.
     pub(crate) fn decode(rest: &mut &[u8]) -> Option<StreamChange> {
-        let name = |rest: &mut &[u8]| take_word(rest).map(Name::from);
-        let id = |rest: &mut &[u8]| Some(Id { ms: take_number(rest)?, sequence: take_number(rest)? });
-        let optional = |rest: &mut &[u8]| take_number(rest).map(|number| number.checked_sub(1));
-        let position = |rest: &mut &[u8]| Some(Position { last: id(rest)?, read: optional(rest)? });
         let kind = *rest.split_off_first()?;
         Some(match kind {
             INSERT => {
                 let fields = Fields::checked(take_word(rest)?)?;
-                StreamChange::Insert(id(rest)?, fields)
+                StreamChange::Insert(take_id(rest)?, fields)
             }
-            REMOVE => StreamChange::Remove(id(rest)?),
-            TRIM => StreamChange::Trim(id(rest)?),
-            COUNTERS => {
-                StreamChange::Counters(Counters { last: id(rest)?, deleted_max: id(rest)?, added: take_number(rest)? })
-            }
-            GROUP => StreamChange::Group(name(rest)?, Some(Box::new(Group::new(position(rest)?)))),
-            NO_GROUP => StreamChange::Group(name(rest)?, None),
-            POSITION => StreamChange::Position(name(rest)?, position(rest)?),
+            REMOVE => StreamChange::Remove(take_id(rest)?),
+            TRIM => StreamChange::Trim(take_id(rest)?),
+            COUNTERS => StreamChange::Counters(Counters {
+                last: take_id(rest)?,
+                deleted_max: take_id(rest)?,
+                added: take_number(rest)?,
+            }),
+            GROUP => StreamChange::Group(take_name(rest)?, Some(Box::new(Group::new(take_position(rest)?)))),
+            NO_GROUP => StreamChange::Group(take_name(rest)?, None),
+            POSITION => StreamChange::Position(take_name(rest)?, take_position(rest)?),
             CONSUMER => StreamChange::Consumer {
-                group: name(rest)?,
-                consumer: name(rest)?,
-                activity: Some(Activity { seen_ms: take_number(rest)?, active_ms: optional(rest)? }),
+                group: take_name(rest)?,
+                consumer: take_name(rest)?,
+                activity: Some(Activity { seen_ms: take_number(rest)?, active_ms: take_optional(rest)? }),
             },
-            NO_CONSUMER => StreamChange::Consumer { group: name(rest)?, consumer: name(rest)?, activity: None },
+            NO_CONSUMER => {
+                StreamChange::Consumer { group: take_name(rest)?, consumer: take_name(rest)?, activity: None }
+            }
             PENDING | UNOWNED => {
-                let group = name(rest)?;
-                let consumer = if kind == PENDING { Some(name(rest)?) } else { None };
-                let id = id(rest)?;
+                let group = take_name(rest)?;
+                let consumer = if kind == PENDING { Some(take_name(rest)?) } else { None };
+                let id = take_id(rest)?;
                 let delivery = Delivery { consumer, at_ms: take_number(rest)?, count: take_number(rest)? };
                 StreamChange::Pending { group, id, delivery: Some(delivery) }
             }
-            NO_PENDING => StreamChange::Pending { group: name(rest)?, id: id(rest)?, delivery: None },
+            NO_PENDING => StreamChange::Pending { group: take_name(rest)?, id: take_id(rest)?, delivery: None },
             _ => return None,
         })
     }
+}
+
+/// Reads a group's last delivered ID and its read count.
+fn take_position(rest: &mut &[u8]) -> Option<Position> {
+    Some(Position { last: take_id(rest)?, read: take_optional(rest)? })
+}
+
+/// Reads a number that is stored plus one, so that zero means none.
+fn take_optional(rest: &mut &[u8]) -> Option<Option<u64>> {
+    take_number(rest).map(|number| number.checked_sub(1))
+}
+
+/// Reads an entry ID, stored as two numbers.
+fn take_id(rest: &mut &[u8]) -> Option<Id> {
+    Some(Id { ms: take_number(rest)?, sequence: take_number(rest)? })
+}
+
+/// Reads the name of a group or consumer.
+fn take_name(rest: &mut &[u8]) -> Option<Name> {
+    take_word(rest).map(Name::from)
 }
 
 impl Stream {
@@ -122,7 +142,7 @@ impl Stream {
             put_entry(out, entry.id, &entry.fields());
         }
         StreamChange::Counters(self.counters()).encode(out);
-        for (name, group) in self.groups().iter() {
+        for (name, group) in self.groups() {
             put_group(out, name, group);
         }
     }
@@ -189,10 +209,10 @@ impl RecordedCollection for Stream {
 
 fn put(out: &mut Vec<u8>, kind: u8, words: &[&[u8]], numbers: &[u64]) {
     out.push(kind);
-    for word in words.iter() {
+    for word in words {
         put_word(out, word);
     }
-    for number in numbers.iter() {
+    for number in numbers {
         put_number(out, *number);
     }
 }
@@ -223,10 +243,10 @@ fn put_pending(out: &mut Vec<u8>, group: &[u8], id: Id, delivery: &Delivery) {
 
 fn put_group(out: &mut Vec<u8>, name: &[u8], group: &Group) {
     put_position(out, GROUP, name, group.position);
-    for (consumer, state) in group.consumers.iter() {
+    for (consumer, state) in &group.consumers {
         put_consumer(out, name, consumer, state.activity);
     }
-    for (id, delivery) in group.pending.iter() {
+    for (id, delivery) in &group.pending {
         put_pending(out, name, *id, delivery);
     }
 }

@@ -199,12 +199,15 @@ impl Entries {
 
     /// The bytes of the blocks that hold the first `count` entries.
     pub(crate) fn front_bytes(&self, mut count: usize) -> usize {
-        let is_needed = |block: &&Block| {
-            let left = count;
-            count = left.saturating_sub(block.len);
-            left > 0
-        };
-        self.blocks.iter().take_while(is_needed).map(Block::weight).sum()
+        let mut bytes = 0;
+        for block in &self.blocks {
+            if count == 0 {
+                break;
+            }
+            count = count.saturating_sub(block.len);
+            bytes += block.weight();
+        }
+        bytes
     }
 
     pub(super) fn copy(&self) -> Entries {
@@ -296,16 +299,12 @@ impl Entries {
                 }
                 None => {
                     block.last = block.iter().last()?.id;
-                    index = index + 1;
+                    index += 1;
                 }
             }
         }
-        // The entry belongs between two blocks.
-        let has_capacity = |block: &Block| {
-            block.appended < STREAM_BLOCK_ENTRIES && block.bytes.len() + fields.0.len() < STREAM_BLOCK_BYTES
-        };
         let before = index.wrapping_sub(1);
-        if self.blocks.get(before).is_some_and(has_capacity) {
+        if self.blocks.get(before).is_some_and(|block| fits_in_block(fields, block)) {
             index = before;
         } else {
             self.edit(before, |full| {
@@ -323,7 +322,7 @@ impl Entries {
         self.edit(index, |block| {
             block.insert(block.bytes.len(), id, fields);
             block.last = id;
-            block.appended = block.appended + 1;
+            block.appended += 1;
             Some(())
         })
     }
@@ -353,6 +352,13 @@ impl Entries {
         }));
         removed
     }
+}
+
+/// Whether another entry with these fields stays within the block's limits.
+///
+/// The entry belongs between two blocks.
+fn fits_in_block(fields: &Fields, block: &Block) -> bool {
+    block.appended < STREAM_BLOCK_ENTRIES && block.bytes.len() + fields.0.len() < STREAM_BLOCK_BYTES
 }
 
 /// Appends a number in seven bits a byte, lowest first.

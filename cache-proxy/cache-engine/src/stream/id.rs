@@ -37,9 +37,13 @@ impl Id {
 
     pub(crate) fn from_bytes(bytes: [u8; 16]) -> Id {
         let number = u128::from_be_bytes(bytes);
-        let half = |number: u128| u64::try_from(number & u128::from(u64::MAX)).unwrap_or_default();
-        Id { ms: half(number >> 64), sequence: half(number) }
+        Id { ms: low_half(number >> 64), sequence: low_half(number) }
     }
+}
+
+/// Keeps the lower 64 bits.
+fn low_half(number: u128) -> u64 {
+    u64::try_from(number & u128::from(u64::MAX)).unwrap_or_default()
 }
 
 impl fmt::Display for Id {

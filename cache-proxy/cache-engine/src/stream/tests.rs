@@ -127,7 +127,7 @@ fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
         for _ in 0..20 {
             let mut damaged = body.to_vec();
             let index = rng.usize(..400);
-            damaged[if index % 2 == 0 { index } else { body.len() - index }] ^= 1 << rng.usize(..8);
+            damaged[if index.is_multiple_of(2) { index } else { body.len() - index }] ^= 1 << rng.usize(..8);
             dump::fuzz(&damaged);
         }
     }

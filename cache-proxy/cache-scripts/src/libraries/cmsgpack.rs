@@ -17,7 +17,7 @@ pub(crate) fn define(library: &Library<'_>) -> Result<()> {
             return Err(arguments.bad(0, "MessagePack pack needs input."));
         }
         let mut packer = Packer { arguments, out: Vec::new() };
-        for value in arguments.values.iter() {
+        for value in &arguments.values {
             packer.value(value, 0)?;
         }
         arguments.string(&packer.out)
@@ -170,22 +170,21 @@ impl<'a> Unpacker<'a> {
     fn item(&mut self) -> Result<Item> {
         self.arguments.meter.spend_value(0)?;
         let mark = self.take(1)?[0];
-        let number = |number: f64| Item::Scalar(Value::Number(number));
         Ok(match mark {
-            0x00..=0x7f | 0xe0..=0xff => number(f64::from(mark.cast_signed())),
+            0x00..=0x7f | 0xe0..=0xff => number_item(f64::from(mark.cast_signed())),
             0x80..=0x8f => Item::Map(usize::from(mark & 0x0f)),
             0x90..=0x9f => Item::Array(usize::from(mark & 0x0f)),
             0xa0..=0xbf => self.text(usize::from(mark & 0x1f))?,
             0xc0 => Item::Scalar(Value::Nil),
             0xc2 | 0xc3 => Item::Scalar(Value::Boolean(mark == 0xc3)),
-            0xca => number(f64::from(f32::from_bits(u32::try_from(self.unsigned(4)?).unwrap_or_default()))),
-            0xcb => number(f64::from_bits(self.unsigned(8)?)),
+            0xca => number_item(f64::from(f32::from_bits(u32::try_from(self.unsigned(4)?).unwrap_or_default()))),
+            0xcb => number_item(f64::from_bits(self.unsigned(8)?)),
             // Redis reads the upper half of the unsigned 64-bit integers as negative.
-            0xcc..=0xcf => number(self.unsigned(1 << (mark - 0xcc))?.cast_signed() as f64),
+            0xcc..=0xcf => number_item(self.unsigned(1 << (mark - 0xcc))?.cast_signed() as f64),
             0xd0..=0xd3 => {
                 let width = 1 << (mark - 0xd0);
                 let unused = 64 - 8 * width;
-                number(((self.unsigned(width)? << unused).cast_signed() >> unused) as f64)
+                number_item(((self.unsigned(width)? << unused).cast_signed() >> unused) as f64)
             }
             0xd9..=0xdb => self.length(1 << (mark - 0xd9)).and_then(|length| self.text(length))?,
             0xdc | 0xdd => Item::Array(self.length(2 << (mark - 0xdc))?),
@@ -209,6 +208,11 @@ impl<'a> Unpacker<'a> {
     fn take(&mut self, length: usize) -> Result<&'a [u8]> {
         self.rest.split_off(..length).ok_or_else(|| Error::runtime("Missing bytes in input."))
     }
+}
+
+/// Wraps a decoded number, which is always a float in Lua.
+fn number_item(number: f64) -> Item {
+    Item::Scalar(Value::Number(number))
 }
 
 #[inline(never)]

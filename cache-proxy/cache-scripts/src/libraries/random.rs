@@ -36,15 +36,19 @@ pub(crate) fn define(library: &Library<'_>, random: &Rc<Random>) -> Result<()> {
 }
 
 fn draw(arguments: &Arguments<'_>, fraction: f64) -> Result<f64> {
-    let whole = |index| arguments.number(index).map(|number| truncate(number) as f64);
     let (least, most) = match arguments.len() {
         0 => return Ok(fraction),
-        1 => (1.0, whole(1)?),
-        2 => (whole(1)?, whole(2)?),
+        1 => (1.0, integer_argument(arguments, 1)?),
+        2 => (integer_argument(arguments, 1)?, integer_argument(arguments, 2)?),
         _ => return Err(Error::runtime("wrong number of arguments")),
     };
     if least > most {
         return Err(arguments.bad(arguments.len(), "interval is empty"));
     }
     Ok((fraction * (most - least + 1.0)).floor() + least)
+}
+
+/// Reads a numeric argument and drops its fraction.
+fn integer_argument(arguments: &Arguments<'_>, index: usize) -> Result<f64> {
+    arguments.number(index).map(|number| truncate(number) as f64)
 }

@@ -34,21 +34,18 @@ fn search(arguments: &Arguments<'_>, wanted: SearchOutput) -> Result<MultiValue>
     let distance = usize::try_from(position.unsigned_abs()).unwrap_or(usize::MAX);
     let start =
         if position < 0 { text.len().saturating_sub(distance) } else { distance.saturating_sub(1).min(text.len()) };
-    let bounds = |found: &Range<usize>| [Value::Number((found.start + 1) as f64), Value::Number(found.end as f64)];
-    let nothing = || MultiValue::from_iter([Value::Nil]);
 
     let (is_anchored, items) = without_anchor(&pattern);
     let mut matcher = Matcher::new(&text, items, arguments.meter)?;
-    let has_specials = || pattern.iter().take_while(|byte| **byte != 0).any(|byte| b"^$*+?.([%-".contains(byte));
-    if wanted == SearchOutput::Bounds && (arguments.is_true(4) || !has_specials()) {
+    if wanted == SearchOutput::Bounds && (arguments.is_true(4) || !has_specials(&pattern)) {
         let found = find_plain(arguments, &text, &pattern, start)?;
-        return Ok(found.map_or_else(nothing, |found| bounds(&found).into_iter().collect()));
+        return Ok(found.map_or_else(no_match, |found| lua_bounds(&found).into_iter().collect()));
     }
     let last_start = if is_anchored { start } else { text.len() };
-    let Some(found) = matcher.find(start..last_start + 1)? else { return Ok(nothing()) };
+    let Some(found) = matcher.find(start..last_start + 1)? else { return Ok(no_match()) };
     let mut results = MultiValue::new();
     if wanted != SearchOutput::Captures {
-        results.extend(bounds(&found));
+        results.extend(lua_bounds(&found));
     }
     for index in 0..matcher.capture_count().max(usize::from(wanted != SearchOutput::Bounds)) {
         results.push_back(match matcher.capture(index, &found)? {
@@ -57,6 +54,21 @@ fn search(arguments: &Arguments<'_>, wanted: SearchOutput) -> Result<MultiValue>
         });
     }
     Ok(results)
+}
+
+/// Whether a pattern has a magic character before its first zero byte.
+fn has_specials(pattern: &[u8]) -> bool {
+    pattern.iter().take_while(|byte| **byte != 0).any(|byte| b"^$*+?.([%-".contains(byte))
+}
+
+/// Returns the single `nil` of a failed search.
+fn no_match() -> MultiValue {
+    MultiValue::from_iter([Value::Nil])
+}
+
+/// Converts a range to Lua's inclusive indexes, which start at 1.
+fn lua_bounds(found: &Range<usize>) -> [Value; 2] {
+    [Value::Number((found.start + 1) as f64), Value::Number(found.end as f64)]
 }
 
 fn without_anchor(pattern: &[u8]) -> (bool, &[u8]) {
@@ -110,7 +122,7 @@ fn substitute(arguments: &Arguments<'_>) -> Result<(Value, i64)> {
             rest = rest.get(escape + 2..).unwrap_or_default();
         }
         arguments.append(&mut result, rest)?;
-        count = count + 1;
+        count += 1;
         copied = found.end;
         start = found.end + usize::from(found.is_empty());
     }

@@ -45,11 +45,12 @@ impl Command {
             Command::Sort | Command::Georadius | Command::Georadiusbymember => {
                 let mut keys = vec![1];
                 let positions = 2..request.len();
-                let is_store = |index: &usize| {
-                    let word = request.arg(*index);
-                    word.eq_ignore_ascii_case(b"store") || word.eq_ignore_ascii_case(b"storedist")
-                };
-                keys.extend(positions.filter(is_store).map(|index| index + 1).filter(|index| *index < request.len()));
+                keys.extend(
+                    positions
+                        .filter(|index| is_store_option(request, *index))
+                        .map(|index| index + 1)
+                        .filter(|index| *index < request.len()),
+                );
                 keys
             }
             // A subcommand precedes the key.
@@ -83,6 +84,11 @@ impl Command {
         };
         (first..=last.min(count.saturating_sub(1))).step_by(step).collect()
     }
+}
+
+/// Whether the argument is an option that a destination key follows.
+fn is_store_option(request: &Request<'_>, index: usize) -> bool {
+    request.is_word(index, "store") || request.is_word(index, "storedist")
 }
 
 /// The keys that follow their count, which is at `place`.

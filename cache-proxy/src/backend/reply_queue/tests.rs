@@ -80,7 +80,7 @@ fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
         assert_eq!(told(&replies).len(), 1 + "-UNAVAILABLE gone\r\n".len() + 2 * half.len());
     }
     let [_first, second, third] = [0, 0, 0].map(|_| replies.expect(ExpectedReply::at(now), None));
-    for number in [second, second, third].iter() {
+    for number in &[second, second, third] {
         replies.deliver(*number, &half, false, now);
     }
     assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));

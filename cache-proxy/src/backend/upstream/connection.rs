@@ -374,9 +374,12 @@ impl BackendConnection {
 
     /// Ready when the server has been silent for too long. The timer is reset only when it fires early, not for each request.
     fn poll_timeout(&mut self, context: &mut Context<'_>, timeout: Option<Duration>) -> Poll<CloseReason> {
-        let Some(timeout) = timeout.filter(|_| self.is_reply_due()) else {
-            self.silent_since = None;
-            return Poll::Pending;
+        let timeout = match timeout {
+            Some(timeout) if self.is_reply_due() => timeout,
+            _ => {
+                self.silent_since = None;
+                return Poll::Pending;
+            }
         };
         let deadline = *self.silent_since.get_or_insert_with(Instant::now) + timeout;
         if self.timer.deadline() > deadline {

@@ -125,7 +125,7 @@ impl Task<'_> {
         let backend = &*self.multiplexer.backend;
         if let CloseReason::NotConnected(error) = closed {
             let text = not_carried_out(error);
-            for request in pending.iter() {
+            for request in &pending {
                 request.in_flight.fail(backend, &text);
             }
             return;
@@ -172,7 +172,8 @@ impl Task<'_> {
         let Some(redirect) = backend.redirect(&handle.node, &error[1..], || !may_forge_errors(request)) else {
             return false;
         };
-        let target = redirect.ok().filter(|_| in_flight.resends < REDIRECTS_MAX).and_then(|redirect| {
+        let redirect = if in_flight.resends < REDIRECTS_MAX { redirect.ok() } else { None };
+        let target = redirect.and_then(|redirect| {
             Some((self.multiplexer.connection(&redirect.node, &handle.settings, handle.class)?, redirect.is_ask))
         });
         let Some((target, is_ask)) = target else {

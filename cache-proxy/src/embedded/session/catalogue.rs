@@ -5,13 +5,12 @@ use cache_engine::{check_pattern, matches_pattern};
 use resp::{Command, Group, OwnedRequest, Reply, Request};
 
 pub(super) fn respond(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
-    let named = || request.from(2).map(Command::find).collect::<Vec<_>>();
     match (request.arg(1).to_ascii_lowercase().as_slice(), request.len()) {
         (b"", _) => describe_all(reply),
         (b"count", 2) => reply.count(Command::ALL.len()),
         (b"info", 2) => describe_all(reply),
         (b"info", _) => {
-            let named = named();
+            let named = named_commands(request);
             reply.array(named.len());
             for command in named {
                 match command {
@@ -23,13 +22,16 @@ pub(super) fn respond(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<()
         (b"list", _) => {
             let names = list(request)?;
             reply.array(names.len());
-            for name in names.iter() {
+            for name in &names {
                 reply.bulk(name.as_bytes());
             }
         }
         (b"docs", count) => {
-            let wanted: Vec<Command> =
-                if count == 2 { Command::ALL.to_vec() } else { named().into_iter().flatten().collect() };
+            let wanted: Vec<Command> = if count == 2 {
+                Command::ALL.to_vec()
+            } else {
+                named_commands(request).into_iter().flatten().collect()
+            };
             reply.map(wanted.len());
             for command in wanted {
                 document(command, reply);
@@ -42,6 +44,11 @@ pub(super) fn respond(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<()
         }
     }
     Ok(())
+}
+
+/// Looks up each command that is named after the subcommand.
+fn named_commands(request: &Request<'_>) -> Vec<Option<Command>> {
+    request.from(2).map(Command::find).collect::<Vec<_>>()
 }
 
 /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`.
@@ -72,7 +79,7 @@ fn categories(command: Command) -> impl Iterator<Item = &'static str> {
 
 fn describe_all(reply: &mut Reply<'_>) {
     reply.array(Command::ALL.len());
-    for command in Command::ALL.iter() {
+    for command in Command::ALL {
         describe(*command, reply);
     }
 }
@@ -160,7 +167,6 @@ fn keys(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
 
 /// What a request does with its first key and with its other keys, in the words of `COMMAND GETKEYSANDFLAGS`.
 fn key_flags(command: Command, request: &Request<'_>) -> (&'static str, &'static str) {
-    let has = |word: &str| request.from(3).any(|argument| argument.eq_ignore_ascii_case(word.as_bytes()));
     let subcommand = request.arg(1).to_ascii_lowercase();
     let all = match command.name() {
         "rename" => return ("RW access delete", "OW update"),
@@ -169,7 +175,7 @@ fn key_flags(command: Command, request: &Request<'_>) -> (&'static str, &'static
         "copy" | "sort" | "georadius" | "georadiusbymember" => return ("RO access", "OW update"),
         "pfmerge" => return ("RW access insert", "RO access"),
         name if name == "bitop" || (name.ends_with("store") && name != "restore") => return ("OW update", "RO access"),
-        "set" if has("get") => "RW access update",
+        "set" if request.from(3).any(|argument| argument.eq_ignore_ascii_case(b"get")) => "RW access update",
         "set" | "mset" | "psetex" | "restore" | "setex" => "OW update",
         "msetnx" | "setnx" => "OW insert",
         "del" | "unlink" => "RM delete",

@@ -211,7 +211,7 @@ impl Session {
             }
         }
         victims.retain(|client| !spares_me || client.id != self.client.id);
-        for client in victims.iter() {
+        for client in &victims {
             client.mailbox.close();
         }
         reply.count(victims.len());
@@ -366,7 +366,7 @@ impl Session {
         reply.map(3);
         reply.bulk(b"flags");
         reply.set(flags.len());
-        for flag in flags.iter() {
+        for flag in &flags {
             reply.bulk(flag.as_bytes());
         }
         reply.bulk(b"redirect");
@@ -377,7 +377,7 @@ impl Session {
         let is_everything = prefixes.is_empty() && settings.is_some_and(|settings| settings.is_broadcast);
         let prefixes = if is_everything { &[Vec::new()][..] } else { prefixes };
         reply.array(prefixes.len());
-        for prefix in prefixes.iter() {
+        for prefix in prefixes {
             reply.bulk(prefix);
         }
     }

@@ -11,9 +11,6 @@ pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bo
     let local_counters = Counters::from_engine(&turn.engine, turn.tally);
     let counters = if is_admin { cache.tenants.counters_beside(turn.tenant(), local_counters) } else { local_counters };
     let clients = if is_admin { cache.clients.count() } else { cache.clients.for_tenant(turn.tenant()).len() };
-    let has = |name: &str| wanted.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
-    let is_default = wanted.is_empty() || has("default");
-    let is_wanted = |name| has(name) || has("all") || has("everything") || (is_default && name != "Commandstats");
     let sections: [(&str, &dyn Fn() -> Vec<String>); 10] = [
         ("Server", &|| server(cache)),
         ("Clients", &|| about_clients(cache, &counters, clients)),
@@ -26,13 +23,27 @@ pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bo
         ("Cluster", &|| vec!["cluster_enabled:0".to_owned()]),
         ("Keyspace", &|| keyspace(turn)),
     ];
-    let texts = sections.iter().filter(|(name, _)| is_wanted(*name));
+    let texts = sections.iter().filter(|(name, _)| is_section_wanted(wanted, name));
     texts.map(|(name, lines)| format!("# {name}\r\n{}\r\n\r\n", lines().join("\r\n"))).collect()
+}
+
+/// Whether the reply includes a section, by its name or as part of a group.
+fn is_section_wanted(wanted: &[Vec<u8>], name: &str) -> bool {
+    let is_default = wanted.is_empty() || names_section(wanted, "default");
+    names_section(wanted, name)
+        || names_section(wanted, "all")
+        || names_section(wanted, "everything")
+        || (is_default && name != "Commandstats")
+}
+
+/// Whether the request names a section, ignoring ASCII case.
+fn names_section(wanted: &[Vec<u8>], name: &str) -> bool {
+    wanted.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()))
 }
 
 /// The processor time of the whole process. It includes the work of all tenants, so only an administrator sees it.
 fn cpu(is_admin: bool) -> Vec<String> {
-    let times = is_admin.then(service::telemetry::cpu_times).flatten().unwrap_or_default();
+    let times = if is_admin { service::telemetry::cpu_times().unwrap_or_default() } else { Default::default() };
     ["user", "sys"].iter().zip(times).map(|(name, time)| format!("used_cpu_{name}:{:.6}", time.as_secs_f64())).collect()
 }
 

@@ -247,8 +247,8 @@ impl Session {
     fn introduce(&self, reply: &mut Reply<'_>) {
         reply.map(7);
         let words = [("server", "redis"), ("version", cache_scripts::REDIS_VERSION)];
-        for (name, word) in words.iter() {
-            for text in [name, word].iter() {
+        for (name, word) in &words {
+            for text in &[name, word] {
                 reply.bulk(text.as_bytes());
             }
         }
@@ -257,8 +257,8 @@ impl Session {
         reply.bulk(b"id");
         reply.integer(i64::try_from(self.client.id).unwrap_or(i64::MAX));
         let words = [("mode", "standalone"), ("role", "master")];
-        for (name, word) in words.iter() {
-            for text in [name, word].iter() {
+        for (name, word) in &words {
+            for text in &[name, word] {
                 reply.bulk(text.as_bytes());
             }
         }

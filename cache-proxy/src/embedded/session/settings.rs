@@ -43,9 +43,7 @@ pub(super) fn respond(
             let patterns: Vec<String> =
                 request.from(2).map(|pattern| String::from_utf8_lossy(pattern).to_lowercase()).collect();
             let all = values(cache, turn, database);
-            let wanted =
-                |name: &str| patterns.iter().any(|pattern| matches_pattern(pattern.as_bytes(), name.as_bytes()));
-            let found: Vec<_> = all.iter().filter(|(name, _)| wanted(name)).collect();
+            let found: Vec<_> = all.iter().filter(|(name, _)| matches_any(&patterns, name)).collect();
             reply.map(found.len());
             for (name, value) in found {
                 reply.bulk(name.as_bytes());
@@ -72,6 +70,11 @@ pub(super) fn respond(
             Err(format!("ERR unknown subcommand or wrong number of arguments for '{word}'. Try CONFIG HELP."))
         }
     }
+}
+
+/// Whether one of the glob patterns selects a setting.
+fn matches_any(patterns: &[String], name: &str) -> bool {
+    patterns.iter().any(|pattern| matches_pattern(pattern.as_bytes(), name.as_bytes()))
 }
 
 fn values(cache: &Cache, turn: &Turn<'_>, database: usize) -> Vec<(&'static str, String)> {

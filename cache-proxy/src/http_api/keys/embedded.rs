@@ -46,8 +46,11 @@ struct Footprint {
 impl Footprint {
     /// Returns `None` if the step is long whatever its keys hold.
     fn new<'k>(keys: impl Iterator<Item = &'k [u8]> + Clone, written_bytes: usize) -> Option<Footprint> {
-        let request = || OwnedRequest::from_arguments(std::iter::once(b"mget".as_slice()).chain(keys));
-        (written_bytes <= LONG_REQUEST_BYTES).then(|| Footprint { keys: request(), written_bytes })
+        if written_bytes > LONG_REQUEST_BYTES {
+            return None;
+        }
+        let keys = OwnedRequest::from_arguments(std::iter::once(b"mget".as_slice()).chain(keys));
+        Some(Footprint { keys, written_bytes })
     }
 
     fn from_key(key: &[u8], written_bytes: usize) -> Option<Footprint> {
@@ -144,17 +147,17 @@ impl Keys for EmbeddedKeys<'_> {
 
     fn batch(&self, batch: Batch, mut writer: BatchWriter) -> KeysFuture<'_, BatchWriter> {
         let has_few_keys = batch.keys().count() <= SHORT_BATCH_KEYS_MAX;
-        let footprint = has_few_keys.then(|| Footprint::new(batch.keys(), batch.bytes)).flatten();
+        let footprint = if has_few_keys { Footprint::new(batch.keys(), batch.bytes) } else { None };
         self.step(footprint, move |turn| {
             // Moves the whole batch here, with its reservation.
             let batch = batch;
             if batch.gets.iter().map(|key| turn.engine.text_bytes(0, key)).sum::<usize>() > BATCH_RESPONSE_BYTES_MAX {
                 return Err(ApiError::LongBatch);
             }
-            for entry in batch.puts.iter() {
+            for entry in &batch.puts {
                 set(turn, entry)?;
             }
-            for key in batch.deletes.iter() {
+            for key in &batch.deletes {
                 run(turn, Command::Del, &[key]).map(drop)?;
             }
             for key in &batch.gets {
@@ -181,11 +184,12 @@ impl Keys for EmbeddedKeys<'_> {
 
     fn databases(&self) -> KeysFuture<'_, (usize, BTreeMap<usize, u64>)> {
         self.step(None, |turn| {
-            let size_of = |database| {
+            let mut sizes = BTreeMap::new();
+            for database in 0..DATABASES {
                 let size = run_as(turn, &Caller { database, ..CALLER }, Command::Dbsize, &[])?;
-                Ok((database, super::number_in(&size).unwrap_or(0)))
-            };
-            Ok((CALLER.database, (0..DATABASES).map(size_of).collect::<Result<_, ApiError>>()?))
+                sizes.insert(database, super::number_in(&size).unwrap_or(0));
+            }
+            Ok((CALLER.database, sizes))
         })
     }
 
@@ -203,18 +207,22 @@ impl Keys for EmbeddedKeys<'_> {
     }
 
     fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
-        let shown = |hot: cache_engine::HotKey| HotKey {
-            key: String::from_utf8_lossy(hot.key.get(..HOT_KEY_SHOWN_BYTES_MAX).unwrap_or(&hot.key)).into_owned(),
-            database: hot.database,
-            kind: Some(hot.kind.to_owned()),
-            frequency: hot.frequency.into(),
-            bytes: Some(hot.bytes as u64),
-        };
-        self.step(None, move |turn| Ok(turn.engine.hot_keys(limit).into_iter().map(shown).collect()))
+        self.step(None, move |turn| Ok(turn.engine.hot_keys(limit).into_iter().map(render_hot_key).collect()))
     }
 
     fn poll_interval_max(&self) -> Duration {
         LEASE_POLL_INTERVAL
+    }
+}
+
+/// Converts a hot key to its API form, truncating a long name.
+fn render_hot_key(hot: cache_engine::HotKey) -> HotKey {
+    HotKey {
+        key: String::from_utf8_lossy(hot.key.get(..HOT_KEY_SHOWN_BYTES_MAX).unwrap_or(&hot.key)).into_owned(),
+        database: hot.database,
+        kind: Some(hot.kind.to_owned()),
+        frequency: hot.frequency.into(),
+        bytes: Some(hot.bytes as u64),
     }
 }
 

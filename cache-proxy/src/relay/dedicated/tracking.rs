@@ -19,7 +19,7 @@ use crate::relay::Relay;
 use crate::relay::client_state::Setting;
 use crate::relay::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use crate::relay::split::{Part, Parts};
-use resp::Command;
+use resp::{Command, Request};
 use std::collections::VecDeque;
 use std::ops::ControlFlow::{Break, Continue};
 use std::pin::Pin;
@@ -94,9 +94,6 @@ impl Relay {
         setting: Option<&Setting>,
     ) -> Option<DispatchFlow> {
         let OutgoingRequest { command, request, raw, arrived, .. } = *outgoing;
-        let is_word = |index: usize, word: &str| request.arg(index).eq_ignore_ascii_case(word.as_bytes());
-        let has_word =
-            |word: &str| (3..request.len()).any(|index| is_word(index, word) && !is_word(index - 1, "prefix"));
         if let Some(tracking) = &mut self.dedicated.tracking {
             if matches!(setting, Some(Setting::Protocol(version)) if Some(version) != self.state.settings.hello.as_ref())
             {
@@ -104,18 +101,18 @@ impl Relay {
                     self.refuse("ERR a cluster client cannot change its protocol while tracking is on", arrived),
                 );
             }
-            let is_caching = command == Some(Command::Client) && request.len() == 3 && is_word(1, "caching");
+            let is_caching = command == Some(Command::Client) && request.len() == 3 && request.is_word(1, "caching");
             if is_caching
                 && !self.state.server_state.in_multi
-                && tracking.requests.last().and_then(|on| on.caching_word).is_some_and(|word| is_word(2, word))
+                && tracking.requests.last().and_then(|on| on.caching_word).is_some_and(|word| request.is_word(2, word))
             {
                 tracking.caching = Some(raw.to_vec());
                 return Some(self.replied(OK, arrived));
             }
         }
-        let is_on = is_word(2, "on");
-        let is_off = is_word(2, "off") && request.len() == 3;
-        if command != Some(Command::Client) || !is_word(1, "tracking") {
+        let is_on = request.is_word(2, "on");
+        let is_off = request.is_word(2, "off") && request.len() == 3;
+        if command != Some(Command::Client) || !request.is_word(1, "tracking") {
             return None;
         }
         let requests = self.dedicated.tracking.as_ref().map_or(0, |tracking| tracking.requests.len());
@@ -125,7 +122,7 @@ impl Relay {
                 Some("ERR a cluster client cannot switch tracking during a transaction")
             }
             () if is_on && self.topology.nodes().is_empty() => Some(NO_SLOT),
-            () if is_on && has_word("redirect") => Some(NO_REDIRECT),
+            () if is_on && has_option(&request, "redirect") => Some(NO_REDIRECT),
             () if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) => Some(
                 "LIMIT the tracking prefixes exceed the limit; turn tracking off, then on again with fewer or \
                  shorter prefixes",
@@ -163,8 +160,10 @@ impl Relay {
         }
         self.dedicated.last_split = Some(number);
         if let Some(tracking) = &mut self.dedicated.tracking {
-            let caching_word =
-                [("optin", "yes"), ("optout", "no")].into_iter().find(|(mode, _)| has_word(mode)).map(|(_, word)| word);
+            let caching_word = [("optin", "yes"), ("optout", "no")]
+                .into_iter()
+                .find(|(mode, _)| has_option(&request, mode))
+                .map(|(_, word)| word);
             tracking.requests.push(SwitchOn { raw: raw.to_vec(), caching_word });
             tracking.unsettled = Some(number);
         }
@@ -206,7 +205,7 @@ impl Relay {
         }
         tracking.others.iter().position(is_to_node).or_else(|| {
             let mut new = BackendConnection::new(Arc::clone(&self.backend), Arc::clone(node), self.budget.clone());
-            for on in tracking.requests.iter() {
+            for on in &tracking.requests {
                 new.push(InFlight::new(Recipient::None, 0), &on.raw);
             }
             tracking.others.push(new);
@@ -252,7 +251,7 @@ impl Relay {
             let topology = topologies.borrow_and_update().clone();
             tracking.topology_change = next_change(topologies);
             // A new primary must report changes to the prefixes of BCAST although nothing is read from it.
-            for node in topology.nodes().iter() {
+            for node in topology.nodes() {
                 _ = self.connect_tracked(node);
             }
             if self.state.settings.hello.as_deref() == Some(b"3") {
@@ -290,4 +289,9 @@ impl Relay {
         }
         progress
     }
+}
+
+/// Whether `CLIENT TRACKING` has this option, other than as the value of a `PREFIX`.
+fn has_option(request: &Request<'_>, word: &str) -> bool {
+    (3..request.len()).any(|index| request.is_word(index, word) && !request.is_word(index - 1, "prefix"))
 }

@@ -93,7 +93,7 @@ impl<'a> Walk<'a> {
     fn text(&self) -> Option<&'a [u8]> {
         let (mark, length, begin) = self.line()?;
         let end = begin.checked_add(usize::try_from(length).ok()?)?;
-        self.rest.get(begin..end).filter(|_| mark == b'$')
+        if mark == b'$' { self.rest.get(begin..end) } else { None }
     }
 
     fn copy(&mut self) -> Option<()> {

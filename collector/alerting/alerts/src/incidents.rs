@@ -128,35 +128,43 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url
             .first()
             .map(|first| ("summary".to_owned(), format!("{location}{}{remark}", first.headline()))),
     );
-    // The page of failures or delays has the impact and the traces, and lists the cause.
-    let has_traces = |finding: &&Finding| {
-        finding
-            .fault()
-            .is_some_and(|fault| matches!(fault.kind, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals))
+    let linked = incident.findings.iter().find(|finding| has_traces(finding)).or(incident.findings.first());
+    alert.link = match linked {
+        Some(finding) if !base_url.is_empty() => {
+            Some(format!("{base_url}{}", finding_path(finding, incident.environment.as_ref())))
+        }
+        _ => None,
     };
-    alert.link = incident
-        .findings
-        .iter()
-        .find(has_traces)
-        .or(incident.findings.first())
-        .filter(|_| !base_url.is_empty())
-        .map(|first| format!("{base_url}{}", finding_path(first, incident.environment.as_ref())));
     alert
+}
+
+/// Whether the finding is a fault that traces can illustrate.
+///
+/// The page of failures or delays has the impact and the traces, and lists the cause.
+fn has_traces(finding: &Finding) -> bool {
+    finding
+        .fault()
+        .is_some_and(|fault| matches!(fault.kind, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals))
 }
 
 /// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
 fn finding_path(finding: &Finding, environment: Option<&Environment>) -> String {
-    let encoded = |text: &str| rules::url_query(text).unwrap_or_default().replace('+', "%20");
     let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
     let start = Timestamp(start.0 / 1_000_000_000 * 1_000_000_000);
-    let location = environment.map_or_else(String::new, |environment| format!("&env={}", encoded(&environment.0)));
+    let location =
+        environment.map_or_else(String::new, |environment| format!("&env={}", percent_encode(&environment.0)));
     match finding {
         Finding::Fault(fault) => format!(
             "/ui/incident/{}?id={}&at={}&start={start}{location}",
-            encoded(&fault.service),
-            encoded(&fault.id),
+            percent_encode(&fault.service),
+            percent_encode(&fault.id),
             fault.since
         ),
-        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{location}", encoded(&pattern.query)),
+        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{location}", percent_encode(&pattern.query)),
     }
+}
+
+/// Escapes a query parameter, with `%20` for a space.
+fn percent_encode(text: &str) -> String {
+    rules::url_query(text).unwrap_or_default().replace('+', "%20")
 }

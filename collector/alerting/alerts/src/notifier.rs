@@ -139,9 +139,14 @@ impl AlertReceivers {
         let written = tokio::task::spawn_blocking(move || {
             // The lock orders a write that was given up before the last one.
             let mut log = log.lock();
-            let notices =
-                |receiver: &Arc<Receiver>| Some((receiver.id, receiver.unsent().router.as_ref()?.delivered()));
-            log.write(&receivers.iter().filter_map(notices).collect());
+            log.write(
+                &receivers
+                    .iter()
+                    .filter_map(|receiver: &Arc<Receiver>| {
+                        Some((receiver.id, receiver.unsent().router.as_ref()?.delivered()))
+                    })
+                    .collect(),
+            );
         });
         basics::ignore_error(written.await, "a missing log only repeats messages");
     }
@@ -215,9 +220,11 @@ impl UnsentAlerts {
     fn add(&mut self, batch: &AlertBatch, now: Instant) -> u64 {
         self.validity = batch.validity;
         self.external_url.clone_from(&batch.external_url);
-        let all = || route::QueueChanges { to_send: batch.alerts.clone(), withdrawn: Vec::new() };
-        let selected = self.router.as_mut().map_or_else(all, |router| router.select(batch, now));
-        for labels in selected.withdrawn.iter() {
+        let selected = match &mut self.router {
+            Some(router) => router.select(batch, now),
+            None => route::QueueChanges { to_send: batch.alerts.clone(), withdrawn: Vec::new() },
+        };
+        for labels in &selected.withdrawn {
             self.alerts.remove(labels);
         }
         for alert in
@@ -233,7 +240,7 @@ impl UnsentAlerts {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
-                for router in self.router.iter_mut() {
+                for router in &mut self.router {
                     router.note_queued(&alert, batch);
                 }
                 self.alerts.insert(alert.labels.clone(), alert);
@@ -248,7 +255,7 @@ impl UnsentAlerts {
         let Some(router) = &mut self.router else { return };
         for alert in silenced {
             router.note_silenced(alert, batch);
-            for waiting in self.alerts.remove(&alert.labels).iter() {
+            for waiting in &self.alerts.remove(&alert.labels) {
                 router.note_unsent(waiting);
             }
         }
@@ -298,7 +305,7 @@ impl UnsentAlerts {
         self.forget(alerts);
         let Some(router) = &mut self.router else { return };
         let Some(first) = alerts.first() else { return };
-        for alert in alerts.iter() {
+        for alert in alerts {
             router.note_delivered(alert);
         }
         // The rest of a group that does not fit into one message follows at once.
@@ -351,9 +358,8 @@ impl Notifier {
         silences: Arc<Silences>,
     ) -> Notifier {
         let ReceiverSettings { alertmanagers, webhooks, webhook_route, chats } = settings;
-        let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
         let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
-            let url = format!("{}/api/v2/alerts", trimmed(url));
+            let url = format!("{}/api/v2/alerts", url.trim_end_matches('/'));
             (format!("alertmanagers[{index}]"), url, ReceiverKind::Alertmanager, None)
         });
         let hooks = webhooks.iter().enumerate().map(|(index, url)| {
@@ -404,10 +410,14 @@ impl Notifier {
             }
         };
         let sending = async {
-            let all = || self.receivers.iter().cloned();
-            let mut telling: JoinSet<()> =
-                all().map(|receiver| receiver.run(self.silences.clone(), self.delivered.clone())).collect();
-            let managers = all().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
+            let mut telling: JoinSet<()> = self
+                .receivers
+                .iter()
+                .cloned()
+                .map(|receiver| receiver.run(self.silences.clone(), self.delivered.clone()))
+                .collect();
+            let managers =
+                self.receivers.iter().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager)).cloned();
             // These end when they are dropped.
             let _copying: JoinSet<()> =
                 managers.zip(0..).map(|(manager, index)| manager.copy_silences(self.silences.clone(), index)).collect();
@@ -492,7 +502,7 @@ impl Receiver {
                     let mut unsent = self.unsent();
                     unsent.forget(&silenced);
                     if let Some(router) = &mut unsent.router {
-                        for alert in silenced.iter() {
+                        for alert in &silenced {
                             router.note_unsent(alert);
                         }
                     }

@@ -131,7 +131,7 @@ fn matching(pattern: &Path, unlisted: &mut Vec<PathBuf>) -> Vec<PathBuf> {
     let mut paths = vec![PathBuf::new()];
     for part in pattern {
         let Some(regex) = is_pattern(part.as_ref()).then(|| compile_pattern(&part.to_string_lossy())).flatten() else {
-            for path in paths.iter_mut() {
+            for path in &mut paths {
                 path.push(part);
             }
             continue;

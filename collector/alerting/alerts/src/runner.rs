@@ -25,7 +25,7 @@ use pipeline::{Ingest, TenantDirectory};
 use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, PublishedState};
 use record_store::RecordStore;
-use rules::{ALERT_STATE_FORMAT, Alert, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet};
+use rules::{ALERT_STATE_FORMAT, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet};
 use service::{StopFlag, timers};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -301,15 +301,18 @@ impl RulesRunner {
     /// Warns when the files in effect are not the own ones. A change does not reach all collectors at once, so they must differ
     /// twice. A collector without files never evaluates any.
     fn compare_files(&mut self, now: Duration) {
-        let default_rules = || {
-            let (paths, _) = rule_files::expand(&self.settings.files);
-            paths.iter().map(|path| rule_files::read(path).ok()).collect::<BTreeSet<_>>()
-        };
-        let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
         let do_differ =
-            self.leadership.is_held_by_another() && !self.settings.files.is_empty() && default_rules() != in_effect();
+            self.leadership.is_held_by_another() && !self.settings.files.is_empty() && self.do_files_differ();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
         self.comparison = (now + timers::scaled(FILES_INTERVAL), do_differ);
+    }
+
+    /// Whether this collector's rule files differ from the rules in effect.
+    fn do_files_differ(&self) -> bool {
+        let (paths, _) = rule_files::expand(&self.settings.files);
+        let on_disk: BTreeSet<_> = paths.iter().map(|path| rule_files::read(path).ok()).collect();
+        let in_effect: BTreeSet<_> = self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect();
+        on_disk != in_effect
     }
 
     fn publish(&mut self) {
@@ -319,16 +322,13 @@ impl RulesRunner {
 
     /// Reloads the files when one has changed, appeared or disappeared.
     fn read_files(&mut self, now: Duration) {
-        // A file is opened, so that corrected permissions count as a change.
-        let facts = |path: &Path| rule_files::open(path).ok()?.metadata().ok();
-        let stamp = |path: &Path| facts(path).and_then(|facts| Some((facts.modified().ok()?, facts.len())));
         let (mut paths, unlisted) = rule_files::expand(&self.settings.files);
         // The files of a folder that cannot be listed have not disappeared, so their alerts must not end.
         let known =
             self.read.iter().flatten().map(|(path, _)| path.clone()).chain(self.rules.files().map(PathBuf::from));
         let hidden: BTreeSet<_> = known.filter(|path| unlisted.iter().any(|folder| path.starts_with(folder))).collect();
         paths.extend(hidden.into_iter().filter(|path| !paths.contains(path)).collect::<Vec<_>>());
-        let read = Some(paths.iter().map(|path| (path.clone(), stamp(path))).collect());
+        let read = Some(paths.iter().map(|path| (path.clone(), file_stamp(path))).collect());
         // A file that is being rewritten is empty or missing for a moment. Reading it then would resolve its alerts.
         self.is_changing = read != self.read && self.read.is_some() && !self.is_changing;
         if read == self.read || self.is_changing {
@@ -390,7 +390,7 @@ impl RulesRunner {
                 self.due[index] += self.rules.groups()[index].interval;
             }
             self.leadership.prepare(&mut self.rules, index);
-            let evaluated = self.evaluator.evaluate(&mut self.rules, index, (&self.settings.tenant, tenant), stop);
+            let evaluated = self.evaluator.evaluate(&mut self.rules, index, &self.settings.tenant, tenant, stop);
             let Some((batch, is_changed)) = evaluated else { break };
             if is_changed || self.alert_file.is_unsaved {
                 self.alert_file.save(&self.rules.encode());
@@ -410,6 +410,14 @@ impl RulesRunner {
     }
 }
 
+/// Returns the modification time and the length of a file.
+///
+/// A file is opened, so that corrected permissions count as a change.
+fn file_stamp(path: &Path) -> Option<(std::time::SystemTime, u64)> {
+    let metadata = rule_files::open(path).ok()?.metadata().ok()?;
+    Some((metadata.modified().ok()?, metadata.len()))
+}
+
 fn parse_all(texts: &[FileText], interval: Duration) -> Vec<RuleFile> {
     texts.iter().map(|(path, text)| rule_files::parse(Path::new(path), text.clone(), interval)).collect()
 }
@@ -425,7 +433,8 @@ impl Evaluator {
         &self,
         rules: &mut RuleSet,
         index: usize,
-        (tenant_name, tenant): (&TenantName, TenantId),
+        tenant_name: &TenantName,
+        tenant: TenantId,
         stop: &StopFlag,
     ) -> Option<(AlertBatch, bool)> {
         let fleet = &self.fleet;
@@ -476,7 +485,7 @@ impl Evaluator {
     /// Ends the alerts of `own` that the collector with the rules `other` will never end.
     fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, current: &RuleSet, other: &RuleSet) {
         let mut alerts = hand_over.ends(current, other, self.clock.now().as_millis());
-        for alert in alerts.iter_mut() {
+        for alert in &mut alerts {
             alert.labels = self.book.sent_labels(tenant, &alert.labels);
         }
         self.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: self.external.url.clone() });

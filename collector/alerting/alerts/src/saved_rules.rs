@@ -126,12 +126,11 @@ impl Entry for SavedRule {
     }
 
     fn read(input: &mut ByteReader<'_>) -> Option<SavedRule> {
-        let mut text = || input.text().map(str::to_owned);
-        let name = text()?;
-        let signal = signal_named(&text()?)?;
-        let q = text()?;
-        let service = text()?;
-        let by = text()?;
+        let name = input.text()?.to_owned();
+        let signal = signal_named(input.text()?)?;
+        let q = input.text()?.to_owned();
+        let service = input.text()?.to_owned();
+        let by = input.text()?.to_owned();
         let above = input.u32()?;
         let window_minutes = input.u16()?;
         let saved_ms = input.i64()?;
@@ -185,8 +184,10 @@ impl SavedRules {
     /// Blocks for the disk.
     pub fn remove(&self, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
         self.0.change(tenant, |rules| {
-            let missing = || ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}"));
-            rules.remove(rules.iter().position(|rule| rule.name == name).ok_or_else(missing)?);
+            let Some(index) = rules.iter().position(|rule| rule.name == name) else {
+                return Err(ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}")));
+            };
+            rules.remove(index);
             Ok(())
         })
     }

@@ -129,13 +129,19 @@ impl Records for StoredRecords<'_> {
 }
 
 fn to_executor_arrivals(arrivals: &Arrivals) -> executor::Arrivals {
-    let cursor = |after: &Sequences, since| ArrivalCursor { after: after.clone(), since: Some(since) };
     match arrivals {
         Arrivals::All => executor::Arrivals::All,
         // The range of the request leaves out the punctual ones.
-        Arrivals::Late { after, before } => executor::Arrivals::After(cursor(after, *before)),
-        Arrivals::Punctual { after, before } => executor::Arrivals::WithoutLate(cursor(after, *before), *before),
+        Arrivals::Late { after, before } => executor::Arrivals::After(arrival_cursor(after, *before)),
+        Arrivals::Punctual { after, before } => {
+            executor::Arrivals::WithoutLate(arrival_cursor(after, *before), *before)
+        }
     }
+}
+
+/// Builds the cursor for records that arrived after these sequences.
+fn arrival_cursor(after: &Sequences, since: Timestamp) -> ArrivalCursor {
+    ArrivalCursor { after: after.clone(), since: Some(since) }
 }
 
 fn to_pipeline_request(request: &SearchRequest) -> PipelineRequest {
@@ -165,11 +171,10 @@ fn table_from_rows(rows: &PipelineRows) -> Table {
 }
 
 fn to_table_cell(cell: &Cell) -> TableCell {
-    let seconds = |nanos: f64| nanos / 1e9;
     let (mut text, number) = match cell {
         Cell::Missing => (String::new(), None),
-        Cell::Time(time @ Timestamp(nanos)) => (time.to_string(), Some(seconds(*nanos as f64))),
-        Cell::Duration(nanos) => (Amount::from_nanos(*nanos).to_string(), Some(seconds(*nanos as f64))),
+        Cell::Time(time @ Timestamp(nanos)) => (time.to_string(), Some(nanos_to_seconds(*nanos as f64))),
+        Cell::Duration(nanos) => (Amount::from_nanos(*nanos).to_string(), Some(nanos_to_seconds(*nanos as f64))),
         Cell::Value(value) => {
             let mut text = String::new();
             value.plain_text(&mut text);
@@ -177,7 +182,7 @@ fn to_table_cell(cell: &Cell) -> TableCell {
                 Value::Int(number) => Some(*number as f64),
                 Value::Double(number) => Some(*number),
                 Value::Str(text) => Amount::parse(text).map(|Amount { kind, quantity }| match kind {
-                    AmountKind::Duration => seconds(quantity),
+                    AmountKind::Duration => nanos_to_seconds(quantity),
                     AmountKind::Size => quantity,
                 }),
                 Value::Empty | Value::Bool(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => None,
@@ -189,4 +194,9 @@ fn to_table_cell(cell: &Cell) -> TableCell {
         text = text[..text.floor_char_boundary(SEARCH_LABEL_BYTES_MAX)].to_owned();
     }
     TableCell { text, number }
+}
+
+/// Converts to seconds, the unit of times in rules.
+fn nanos_to_seconds(nanos: f64) -> f64 {
+    nanos / 1e9
 }

@@ -62,28 +62,30 @@ impl Matcher {
 
     fn compile(&self) -> Result<LabelMatcher, String> {
         let test = if self.is_regex {
-            let build = |pattern: &str| {
-                let mut builder = RegexBuilder::new(pattern);
-                let built = builder.size_limit(SILENCE_REGEX_BYTES / 2).dfa_size_limit(SILENCE_REGEX_BYTES / 2).build();
-                built.map_err(|error| match error {
-                    regex::Error::CompiledTooBig(_) => {
-                        "it is too large; use `.+` instead of a long repetition or a Unicode class".to_owned()
-                    }
-                    other => other.to_string(),
-                })
-            };
             let pattern = promql::from_re2(&self.value).map_err(|error| error.to_string())?;
             // The size limit applies only after the classes are built, which can take many seconds.
             if regex_cost(&pattern) > REGEX_COST_MAX {
                 return Err("it has too many large character classes".to_owned());
             }
             // It is checked alone first, since `a)|(b` would escape the anchors.
-            LabelTest::Pattern(build(&pattern).and_then(|_| build(&format!("^(?:{pattern})$")))?.into())
+            LabelTest::Pattern(build_regex(&pattern).and_then(|_| build_regex(&format!("^(?:{pattern})$")))?.into())
         } else {
             LabelTest::Equal(self.value.as_str().into())
         };
         Ok(LabelMatcher { name: self.name.as_str().into(), test, is_negated: !self.is_equal })
     }
+}
+
+/// Compiles a pattern within a matcher's memory limit.
+fn build_regex(pattern: &str) -> Result<regex::Regex, String> {
+    let mut builder = RegexBuilder::new(pattern);
+    let built = builder.size_limit(SILENCE_REGEX_BYTES / 2).dfa_size_limit(SILENCE_REGEX_BYTES / 2).build();
+    built.map_err(|error| match error {
+        regex::Error::CompiledTooBig(_) => {
+            "it is too large; use `.+` instead of a long repetition or a Unicode class".to_owned()
+        }
+        other => other.to_string(),
+    })
 }
 
 /// Matchers that must all match, with their compiled form.
@@ -187,10 +189,14 @@ impl Entry for Silence {
 
     /// Texts count eight times, for their copies here and in the lists of Alertmanagers.
     fn bytes(&self) -> usize {
-        let of = |(matcher, _): &(Matcher, _)| {
-            512 + 8 * (matcher.name.len() + matcher.value.len()) + usize::from(matcher.is_regex) * SILENCE_REGEX_BYTES
-        };
-        2_048 + 8 * (self.by.len() + self.reason.len()) + self.matchers.0.iter().map(of).sum::<usize>()
+        let mut bytes = 2_048 + 8 * (self.by.len() + self.reason.len());
+        for (matcher, _) in self.matchers.0.iter() {
+            bytes += 512 + 8 * (matcher.name.len() + matcher.value.len());
+            if matcher.is_regex {
+                bytes += SILENCE_REGEX_BYTES;
+            }
+        }
+        bytes
     }
 }
 

@@ -212,17 +212,17 @@ impl Run<'_> {
             if is_steady && present == before && (are_labels_fixed || present.is_empty()) {
                 continue;
             }
-            let point = |index: &usize| {
+            let mut points = Vec::with_capacity(present.len());
+            for index in &present {
                 let Series { labels, samples } = &series[*index];
                 let at = read[*index] - 1;
                 let histogram = samples.histograms.get(at).cloned().flatten();
-                Point { labels: labels.clone(), time_ms, value: samples.values[at], histogram }
-            };
-            let evaluated =
-                self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms, &mut |bytes: isize| {
-                    held += bytes;
-                    watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(RuleError::from)
-                })?;
+                points.push(Point { labels: labels.clone(), time_ms, value: samples.values[at], histogram });
+            }
+            let evaluated = self.evaluate(&points, time_ms, &mut |bytes: isize| {
+                held += bytes;
+                watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(RuleError::from)
+            })?;
             let kept: isize = self.history.alerts.keys().map(alert_bytes).sum();
             watch.holds(kept - std::mem::replace(&mut held, kept))?;
             let mut alerts = self.history.alerts.values();

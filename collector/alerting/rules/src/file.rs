@@ -86,7 +86,7 @@ impl RuleFile {
     pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QueryWatch) -> RuleFile {
         let groups = documents(text).and_then(|documents| {
             let mut groups = Vec::new();
-            for document in documents.iter() {
+            for document in &documents {
                 collect_groups(document, &mut groups)?;
             }
             // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
@@ -264,12 +264,12 @@ fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Loc
         }
         _ if document.get("groups").is_some() => lists.push(document.list_for("groups")?.to_vec()),
         "PrometheusRule" => {
-            for spec in document.get("spec") {
+            if let Some(spec) = document.get("spec") {
                 collect_groups(spec, lists)?;
             }
         }
         "List" | "PrometheusRuleList" => {
-            for item in document.list_for("items")?.iter() {
+            for item in document.list_for("items")? {
                 collect_groups(item, lists)?;
             }
         }

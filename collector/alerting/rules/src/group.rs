@@ -243,7 +243,7 @@ impl Group {
         for alert in self.alerts() {
             (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher);
         }
-        for state in self.rules.iter() {
+        for state in &self.rules {
             state.history.evaluated.hash(&mut hasher);
         }
         hasher.finish()
@@ -256,11 +256,6 @@ impl Group {
 
     /// A snapshot of its state.
     pub fn view(&self) -> GroupView {
-        let rule = |state: &RuleState| RuleView {
-            rule: state.rule.clone(),
-            alerts: state.history.alerts.values().filter(|alert| alert.is_active()).cloned().collect(),
-            error: state.error.clone().or_else(|| self.missing.clone()),
-        };
         GroupView {
             name: self.name.clone(),
             file: self.file.clone(),
@@ -268,7 +263,15 @@ impl Group {
             limit: self.limit,
             took: self.took,
             evaluated_ms: self.evaluated_ms,
-            rules: self.rules.iter().map(rule).collect(),
+            rules: self
+                .rules
+                .iter()
+                .map(|state: &RuleState| RuleView {
+                    rule: state.rule.clone(),
+                    alerts: state.history.alerts.values().filter(|alert| alert.is_active()).cloned().collect(),
+                    error: state.error.clone().or_else(|| self.missing.clone()),
+                })
+                .collect(),
         }
     }
 
@@ -281,10 +284,12 @@ impl Group {
 fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, RuleError> {
     let Some(records) = querier.records() else { return Ok(Vec::new()) };
     let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
-    let point = |series: promql::Series| {
-        Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
-    };
-    Ok(series.into_iter().filter_map(point).collect())
+    Ok(series
+        .into_iter()
+        .filter_map(|series: promql::Series| {
+            Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
+        })
+        .collect())
 }
 
 /// What an evaluation writes: labels, and a number or a histogram in its place.
@@ -312,11 +317,11 @@ impl History {
 
     /// Bounds the resolved alerts of a rule whose labels keep changing. The end of each has been sent at least once.
     fn forget_oldest_ends(&mut self) {
-        let end_of = |alert: &Alert| if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
-        let mut ends: Vec<i64> = self.alerts.values().filter_map(end_of).collect();
+        let mut ends: Vec<i64> = self.alerts.values().filter_map(resolved_at_ms).collect();
         let Some(index) = ends.len().checked_sub(ENDED_ALERTS_MAX) else { return };
         let oldest_ms = *ends.select_nth_unstable(index).1;
-        self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.sent_ms.is_none());
+        self.alerts
+            .retain(|_, alert| resolved_at_ms(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.sent_ms.is_none());
     }
 
     pub(crate) fn extend_grace(&mut self, until_ms: i64) {
@@ -368,6 +373,11 @@ impl History {
     }
 }
 
+/// Returns when the alert resolved, if it has.
+fn resolved_at_ms(alert: &Alert) -> Option<i64> {
+    if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None }
+}
+
 impl RuleState {
     pub(crate) fn new(rule: Rule) -> RuleState {
         let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
@@ -414,7 +424,8 @@ impl RuleState {
             && let Some(after) = newest.and_then(|newest| self.history.evaluated.replace(newest))
         {
             let evaluated = self.history.late.update(
-                (search, &request),
+                search,
+                &request,
                 after.clone(),
                 Schedule { interval, hold: rule.hold },
                 querier,
@@ -476,10 +487,21 @@ impl RuleState {
                         self.history.late.take_active_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)),
                     );
                     let value = point_number(point);
-                    let text = |(name, template): &(String, Template)| {
-                        (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
-                    };
-                    if seen.insert(labels.clone(), (value, rule.annotations.iter().map(text).collect())).is_some() {
+                    if seen
+                        .insert(
+                            labels.clone(),
+                            (
+                                value,
+                                rule.annotations
+                                    .iter()
+                                    .map(|(name, template): &(String, Template)| {
+                                        (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
+                                    })
+                                    .collect(),
+                            ),
+                        )
+                        .is_some()
+                    {
                         return Err(RuleError::Invalid(format!("two series produce the same alert: {labels:?}")));
                     }
                 }
@@ -515,16 +537,17 @@ impl RuleState {
 fn alert_samples(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
     let mut samples = Vec::new();
     for alert in alerts.values().filter(|alert| alert.is_active()) {
-        let named = |name: &str, more: Option<(&str, &str)>| {
-            let more =
-                more.into_iter().chain([(NAME_LABEL, name)]).map(|(name, value)| (Arc::from(name), Arc::from(value)));
-            LabelSet::new(alert.labels.iter().cloned().chain(more).collect())
-        };
-        samples.push((named(ALERTS, Some(("alertstate", alert.state.name()))), (1.0, None)));
+        samples.push((series_labels(alert, ALERTS, Some(("alertstate", alert.state.name()))), (1.0, None)));
         let since = Duration::from_millis(alert.active_ms.unsigned_abs()).as_secs_f64();
-        samples.push((named(ACTIVE_SINCE, None), (since, None)));
+        samples.push((series_labels(alert, ACTIVE_SINCE, None), (since, None)));
     }
     samples
+}
+
+/// Returns the alert's labels with a metric name and an optional extra label.
+fn series_labels(alert: &Alert, name: &str, more: Option<(&str, &str)>) -> LabelSet {
+    let more = more.into_iter().chain([(NAME_LABEL, name)]).map(|(name, value)| (Arc::from(name), Arc::from(value)));
+    LabelSet::new(alert.labels.iter().cloned().chain(more).collect())
 }
 
 /// The labels of a series without its name, with those of the rule, and one that no rule can change.

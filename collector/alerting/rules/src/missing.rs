@@ -24,13 +24,14 @@ impl MissingCollectors {
 
     /// Prepares a group for the evaluation that follows at once.
     pub fn prepare(&self, group: &mut Group, now_ms: i64) {
-        let is_recent = |since_ms: &i64| now_ms.saturating_sub(*since_ms) < millis(MISSING_HOLD_MAX);
-        group.holds_alerts = !group.is_removed && self.0.values().any(is_recent);
+        group.holds_alerts = !group.is_removed
+            && self.0.values().any(|since_ms: &i64| now_ms.saturating_sub(*since_ms) < millis(MISSING_HOLD_MAX));
         group.missing = (!self.0.is_empty()).then(|| {
             let whose = self.0.keys().map(String::as_str).collect::<Vec<_>>().join(" and ");
-            let effect = match group.holds_alerts {
-                true => format!("alerts will not resolve for up to {} minutes", MISSING_HOLD_MAX.as_secs() / 60),
-                false => "see the ingestion page of the web UI".to_owned(),
+            let effect = if group.holds_alerts {
+                format!("alerts will not resolve for up to {} minutes", MISSING_HOLD_MAX.as_secs() / 60)
+            } else {
+                "see the ingestion page of the web UI".to_owned()
             };
             format!("the rule was evaluated, but data from {whose} may be missing: {effect}")
         });

@@ -59,9 +59,9 @@ impl RuleSet {
         hand_over(&mut old, &mut self.groups);
         for mut group in old {
             let is_incomplete = incomplete.contains(&group.file);
-            let is_gone =
-                |state: &mut RuleState| !is_incomplete || !state.history.alerts.values().any(Alert::is_active);
-            removed.rules.extend(group.rules.extract_if(.., is_gone));
+            removed.rules.extend(group.rules.extract_if(.., |state: &mut RuleState| {
+                !is_incomplete || !state.history.alerts.values().any(Alert::is_active)
+            }));
             kept.extend((!group.rules.is_empty()).then_some(group));
         }
         for state in &mut removed.rules {
@@ -72,7 +72,7 @@ impl RuleSet {
         }
         self.groups.extend(kept);
         self.groups.push(removed);
-        for group in self.groups.iter_mut() {
+        for group in &mut self.groups {
             group.external = external.clone();
         }
     }
@@ -110,7 +110,7 @@ impl RuleSet {
     /// Keeps alerts whose series are missing until this time, because data is known to be missing.
     pub fn keep_alerts_until(&mut self, time_ms: i64) {
         for group in self.groups.iter_mut().filter(|group| !group.is_removed) {
-            for state in group.rules.iter_mut() {
+            for state in &mut group.rules {
                 state.history.extend_grace(time_ms);
             }
         }
@@ -131,8 +131,9 @@ impl RuleSet {
             for ended in &mut group.rules {
                 let others = earlier.iter().flat_map(|group| &group.rules);
                 for live in others.filter(|live| live.rule.name() == ended.rule.name()).map(|live| &live.history) {
-                    let is_firing = |alert: &Alert| alert.state == AlertState::Firing;
-                    ended.history.alerts.retain(|labels, _| !live.alerts.get(labels).is_some_and(is_firing));
+                    ended.history.alerts.retain(|labels, _| {
+                        !live.alerts.get(labels).is_some_and(|alert: &Alert| alert.state == AlertState::Firing)
+                    });
                     ended.history.written.retain(|labels| !live.written.contains(labels));
                 }
             }
@@ -151,17 +152,20 @@ struct Identity(bool, String, [String; 4]);
 
 impl Identity {
     fn all_of(groups: &[Group]) -> Vec<Identity> {
-        let of = |group: &Group, RuleState { rule, .. }: &RuleState| {
-            let labels: Vec<_> = rule.labels.iter().map(|(name, template)| (name, template.text())).collect();
-            let details = [group.file.clone(), group.name.clone(), format!("{labels:?}"), rule.query_text().to_owned()];
-            Identity(matches!(rule.kind, RuleKind::Alert(_)), rule.name().to_owned(), details)
-        };
-        groups.iter().flat_map(|group| group.rules.iter().map(move |state| of(group, state))).collect()
+        groups.iter().flat_map(|group| group.rules.iter().map(move |state| identify(group, state))).collect()
     }
 
     fn key(&self, similarity: [bool; 4]) -> (bool, &str, [&str; 4]) {
         (self.0, &self.1, std::array::from_fn(|index| if similarity[index] { &*self.2[index] } else { "" }))
     }
+}
+
+/// Builds the identity by which a rule is recognised after a reload.
+fn identify(group: &Group, state: &RuleState) -> Identity {
+    let rule = &state.rule;
+    let labels: Vec<_> = rule.labels.iter().map(|(name, template)| (name, template.text())).collect();
+    let details = [group.file.clone(), group.name.clone(), format!("{labels:?}"), rule.query_text().to_owned()];
+    Identity(matches!(rule.kind, RuleKind::Alert(_)), rule.name().to_owned(), details)
 }
 
 /// Moves the history of each old rule to its successor. The old rules that have none stay in their groups.

@@ -237,12 +237,7 @@ impl Search {
         if table.rows.is_empty() {
             return Ok(Vec::new());
         }
-        let role_of = |column: &str| self.columns.iter().find(|(name, _)| name == column).map(|(_, role)| role);
-        let name_of = |column: &str| match role_of(column) {
-            None | Some(Role::Label(_)) => Some(Arc::<str>::from(label_name(column))),
-            Some(Role::TimeBucket | Role::Count | Role::Statistic | Role::Example) => None,
-        };
-        let names: Vec<_> = table.columns.iter().map(|column| name_of(column)).collect();
+        let names: Vec<_> = table.columns.iter().map(|column| self.column_label(column)).collect();
         let statistic =
             self.statistic().and_then(|(name, _)| table.columns.iter().position(|column| **column == **name));
         let mut values = BTreeMap::new();
@@ -257,6 +252,19 @@ impl Search {
                 .or_insert(value);
         }
         Ok(values.into_iter().map(|(labels, value)| Point { labels, time_ms, value, histogram: None }).collect())
+    }
+
+    /// Returns the name of the label that a column becomes, if any.
+    fn column_label(&self, column: &str) -> Option<Arc<str>> {
+        match self.column_role(column) {
+            None | Some(Role::Label(_)) => Some(Arc::<str>::from(label_name(column))),
+            Some(Role::TimeBucket | Role::Count | Role::Statistic | Role::Example) => None,
+        }
+    }
+
+    /// Looks up the role of an output column by name.
+    fn column_role(&self, column: &str) -> Option<&Role> {
+        self.columns.iter().find(|(name, _)| name == column).map(|(_, role)| role)
     }
 
     /// Whether a row with this value raises an alert. A count of 0 does if a `where` asks for it.
@@ -310,7 +318,6 @@ fn is_aggregate(pipe: &Pipe) -> bool {
 }
 
 fn top_as_stats(field: &Field, count: u32) -> [Pipe; 5] {
-    let key = |field, is_descending| SortKey { field, is_descending };
     let counted = Field::Attribute("count".into());
     let is_counted =
         Filter::Compare { field: counted.clone(), comparison: model::Comparison::Greater, literal: Literal::Int(0) };
@@ -319,7 +326,10 @@ fn top_as_stats(field: &Field, count: u32) -> [Pipe; 5] {
         count_by(Some(StatGroup::Field(field.clone()))),
         // `top` has no row for a silent group.
         Pipe::Where(is_counted),
-        Pipe::Sort(vec![key(counted, true), key(field.clone(), false)]),
+        Pipe::Sort(vec![
+            SortKey { field: counted, is_descending: true },
+            SortKey { field: field.clone(), is_descending: false },
+        ]),
         Pipe::Limit(count.into()),
     ]
 }
@@ -344,18 +354,13 @@ fn output_columns(pipes: &[Pipe]) -> Vec<(String, Role)> {
     let mut columns = Vec::<(String, Role)>::new();
     let mut are_stored = true;
     for pipe in pipes {
-        let known = |field: &Field| columns.iter().find(|(name, _)| *name == field.column_name());
-        let label = |field: &Field| match known(field) {
-            Some((_, role @ (Role::Label(_) | Role::TimeBucket))) => role.clone(),
-            Some((_, Role::Count | Role::Statistic | Role::Example)) | None => {
-                Role::Label(are_stored.then(|| field.clone()))
-            }
-        };
         let count = ("count".to_owned(), Role::Count);
         columns = match pipe {
             Pipe::Stats { columns: stats, groups } => {
                 let groups = groups.iter().map(|group| match &group.by {
-                    StatGroup::Field(field) => (group.column().column_name(), label(field)),
+                    StatGroup::Field(field) => {
+                        (group.column().column_name(), grouping_role(&columns, are_stored, field))
+                    }
                     StatGroup::TimeBucket(_) => (group.column().column_name(), Role::TimeBucket),
                 });
                 let stats = stats.iter().map(|statistic| {
@@ -365,7 +370,7 @@ fn output_columns(pipes: &[Pipe]) -> Vec<(String, Role)> {
                 });
                 groups.chain(stats).collect()
             }
-            Pipe::Top { field, .. } => vec![(field.column_name(), label(field)), count],
+            Pipe::Top { field, .. } => vec![(field.column_name(), grouping_role(&columns, are_stored, field)), count],
             Pipe::Patterns { .. } => {
                 vec![("pattern".to_owned(), Role::Label(None)), count, ("example".to_owned(), Role::Example)]
             }
@@ -375,8 +380,8 @@ fn output_columns(pipes: &[Pipe]) -> Vec<(String, Role)> {
             }
             Pipe::Fields(chosen) => {
                 let kept = chosen.iter().filter(|choice| !choice.is_left_out);
-                let role = |field| known(field).map_or_else(|| label(field), |(_, role)| role.clone());
-                kept.map(|choice| (choice.column().column_name(), role(&choice.field))).collect()
+                kept.map(|choice| (choice.column().column_name(), selected_role(&columns, are_stored, &choice.field)))
+                    .collect()
             }
             Pipe::Where(_) | Pipe::Sort(_) | Pipe::Limit(_) => continue,
             Pipe::Parse { .. } | Pipe::Context { .. } => columns,
@@ -384,6 +389,26 @@ fn output_columns(pipes: &[Pipe]) -> Vec<(String, Role)> {
         are_stored = false;
     }
     columns
+}
+
+/// Returns the role of a field that `fields` selects; an existing column keeps its role.
+fn selected_role(columns: &[(String, Role)], are_stored: bool, field: &Field) -> Role {
+    find_column(columns, field).map_or_else(|| grouping_role(columns, are_stored, field), |(_, role)| role.clone())
+}
+
+/// Returns the role of a field that a pipe groups by.
+fn grouping_role(columns: &[(String, Role)], are_stored: bool, field: &Field) -> Role {
+    match find_column(columns, field) {
+        Some((_, role @ (Role::Label(_) | Role::TimeBucket))) => role.clone(),
+        Some((_, Role::Count | Role::Statistic | Role::Example)) | None => {
+            Role::Label(are_stored.then(|| field.clone()))
+        }
+    }
+}
+
+/// Finds the column that is named after a field.
+fn find_column<'a>(columns: &'a [(String, Role)], field: &Field) -> Option<&'a (String, Role)> {
+    columns.iter().find(|(name, _)| *name == field.column_name())
 }
 
 /// The name of a column with `_` for each character that a label's name may not have, and before a leading digit.

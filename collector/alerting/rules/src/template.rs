@@ -84,17 +84,19 @@ impl Template {
 
     /// Whether its result certainly depends on nothing but the labels of a series.
     pub(crate) fn is_fixed(&self) -> bool {
-        let labels_only = |action: &str| {
-            let name = action.split("}}").next().unwrap_or_default().trim().strip_prefix("$labels.");
-            name.is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'))
-        };
-        self.program.is_none() || self.text.split("{{").skip(1).all(labels_only)
+        self.program.is_none() || self.text.split("{{").skip(1).all(prints_label)
     }
 
     /// Whether an action prints the alert's value. A value that only chooses a branch does not count.
     pub(crate) fn prints_value(&self) -> bool {
         self.program.as_ref().is_some_and(|program| program.prints("$value") || program.prints("Value"))
     }
+}
+
+/// Whether the action at the start of the text only prints a label.
+fn prints_label(action: &str) -> bool {
+    let name = action.split("}}").next().unwrap_or_default().trim().strip_prefix("$labels.");
+    name.is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'))
 }
 
 /// Expands the templates of one evaluation of one rule, which share an allowance of time and bytes.

@@ -115,7 +115,7 @@ impl Run<'_> {
         self.load()?;
         let external =
             External { labels: read_labels(test, "external_labels")?, url: test.text_for("external_url")?.to_owned() };
-        for group in groups.iter_mut() {
+        for group in &mut groups {
             group.external = external.clone();
         }
         let alerts = timed(test, "alert_rule_test")?;
@@ -148,9 +148,7 @@ impl Run<'_> {
             series.allow_keys(&["series", "values"])?;
             let labels = read_series(series, "series")?;
             let items = read_items(series, "values")?;
-            let weight =
-                |item: &Item| if let Item::Histogram(histogram, _) = item { 1 + histogram.bucket_count() } else { 1 };
-            count += items.iter().map(weight).sum::<usize>();
+            count += items.iter().map(sample_weight).sum::<usize>();
             let span_ms = i64::try_from(items.len()).ok().and_then(|length| length.checked_mul(interval_ms));
             if count > TEST_SAMPLES_MAX || span_ms.is_none_or(|span_ms| span_ms > i64::MAX / 4) {
                 return Err(series.error(format!("the input is too long; at most {TEST_SAMPLES_MAX} samples fit")));
@@ -175,9 +173,14 @@ impl Run<'_> {
                 [Item::Histogram(histogram, _)] => shown_histogram(histogram),
                 [] => {
                     let value = sample_number(sample)?;
-                    let is_near = |found: &f64| self.is_fuzzy && (value.next_down()..=value.next_up()).contains(found);
                     let found = points.iter().find(|point| point.labels == labels).map(|point| point.value);
-                    shown_number(found.filter(is_near).unwrap_or(value))
+                    shown_number(
+                        found
+                            .filter(|found: &f64| {
+                                self.is_fuzzy && (value.next_down()..=value.next_up()).contains(found)
+                            })
+                            .unwrap_or(value),
+                    )
                 }
                 _ => return Err(sample.error("histogram: expected one histogram, such as {{count:1 sum:2}}")),
             };
@@ -191,22 +194,25 @@ impl Run<'_> {
     }
 }
 
+/// Counts an input sample as one, plus its buckets.
+fn sample_weight(item: &Item) -> usize {
+    if let Item::Histogram(histogram, _) = item { 1 + histogram.bucket_count() } else { 1 }
+}
+
 fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), LocatedError> {
     case.allow_keys(&["eval_time", "alertname", "exp_alerts"])?;
     let name = case.get("alertname").ok_or_else(|| case.error("`alertname` is missing"))?.text()?;
-    let line =
-        |labels: &LabelSet, annotations: &LabelSet| format!("{} annotations {}", shown(labels), shown(annotations));
     let mut expected = Vec::new();
     for alert in case.list_for("exp_alerts")? {
         alert.allow_keys(&["exp_labels", "exp_annotations"])?;
         let mut labels: Vec<_> = read_labels(alert, "exp_labels")?.iter().cloned().collect();
         labels.push(("alertname".into(), name.into()));
-        expected.push(line(&LabelSet::new(labels), &read_labels(alert, "exp_annotations")?));
+        expected.push(format_alert(&LabelSet::new(labels), &read_labels(alert, "exp_annotations")?));
     }
     let alerts = || groups.iter().flat_map(Group::alerts).filter(|alert| alert.labels.get("alertname") == name);
     let found = alerts().filter(|alert| alert.state == AlertState::Firing).map(|alert| {
         let annotations = alert.annotations.iter().map(|(name, text)| (name.as_str().into(), text.as_str().into()));
-        line(&alert.labels, &LabelSet::new(annotations.collect()))
+        format_alert(&alert.labels, &LabelSet::new(annotations.collect()))
     });
     let Err(mut difference) = compare(expected, found.collect()) else { return Ok(()) };
     for alert in alerts().filter(|alert| alert.state == AlertState::Pending) {
@@ -216,6 +222,11 @@ fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), LocatedError> {
         difference.push_str("\n    no rule in `rule_files` has this name");
     }
     Err(case.error(format!("alert {name:?} at {}:{difference}", case.get("eval_time").map_or(Ok("0"), Node::text)?)))
+}
+
+/// Formats an alert so that expected and actual ones compare as text.
+fn format_alert(labels: &LabelSet, annotations: &LabelSet) -> String {
+    format!("{} annotations {}", shown(labels), shown(annotations))
 }
 
 /// Lists the lines that only one side has.

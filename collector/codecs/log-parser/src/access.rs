@@ -25,7 +25,10 @@ pub fn parse(line: &str) -> Option<AccessLine<'_>> {
 /// Reads `10.0.0.7 - anna` and `"GET / HTTP/1.1" 200 5 "referer" "agent"`. Apache may write a virtual host first.
 fn combined<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
     let mut names = client.rsplit(' ');
-    let (user, _, address, host) = (names.next()?, names.next()?, names.next()?, names.next().unwrap_or(""));
+    let user = names.next()?;
+    let _identity = names.next()?;
+    let address = names.next()?;
+    let host = names.next().unwrap_or("");
     let (request, rest) = quoted(rest)?;
     let mut words = rest.splitn(3, ' ');
     let mut found = with_status(request, level::status(words.next()?)?, words.next()?);

@@ -68,14 +68,21 @@ impl Clues {
 
     /// The level that was held back, if it counts in this line.
     pub(crate) fn level(&self) -> Option<Level> {
-        let is_like_pino = || {
-            self.has(LEVEL_FIRST) && self.has(TIME | MESSAGE | MSG | PROCESS | EXCEPTION)
-                || (self.seen & (TIME | MSG | PROCESS)).count_ones() >= 2
-        };
-        let numbered = self.numbered_level.filter(|_| is_like_pino());
-        numbered
-            .or(self.mongo_level.filter(|_| self.has(MONGO_TIME)))
-            .or(self.status_level.filter(|_| self.has(MESSAGE)))
+        if self.numbered_level.is_some() && self.is_like_pino() {
+            self.numbered_level
+        } else if self.mongo_level.is_some() && self.has(MONGO_TIME) {
+            self.mongo_level
+        } else if self.has(MESSAGE) {
+            self.status_level
+        } else {
+            None
+        }
+    }
+
+    /// Whether the keys seen suggest a logger that writes levels as numbers.
+    fn is_like_pino(&self) -> bool {
+        self.has(LEVEL_FIRST) && self.has(TIME | MESSAGE | MSG | PROCESS | EXCEPTION)
+            || (self.seen & (TIME | MSG | PROCESS)).count_ones() >= 2
     }
 
     /// The time that was held back, if it counts in this line.
@@ -84,7 +91,7 @@ impl Clues {
             return self.start_time.or(self.date);
         }
         // A wrapper with a level has been merged with its line, so the date may be the line's.
-        self.date.filter(|_| self.has(WRAPPER) && !self.has(LEVEL))
+        if self.has(WRAPPER) && !self.has(LEVEL) { self.date } else { None }
     }
 
     fn has(&self, any_of: u16) -> bool {

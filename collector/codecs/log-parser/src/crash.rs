@@ -90,9 +90,9 @@ pub fn is_python_frame(line: &str) -> bool {
 /// True for a frame of Java, Node.js, .NET or Ruby.
 pub fn is_frame(line: &str) -> bool {
     let frame = line.trim_start();
-    let has_position = || frame.contains('(') || frame.contains(':');
     frame.len() < line.len()
-        && (frame.starts_with("at ") && has_position() || frame.starts_with("from ") && frame.contains(":in "))
+        && (frame.starts_with("at ") && frame.contains(['(', ':'])
+            || frame.starts_with("from ") && frame.contains(":in "))
 }
 
 /// True for `/srv/shop.js:12`, which Node.js prints above the line that threw.
@@ -150,7 +150,7 @@ pub(crate) fn python_headline(text: &str) -> Option<(&str, &str)> {
 fn after_python_frames(frames: &str, is_group: bool) -> Option<(&str, &str)> {
     // An exception group draws a margin around its tracebacks.
     let mut lines =
-        frames.lines().map(|line| line.trim_start().strip_prefix("| ").filter(|_| is_group).unwrap_or(line));
+        frames.lines().map(|line| if is_group { line.trim_start().strip_prefix("| ").unwrap_or(line) } else { line });
     let line = lines.find(|line| !line.is_empty() && !line.starts_with([' ', '>']))?;
     let (kind, message) = typed(line);
     let below = lines.find(|line| !line.trim().is_empty()).unwrap_or("");

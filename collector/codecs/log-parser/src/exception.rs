@@ -38,7 +38,7 @@ impl Exceptions {
         let bytes: u64 = present.map(|value| ATTRIBUTE_CHARGE_BYTES + value.len() as u64).sum();
         if bytes > 0 && allowance.take(bytes + if self.rows.is_empty() { EXCEPTION_KEYS_CHARGE_BYTES } else { 0 }) {
             self.rows.push(row);
-            for value in values.iter() {
+            for value in &values {
                 self.texts.push(value);
             }
         }
@@ -72,7 +72,7 @@ impl Exceptions {
                 attributes.kind.push(ValueKind::Str);
                 attributes.bits.push(0);
                 attributes.text.push(text);
-                for end in attributes.ends.last_mut() {
+                if let Some(end) = attributes.ends.last_mut() {
                     *end += 1;
                 }
             }
@@ -141,7 +141,7 @@ pub(crate) fn push_frames(frames: &str, out: &mut String) {
         });
         if !function.is_empty() {
             let dot = if class.is_empty() { "" } else { "." };
-            for part in ["at ", class, dot, function, "(", file, ":", line, ")\n"].iter() {
+            for part in &["at ", class, dot, function, "(", file, ":", line, ")\n"] {
                 json::push_unescaped(part, out);
             }
         }

@@ -71,14 +71,19 @@ pub fn find(line: &str, now: Timestamp) -> Option<HeaderTime> {
 
 fn in_header(line: &str, now: Timestamp) -> Option<HeaderTime> {
     let header = line.as_bytes().get(..LINE_HEADER_BYTES_MAX).unwrap_or(line.as_bytes());
-    // Any `:00:00` may be the end of `2026:10:00:00`, or part of an IPv6 address.
-    let is_clock = |at: &usize| {
-        matches!(
-            header.get(at - 1..),
-            Some([b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'6', b'0'..=b'9', ..])
-        )
-    };
-    memchr::memchr_iter(b':', header).filter(|at| *at > 0).filter(is_clock).find_map(|colon| around(line, colon, now))
+    memchr::memchr_iter(b':', header)
+        .filter(|at| *at > 0 && is_clock(header, *at))
+        .find_map(|colon| around(line, colon, now))
+}
+
+/// Whether the colon at `at` is the first one of a time of day.
+///
+/// Any `:00:00` may be the end of `2026:10:00:00`, or part of an IPv6 address.
+fn is_clock(header: &[u8], at: usize) -> bool {
+    matches!(
+        header.get(at - 1..),
+        Some([b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'6', b'0'..=b'9', ..])
+    )
 }
 
 /// Reads the time whose hour ends at `colon`.
@@ -149,30 +154,55 @@ fn date_in(text: &str, has_half_of_day: bool, now: Timestamp) -> Option<(usize, 
     let second = words.next().unwrap_or("");
     let third = words.next().unwrap_or("");
     let offset = |word: &str| word.as_ptr().addr() - text.as_ptr().addr();
-    let small = |word: &str| word.parse::<u32>().ok().filter(|_| word.len() <= 2);
-    let year = |word: &str| word.parse::<i32>().ok().filter(|_| word.len() == 4);
-    let named = |word: &str| parse_month(word.as_bytes()).map(u32::from);
     // klog writes `E1229`.
     if offset(last) == 0
         && last.len() == 5
         && let Some(digits) = last.strip_prefix(['I', 'W', 'E', 'F'])
     {
-        return Some((0, None, small(digits.get(..2)?)?, small(digits.get(2..)?)?));
+        return Some((0, None, parse_two_digits(digits.get(..2)?)?, parse_two_digits(digits.get(2..)?)?));
     }
-    let with_year = || {
-        let (year, month, day) = match (year(third), year(last)) {
-            (Some(year), _) => (year, small(second).or_else(|| named(second))?, small(last)?),
-            (None, Some(year)) if named(second).is_some() => (year, named(second)?, small(third)?),
-            (None, Some(year)) if has_half_of_day && named(third).is_none() => {
-                let (month, day) = month_and_day(year, small(third)?, small(second)?, now);
-                (year, month, day)
-            }
-            (None, Some(year)) => (year, named(third)?, small(second)?),
-            (None, None) => return None,
-        };
-        Some((offset(third), Some(year), month, day))
-    };
-    with_year().or_else(|| named(second).zip(small(last)).map(|(month, day)| (offset(second), None, month, day)))
+    if let Some((year, month, day)) = parse_full_date([third, second, last], has_half_of_day, now) {
+        return Some((offset(third), Some(year), month, day));
+    }
+    let month = parse_month_name(second)?;
+    let day = parse_two_digits(last)?;
+    Some((offset(second), None, month, day))
+}
+
+/// Reads year, month and day from three words in any of the usual orders.
+fn parse_full_date(words: [&str; 3], has_half_of_day: bool, now: Timestamp) -> Option<(i32, u32, u32)> {
+    let [first, second, last] = words;
+    if let Some(year) = parse_year(first) {
+        let month = parse_two_digits(second).or_else(|| parse_month_name(second))?;
+        return Some((year, month, parse_two_digits(last)?));
+    }
+    let year = parse_year(last)?;
+    if let Some(month) = parse_month_name(second) {
+        return Some((year, month, parse_two_digits(first)?));
+    }
+    if let Some(month) = parse_month_name(first) {
+        return Some((year, month, parse_two_digits(second)?));
+    }
+    if !has_half_of_day {
+        return None;
+    }
+    let (month, day) = month_and_day(year, parse_two_digits(first)?, parse_two_digits(second)?, now);
+    Some((year, month, day))
+}
+
+/// Reads a day or a month, with or without a leading zero.
+fn parse_two_digits(word: &str) -> Option<u32> {
+    if word.len() <= 2 { word.parse().ok() } else { None }
+}
+
+/// Reads a year of four digits.
+fn parse_year(word: &str) -> Option<i32> {
+    if word.len() == 4 { word.parse().ok() } else { None }
+}
+
+/// Returns the number of a month such as `Jan`.
+fn parse_month_name(word: &str) -> Option<u32> {
+    parse_month(word.as_bytes()).map(u32::from)
 }
 
 /// Reads `Z`, `+09:00`, ` +0900`, ` UTC` or ` GMT+9`, and returns the text after it.
@@ -214,25 +244,30 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
 
 /// True for a text that may stand before the time of a line, which `after` follows.
 fn is_header(before: &str, after: &str) -> bool {
-    // `order_db` names a container or a program, unlike `created_at`, if a bar or the line's level follows.
-    let names_the_writer = || {
-        let next = after.split_ascii_whitespace().next().unwrap_or("");
-        before.contains('|') || level::from_text(next.trim_matches(['[', ']', ':'])).is_some()
-    };
-    let is_prose = |word: &str| {
-        let name = word.trim_end_matches([':', ',']);
-        // Korean has no case.
-        name.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '_' | '\''))
-            && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
-            && !WEEKDAYS.contains(&name)
-            && !KOREAN_LEVELS.contains(&name)
-            && level::from_text(name).is_none()
-            && !(name.contains('_') && names_the_writer())
-    };
     let mut words = before.trim_end_matches('[').split_ascii_whitespace();
     !before.starts_with([' ', '\t'])
         && words.clone().count() <= WORDS_BEFORE_MAX
-        && (before.ends_with(" [") && before.contains(" - ") || !words.any(is_prose))
+        && (before.ends_with(" [") && before.contains(" - ") || !words.any(|word| is_prose(before, after, word)))
+}
+
+/// Whether a word before a time belongs to a sentence rather than a header.
+fn is_prose(before: &str, after: &str, word: &str) -> bool {
+    let name = word.trim_end_matches([':', ',']);
+    // Korean has no case.
+    name.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '_' | '\''))
+        && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
+        && !WEEKDAYS.contains(&name)
+        && !KOREAN_LEVELS.contains(&name)
+        && level::from_text(name).is_none()
+        && !(name.contains('_') && names_the_writer(before, after))
+}
+
+/// Whether the text around a time suggests that a program's name precedes it.
+///
+/// `order_db` names a container or a program, unlike `created_at`, if a bar or the line's level follows.
+fn names_the_writer(before: &str, after: &str) -> bool {
+    let next = after.split_ascii_whitespace().next().unwrap_or("");
+    before.contains('|') || level::from_text(next.trim_matches(['[', ']', ':'])).is_some()
 }
 
 fn leading_digits(text: &str) -> &str {

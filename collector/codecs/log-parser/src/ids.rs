@@ -25,7 +25,7 @@ pub(crate) fn read(text: &str, show: &mut dyn FnMut(Meaning, &str)) {
         if let Some(trace_id) = id_after(name_end) {
             show(Meaning::TraceId, trace_id);
             let span_id = find_ends(line, &SPAN, b's').find_map(id_after);
-            for span_id in span_id {
+            if let Some(span_id) = span_id {
                 show(Meaning::SpanId, span_id);
             }
             return;
@@ -37,10 +37,14 @@ fn in_brackets(line: &str) -> Option<(&str, &str)> {
     memchr::memchr_iter(b'[', line.as_bytes()).take(LINE_HEADER_WORDS_MAX).find_map(|open| {
         let (group, _) = line.get(open + 1..)?.split_once(']').filter(|(group, _)| group.len() > 32)?;
         let words = group.split(['-', ',', ' ', '/']);
-        let is_id = |word: &str| word.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut pairs = words.clone().zip(words.skip(1));
-        pairs.find(|(trace, span)| matches!(trace.len(), 16 | 32) && span.len() == 16 && is_id(trace) && is_id(span))
+        pairs.find(|(trace, span)| matches!(trace.len(), 16 | 32) && span.len() == 16 && is_hex(trace) && is_hex(span))
     })
+}
+
+/// Whether a word has only hexadecimal digits.
+fn is_hex(word: &str) -> bool {
+    word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// The text after each occurrence of a name, except in `parent_span_id` and the like.
@@ -48,7 +52,10 @@ fn find_ends<'t>(line: &'t str, name: &'t Finder<'static>, first: u8) -> impl It
     name.find_iter(line.as_bytes()).filter_map(move |at| {
         let (letter, before) = line.as_bytes().get(..at)?.split_last()?;
         let is_of_parent = before.strip_suffix(b"_").unwrap_or(before).ends_with(b"arent");
-        line.get(at + name.needle().len()..).filter(|_| letter.to_ascii_lowercase() == first && !is_of_parent)
+        if letter.to_ascii_lowercase() != first || is_of_parent {
+            return None;
+        }
+        line.get(at + name.needle().len()..)
     })
 }
 

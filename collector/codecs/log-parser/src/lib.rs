@@ -86,7 +86,11 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
             }
             *time = reader.time.value.unwrap_or(*time);
             *trace_id = reader.trace_id.value.unwrap_or(*trace_id);
-            *span_id = reader.span_id.value.filter(|_| *trace_id != [0; 16]).unwrap_or(*span_id);
+            if *trace_id != [0; 16]
+                && let Some(found) = reader.span_id.value
+            {
+                *span_id = found;
+            }
             if reader.texts.has_any() {
                 *stream = resources.stream(&reader.texts, *stream, &mut batch.streams, &mut allowance);
                 // Without a level, a field named `error` may mean anything.

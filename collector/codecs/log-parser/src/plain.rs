@@ -97,9 +97,10 @@ const LABELS: [&str; 10] = ["error", "Error", "warn", "warning", "info", "fail",
 /// The first word or group in brackets, and the text after it.
 fn next_word(text: &str) -> Option<(&str, &str)> {
     let mut bytes = text.bytes().take(LINE_HEADER_BYTES_MAX);
-    let length = match text.starts_with('[') {
-        true => bytes.position(|byte| byte == b']')? + 1,
-        false => bytes.position(|byte| byte.is_ascii_whitespace()).unwrap_or(text.len().min(LINE_HEADER_BYTES_MAX)),
+    let length = if text.starts_with('[') {
+        bytes.position(|byte| byte == b']')? + 1
+    } else {
+        bytes.position(|byte| byte.is_ascii_whitespace()).unwrap_or(text.len().min(LINE_HEADER_BYTES_MAX))
     };
     if length > 0 { text.split_at_checked(length) } else { None }
 }

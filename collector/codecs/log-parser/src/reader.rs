@@ -361,7 +361,7 @@ impl Reader {
         self.clues.seen |= clues::WRAPPER;
         let Some(inner) = source.inner() else { return };
         self.with_buffer(|reader, buffer| {
-            for line in line.text(buffer) {
+            if let Some(line) = line.text(buffer) {
                 reader.line(line, inner);
             }
         });
@@ -395,7 +395,7 @@ impl Reader {
             (Meaning::Thrown, Raw::Array(list)) => {
                 let mut first = None;
                 json::elements(list, &mut |element| first = first.or(Some(element)));
-                for first in first.filter(|first| first.starts_with('{')) {
+                if let Some(first) = first.filter(|first| first.starts_with('{')) {
                     self.nested(key, first, source);
                 }
             }
@@ -405,7 +405,7 @@ impl Reader {
             (Meaning::Request, _) => self.is_access_log = true,
             (Meaning::Thrown | Meaning::Text(_), Raw::Number(_)) => {}
             (meaning, _) => self.with_buffer(|reader, buffer| {
-                for text in raw.text(buffer) {
+                if let Some(text) = raw.text(buffer) {
                     reader.scalar(meaning, rank, text);
                 }
             }),
@@ -434,7 +434,9 @@ impl Reader {
             Meaning::TraceId => drop(self.trace_id.offer(rank, || trace_id(text))),
             Meaning::SpanId => drop(self.span_id.offer(rank, || span_id(text))),
             // A shorter id is decimal, and may be only the lower half of the trace's id.
-            Meaning::DatadogTraceId => drop(self.trace_id.offer(rank, || trace_id(text).filter(|_| text.len() == 32))),
+            Meaning::DatadogTraceId => {
+                drop(self.trace_id.offer(rank, || if text.len() == 32 { trace_id(text) } else { None }))
+            }
             Meaning::DatadogSpanId => drop(self.span_id.offer(rank, || text.parse().ok().map(u64::to_be_bytes))),
             Meaning::Traceparent => {
                 let mut parts = text.split('-').skip(1);
@@ -485,7 +487,7 @@ impl Reader {
             self.path.push_str(key);
             let name = names::classify(&self.path);
             self.path.truncate(path_length);
-            for name in name {
+            if let Some(name) = name {
                 self.field(key, name, Raw::from_json(value), source);
             }
         });
@@ -515,11 +517,16 @@ impl Reader {
 fn single_quoted<'t>(line: &'t str, word: &str) -> Option<&'t str> {
     let start = word.strip_prefix('\'')?.as_ptr().addr() - line.as_ptr().addr();
     let rest = line.get(start..)?.trim_end();
-    let is_pair = |text: &str| LineSyntax::new(text.as_bytes()) == LineSyntax::Logfmt;
     let mut ends = rest.match_indices("' ").filter_map(|(end, _)| rest.split_at_checked(end));
-    let before_pair =
-        ends.find(|(_, after)| after.strip_prefix("' ").is_some_and(|next| !next.starts_with(' ') && is_pair(next)));
+    let before_pair = ends.find(|(_, after)| {
+        after.strip_prefix("' ").is_some_and(|next| !next.starts_with(' ') && starts_with_pair(next))
+    });
     before_pair.map(|(text, _)| text).or_else(|| rest.strip_suffix('\''))
+}
+
+/// Whether a text begins like logfmt.
+fn starts_with_pair(text: &str) -> bool {
+    LineSyntax::new(text.as_bytes()) == LineSyntax::Logfmt
 }
 
 /// Reads 32 hexadecimal digits, the 16 of Zipkin's short ids, or Google's `projects/NAME/traces/ID`.

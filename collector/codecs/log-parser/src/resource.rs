@@ -130,20 +130,23 @@ impl Resources {
 
 /// The attributes that the line has and the resource lacks.
 fn missing(texts: &Texts, service: &str, stream: &Stream) -> Attributes {
-    let has = |wanted: &str| {
-        let is_placeholder = |value: &Value| matches!(value, Value::Str(name) if is_placeholder_service(name));
-        stream
-            .resource
-            .iter()
-            .any(|(key, value)| **key == *wanted && !(wanted == SERVICE_NAME && is_placeholder(value)))
-    };
     // A resource that names a pod may name another one.
-    let workload = workload(texts).filter(|_| !has("k8s.pod.name"));
+    let workload = if has_attribute(stream, "k8s.pod.name") { None } else { workload(texts) };
     let of_pod = ATTRIBUTES.iter().map(|(text, key)| (*key, texts.get(*text)));
     let all = [(SERVICE_NAME, service)].into_iter().chain(of_pod).chain(workload);
-    all.filter(|(key, value)| !value.is_empty() && !has(key))
+    all.filter(|(key, value)| !value.is_empty() && !has_attribute(stream, key))
         .map(|(key, value)| (key.into(), Value::Str(value.into())))
         .collect()
+}
+
+/// Whether the resource has an attribute. A placeholder for the service name does not count.
+fn has_attribute(stream: &Stream, wanted: &str) -> bool {
+    stream.resource.iter().any(|(key, value)| **key == *wanted && !(wanted == SERVICE_NAME && is_placeholder(value)))
+}
+
+/// Whether a value is a service name that stands for no name.
+fn is_placeholder(value: &Value) -> bool {
+    matches!(value, Value::Str(name) if is_placeholder_service(name))
 }
 
 /// The attribute and the name of the workload that made a pod.

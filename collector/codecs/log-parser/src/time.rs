@@ -40,7 +40,7 @@ impl Window {
         let is_recent =
             (received.saturating_sub(LINE_AGE_MAX)..=received.saturating_add(LINE_CLOCK_SKEW_MAX)).contains(&time);
         let is_just_before = (evaluated.saturating_sub(LINE_CLOCK_SKEW_MAX)..=evaluated).contains(&time);
-        u64::try_from(time.0).ok().filter(|_| (is_recent || is_just_before) && time.0 >= self.oldest)
+        if (is_recent || is_just_before) && time.0 >= self.oldest { u64::try_from(time.0).ok() } else { None }
     }
 
     /// A time without a zone is UTC only if it is too close to the judged time for any other zone.
@@ -49,7 +49,7 @@ impl Window {
             return self.admit(zone.moment(time));
         }
         let is_close = u128::from(time.0.abs_diff(self.evaluated)) <= LINE_ZONELESS_SKEW_MAX.as_nanos();
-        self.admit(time).filter(|_| is_close)
+        if is_close { self.admit(time) } else { None }
     }
 }
 

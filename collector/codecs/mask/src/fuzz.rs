@@ -36,21 +36,24 @@ pub fn mask(input: &[u8]) {
     let Ok(before) = validation_of(body) else { return };
     let left_out: Vec<u32> = before.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let form = signal.map_or(RequestForm::RemoteWrite, RequestForm::Otlp);
-    // Tags keep the names of labels distinct.
-    let tagger = |secret: &[u8]| {
-        secret.iter().fold(0_u64, |tag, byte| (tag ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15))
-    };
     let job = MaskJob {
         form,
         rules: &[&RULE],
         left_out: &left_out,
         bytes_max: 300 * body.len() + 8_192,
-        tagger: Some(&tagger),
+        tagger: Some(&tag_secret),
     };
     let masked = mask_request(body, &job).expect("what was surveyed is masked");
     assert_eq!(masked.message.capacity(), job.bytes_max, "the output stays within what was reserved");
     let after = validation_of(&masked.message).expect("a masked request is sound");
     assert_eq!((after.received as usize + left_out.len(), after.rejected.len()), (before.received as usize, 0));
+}
+
+/// Hashes a secret without a key, so that runs are reproducible.
+///
+/// Tags keep the names of labels distinct.
+fn tag_secret(secret: &[u8]) -> u64 {
+    secret.iter().fold(0_u64, |tag, byte| (tag ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
 
 /// Like [`mask`], for a request of remote write. The first byte chooses its version.

@@ -166,12 +166,17 @@ pub(crate) fn is_harmless(path: &[u8], value: &[u8], location: ValueContext<'_>)
 
 /// True for a key such as `gen_ai.token.type`, which only looks like the child of a secret.
 pub(crate) fn is_conventional_key(path: &[u8]) -> bool {
-    // Loki's clients write each dot as `_`.
-    let is_same = |(left, right): (&u8, u8)| *left == right || b"._".contains(left) && b"._".contains(&right);
     CONVENTIONAL_KEYS.iter().any(|key| {
         let has_length = if key.ends_with('.') { path.len() > key.len() } else { path.len() == key.len() };
-        has_length && path.iter().zip(key.bytes()).all(is_same)
+        has_length && path.iter().zip(key.bytes()).all(|(left, right)| is_same_key_byte(left, right))
     })
+}
+
+/// Compares two bytes of keys.
+///
+/// Loki's clients write each dot as `_`.
+fn is_same_key_byte(left: &u8, right: u8) -> bool {
+    *left == right || b"._".contains(left) && b"._".contains(&right)
 }
 
 /// True for a dotted path such as `llm.token.count.prompt`.
@@ -197,14 +202,16 @@ fn is_working_directory(path: &[u8], value: &[u8]) -> bool {
 
 /// True for a name such as `shop-tls`. kube-state-metrics and cert-manager name a Secret in the label `secret`.
 fn is_object_name(value: &[u8]) -> bool {
-    let is_word = |word: &[u8]| {
-        (1..=NAME_WORD_BYTES_MAX).contains(&word.len())
-            && word.iter().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
-    };
     value.first().is_some_and(u8::is_ascii_lowercase)
         && value.iter().any(|byte| b"-./".contains(byte))
-        && value.split(|byte| b"-./".contains(byte)).all(is_word)
+        && value.split(|byte| b"-./".contains(byte)).all(is_name_word)
         && !value.windows(UUID_BYTES).any(is_uuid)
+}
+
+/// Whether a word is short and has only lower-case letters and digits.
+fn is_name_word(word: &[u8]) -> bool {
+    (1..=NAME_WORD_BYTES_MAX).contains(&word.len())
+        && word.iter().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
 }
 
 /// True for what follows the colon in `failed to refresh token: context deadline exceeded` or `POST /oauth/token: 503`.

@@ -72,15 +72,15 @@ impl NumberKind {
             let name = tail(before, before.len().saturating_sub(NAME_BYTES));
             let is_plain = || stands_alone(text, start..from) && !ID_NAME.is_match(name);
             let end = match (self, digits.len()) {
-                (NumberKind::Card, 4) => grouped_card_end(text, start).filter(|_| !is_in_uuid(text, start)),
+                (NumberKind::Card, 4) => match grouped_card_end(text, start) {
+                    Some(end) if !is_in_uuid(text, start) => Some(end),
+                    _ => None,
+                },
                 (NumberKind::Card, DIGITS_MIN..=CARD_DIGITS_MAX) => (is_card(digits) && is_plain()).then_some(from),
                 (NumberKind::KoreanResident, 6) => grouped_resident_end(text, digits, from),
                 (NumberKind::KoreanResident, DIGITS_MIN) => {
-                    let is_other = || {
-                        (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits, name))
-                            && !RESIDENT_NAME.is_match(name)
-                    };
-                    (is_resident(head(digits, 6), tail(digits, 6)) && !is_other() && is_plain()).then_some(from)
+                    (is_resident(head(digits, 6), tail(digits, 6)) && !is_other_number(digits, name) && is_plain())
+                        .then_some(from)
                 }
                 (NumberKind::Card | NumberKind::KoreanResident, _) => None,
             };
@@ -92,11 +92,16 @@ impl NumberKind {
     }
 }
 
+/// Whether digits are more likely a timestamp or a barcode than a resident number.
+fn is_other_number(digits: &[u8], name: &[u8]) -> bool {
+    (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits, name)) && !RESIDENT_NAME.is_match(name)
+}
+
 pub(crate) const UUID_BYTES: usize = 36;
 
 pub(crate) fn is_uuid(text: &[u8]) -> bool {
-    let groups = || text.split(|byte| *byte == b'-');
-    groups().map(<[u8]>::len).eq([8, 4, 4, 4, 12]) && groups().flatten().all(u8::is_ascii_hexdigit)
+    let groups = text.split(|byte| *byte == b'-');
+    groups.clone().map(<[u8]>::len).eq([8, 4, 4, 4, 12]) && groups.flatten().all(u8::is_ascii_hexdigit)
 }
 
 fn is_in_uuid(text: &[u8], at: usize) -> bool {
@@ -116,14 +121,14 @@ fn value(digits: &[u8]) -> u64 {
 
 /// False for digits within a Latin word, a hexadecimal id or a decimal fraction.
 fn stands_alone(text: &[u8], digits: Range<usize>) -> bool {
-    let continues = |next: Option<&u8>, further: Option<&u8>| {
-        next.is_some_and(|next| {
-            next.is_ascii_alphanumeric() || (*next == b'.' && further.is_some_and(u8::is_ascii_digit))
-        })
-    };
     let mut before = head(text, digits.start).iter().rev();
     let mut after = tail(text, digits.end).iter();
-    !continues(before.next(), before.next()) && !continues(after.next(), after.next())
+    !continues_number(before.next(), before.next()) && !continues_number(after.next(), after.next())
+}
+
+/// Whether the two bytes beside a number make it part of a word or a decimal fraction.
+fn continues_number(next: Option<&u8>, further: Option<&u8>) -> bool {
+    next.is_some_and(|next| next.is_ascii_alphanumeric() || (*next == b'.' && further.is_some_and(u8::is_ascii_digit)))
 }
 
 fn is_card(digits: &[u8]) -> bool {
@@ -154,7 +159,7 @@ fn grouped_card_end(text: &[u8], start: usize) -> Option<usize> {
             break;
         }
         space.copy_from_slice(group);
-        count = count + group.len();
+        count += group.len();
         end = end + 1 + group.len();
         if is_card(head(&digits, count)) {
             found = Some(end);
@@ -196,7 +201,7 @@ fn is_resident(date: &[u8], serial: &[u8]) -> bool {
     let month = date / 100 % 100;
     let day = date % 100;
     let days = match month {
-        2 if year % 4 == 0 && year != 1900 => 29,
+        2 if year.is_multiple_of(4) && year != 1900 => 29,
         2 => 28,
         4 | 6 | 9 | 11 => 30,
         1..=12 => 31,

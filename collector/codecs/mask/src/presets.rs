@@ -192,8 +192,10 @@ fn is_no_word(text: &[u8]) -> bool {
 /// False for the name of a service or pod, such as `sk-payment-gateway-service`. Some keys end in a UUID.
 fn is_no_name(text: &[u8]) -> bool {
     const WORD_BYTES_MAX: usize = 19;
-    let is_word = |word: &[u8]| word.len() <= WORD_BYTES_MAX && !word.iter().any(u8::is_ascii_uppercase);
-    !text.split(|byte| *byte == b'-').all(is_word) || text.windows(UUID_BYTES).any(is_uuid)
+    !text
+        .split(|byte| *byte == b'-')
+        .all(|word: &[u8]| word.len() <= WORD_BYTES_MAX && !word.iter().any(u8::is_ascii_uppercase))
+        || text.windows(UUID_BYTES).any(is_uuid)
 }
 
 /// False for a port that a query follows, as in `https://shop.example:443?user=kim@shop.example`.

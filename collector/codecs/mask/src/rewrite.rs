@@ -286,7 +286,7 @@ impl<'a> Rewriter<'a, '_, '_> {
         }
         let path = self.path(key.unwrap_or_default());
         self.under_key(&path, |this, rule| {
-            let named = named.filter(|_| key.is_some_and(holds_value));
+            let named = if named.is_some() && key.is_some_and(holds_value) { named } else { None };
             let mut fields = Fields::new(message);
             while let Some(field) = fields.next()? {
                 if field.number == key_value::VALUE {
@@ -303,10 +303,13 @@ impl<'a> Rewriter<'a, '_, '_> {
     /// The rule that masks this value of a key that `rule` has. Only a value that is one string or one boolean may be left.
     fn rule_of_attribute(&self, rule: usize, value: &[u8]) -> Option<usize> {
         let mut fields = Fields::new(value);
-        let only = fields.next().ok().flatten().filter(|_| fields.left() == 0);
-        let text = match only.map(|field| (field.number, field.bytes(), field.varint())) {
-            Some((any_value::STRING, Ok(text), _)) => text,
-            Some((any_value::BOOL, _, Ok(0 | 1))) => b"true",
+        let Ok(Some(field)) = fields.next() else { return Some(rule) };
+        if fields.left() != 0 {
+            return Some(rule);
+        }
+        let text = match (field.number, field.bytes(), field.varint()) {
+            (any_value::STRING, Ok(text), _) => text,
+            (any_value::BOOL, _, Ok(0 | 1)) => b"true",
             _ => return Some(rule),
         };
         self.searcher.rule_of_value(rule, text, self.location)
@@ -320,17 +323,14 @@ impl<'a> Rewriter<'a, '_, '_> {
         }
         self.text(label::NAME, name)?;
         self.under_key(name, |this, rule| {
-            match rule
-                .and_then(|rule| this.searcher.rule_of_value(rule, value, ValueContext::Label))
-                .filter(|_| !value.is_empty())
-            {
-                Some(rule) => {
+            match rule.and_then(|rule| this.searcher.rule_of_value(rule, value, ValueContext::Label)) {
+                Some(rule) if !value.is_empty() => {
                     if let Some(report) = &mut this.report {
                         report_text(value, report);
                     }
                     this.marker(rule, label::VALUE, value)
                 }
-                None => this.text(label::VALUE, value),
+                _ => this.text(label::VALUE, value),
             }
         })
     }
@@ -346,14 +346,14 @@ impl<'a> Rewriter<'a, '_, '_> {
 
     fn value_or_marker(&mut self, rule: Option<usize>, value: &'a [u8], depth: u32) -> Outcome {
         const EMPTY_STRING: &[u8] = &[10, 0];
-        match rule.filter(|_| !value.is_empty() && value != EMPTY_STRING) {
-            Some(rule) => {
+        match rule {
+            Some(rule) if !value.is_empty() && value != EMPTY_STRING => {
                 if let Some(report) = &mut self.report {
                     report_value(value, depth, report)?;
                 }
                 self.marker(rule, any_value::STRING, value)
             }
-            None => self.value(value, depth),
+            _ => self.value(value, depth),
         }
     }
 
@@ -505,5 +505,5 @@ fn name_in(entry: &[u8]) -> Option<&[u8]> {
 
 /// The value of a double that is a long whole number. JavaScript has no other numbers.
 fn long_integer(double: f64) -> Option<u64> {
-    ((1e12..1e16).contains(&double) && double.fract() == 0.0).then(|| format!("{double:.0}").parse().ok()).flatten()
+    if (1e12..1e16).contains(&double) && double.fract() == 0.0 { format!("{double:.0}").parse().ok() } else { None }
 }

@@ -163,7 +163,7 @@ impl Pattern {
             return None;
         }
         let whole = self.regex.find_at(text, start)?.range();
-        let groups = self.has_secret_group.then(|| self.regex.captures_at(text, whole.start)).flatten();
+        let groups = if self.has_secret_group { self.regex.captures_at(text, whole.start) } else { None };
         let secret = groups.and_then(|groups| groups.name(SECRET_GROUP)).map_or(whole.clone(), |group| group.range());
         Some(PatternMatch { whole, secret })
     }

@@ -64,14 +64,7 @@ fn report_secret(secret: &[u8], extent: Extent, level: u8, report: &mut dyn FnMu
 
 /// Reports a text, its items, its first word, and each address in it.
 fn report_parts(text: &str, report: &mut dyn FnMut(&str)) {
-    let mut report_part = |part: &str| {
-        let value = part.trim().trim_end_matches(['.', '!', '?']);
-        let word = value.trim_matches(['<', '>']);
-        if !value.is_empty() && !NO_VALUES.iter().any(|absent| word.eq_ignore_ascii_case(absent)) {
-            report(value);
-        }
-    };
-    report_part(text);
+    report_part(report, text);
     let is_xml = text.contains("</");
     let mut start = 0;
     for item in text.split(|sign| SEPARATORS.contains(sign)) {
@@ -83,12 +76,21 @@ fn report_parts(text: &str, report: &mut dyn FnMut(&str)) {
         let is_name = is_placed_as_name && item.contains(char::is_alphabetic);
         let is_first_value = start == 0 && (!is_name || item.contains(' '));
         if !is_name {
-            report_part(item);
+            report_part(report, item);
         }
         let words = item.split_whitespace().enumerate();
         for (_, word) in words.filter(|(at, word)| (is_first_value && *at == 0) || word.contains('@')) {
-            report_part(word);
+            report_part(report, word);
         }
         start += item.len() + 1;
+    }
+}
+
+/// Reports a part of a secret, unless it is empty or a word for "no value".
+fn report_part(report: &mut dyn FnMut(&str), part: &str) {
+    let value = part.trim().trim_end_matches(['.', '!', '?']);
+    let word = value.trim_matches(['<', '>']);
+    if !value.is_empty() && !NO_VALUES.iter().any(|absent| word.eq_ignore_ascii_case(absent)) {
+        report(value);
     }
 }

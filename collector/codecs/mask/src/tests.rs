@@ -22,7 +22,7 @@ fn check_with(rule: &MaskRule, text: &str) {
 #[track_caller]
 fn check(texts: &[&str]) {
     let rule = presets();
-    for text in texts.iter() {
+    for text in texts {
         check_with(&rule, text);
     }
 }
@@ -302,7 +302,7 @@ fn the_address_of_every_chat_is_masked() {
         "https://hook.swit.io/chat/«1/ID»",
         "POST /hooks/github /api/webhooks/7/deliveries",
     ];
-    for address in addresses.iter() {
+    for address in &addresses {
         check(&[&address.replace("ID", id)]);
     }
 }
@@ -383,7 +383,7 @@ fn an_operator_names_fields_and_patterns() {
         r#"{"pin": ‹12›,"msg":"to «kim@shop.kr», code «12»","a":"«key-1»","b":2}"#,
         "username=kim user.name=«kim» «kim@shop.kr»",
     ];
-    for text in texts.iter() {
+    for text in &texts {
         check_with(&rule, text);
     }
 }

@@ -134,11 +134,10 @@ impl<'a> Searcher<'a> {
             return None;
         }
         let digits = integer.to_string();
-        let is_secret = |rule: &&MaskRule| {
+        self.rules.iter().position(|rule: &&MaskRule| {
             let mut found = rule.numbers.iter().filter_map(|kind| kind.find_at(digits.as_bytes(), 0, &self.path));
             found.any(|range| !self.is_excepted(rule, digits.as_bytes(), &range))
-        };
-        self.rules.iter().position(is_secret)
+        })
     }
 
     /// Counts a secret. Without rules there are none.
@@ -207,7 +206,11 @@ impl<'a> Searcher<'a> {
                 Some(end) => objects.push((end, parent)),
                 None => self.path.truncate(parent),
             }
-            if let Some(rule) = by_key.or(named.take().filter(|_| holds_value(key))) {
+            let by_name = match named.take() {
+                Some(rule) if holds_value(key) => Some(rule),
+                _ => None,
+            };
+            if let Some(rule) = by_key.or(by_name) {
                 from = from.max(self.set_pair_value(rule, marks, pair.value(text), level));
             } else if holds_name(key) {
                 let name = pair.value_as_key(text);
@@ -294,8 +297,9 @@ impl<'a> Searcher<'a> {
         for _ in 0..MASK_MATCHES_MAX {
             let Some(found) = pattern.find_at(text, from) else { return };
             from = found.whole.end.max(from + 1);
-            let is_excepted = || self.rules.get(rule).is_some_and(|rule| self.is_excepted(rule, text, &found.secret));
-            if (pattern.confirm)(text.get(found.secret.clone()).unwrap_or_default()) && !is_excepted() {
+            if (pattern.confirm)(text.get(found.secret.clone()).unwrap_or_default())
+                && !self.rules.get(rule).is_some_and(|rule| self.is_excepted(rule, text, &found.secret))
+            {
                 self.set(rule, marks, found.secret, SECRET);
             }
             if !self.may_reread(tail(text, from)) {
@@ -332,7 +336,10 @@ impl<'a> Searcher<'a> {
                     key = content;
                     self.path.truncate(parents.last().map_or(outside, |parent| parent.path_bytes));
                     self.search_string(content, own_marks, level);
-                    let named = parents.last().and_then(|parent| parent.named).filter(|_| holds_value(key));
+                    let named = match parents.last().and_then(|parent| parent.named) {
+                        Some(rule) if holds_value(key) => Some(rule),
+                        _ => None,
+                    };
                     let by_key = self.enter(Escapes::Json.decode(content).as_deref().unwrap_or(content));
                     let rule = by_key.and_then(|rule| {
                         match tokens.clone().next().filter(|next| next.kind != TokenKind::Open) {
@@ -377,18 +384,18 @@ impl<'a> Searcher<'a> {
     ) {
         let (key, token) = entry;
         let is_scalar = matches!(token.kind, TokenKind::String | TokenKind::Number);
-        let name = || text.get(token.range.clone()).filter(|_| token.kind == TokenKind::String).and_then(key_of_item);
+        let string = if token.kind == TokenKind::String { text.get(token.range.clone()) } else { None };
         if parent.is_array {
             if let Some(rule) = parent.named
                 && is_scalar
             {
                 self.set_value(rule, marks, token.clone(), level);
             }
-            parent.named = name().and_then(|name| self.rule_of_key(name));
+            parent.named = string.and_then(key_of_item).and_then(|name| self.rule_of_key(name));
         } else if is_scalar && holds_value(key) {
             parent.value = Some(token.clone());
         } else if is_scalar && holds_name(key) {
-            parent.named = parent.named.or_else(|| self.rule_of_key(name()?));
+            parent.named = parent.named.or_else(|| self.rule_of_key(string.and_then(key_of_item)?));
             if let Some((rule, value)) = parent.named.and_then(|rule| Some((rule, parent.value.take()?))) {
                 self.set_value(rule, marks, value, level);
             }

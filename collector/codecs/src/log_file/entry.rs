@@ -91,10 +91,10 @@ impl Entry {
         if let Some(document) = document {
             return document.write(self.time, out);
         }
-        out.line((self.time, self.priority, text), |attributes| {
+        out.line(self.time, self.priority, text, |attributes| {
             match &self.wrapper {
                 Wrapper::Syslog { fields } => {
-                    for (key, value) in fields.iter() {
+                    for (key, value) in fields {
                         attributes.text(key, value);
                     }
                 }

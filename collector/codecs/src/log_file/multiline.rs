@@ -100,11 +100,10 @@ impl Trace {
 
     /// Tells whether a line without a time of its own belongs to the record. `is_problem` judges the record's level.
     pub(super) fn is_continued_by(self, line: &str, is_problem: &mut dyn FnMut() -> bool) -> bool {
-        let starts_with_any = |starts: &[&str]| starts.iter().any(|start| line.starts_with(start));
         if crash::is_traceback(line) && !line.starts_with("    ") {
             return self == Trace::PythonChain || matches!(self, Trace::Outside { .. }) && is_problem();
         }
-        if is_indented(line) || starts_with_any(&WITHIN) || matches!(line, "}" | "]") {
+        if is_indented(line) || starts_with_any(line, &WITHIN) || matches!(line, "}" | "]") {
             return true;
         }
         if crash::uncaught(line, "").is_some() {
@@ -124,11 +123,11 @@ impl Trace {
             | Trace::NodePreamble { .. }
             | Trace::Uncaught { .. } => true,
             Trace::Printed { .. } => crash::headline(line).is_none(),
-            Trace::InvalidFields => !line.contains(' ') || starts_with_any(&PYTHON_CHAINS),
+            Trace::InvalidFields => !line.contains(' ') || starts_with_any(line, &PYTHON_CHAINS),
             Trace::Frames | Trace::PythonChain => {
-                is_php_frame || starts_with_any(&PYTHON_CHAINS) || starts_with_any(&WITHIN_SQL_ERRORS)
+                is_php_frame || starts_with_any(line, &PYTHON_CHAINS) || starts_with_any(line, &WITHIN_SQL_ERRORS)
             }
-            Trace::Go => starts_with_any(&WITHIN_GO) || is_go_call(line),
+            Trace::Go => starts_with_any(line, &WITHIN_GO) || is_go_call(line),
         }
     }
 
@@ -177,10 +176,19 @@ impl Trace {
     }
 }
 
+/// Whether a line has one of the given prefixes.
+fn starts_with_any(line: &str, starts: &[&str]) -> bool {
+    starts.iter().any(|start| line.starts_with(start))
+}
+
 /// loguru marks one frame with `>`, and the numbers of native frames are aligned to the right.
 fn is_indented(line: &str) -> bool {
-    let is_native_frame = || line.trim_start_matches(|digit: char| digit.is_ascii_digit()).starts_with(": 0x");
-    line.is_empty() || line.starts_with([' ', '\t']) || line.starts_with("> File \"") || is_native_frame()
+    line.is_empty() || line.starts_with([' ', '\t']) || line.starts_with("> File \"") || is_native_frame(line)
+}
+
+/// Whether a line begins like `12: 0x7f`.
+fn is_native_frame(line: &str) -> bool {
+    line.trim_start_matches(|digit: char| digit.is_ascii_digit()).starts_with(": 0x")
 }
 
 /// True for `shop.rb:7:in 'pay'`.

@@ -45,7 +45,7 @@ impl Origin {
     }
 
     pub(super) fn describe(&self, resource: &mut Attributes<'_, '_>) {
-        for (key, value) in self.attributes.iter() {
+        for (key, value) in &self.attributes {
             resource.text(key, value);
         }
     }
@@ -55,13 +55,17 @@ impl Origin {
 /// `containers/POD_NAMESPACE_CONTAINER-ID.log`.
 fn pod_in(path: &str) -> Option<(&str, &str, &str)> {
     let names: Vec<&str> = path.rsplit('/').take(4).collect();
-    let three = |name| <[&str; 3]>::try_from(str::split(name, '_').collect::<Vec<_>>()).ok();
     match names[..] {
         [file, "containers", ..] => {
-            let [pod, namespace, container] = three(file)?;
+            let [pod, namespace, container] = split_in_three(file)?;
             Some((namespace, pod, container.rsplit_once('-')?.0))
         }
-        [_, container, pod, "pods"] => three(pod).map(|[namespace, pod, _]| (namespace, pod, container)),
+        [_, container, pod, "pods"] => split_in_three(pod).map(|[namespace, pod, _]| (namespace, pod, container)),
         _ => None,
     }
+}
+
+/// Splits a name that has exactly two underscores.
+fn split_in_three(name: &str) -> Option<[&str; 3]> {
+    <[&str; 3]>::try_from(name.split('_').collect::<Vec<_>>()).ok()
 }

@@ -254,7 +254,7 @@ proptest! {
     ) {
         let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
         let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, 0);
-let mut out = builder();
+        let mut out = builder();
         file.push(text.as_bytes().get(..stop.index(text.len() + 1)).unwrap(), &mut out);
         let offset = file.written_offset();
         let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, offset);

@@ -76,17 +76,21 @@ impl Labels {
 
     /// Makes the labels the resource of the following records.
     pub(super) fn begin_stream(&self, out: &mut RequestBuilder) {
-        let value = |wanted: &&str| self.pairs.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
         // Clients write the labels of one stream in any order.
         let mut sorted: Vec<_> =
             self.pairs.iter().filter(|(name, _)| name != SERVICE_LABEL && name != SERVICE_NAME).collect();
         sorted.sort_by_key(|(name, _)| name);
         out.resource(|resource| {
-            resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(value).unwrap_or(""));
-            for (name, value) in sorted.iter() {
+            resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(|wanted| self.find_value(wanted)).unwrap_or(""));
+            for (name, value) in &sorted {
                 resource.text(name, value);
             }
         });
+    }
+
+    /// Returns the value of the first label with this name.
+    fn find_value(&self, wanted: &str) -> Option<&str> {
+        self.pairs.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
     }
 
     /// The level that they name, if any.

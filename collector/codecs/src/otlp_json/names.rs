@@ -158,8 +158,12 @@ fn own_path(signal: Telemetry) -> &'static str {
 
 /// True when two names differ in nothing but case and underscores.
 fn is_same_word(name: &[u8], key: &[u8]) -> bool {
-    let letters = |text| <[u8]>::iter(text).filter(|byte| **byte != b'_').map(u8::to_ascii_lowercase);
-    letters(name).eq(letters(key))
+    folded_letters(name).eq(folded_letters(key))
+}
+
+/// Returns the bytes of a name in lower case, without underscores.
+fn folded_letters(text: &[u8]) -> impl Iterator<Item = u8> {
+    text.iter().filter(|byte| **byte != b'_').map(u8::to_ascii_lowercase)
 }
 
 fn shown(key: &[u8]) -> String {

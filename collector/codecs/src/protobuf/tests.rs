@@ -124,7 +124,7 @@ fn what_is_not_utf_8_is_replaced() {
 fn texts_that_are_checked_together_are_each_checked_on_their_own() {
     let check = |sent: &[&[u8]], want: &[&str]| {
         let mut texts = text::UncheckedTexts::default();
-        for text in sent.iter() {
+        for text in sent {
             texts.push(text);
         }
         assert_eq!(texts.finish().iter().collect::<Vec<_>>(), want);

@@ -277,7 +277,7 @@ impl<'a> Field<'a> {
             return Ok(());
         };
         let (numbers, rest) = packed.as_chunks::<8>();
-        for number in numbers.iter() {
+        for number in numbers {
             each(u64::from_le_bytes(*number));
         }
         if rest.is_empty() { Ok(()) } else { Err(Malformation::Truncated) }

@@ -163,8 +163,12 @@ impl<'a> Sender<'a> {
 
     fn owner_by_name(&mut self, sent: &str) -> Owner {
         let says_nothing = words(sent).all(|word| word.is_empty() || SIDECAR_WORDS.contains(&word));
-        let of_pod = || self.stream.resource_text("k8s.pod.name").map(|pod| workload_of_pod(pod).to_owned());
-        let workload = says_nothing.then(|| stream_workload(self.stream).or_else(of_pod)).flatten();
+        let workload = if says_nothing {
+            stream_workload(self.stream)
+                .or_else(|| self.stream.resource_text("k8s.pod.name").map(|pod| workload_of_pod(pod).to_owned()))
+        } else {
+            None
+        };
         let name = workload.as_deref().unwrap_or(sent);
         let service = without_sidecar_words(name);
         let is_named_as_sidecar = workload.is_some() || service != name;
@@ -203,12 +207,18 @@ impl<'a> Sender<'a> {
 
     /// Which way a request goes through a sidecar whose clusters do not say so.
     fn direction(&self, owner: &Owner, tags: &Tags<'_>) -> ProxyRole {
-        // A listener without `traffic_direction` calls everything ingress. A call names its callee as the host.
-        let host = || tags.url.split_once("://").and_then(|(_, rest)| rest.split(['.', ':', '/']).next());
-        let names_callee = self.is_surely_sidecar && host() == Some(tags.cluster) && !is_own(tags.cluster, owner);
+        let names_callee =
+            self.is_surely_sidecar && short_host(tags.url) == Some(tags.cluster) && !is_own(tags.cluster, owner);
         let is_outbound = tags.kind.is_call() || tags.name.starts_with("egress") || names_callee;
         if is_outbound { ProxyRole::Outbound } else { ProxyRole::Inbound }
     }
+}
+
+/// Returns the host of a URL up to its first dot.
+///
+/// A listener without `traffic_direction` calls everything ingress. A call names its callee as the host.
+fn short_host(url: &str) -> Option<&str> {
+    url.split_once("://").and_then(|(_, rest)| rest.split(['.', ':', '/']).next())
 }
 
 fn proxy_refusal(role: ProxyRole, tags: &Tags<'_>) -> Option<ProxyRefusal> {
@@ -284,11 +294,15 @@ fn istio_node_type(node_id: &str) -> Option<&str> {
 }
 
 fn istio_direction(cluster: &str) -> Option<ProxyRole> {
-    let starts_with_any = |starts: &[&str]| starts.iter().any(|start| cluster.starts_with(start));
-    if starts_with_any(&["inbound|", "inbound-vip|", "InboundPassthroughCluster"]) {
+    if starts_with_any(cluster, &["inbound|", "inbound-vip|", "InboundPassthroughCluster"]) {
         return Some(ProxyRole::Inbound);
     }
-    starts_with_any(&["outbound|", "PassthroughCluster", "BlackHoleCluster"]).then_some(ProxyRole::Outbound)
+    starts_with_any(cluster, &["outbound|", "PassthroughCluster", "BlackHoleCluster"]).then_some(ProxyRole::Outbound)
+}
+
+/// Whether the name of a cluster has one of the given prefixes.
+fn starts_with_any(cluster: &str, starts: &[&str]) -> bool {
+    starts.iter().any(|start| cluster.starts_with(start))
 }
 
 fn words(name: &str) -> impl Iterator<Item = &str> {

@@ -49,7 +49,8 @@ impl<'a> Sender<'a> {
         let chosen =
             Some(sent.trim_end_matches(NAME).trim_end_matches(['-', '.', '_'])).filter(|name| !name.is_empty());
         let is_chosen = text("service.name").is_some() && !sent.starts_with(NAME);
-        let name = (chosen.filter(|_| is_chosen))
+        let chosen = if is_chosen { chosen } else { None };
+        let name = chosen
             .or_else(|| WORKLOAD_KEYS.into_iter().find_map(text))
             .map(str::to_owned)
             .or_else(|| stream_workload(self.stream))
@@ -85,7 +86,8 @@ impl<'a> Sender<'a> {
         };
         // The client span ends just before the server span, so both are exported together. Without one, the response is
         // the proxy's own.
-        let refusal = refusal.filter(|_| tags.kind == SpanKind::Server && !spans.has_child(tags.row));
+        let is_refused = refusal.is_some() && tags.kind == SpanKind::Server && !spans.has_child(tags.row);
+        let refusal = if is_refused { refusal } else { None };
         Some((self.role(tags)?, refusal))
     }
 }

@@ -53,11 +53,15 @@ pub(super) fn read_histogram(field: Field<'_>) -> Result<Result<WrittenSample, R
     };
     let mut total = u128::from(header.whole_zero_count);
     for (sign, numbers) in SIDES {
-        total += read_side(message, (sign, numbers), header.whole_count.is_some(), &mut builder)?;
+        total += read_side(message, sign, numbers, header.whole_count.is_some(), &mut builder)?;
     }
     // Observations of NaN are in no bucket, and make the sum NaN. Counts that are floats are rounded.
-    let adds_up = |count: u64| total == count.into() || (header.sum.is_nan() && total < count.into());
-    if !header.whole_count.is_none_or(adds_up) || header.count < 0.0 || header.zero_count < 0.0 {
+    if !header
+        .whole_count
+        .is_none_or(|count: u64| total == count.into() || (header.sum.is_nan() && total < count.into()))
+        || header.count < 0.0
+        || header.zero_count < 0.0
+    {
         builder.reject(RejectReason::HistogramCounts);
     }
     Ok(builder.finish().map(|mut histogram| {
@@ -73,19 +77,24 @@ fn read_header(message: &[u8]) -> Result<Header, Malformation> {
     let mut header = Header { whole_count: Some(0), ..Header::default() };
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
-        let double = || field.fixed64().map(f64::from_bits);
         match field.number {
             field_of::COUNT_INT => {
-                (header.whole_count, header.count) = (Some(field.varint()?), as_count(field.varint()?))
+                let count = field.varint()?;
+                header.whole_count = Some(count);
+                header.count = as_count(count);
             }
-            field_of::COUNT_FLOAT => (header.whole_count, header.count) = (None, double()?),
+            field_of::COUNT_FLOAT => {
+                header.whole_count = None;
+                header.count = f64::from_bits(field.fixed64()?);
+            }
             field_of::ZERO_COUNT_INT => {
-                (header.whole_zero_count, header.zero_count) = (field.varint()?, as_count(field.varint()?));
+                header.whole_zero_count = field.varint()?;
+                header.zero_count = as_count(header.whole_zero_count);
             }
-            field_of::ZERO_COUNT_FLOAT => header.zero_count = double()?,
-            field_of::SUM => header.sum = double()?,
+            field_of::ZERO_COUNT_FLOAT => header.zero_count = f64::from_bits(field.fixed64()?),
+            field_of::SUM => header.sum = f64::from_bits(field.fixed64()?),
             field_of::SCHEMA => header.schema = field.zigzag_i32()?,
-            field_of::ZERO_THRESHOLD => header.zero_threshold = double()?,
+            field_of::ZERO_THRESHOLD => header.zero_threshold = f64::from_bits(field.fixed64()?),
             field_of::RESET_HINT => {
                 header.reset_hint = match field.varint()? {
                     1 => ResetHint::Reset,
@@ -110,7 +119,8 @@ fn read_header(message: &[u8]) -> Result<Header, Malformation> {
 /// Adds the buckets of one sign. Returns their total if they are integers.
 fn read_side(
     message: &[u8],
-    (sign, [spans, deltas, counts]): (Sign, [u32; 3]),
+    sign: Sign,
+    [spans, deltas, counts]: [u32; 3],
     is_whole: bool,
     builder: &mut HistogramBuilder,
 ) -> Result<u128, Malformation> {

@@ -65,14 +65,18 @@ pub(super) fn read_metadata(field: Field<'_>) -> Option<WrittenMetadata<'_>> {
     let mut found = WrittenMetadata::default();
     let mut fields = Fields::new(field.bytes().ok()?);
     while let Some(field) = fields.next().ok()? {
-        let text = || simdutf8::basic::from_utf8(field.bytes().ok()?).ok();
         match field.number {
             metadata_fields::TYPE => found.kind = MetricType::from_number(field.varint().ok()?),
-            metadata_fields::NAME => found.name = text()?,
-            metadata_fields::HELP => found.help = text()?,
-            metadata_fields::UNIT => found.unit = text()?,
+            metadata_fields::NAME => found.name = read_text(field)?,
+            metadata_fields::HELP => found.help = read_text(field)?,
+            metadata_fields::UNIT => found.unit = read_text(field)?,
             _ => {}
         }
     }
     (!found.name.is_empty()).then_some(found)
+}
+
+/// Returns the bytes of a field if they are UTF-8.
+fn read_text(field: Field<'_>) -> Option<&str> {
+    simdutf8::basic::from_utf8(field.bytes().ok()?).ok()
 }

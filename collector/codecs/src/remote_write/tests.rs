@@ -124,7 +124,7 @@ fn encoded(parts: &[Part]) -> Vec<u8> {
             Part::Text(number, text) => out.bytes(*number, text.as_bytes()),
             Packed(number, values) => {
                 let open = out.begin(*number);
-                for value in values.iter() {
+                for value in values {
                     out.packed_varint(*value);
                 }
                 out.end_short(open);
@@ -234,7 +234,7 @@ fn a_bad_histogram_is_rejected_for_its_reason() {
         (vec![Double(2, 1.0), span(11, 0, 1), Double(13, -1.0)], "histogram_counts"),
         (vec![Whole(3, 1)], "unreadable"),
     ];
-    for (parts, want) in cases.iter() {
+    for (parts, want) in &cases {
         check_histogram(parts, want);
     }
 }

@@ -184,7 +184,8 @@ impl<'a> Symbols<'a> {
         let mut metric = 0;
         let mut is_bad = false;
         while let Some(references) = fields.next_numbered(series::LABELS_REFS)? {
-            references.each_varint(|reference| match (self.get(reference).filter(|_| !is_bad), name.take()) {
+            references.each_varint(|reference| match (self.get(reference), name.take()) {
+                _ if is_bad => {}
                 (None, _) => is_bad = true,
                 (Some(text), None) => name = Some(text),
                 (Some(value), Some(name)) => {

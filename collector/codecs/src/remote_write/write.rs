@@ -22,7 +22,7 @@ pub fn push_labels<'l>(labels: impl IntoIterator<Item = (&'l str, &'l str)>, out
 
 /// Appends a series with one sample to a request.
 #[inline]
-pub fn push_sample(labels: &[u8], (time_ms, value): (i64, f64), with: Option<&SampleExemplar>, request: &mut Vec<u8>) {
+pub fn push_sample(labels: &[u8], time_ms: i64, value: f64, with: Option<&SampleExemplar>, request: &mut Vec<u8>) {
     let mut out = MessageWriter::new(request);
     let series = out.begin_about(write_request::TIMESERIES, labels.len() + 18);
     out.raw(labels);

@@ -164,7 +164,7 @@ proptest! {
             let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
             // As text, because damage makes NaNs, which do not equal themselves.
             let seen = build::seen(&batch);
-let expected = build::expected(&sent, &rejected);
+            let expected = build::expected(&sent, &rejected);
             prop_assert_eq!(format!("{seen:?}"), format!("{expected:?}"));
         }
     }

@@ -47,10 +47,10 @@ fn shown(batch: &DecodedRecords, row: usize) -> String {
     if let Some(time) = batch.time_unix_nano.get(row).filter(|time| **time > 0) {
         write!(out, " {}", Timestamp(time.cast_signed()).to_string().replace("2027-01-15T", "")).unwrap();
     }
-    for id in batch.trace_id.get(row).and_then(|id| TraceId::new(*id)) {
+    if let Some(id) = batch.trace_id.get(row).and_then(|id| TraceId::new(*id)) {
         write!(out, " {id}").unwrap();
     }
-    for id in batch.span_id.get(row).and_then(|id| SpanId::new(*id)) {
+    if let Some(id) = batch.span_id.get(row).and_then(|id| SpanId::new(*id)) {
         write!(out, " {id}").unwrap();
     }
     let rows = &batch.attributes;
@@ -375,7 +375,7 @@ fn pod_metadata(pod: &str, labels: Vec<KeyValue>) -> AnyValue {
 /// The resource of each record, when they are sent without one.
 fn resources(records: Vec<LogRecord>) -> Vec<String> {
     let mut request = request(records);
-    for logs in request.resource_logs.iter_mut() {
+    for logs in &mut request.resource_logs {
         logs.resource = None;
     }
     let batch = filled(&request);
@@ -392,7 +392,7 @@ fn the_labels_that_fluent_bit_sends_name_a_service_as_istio_does() {
         let labels = labels.iter().skip(skipped).map(|(key, value)| attribute(key, string(value))).collect();
         let attributes = vec![attribute("kubernetes", pod_metadata("reviews-v1-7d9f8b6c5-x2x4z", labels))];
         let mut request = request(vec![LogRecord { attributes, ..line("hello") }]);
-        for logs in request.resource_logs.iter_mut() {
+        for logs in &mut request.resource_logs {
             logs.resource = None;
         }
         assert_eq!(filled(&request).streams.first().unwrap().service(), Some(want));

@@ -79,8 +79,9 @@ impl<'t> Document<'t> {
 
     /// Appends its record.
     pub(crate) fn write(&self, time: Option<Timestamp>, out: &mut RequestBuilder) {
-        let Some(message) = self.message.filter(|_| self.is_envelope) else {
-            return out.log(LogRecord { time, body: self.object.as_bytes(), ..LogRecord::default() }, |_| ());
+        let message = match self.message {
+            Some(message) if self.is_envelope => message,
+            _ => return out.log(LogRecord { time, body: self.object.as_bytes(), ..LogRecord::default() }, |_| ()),
         };
         let text = json::unescaped(message);
         // rsyslog keeps the space after a tag, and escapes line breaks.
@@ -88,11 +89,10 @@ impl<'t> Document<'t> {
             "" => Cow::Borrowed(&*text),
             _ => crate::syslog::unescaped(text.strip_prefix(' ').unwrap_or(&text)),
         };
-        out.line((time, self.priority, &text), |attributes| {
+        out.line(time, self.priority, &text, |attributes| {
             json::members(self.object, &mut |key, value| {
-                let is_taken = |taken: &str| json::string(value).is_some_and(|text| std::ptr::eq(text, taken));
-                let is_time = time.is_some() && self.time.0.is_some_and(|(_, taken)| is_taken(taken));
-                if !is_taken(message) && !is_time {
+                let is_time = time.is_some() && self.time.0.is_some_and(|(_, taken)| is_source_of(value, taken));
+                if !is_source_of(value, message) && !is_time {
                     attributes.json(&json::unescaped(key), value);
                 }
             });
@@ -132,6 +132,11 @@ impl<'t> Document<'t> {
             _ => {}
         }
     }
+}
+
+/// Whether `taken` was borrowed from this very JSON string.
+fn is_source_of(value: &str, taken: &str) -> bool {
+    json::string(value).is_some_and(|text| std::ptr::eq(text, taken))
 }
 
 /// The string at a path within a value.

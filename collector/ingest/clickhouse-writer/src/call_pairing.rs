@@ -63,7 +63,7 @@ fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, s
     // The fetched spans are counted by way of the write-ahead log. Otherwise a replay would reach lower totals, which
     // `rate` would read as a counter reset.
     for lookup in fleet.span_lookups(tenant, ingest.now()) {
-        store.find_remote_spans((tenant, *collector), &lookup, &deadline, &mut |spans| {
+        store.find_remote_spans(tenant, *collector, &lookup, &deadline, &mut |spans| {
             if let Some(sides) = fleet.needed_sides(tenant, spans) {
                 ingest.append_remote_sides(tenant, sides);
             }
@@ -77,6 +77,6 @@ fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, s
 
 impl FetchWatch for Deadline<'_> {
     fn time_left(&self) -> Option<Duration> {
-        self.0.checked_duration_since(Instant::now()).filter(|_| !self.1.is_requested())
+        if self.1.is_requested() { None } else { self.0.checked_duration_since(Instant::now()) }
     }
 }

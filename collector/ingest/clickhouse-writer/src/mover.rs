@@ -150,10 +150,11 @@ impl Mover<'_> {
             let mut sent = Ok(());
             let done = progress.done + parts.iter().map(|part| part.records).sum::<u64>();
             let read = store.snapshot(tenant).each_stored(
-                (day * DAY_MS, (day + 1) * DAY_MS - 1),
+                day * DAY_MS,
+                (day + 1) * DAY_MS - 1,
                 &UnlimitedWatch,
                 &mut |labels, samples| {
-                    insert.add((&name, keep), labels, samples, &mut known);
+                    insert.add(&name, keep, labels, samples, &mut known);
                     progress.done += samples.samples.times_ms.len() as u64;
                     if insert.is_full() {
                         sent = self.runtime.block_on(insert.send(self.resources.client, run));

@@ -61,22 +61,25 @@ impl Presence {
         // the present time or becomes overdue before then.
         let now = self.ingest.now();
         let end = Instant::now() + OVERDUE + HEARTBEAT_INTERVAL;
-        // A collector that has just restarted does not know yet how far it has come.
-        let is_awaited = |other: &Heartbeat| {
-            other.complete_until == Timestamp::MIN || (other.complete_until < now && !self.is_overdue(other))
-        };
         // The list may lack a collector that has just started, and is empty just after the start of this one.
         self.read_heartbeats().await;
         loop {
             // This updates the entry of this collector. The entries of the others are refreshed by `run`.
             self.report_overdue();
-            if Instant::now() >= end || !self.known.lock().iter().any(is_awaited) {
+            if Instant::now() >= end || !self.known.lock().iter().any(|other| self.is_awaited(now, other)) {
                 break;
             }
             tokio::time::sleep(REFRESH_INTERVAL / 5).await;
         }
         // The commits are read last. A heartbeat follows the commits that it reports, so this read includes them.
         basics::ignore_error(self.refresh().await, "snapshots soon report that they are incomplete");
+    }
+
+    /// Whether another collector is still expected to store what it received before `now`.
+    ///
+    /// A collector that has just restarted does not know yet how far it has come.
+    fn is_awaited(&self, now: Timestamp, other: &Heartbeat) -> bool {
+        other.complete_until == Timestamp::MIN || (other.complete_until < now && !self.is_overdue(other))
     }
 
     /// Reads the commits, and waits until the other collectors have done so too, unless they fail.
@@ -162,9 +165,10 @@ impl Presence {
         known.push(self.heartbeat());
         for heartbeat in &*known {
             let since = Some(heartbeat.complete_until).filter(|time| *time > Timestamp::MIN);
-            match self.is_overdue(heartbeat) {
-                true => self.missing.set(DataGap { collector: heartbeat.name.as_str().into(), since }),
-                false => self.missing.clear(&heartbeat.name),
+            if self.is_overdue(heartbeat) {
+                self.missing.set(DataGap { collector: heartbeat.name.as_str().into(), since });
+            } else {
+                self.missing.clear(&heartbeat.name);
             }
         }
     }

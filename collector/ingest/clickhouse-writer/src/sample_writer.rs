@@ -144,10 +144,12 @@ impl SampleWriter {
             // Queries see a commit only after the next refresh. Until then they read the batch from memory, or its
             // samples would briefly vanish. The time limit bounds that memory while refreshes fail.
             unshown.push_back((batch.sequence, clock.monotonic()));
-            let is_shown = |(_, at): &mut (u64, Duration)| {
-                self.store.shows_commits_until(*at) || clock.monotonic() > *at + SHOWN_WITHIN
-            };
-            let shown = std::iter::from_fn(|| unshown.pop_front_if(is_shown)).last();
+            let shown = std::iter::from_fn(|| {
+                unshown.pop_front_if(|(_, at): &mut (u64, Duration)| {
+                    self.store.shows_commits_until(*at) || clock.monotonic() > *at + SHOWN_WITHIN
+                })
+            })
+            .last();
             block_in_place(|| history.note_stored(batch.sequence, shown.map_or(0, |(sequence, _)| sequence)));
             drop(batch);
             if is_stopping {
@@ -197,21 +199,23 @@ async fn send(
     let mut insert = SampleInsert::new(sources.collector, batch.sequence);
     let mut next = Some(0);
     let mut tenants: BTreeMap<TenantId, (TenantName, Duration)> = BTreeMap::new();
-    let retention_of = |id: TenantId| {
-        let name = sources.ingest.tenants().name_for(id).expect("a tenant is saved before its first sample");
-        let keep = sources.ingest.retention().for_name(Some(&name)).longest();
-        (name, keep)
-    };
     // A large batch is sent in several inserts of one run. The single commit makes them visible together.
     while let Some(first) = next {
         next = block_in_place(|| {
             batch.read(first, &mut |tenant, labels, samples| {
-                let (name, keep) = tenants.entry(tenant).or_insert_with(|| retention_of(tenant));
-                insert.add((name, *keep), labels, samples, &mut sent.series);
+                let (name, keep) = tenants.entry(tenant).or_insert_with(|| tenant_retention(sources, tenant));
+                insert.add(name, *keep, labels, samples, &mut sent.series);
                 !insert.is_full()
             })
         });
         insert.send(client, sent.run).await?;
     }
     Ok(insert.commit(sent.run))
+}
+
+/// Returns the name of a tenant and its longest retention.
+fn tenant_retention(sources: &MetricSources, id: TenantId) -> (TenantName, Duration) {
+    let name = sources.ingest.tenants().name_for(id).expect("a tenant is saved before its first sample");
+    let keep = sources.ingest.retention().for_name(Some(&name)).longest();
+    (name, keep)
 }

@@ -51,7 +51,8 @@ async fn apply(delete: &CommittedDelete, presence: &Presence, fleet: &LiveSeries
     );
     // A delete hides only committed samples, so the last ones must reach ClickHouse first.
     presence.catch_up().await;
-    if let Err(error) = block_in_place(|| presence.store.series(tenant).delete(&ended, since_delete)) {
+    if let Err(error) = block_in_place(|| presence.store.series(tenant).delete(&ended, since_delete.0, since_delete.1))
+    {
         tracing::warn!(%tenant, error = error.to_string(), "deleted series may still have their last sample; repeat the delete");
     }
     Ok(())

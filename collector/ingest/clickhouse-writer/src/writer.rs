@@ -90,8 +90,10 @@ impl Writer {
         let since = if position.max(log_first) == log_next { ingest.now() } else { Timestamp::MIN };
         // Records that were deleted before the switch to ClickHouse may still be in the write-ahead log, and must not
         // reappear.
-        let hidden = |(_, tenant)| store.parts().snapshot(tenant).hidden().within(0..u64::MAX).to_vec();
-        let mut deleted = Vec::from_iter(ingest.tenants().all().into_iter().flat_map(hidden));
+        let mut deleted = Vec::new();
+        for (_, tenant) in ingest.tenants().all() {
+            deleted.extend_from_slice(store.parts().snapshot(tenant).hidden().within(0..u64::MAX));
+        }
         deleted.sort_unstable();
         Ok(Writer {
             deleted: deleted.into(),
@@ -212,7 +214,7 @@ impl Writer {
             insert.add(&tenant, resolved, &self.ingest.retention().for_name(Some(&tenant)), &mut self.streams);
             // A collector with other limits may have rejected some records of the same request. The record count is
             // part of the hash, so that such a partial copy does not replace this one.
-            for hash in hash {
+            if let Some(hash) = hash {
                 insert.identify_request(&tenant, hash ^ u128::from(count), complete_until);
             }
             records += count;

@@ -69,7 +69,6 @@ impl ForwardApi {
 fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
     let kept = route.kept();
     let stats = route.stats();
-    let count = |count: &std::sync::atomic::AtomicU64| count.load(Ordering::Relaxed);
     // Newest first, since they show the current problem.
     let refused = kept.iter().rev().take(SHOWN_MAX).map(|kept| KeptRequest {
         position: kept.position,
@@ -81,12 +80,12 @@ fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
     ForwardRouteStatus {
         destination: route.destination().to_owned(),
         signal: route.signal().name(),
-        waiting: count(&stats.lag),
+        waiting: stats.lag.load(Ordering::Relaxed),
         waiting_for: route.waiting_for().clone(),
-        sent: count(&stats.sent),
-        refused: count(&stats.refused),
-        skipped: count(&stats.skipped),
-        expired: count(&stats.expired),
+        sent: stats.sent.load(Ordering::Relaxed),
+        refused: stats.refused.load(Ordering::Relaxed),
+        skipped: stats.skipped.load(Ordering::Relaxed),
+        expired: stats.expired.load(Ordering::Relaxed),
         kept: kept.len(),
         kept_requests: refused.collect(),
     }

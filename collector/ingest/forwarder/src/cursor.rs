@@ -24,24 +24,16 @@ pub(crate) struct PositionFile {
 impl PositionFile {
     /// Reads the file, and returns the position to continue from. `log` is the range of entries that the log holds.
     pub(crate) fn open(disk: Arc<dyn Disk>, path: &Path, log: Range<u64>) -> (PositionFile, u64) {
-        let begin_again = |reason: &str| {
-            tracing::error!(
-                file = %path.display(),
-                reason,
-                "the position of a destination was lost; resending all requests that are still in the write-ahead log"
-            );
-            log.start
-        };
         let mut file = StateFile::new(disk.clone(), path.to_owned(), FORMAT);
         let position = match file.read() {
             Ok(None) => log.end,
             Ok(Some(state)) => match state.try_into().map(u64::from_le_bytes) {
                 Ok(position) if position <= log.end => position,
                 // The data directory, or the log alone, was restored to an earlier state.
-                Ok(_) => begin_again("it is beyond the end of the log"),
-                Err(_) => begin_again("the file contains no position"),
+                Ok(_) => start_over(path, &log, "it is beyond the end of the log"),
+                Err(_) => start_over(path, &log, "the file contains no position"),
             },
-            Err(error) => begin_again(&error_chain(&error)),
+            Err(error) => start_over(path, &log, &error_chain(&error)),
         };
         let dir = path.parent().unwrap_or(Path::new(".")).to_owned();
         (PositionFile { disk, dir, file, saved: None }, position)
@@ -60,6 +52,16 @@ impl PositionFile {
         self.saved = Some(position);
         Ok(())
     }
+}
+
+/// Logs that a position was lost, and returns the position to resend from.
+fn start_over(path: &Path, log: &Range<u64>, reason: &str) -> u64 {
+    tracing::error!(
+        file = %path.display(),
+        reason,
+        "the position of a destination was lost; resending all requests that are still in the write-ahead log"
+    );
+    log.start
 }
 
 #[cfg(test)]

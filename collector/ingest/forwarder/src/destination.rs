@@ -148,10 +148,6 @@ pub(crate) fn content_type(format: Format) -> &'static str {
 
 /// Follows the protocol: some statuses are retryable, and the destination may say when to retry.
 fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Outcome {
-    let reason = || {
-        let text: String = String::from_utf8_lossy(body).chars().take(REASON_CHARACTERS_MAX).collect();
-        format!("{status} {text}").trim_end().to_owned()
-    };
     match status.as_u16() {
         // A receiver of 1.0 that ignores the content type finds no series in the request, and answers that all is well.
         200..=299 if format == Format::RemoteWrite2 && !headers.keys().any(is_written_count) => Outcome::Refused(
@@ -171,18 +167,24 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
             }
         }
         // Many OTLP endpoints do not support remote write, and that must not block the other metrics.
-        404 | 405 if format.is_remote_write() => Outcome::Refused(reason()),
+        404 | 405 if format.is_remote_write() => Outcome::Refused(describe_response(status, body)),
         // A wrong token or address is not the request's fault. All requests wait until an operator fixes it; redirects
         // are not followed.
         300..=399 | 401..=405 | 407 | 408 | 429 | 503 => {
             let seconds = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-            Outcome::Later(reason(), seconds.map(Duration::from_secs))
+            Outcome::Later(describe_response(status, body), seconds.map(Duration::from_secs))
         }
-        502 | 504 => Outcome::Failed(reason()),
+        502 | 504 => Outcome::Failed(describe_response(status, body)),
         // These statuses are permanent in OTLP, but retryable in remote write.
-        500..=599 if format.is_remote_write() => Outcome::Failed(reason()),
-        _ => Outcome::Refused(reason()),
+        500..=599 if format.is_remote_write() => Outcome::Failed(describe_response(status, body)),
+        _ => Outcome::Refused(describe_response(status, body)),
     }
+}
+
+/// Describes a response by its status and the start of its body.
+fn describe_response(status: StatusCode, body: &[u8]) -> String {
+    let text: String = String::from_utf8_lossy(body).chars().take(REASON_CHARACTERS_MAX).collect();
+    format!("{status} {text}").trim_end().to_owned()
 }
 
 fn is_written_count(header: &http::HeaderName) -> bool {

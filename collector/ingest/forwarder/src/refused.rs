@@ -154,44 +154,50 @@ impl RefusedStore {
 
     fn read(&self, position: u64) -> io::Result<(KeptMetadata, SentRequest)> {
         let bytes = Bytes::from(read_whole(&*self.disk, &self.path(position))?);
-        let wrong = |what: &'static str| io::Error::new(io::ErrorKind::InvalidData, what);
         let start = bytes.get(..bytes.len().min(HEADER_BYTES_MAX)).unwrap_or_default();
         let end = start.windows(END_OF_HEADERS.len()).position(|window| window == END_OF_HEADERS);
-        let end = end.ok_or_else(|| wrong("its headers are truncated"))?;
-        let headers =
-            std::str::from_utf8(start.get(..end).unwrap_or_default()).map_err(|_| wrong("its headers are not text"))?;
-        let header = |name: &str| {
-            headers
-                .lines()
-                .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
-                .ok_or_else(|| wrong("a header is missing"))
-        };
+        let end = end.ok_or_else(|| invalid_data("its headers are truncated"))?;
+        let headers = std::str::from_utf8(start.get(..end).unwrap_or_default())
+            .map_err(|_| invalid_data("its headers are not text"))?;
         let body = bytes.slice(end + END_OF_HEADERS.len()..);
-        if header("outrigger-crc32c")? != format!("{:08x}", crc32c::crc32c(&body)) {
-            return Err(wrong("its checksum does not match its body"));
+        if find_header(headers, "outrigger-crc32c")? != format!("{:08x}", crc32c::crc32c(&body)) {
+            return Err(invalid_data("its checksum does not match its body"));
         }
-        let format = match (headers.starts_with("POST /api/v1/write "), header("content-type")?) {
+        let format = match (headers.starts_with("POST /api/v1/write "), find_header(headers, "content-type")?) {
             (true, sent) if sent == content_type(Format::RemoteWrite2) => Format::RemoteWrite2,
             (true, _) => Format::RemoteWrite,
             (false, "application/json") => Format::Json,
             (false, _) => Format::Protobuf,
         };
-        let coding = match header("content-encoding") {
+        let coding = match find_header(headers, "content-encoding") {
             Ok(name) if name == Coding::Snappy.name() => Coding::Snappy,
-            Ok(name) => Coding::parse(name).ok_or_else(|| wrong("its compression is unknown"))?,
+            Ok(name) => Coding::parse(name).ok_or_else(|| invalid_data("its compression is unknown"))?,
             Err(_) => Coding::Identity,
         };
         let kept = KeptMetadata {
             position,
-            tenant: header("outrigger-tenant")?.to_owned(),
-            refused_at: Timestamp::parse_rfc3339(header("outrigger-refused-at")?)
-                .ok_or_else(|| wrong("its time is invalid"))?,
-            reason: header("outrigger-reason")?.to_owned(),
+            tenant: find_header(headers, "outrigger-tenant")?.to_owned(),
+            refused_at: Timestamp::parse_rfc3339(find_header(headers, "outrigger-refused-at")?)
+                .ok_or_else(|| invalid_data("its time is invalid"))?,
+            reason: find_header(headers, "outrigger-reason")?.to_owned(),
             body_bytes: body.len() as u64,
         };
         // The target depends only on the destination, so the tenant id is not needed.
         Ok((kept, SentRequest { position, tenant: TenantId::DEFAULT, format, coding, body }))
     }
+}
+
+/// Returns the value of a header of a stored request.
+fn find_header<'a>(headers: &'a str, name: &str) -> io::Result<&'a str> {
+    headers
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+        .ok_or_else(|| invalid_data("a header is missing"))
+}
+
+/// Builds the error for a damaged file.
+fn invalid_data(what: &'static str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
 }
 
 /// A reason as the value of a header.

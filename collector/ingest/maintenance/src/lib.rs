@@ -93,7 +93,7 @@ impl Maintenance {
                 return;
             }
             self.stores[turn].tidy();
-            for store in self.stores.iter_mut() {
+            for store in &mut self.stores {
                 store.freeze_if_due();
             }
             self.stores[turn].seal_if_frozen();

@@ -29,14 +29,14 @@ struct MergeSchedule {
 impl Merger {
     /// Creates the merger of these stores.
     pub fn new(plans: &[StorePlan], clock: &Arc<dyn Clock>) -> Merger {
-        let schedule = |plan: &StorePlan| MergeSchedule {
+        let stores = plans.iter().map(|plan| MergeSchedule {
             plan: plan.clone(),
             clock: clock.clone(),
             retry_at: Duration::ZERO,
             newest_part: None,
             prefetch_at: None,
-        };
-        Merger { stores: plans.iter().map(schedule).collect() }
+        });
+        Merger { stores: stores.collect() }
     }
 
     /// Merges parts on the calling thread, until `stop` is set.

@@ -151,16 +151,18 @@ impl MaintainedStore for MaintainedMetrics {
         // A replay continues series that look idle until it gets to them.
         if now >= tasks.evict_at && !self.is_replaying() {
             tasks.evict_at = now + EVICT_INTERVAL;
-            for new_two_writer in self.fleet.new_two_writers().iter() {
-                log_two_writers(new_two_writer);
+            for (tenant, found) in self.fleet.new_two_writers() {
+                log_two_writers(tenant, &found);
             }
-            self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
+            for reached in self.fleet.tend(self.clock.now()) {
+                log_limit(&reached);
+            }
             tasks.newest_series = self.fleet.stats().series;
-            for find_overflow in self.fleet.find_overflows(self.clock.now()).iter() {
-                log_overflow(find_overflow);
+            for (tenant, overflow) in self.fleet.find_overflows(self.clock.now()) {
+                log_overflow(tenant, &overflow);
             }
-            for new_late_service in self.fleet.new_late_services().iter() {
-                log_late_service(new_late_service);
+            for (tenant, late) in self.fleet.new_late_services() {
+                log_late_service(tenant, &late);
             }
             let panics = self.fleet.new_counting_panics();
             if panics > 0 {
@@ -185,7 +187,7 @@ impl MaintainedStore for MaintainedMetrics {
     }
 }
 
-fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {
+fn log_two_writers(tenant: basics::TenantId, found: &TwoWriters) {
     tracing::warn!(
         %tenant,
         job = &*found.job,
@@ -195,7 +197,7 @@ fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {
     );
 }
 
-fn log_overflow((tenant, overflow): &(basics::TenantId, Overflow)) {
+fn log_overflow(tenant: basics::TenantId, overflow: &Overflow) {
     let Overflow { service, label, count, example } = overflow;
     tracing::warn!(
         %tenant,
@@ -208,7 +210,7 @@ fn log_overflow((tenant, overflow): &(basics::TenantId, Overflow)) {
     );
 }
 
-fn log_late_service((tenant, late): &(basics::TenantId, LateService)) {
+fn log_late_service(tenant: basics::TenantId, late: &LateService) {
     tracing::warn!(
         %tenant,
         service = &*late.service,

@@ -311,7 +311,7 @@ fn a_store_whose_disk_fails_is_retried_and_stops_no_other() {
         stores.each_ref().map(|store| store.part_stats().parts)
     };
     assert_eq!(parts_at(0), [0, 0], "an empty head is never sealed");
-    for store in stores.iter() {
+    for store in &stores {
         append_one(store, 1, 9 * DAY);
     }
     disk.fail_from(disk.call_count(), Fault::Eio);

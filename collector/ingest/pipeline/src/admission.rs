@@ -171,16 +171,15 @@ impl Ingest {
     pub fn turn(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
         let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Some(Duration::ZERO) };
         // Head sizes are far below 2^53, so the conversion is exact.
-        let counted = |bytes: u64| bytes as f64;
         let state = StoreState {
             is_sealing: store.parts().is_sealing(),
             sealed: store.sealed(),
-            head_bytes: counted(store.parts().active_stats().memory_bytes),
-            head_bytes_max: counted(*head_bytes),
+            head_bytes: store.parts().active_stats().memory_bytes as f64,
+            head_bytes_max: *head_bytes as f64,
         };
         let now = self.log.clock.monotonic();
         let wait = pacer.wait(bytes, state, now);
-        (!pacer.exempts((tenant, bytes), *head_bytes, now)).then_some(wait)
+        (!pacer.exempts(tenant, bytes, *head_bytes, now)).then_some(wait)
     }
 
     /// Counts a request whose wait for the store timed out.
@@ -505,18 +504,18 @@ impl Ingest {
         pending.entry_bytes = slices.iter().map(|slice| slice.len() as u64).sum();
         let tenant = pending.tenant;
         let bytes = pending.message.len() as u64;
-        let booking = match key.filter(|_| entry.may_be_duplicate) {
-            Some(key) => {
+        let booking = match key {
+            Some(key) if entry.may_be_duplicate => {
                 pending.duplicate_check =
                     Some(DuplicateCheck { key: masked_key.unwrap_or(key), received: receipt.received, sums });
                 None
             }
-            None => Some(sums),
+            _ => Some(sums),
         };
         // Without a store, or during a replay, the request would not be stored soon.
         let is_replaying = self.log.retries.is_replaying();
         let is_fed = self.is_fed && !is_replaying;
-        for claim in pending.claim.iter_mut() {
+        for claim in &mut pending.claim {
             claim.is_behind_replay = is_replaying;
         }
         let in_flight = InFlightRequest {
@@ -535,52 +534,31 @@ impl Ingest {
         let later = responder.clone();
         let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
         let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
-        let on_durable = move |result: Result<wal::Position, wal::WalError>| {
-            let Some((in_flight, done)) = take(&later) else { return };
-            match result {
-                Ok(position) => {
-                    if let Some((outbox, entry)) = for_bucket {
-                        outbox.note_durable(position.0, tenant, entry);
+        let taken = self.log.wal.append(
+            new_entry,
+            Box::new(move |result: Result<wal::Position, wal::WalError>| {
+                let Some((in_flight, done)) = take(&later) else { return };
+                match result {
+                    Ok(position) => {
+                        if let Some((outbox, entry)) = for_bucket {
+                            outbox.note_durable(position.0, tenant, entry);
+                        }
+                        match &booking {
+                            Some(sums) => {
+                                in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums)
+                            }
+                            None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
+                        }
+                        let pending = PendingRequest { position: position.0, ..pending };
+                        queue_durable(in_flight, pending, receipt, done, is_fed);
                     }
-                    match &booking {
-                        Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
-                        None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
-                    }
-                    let received_at = pending.received_at;
-                    // The request is remembered before it can be sealed, because a seal saves the remembered requests.
-                    let known = in_flight.known(position.0, received_at, &receipt);
-                    // The store writer may still drop points of metrics, and a retry must be told of them too.
-                    let waiters = if pending.claim.is_some() {
-                        in_flight.remember(known);
-                        None
-                    } else {
-                        Some(in_flight.end(Some(known)))
-                    };
-                    let log = in_flight.log.clone();
-                    let on_verdict = move |verdict: Option<&SeriesVerdict>| {
-                        let receipt = in_flight.amend(receipt, verdict);
-                        let waiters = waiters.unwrap_or_else(|| in_flight.end(None));
-                        in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
-                            done(receipt_outcome(&receipt, is_safe));
-                            in_flight.respond(waiters, &receipt, is_safe);
-                        });
-                    };
-                    let pending = PendingRequest { position: position.0, ..pending };
-                    let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
-                    if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
-                        log.queue.push(PendingRequest { on_verdict: Some(Box::new(on_verdict)), ..pending });
-                    } else {
-                        log.queue.push(pending);
-                        on_verdict(None);
+                    Err(error) => {
+                        quotas.give_back(tenant, cost);
+                        in_flight.refuse(done, error.into());
                     }
                 }
-                Err(error) => {
-                    quotas.give_back(tenant, cost);
-                    in_flight.refuse(done, error.into());
-                }
-            }
-        };
-        let taken = self.log.wal.append(new_entry, Box::new(on_durable));
+            }),
+        );
         if let Err(error) = taken
             && let Some((in_flight, done)) = take(&responder)
         {
@@ -627,6 +605,53 @@ impl Ingest {
             Err(IngestError::Memory { limit_bytes })
         }
     }
+}
+
+/// Queues a durable request for the store. Responds at once, unless the response must wait for the store writer's verdict.
+fn queue_durable(
+    in_flight: InFlightRequest,
+    pending: PendingRequest,
+    receipt: Receipt,
+    done: Completion,
+    is_fed: bool,
+) {
+    let position = pending.position;
+    // The request is remembered before it can be sealed, because a seal saves the remembered requests.
+    let known = in_flight.known(position, pending.received_at, &receipt);
+    // The store writer may still drop points of metrics, and a retry must be told of them too.
+    let waiters = if pending.claim.is_some() {
+        in_flight.remember(known);
+        None
+    } else {
+        Some(in_flight.end(Some(known)))
+    };
+    let log = in_flight.log.clone();
+    let on_verdict = move |verdict: Option<&SeriesVerdict>| {
+        let receipt = in_flight.amend(receipt, verdict);
+        let waiters = waiters.unwrap_or_else(|| in_flight.end(None));
+        respond_when_safe(in_flight, position, receipt, done, waiters);
+    };
+    let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
+    if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
+        log.queue.push(PendingRequest { on_verdict: Some(Box::new(on_verdict)), ..pending });
+    } else {
+        log.queue.push(pending);
+        on_verdict(None);
+    }
+}
+
+/// Responds to a request and its waiting retries once the log has decided whether its entry is safe.
+fn respond_when_safe(
+    in_flight: InFlightRequest,
+    position: u64,
+    receipt: Receipt,
+    done: Completion,
+    waiters: Vec<Waiter>,
+) {
+    in_flight.log.clone().when_safe(in_flight.tenant, position, move |is_safe| {
+        done(receipt_outcome(&receipt, is_safe));
+        in_flight.respond(waiters, &receipt, is_safe);
+    });
 }
 
 struct PreparedRequest {
@@ -676,7 +701,7 @@ impl InFlightRequest {
     fn amend(&self, mut receipt: Receipt, verdict: Option<&SeriesVerdict>) -> Receipt {
         if let Some(verdict) = verdict {
             verdict.amend(&mut receipt);
-            for key in self.key {
+            if let Some(key) = self.key {
                 self.log.retries.amend(key, &receipt);
             }
         }

@@ -139,7 +139,7 @@ impl IngestEntry {
     pub(crate) fn sums(&self) -> RequestSums {
         let mut sums: RequestSums = self.rejections.iter().map(|rejection| rejection.reason.name()).collect();
         if let Some(OmittedRecords { rejected, dropped }) = &self.left_out {
-            for (reason, count) in rejected.iter() {
+            for (reason, count) in rejected {
                 *sums.rejected.entry(reason.name()).or_default() += u64::from(*count);
             }
             sums.dropped = u64::from(*dropped);
@@ -152,15 +152,14 @@ impl IngestEntry {
         let count = u32::try_from(self.rejections.len()).expect("rejections are counted in 32 bits");
         let message_bytes = u32::try_from(self.message.len()).expect("messages are limited");
         let length = HEADER_BYTES + LENGTH_BYTES + self.rejections.len() * REJECTION_BYTES + self.message.len();
-        let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let has_written = self.written != WrittenCounts::default();
-        let flags = flag(self.has_untimed, FLAG_UNTIMED)
-            | flag(self.may_be_duplicate, FLAG_MAYBE_DUPLICATE)
-            | flag(has_written, FLAG_WRITTEN)
+        let flags = flag_if(self.has_untimed, FLAG_UNTIMED)
+            | flag_if(self.may_be_duplicate, FLAG_MAYBE_DUPLICATE)
+            | flag_if(has_written, FLAG_WRITTEN)
             | match self.series {
                 None => 0,
                 Some(SeriesNote::Request { awaits_verdict, .. }) => {
-                    FLAG_BUDGET | flag(awaits_verdict, FLAG_AWAITS_VERDICT)
+                    FLAG_BUDGET | flag_if(awaits_verdict, FLAG_AWAITS_VERDICT)
                 }
                 Some(SeriesNote::Verdict(_)) => FLAG_VERDICT,
                 Some(SeriesNote::RemoteSides(..)) => FLAG_REMOTE,
@@ -259,6 +258,11 @@ impl IngestEntry {
         };
         Ok((entry, request))
     }
+}
+
+/// Returns the bit of a flag, or zero if it is not set.
+fn flag_if(is_set: bool, flag: u8) -> u8 {
+    if is_set { flag } else { 0 }
 }
 
 fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {

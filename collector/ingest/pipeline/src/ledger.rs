@@ -186,7 +186,7 @@ impl AccountView {
 }
 
 fn add_all<K: Ord + Clone>(sums: &mut BTreeMap<K, u64>, more: &BTreeMap<K, u64>) {
-    for (key, count) in more.iter() {
+    for (key, count) in more {
         *sums.entry(key.clone()).or_default() += count;
     }
 }
@@ -291,7 +291,7 @@ impl Ledger {
     }
 
     /// Counts records that were not admitted, and that their sender will not send again.
-    pub fn drop_unadmitted(&self, (tenant, signal): (TenantId, Telemetry), protocol: Protocol, records: u64) {
+    pub fn drop_unadmitted(&self, tenant: TenantId, signal: Telemetry, protocol: Protocol, records: u64) {
         let mut accounts = self.lock();
         let account = accounts.entry((tenant, signal)).or_default();
         account.received += records;

@@ -130,7 +130,7 @@ impl LogReader {
             match reader.next() {
                 Ok(Some(entry)) => {
                     next = entry.position.0 + 1;
-                    bytes = bytes + entry.body.len();
+                    bytes += entry.body.len();
                     if entry.kind == entry_kind(self.signal) {
                         read.requests.push((entry.position.0, entry.body.into()));
                         if !self.has_next_in_segment(next) {

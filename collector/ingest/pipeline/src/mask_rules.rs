@@ -71,17 +71,19 @@ impl DropRule {
 
 /// The result of a filter, if its operators alone make it the same for every record.
 fn constant_result(filter: &Filter) -> Option<bool> {
-    let combine = |filters: &[Filter], decisive: bool| {
-        let results: Vec<_> = filters.iter().map(constant_result).collect();
-        if results.contains(&Some(decisive)) { Some(decisive) } else { (!results.contains(&None)).then_some(!decisive) }
-    };
     if let Filter::And(filters) = filter {
-        combine(filters, false)
+        combine_constants(filters, false)
     } else if let Filter::Or(filters) = filter {
-        combine(filters, true)
+        combine_constants(filters, true)
     } else if let Filter::Not(inner) = filter {
         constant_result(inner).map(|result| !result)
     } else {
         (*filter == Filter::All).then_some(true)
     }
+}
+
+/// Evaluates an AND or OR without a record. One operand that is always `decisive` decides it.
+fn combine_constants(filters: &[Filter], decisive: bool) -> Option<bool> {
+    let results: Vec<_> = filters.iter().map(constant_result).collect();
+    if results.contains(&Some(decisive)) { Some(decisive) } else { (!results.contains(&None)).then_some(!decisive) }
 }

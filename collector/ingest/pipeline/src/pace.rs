@@ -85,7 +85,7 @@ struct ExemptBytes {
 
 impl Pacer {
     /// True if a request of `bytes` may bypass the waiting ones; it is then counted.
-    pub(crate) fn exempts(&self, (tenant, bytes): (TenantId, u64), head_bytes_max: u64, now: Duration) -> bool {
+    pub(crate) fn exempts(&self, tenant: TenantId, bytes: u64, head_bytes_max: u64, now: Duration) -> bool {
         let small = head_bytes_max / SMALL_REQUESTS_PER_HEAD;
         let exempt = &mut self.state.lock().exempt;
         if exempt.second < now.as_secs() {
@@ -139,8 +139,10 @@ impl PacerState {
             self.taken_bytes = 0.0;
             self.next_at = now;
             let speed = OVERLOAD_SPEED * self.bytes_per_second.unwrap_or(FIRST_BYTES_PER_SECOND);
-            let is_fast = |since| last.head_bytes - half_bytes > speed * now.saturating_sub(since).as_secs_f64();
-            self.is_overloaded = self.half_full_at.take().is_some_and(is_fast);
+            self.is_overloaded = self
+                .half_full_at
+                .take()
+                .is_some_and(|since| last.head_bytes - half_bytes > speed * now.saturating_sub(since).as_secs_f64());
         }
         if store.head_bytes >= half_bytes {
             self.half_full_at.get_or_insert(now);

@@ -119,8 +119,10 @@ struct Buckets {
 
 impl Buckets {
     fn full(quota: Quota, now: Duration) -> Buckets {
-        let full = |allowance: Allowance| TokenBucket::full(allowance, now);
-        Buckets { bytes: quota.bytes.map(full), records: quota.records.map(full) }
+        Buckets {
+            bytes: quota.bytes.map(|allowance: Allowance| TokenBucket::full(allowance, now)),
+            records: quota.records.map(|allowance: Allowance| TokenBucket::full(allowance, now)),
+        }
     }
 
     fn take(&mut self, cost: Cost, now: Duration) -> Result<(), OverQuota> {

@@ -62,8 +62,8 @@ impl RefusedRequests {
         let request = request.cut();
         let mut all = self.lock();
         if !all.contains_key(tenant) && all.len() >= TENANTS_MAX {
-            let last_of = |lines: &Vec<RefusedLine>| lines.last().map(|line| line.last);
-            let quietest = all.iter().min_by_key(|(_, lines)| last_of(lines)).map(|(name, _)| name.clone());
+            let quietest =
+                all.iter().min_by_key(|(_, lines)| lines.last().map(|line| line.last)).map(|(name, _)| name.clone());
             quietest.and_then(|name| all.remove(&name));
         }
         let lines = all.entry(tenant.clone()).or_default();
@@ -94,11 +94,20 @@ impl RefusedRequests {
 
 impl RefusedRequest {
     fn cut(self) -> RefusedRequest {
-        let cut = |text: String| match text.char_indices().nth(TEXT_CHARS_MAX) {
-            Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
-            None => text,
-        };
-        RefusedRequest { path: cut(self.path), agent: cut(self.agent), message: cut(self.message), ..self }
+        RefusedRequest {
+            path: truncate(self.path),
+            agent: truncate(self.agent),
+            message: truncate(self.message),
+            ..self
+        }
+    }
+}
+
+/// Shortens a long text and ends it with an ellipsis.
+fn truncate(text: String) -> String {
+    match text.char_indices().nth(TEXT_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
+        None => text,
     }
 }
 

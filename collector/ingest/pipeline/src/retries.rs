@@ -270,7 +270,7 @@ impl RetryState {
     }
 
     fn forget(&mut self, now: Timestamp) {
-        self.own.forget(Some(now).filter(|_| !self.is_replaying), RETRIES_MAX);
+        self.own.forget(if self.is_replaying { None } else { Some(now) }, RETRIES_MAX);
     }
 }
 

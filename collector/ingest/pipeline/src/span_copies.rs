@@ -61,7 +61,8 @@ fn fingerprints(tenant: TenantId, batch: &DecodedRecords) -> Vec<u128> {
     let streams: Vec<u64> = batch.streams.iter().map(|stream| stream_hash(tenant, stream)).collect();
     let keys: Vec<u64> = attributes.keys.iter().map(|key| xxh3_64(key.as_bytes())).collect();
     let mut form = Vec::new();
-    let of_row = |row: usize| {
+    let mut fingerprints = Vec::with_capacity(batch.len());
+    for row in 0..batch.len() {
         form.clear();
         form.extend(batch.trace_id[row]);
         form.extend(batch.span_id[row]);
@@ -79,9 +80,9 @@ fn fingerprints(tenant: TenantId, batch: &DecodedRecords) -> Vec<u128> {
             sum = sum.wrapping_add(hash);
         }
         form.extend(sum.to_le_bytes());
-        xxh3_128_with_seed(&form, streams[batch.stream[row] as usize])
-    };
-    (0..batch.len()).map(of_row).collect()
+        fingerprints.push(xxh3_128_with_seed(&form, streams[batch.stream[row] as usize]));
+    }
+    fingerprints
 }
 
 fn stream_hash(tenant: TenantId, stream: &Stream) -> u64 {

@@ -220,7 +220,7 @@ impl TelemetryLog {
         }
         positions.stored = positions.stored.max(next);
         drop(positions);
-        for outbox in self.outbox.get() {
+        if let Some(outbox) = self.outbox.get() {
             outbox.note_stored();
         }
     }
@@ -253,7 +253,7 @@ impl TelemetryLog {
         let read = slowest_reader.map_or(u64::MAX, |slowest| slowest.max(self.wal.first_within(readers_bytes).0));
         let before = released.min(read);
         self.wal.trim(Position(before))?;
-        for signal in self.positions().signals.iter_mut() {
+        for signal in &mut self.positions().signals {
             signal.entries.forget_before(before);
         }
         Ok(())

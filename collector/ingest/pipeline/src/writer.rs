@@ -279,7 +279,9 @@ impl StoreWriter {
         tests::panic_at_poison(position);
         let mut entry =
             HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
-        for counter in self.counter.iter().filter(|_| origin == Origin::Replay) {
+        if origin == Origin::Replay
+            && let Some(counter) = &self.counter
+        {
             counter.reach(position);
         }
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
@@ -297,7 +299,7 @@ impl StoreWriter {
         } else if self.is_repeat(ledger, &mut pending) {
             route.destination.pass_over(&pending, &mut taken.new);
         } else {
-            match route.destination.take(&route.ingest, pending, origin, (counter, copies), &mut taken.new) {
+            match route.destination.take(&route.ingest, pending, origin, counter, copies, &mut taken.new) {
                 Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
                 Ok(verdict) => {
                     let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
@@ -392,7 +394,8 @@ impl Destination {
         ingest: &Ingest,
         mut pending: PendingRequest,
         origin: Origin,
-        (counter, copies): (Option<&RecordCounter>, Option<&Mutex<SpanCopies>>),
+        counter: Option<&RecordCounter>,
+        copies: Option<&Mutex<SpanCopies>>,
         new: &mut Vec<NewRecords>,
     ) -> Result<Option<SeriesVerdict>, DecodeError> {
         let dropped = match self {
@@ -430,8 +433,10 @@ impl Destination {
                 let batch = codecs::otlp::records::decode_metrics(&pending.message, &pending.rejected)?;
                 check_count(batch.len(), &pending)?;
                 let PendingRequest { tenant, position, received_at, .. } = pending;
-                let take = || history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)));
-                DroppedPoints { rows: fleet.advance(position, take), ..DroppedPoints::default() }
+                let rows = fleet.advance(position, || {
+                    history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)))
+                });
+                DroppedPoints { rows, ..DroppedPoints::default() }
             }
         };
         Ok((!dropped.rows.is_empty()).then(|| {
@@ -518,7 +523,7 @@ impl Replay<'_> {
         self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
         let plain = decompress_request(&header, request, &mut |more| self.reserve(&mut memory, more))?;
         let verdict = self.series_verdict(&header, position);
-        if self.is_repeat(&header, (signal, position), plain.as_deref(), verdict.as_ref()) || is_done {
+        if self.is_repeat(&header, signal, position, plain.as_deref(), verdict.as_ref()) || is_done {
             return Ok(None);
         }
         let ledger = route.ingest.ledger();
@@ -539,9 +544,9 @@ impl Replay<'_> {
                 return Ok(None);
             }
         };
-        let mut pending = pending_request(&header, (signal, position), message.into_owned().into());
+        let mut pending = pending_request(&header, signal, position, message.into_owned().into());
         if let Some(verdict) = &verdict {
-            pending.apply_verdict(&verdict);
+            pending.apply_verdict(verdict);
             drop_points(ledger, header.tenant, verdict);
         }
         Ok(Some(PendingRequest { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
@@ -568,7 +573,8 @@ impl Replay<'_> {
     fn is_repeat(
         &self,
         header: &IngestEntry,
-        (signal, position): (Telemetry, u64),
+        signal: Telemetry,
+        position: u64,
         plain: Result<&[u8], &DecodeError>,
         verdict: Option<&SeriesVerdict>,
     ) -> bool {
@@ -582,7 +588,7 @@ impl Replay<'_> {
             return true;
         }
         let mut known = KnownRequest::from_entry(header, position);
-        for verdict in verdict {
+        if let Some(verdict) = verdict {
             verdict.amend(&mut known.receipt);
         }
         retries.remember(key, known);

@@ -79,9 +79,9 @@ impl WrittenSeriesCache {
         let mut row = 0;
         let read =
             codecs::remote_write::read(&pending.message, &pending.rejected, limits, |series, samples, exemplars| {
-                if !take_series(&mut positions, seed, series, (samples, exemplars), sink) {
+                if !take_series(&mut positions, seed, series, samples, exemplars, sink) {
                     dropped.rows.extend(row..row + samples.len());
-                    for sample in samples.iter() {
+                    for sample in samples {
                         dropped.unwritten.histograms += u32::from(sample.histogram.is_some());
                     }
                     dropped.unwritten.exemplars += u32::try_from(exemplars.len()).unwrap_or(0);
@@ -98,28 +98,40 @@ fn take_series(
     positions: &mut SeriesOrder,
     seed: u64,
     series: &WrittenSeries<'_>,
-    (mut samples, mut exemplars): (&[WrittenSample], &[Exemplar]),
+    mut samples: &[WrittenSample],
+    mut exemplars: &[Exemplar],
     sink: &mut dyn SeriesSink,
 ) -> bool {
-    // Stops with false when the store does not know the number any more.
-    let mut append = |number: SeriesNumber, sink: &mut dyn SeriesSink| {
-        while samples.first().is_some_and(|sample| sink.append_sample(number, sample.as_sample())) {
-            samples = &samples[1..];
-        }
-        while samples.is_empty() && exemplars.first().is_some_and(|exemplar| sink.append_exemplar(number, exemplar)) {
-            exemplars = &exemplars[1..];
-        }
-        samples.is_empty() && exemplars.is_empty()
-    };
     let key = series.key.map(|key| xxh3_128_with_seed(key, seed));
-    if key.and_then(|key| positions.get(key)).is_some_and(|known| append(known, sink)) {
+    if key
+        .and_then(|key| positions.get(key))
+        .is_some_and(|known| append_remaining(&mut samples, &mut exemplars, known, sink))
+    {
         return true;
     }
     let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
     let Some(number) = sink.series(&LabelSet::new(labels.collect())) else { return false };
-    append(number, sink);
+    append_remaining(&mut samples, &mut exemplars, number, sink);
     if let Some(key) = key {
         positions.insert(key, number);
     }
     true
+}
+
+/// Appends samples, then exemplars, and advances both slices. Returns whether the sink took everything.
+///
+/// Stops with false when the store does not know the number any more.
+fn append_remaining(
+    samples: &mut &[WrittenSample],
+    exemplars: &mut &[Exemplar],
+    number: SeriesNumber,
+    sink: &mut dyn SeriesSink,
+) -> bool {
+    while samples.first().is_some_and(|sample| sink.append_sample(number, sample.as_sample())) {
+        *samples = &samples[1..];
+    }
+    while samples.is_empty() && exemplars.first().is_some_and(|exemplar| sink.append_exemplar(number, exemplar)) {
+        *exemplars = &exemplars[1..];
+    }
+    samples.is_empty() && exemplars.is_empty()
 }

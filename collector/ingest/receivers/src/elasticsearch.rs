@@ -23,7 +23,6 @@ use service::server::paid;
 use std::fmt::Display;
 
 const PREFIX: &str = "/elasticsearch";
-const WAY_IN: (Telemetry, Protocol) = (Telemetry::Logs, Protocol::Elasticsearch);
 const NO_DOCUMENT: &str = "only the actions index and create are supported, each with a document on the next line";
 
 /// An item of a bulk response that has failed without a reason, which is longer than a successful one.
@@ -66,16 +65,19 @@ where
     B::Error: Display,
 {
     let uri = request.uri().clone();
-    let path = uri.path().strip_prefix(PREFIX).filter(|_| has_prefix(uri.path())).unwrap_or(uri.path());
+    let path = match uri.path().strip_prefix(PREFIX) {
+        Some(rest) if has_prefix(uri.path()) => rest,
+        _ => uri.path(),
+    };
     let is_write = matches!(*request.method(), Method::POST | Method::PUT);
     let coding = coding_from_headers(request.headers());
-    let decoded = |index| percent_decode_str(index).decode_utf8_lossy();
-    let answered = match target_from_path(path).filter(|_| is_write) {
+    let target = if is_write { target_from_path(path) } else { None };
+    let answered = match target {
         None => return handshake::respond(request.method(), path),
         Some(Target::Bulk { index }) => {
             let outcome = shared
-                .receive(request, WAY_IN, coding, |body: &[u8], out: &mut _| {
-                    elasticsearch::from_bulk(body, &decoded(index), out)
+                .receive(request, Telemetry::Logs, Protocol::Elasticsearch, coding, |body: &[u8], out: &mut _| {
+                    elasticsearch::from_bulk(body, &decode_index(index), out)
                 })
                 .await;
             outcome.map(|AdmittedRequest { result, receipt, response_memory }| {
@@ -84,16 +86,21 @@ where
         }
         Some(Target::Document { index }) => {
             let outcome = shared
-                .receive(request, WAY_IN, coding, |body: &[u8], out: &mut _| {
-                    elasticsearch::from_document(body, &decoded(index), out)
+                .receive(request, Telemetry::Logs, Protocol::Elasticsearch, coding, |body: &[u8], out: &mut _| {
+                    elasticsearch::from_document(body, &decode_index(index), out)
                 })
                 .await;
             outcome.map(|AdmittedRequest { receipt, .. }| {
-                with_rejections(document_reply(&decoded(index), &receipt), &receipt)
+                with_rejections(document_reply(&decode_index(index), &receipt), &receipt)
             })
         }
     };
     answered.unwrap_or_else(|error| refused(shared, &error, failure))
+}
+
+/// Decodes the percent escapes in the name of an index.
+fn decode_index(index: &str) -> std::borrow::Cow<'_, str> {
+    percent_decode_str(index).decode_utf8_lossy()
 }
 
 /// An error as Elasticsearch writes it.
@@ -122,11 +129,10 @@ fn target_from_path(path: &str) -> Option<Target<'_>> {
 
 /// An item fails only if no document of its request is stored, or it has none.
 fn bulk_reply(items: &[Item], receipt: &Receipt, memory: Reservation) -> Response<ReplyBody> {
-    let failed =
-        |reason: &str| json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } });
     let is_rejected = is_all_rejected(receipt);
-    let of_record = if is_rejected { failed(&receipt.message).to_string() } else { r#"{"status":201}"#.to_owned() };
-    let of_other = failed(NO_DOCUMENT).to_string();
+    let of_record =
+        if is_rejected { failed_item(&receipt.message).to_string() } else { r#"{"status":201}"#.to_owned() };
+    let of_other = failed_item(NO_DOCUMENT).to_string();
     let has_errors = is_rejected || items.iter().any(|item| !item.is_record);
     let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
     // The reasons of the first failures have a fixed limit, and are not charged.
@@ -146,6 +152,11 @@ fn bulk_reply(items: &[Item], receipt: &Receipt, memory: Reservation) -> Respons
     }
     body.pop();
     json_reply(StatusCode::OK, paid((body + "]}").into(), memory))
+}
+
+/// Builds the result of a bulk action that was refused.
+fn failed_item(reason: &str) -> serde_json::Value {
+    json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } })
 }
 
 fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {

@@ -37,9 +37,8 @@ where
         headers.get(CONTENT_ENCODING).filter(|name| *name != "identity").map_or(is_protobuf, |name| name == "snappy");
     let coding = if is_snappy { Some(Coding::Snappy) } else { coding_from_headers(headers) };
     let outcome = shared
-        .receive(request, (Telemetry::Logs, Protocol::Loki), coding, |body: &[u8], out: &mut _| match is_protobuf {
-            true => loki::from_protobuf(body, out),
-            false => loki::from_json(body, out),
+        .receive(request, Telemetry::Logs, Protocol::Loki, coding, |body: &[u8], out: &mut _| {
+            if is_protobuf { loki::from_protobuf(body, out) } else { loki::from_json(body, out) }
         })
         .await;
     text_outcome(shared, outcome, StatusCode::NO_CONTENT)

@@ -72,7 +72,7 @@ where
         Err(cause) => return failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &format!("{cause}; {EXAMPLE}")),
     };
     let body = ReservedBody { raw: vec![record.clone()], plain: record, reservation };
-    match shared.admit(Telemetry::Logs, (&caller, tenant), Format::Json, Coding::Identity, body).await {
+    match shared.admit(Telemetry::Logs, &caller, tenant, Format::Json, Coding::Identity, body).await {
         Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::CREATED, &json!({ "marked": true })),
         Ok(receipt) => failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &receipt.message),
         Err(refusal) => refused(shared, &refusal),

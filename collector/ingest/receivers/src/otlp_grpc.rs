@@ -125,7 +125,7 @@ where
             return Err(CallError::Refused(ReceiveError::Body(error)));
         }
     };
-    shared.admit(signal, (&caller, tenant), Format::Protobuf, coding, body).await.map_err(CallError::Refused)
+    shared.admit(signal, &caller, tenant, Format::Protobuf, coding, body).await.map_err(CallError::Refused)
 }
 
 fn encoding_from_headers(headers: &HeaderMap) -> Result<Option<Coding>, CallError> {

@@ -7,7 +7,7 @@ use crate::body::{self, BodyError, CountedBody};
 use crate::error::ReceiveError;
 use crate::headers::{coding_from_headers, content_length};
 use crate::reply::{ReplyBody, with_message, with_reason};
-use crate::state::ReceiverState;
+use crate::state::{BodyEncoding, ReceiverState};
 use basics::ErrorClass;
 use bytes::Bytes;
 use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
@@ -134,7 +134,7 @@ where
             return refused(shared, format, &ReceiveError::Body(error));
         }
     };
-    match shared.admit_as(submission, signal, (&caller, tenant), (format, coding), body).await {
+    match shared.admit_as(submission, signal, &caller, tenant, BodyEncoding { format, coding }, body).await {
         Ok(receipt) => success(signal, format, &receipt),
         Err(refusal) => refused(shared, format, &refusal),
     }
@@ -189,8 +189,9 @@ fn refusal_reply(shared: &ReceiverState, format: Format, refusal: &ReceiveError)
         reply.headers_mut().insert(RETRY_AFTER, HeaderValue::from(seconds));
         return reply;
     }
-    let violation = || FieldViolation { field: refusal.field().to_owned(), description: message.clone() };
-    let detail = (class == ErrorClass::Invalid).then(|| Detail::BadRequest(vec![violation()]));
+    let detail = (class == ErrorClass::Invalid).then(|| {
+        Detail::BadRequest(vec![FieldViolation { field: refusal.field().to_owned(), description: message.clone() }])
+    });
     failure(status, format, &message, detail)
 }
 

@@ -44,8 +44,7 @@ impl Receiver {
         B::Error: Display,
     {
         let is_grpc = is_grpc(request.headers());
-        let target = (request.method(), request.uri());
-        let sender = Sender::new(target, request.headers(), request.extensions(), is_grpc);
+        let sender = Sender::new(request.method(), request.uri(), request.headers(), request.extensions(), is_grpc);
         let mut reply = match request.uri().path() {
             marks::PATH if !is_grpc => marks::handle(&self.shared, request).await,
             remote_write::PATH if !is_grpc => remote_write::handle(&self.shared, request).await,

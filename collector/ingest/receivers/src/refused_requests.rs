@@ -25,7 +25,8 @@ pub(crate) struct Sender {
 
 impl Sender {
     pub(crate) fn new(
-        (method, uri): (&Method, &Uri),
+        method: &Method,
+        uri: &Uri,
         headers: &HeaderMap,
         extensions: &Extensions,
         is_grpc: bool,
@@ -54,7 +55,7 @@ impl Receiver {
     /// Builds the response to a request that the server itself refused, and records the request.
     pub fn refuse(&self, refusal: &service::Refusal, request: &Parts) -> Response<service::ResponseBody> {
         let is_grpc = crate::headers::is_grpc(&request.headers);
-        let sender = Sender::new((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
+        let sender = Sender::new(&request.method, &request.uri, &request.headers, &request.extensions, is_grpc);
         self.note(sender, refusal.name(), refusal.to_string());
         crate::receiver::refuse(refusal, request)
     }
@@ -62,7 +63,7 @@ impl Receiver {
     /// Records an OTLP request that was sent to the wrong port; `message` is what its sender was told.
     pub fn note_wrong_port(&self, request: &Parts, message: &str) {
         let is_grpc = crate::headers::is_grpc(&request.headers);
-        let sender = Sender::new((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
+        let sender = Sender::new(&request.method, &request.uri, &request.headers, &request.extensions, is_grpc);
         self.note(sender, "wrong_port", message.to_owned());
     }
 

@@ -80,7 +80,7 @@ where
             return refused(shared, &ReceiveError::Body(error), text_failure);
         }
     };
-    let receipt = match shared.admit(SIGNAL, (&caller, tenant), format, coding, body).await {
+    let receipt = match shared.admit(SIGNAL, &caller, tenant, format, coding, body).await {
         Ok(receipt) => receipt,
         Err(refusal) => return refused(shared, &refusal, text_failure),
     };

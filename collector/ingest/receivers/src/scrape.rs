@@ -28,13 +28,14 @@ impl Receiver {
     pub async fn submit_scrape(
         &self,
         caller: &Caller,
-        (message, reservation): (Bytes, Reservation),
+        message: Bytes,
+        reservation: Reservation,
         within: Duration,
     ) -> Result<Receipt, SubmitError> {
         let (caller, tenant) =
             self.shared.sender(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
         let request =
             TranslatedRequest { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
-        self.shared.admit_within(&request, (&caller, tenant), within).await.map_err(SubmitError)
+        self.shared.admit_within(&request, &caller, tenant, within).await.map_err(SubmitError)
     }
 }

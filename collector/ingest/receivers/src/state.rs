@@ -49,6 +49,13 @@ impl ArrivingBodies {
     }
 }
 
+/// The format and the compression of a request body.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BodyEncoding {
+    pub(crate) format: Format,
+    pub(crate) coding: Coding,
+}
+
 impl ReceiverState {
     pub(crate) fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> ReceiverState {
         ReceiverState {
@@ -145,12 +152,14 @@ impl ReceiverState {
     pub(crate) async fn admit(
         &self,
         signal: Telemetry,
-        sender: (&Caller, TenantId),
+        caller: &Caller,
+        tenant: TenantId,
         format: Format,
         coding: Coding,
         body: ReservedBody,
     ) -> Result<Receipt, ReceiveError> {
-        self.admit_as(Submission::from_format(format), signal, sender, (format, coding), body).await
+        self.admit_as(Submission::from_format(format), signal, caller, tenant, BodyEncoding { format, coding }, body)
+            .await
     }
 
     /// Like [`ReceiverState::admit`], for another protocol than the body's.
@@ -158,8 +167,9 @@ impl ReceiverState {
         &self,
         submission: Submission,
         signal: Telemetry,
-        (caller, tenant): (&Caller, TenantId),
-        (format, coding): (Format, Coding),
+        caller: &Caller,
+        tenant: TenantId,
+        encoding: BodyEncoding,
         body: ReservedBody,
     ) -> Result<Receipt, ReceiveError> {
         if self.wait_for_store(signal, tenant, body.plain.len() as u64).await.is_err() {
@@ -175,6 +185,7 @@ impl ReceiverState {
             self.logs.ledger().refuse(tenant, signal, body.plain.len() as u64, RefuseReason::Forbidden);
             return Err(ReceiveError::NotAllowed);
         }
+        let BodyEncoding { format, coding } = encoding;
         let ReservedBody { raw, plain, reservation } = body;
         let (done, response) = tokio::sync::oneshot::channel();
         let bytes = if has_slow_rules { usize::MAX } else { plain.len() };

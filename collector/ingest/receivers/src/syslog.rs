@@ -243,17 +243,19 @@ impl Context {
     }
 
     /// Admits a batch, however long that takes. Its memory stays reserved, which limits what a listener has on its way.
-    async fn admit(&self, batch: Batch, sender: (&Caller, TenantId)) {
+    async fn admit(&self, batch: Batch, caller: &Caller, tenant: TenantId) {
         let count = batch.messages.message_count();
         if count == 0 {
             return;
         }
-        let admitted = match self.persist(|| self.translate(&batch, sender.1)).await {
-            Ok(request) => self.persist(|| self.receiver.shared.attempt(&request, sender, false)).await.map(drop),
+        let admitted = match self.persist(|| self.translate(&batch, tenant)).await {
+            Ok(request) => {
+                self.persist(|| self.receiver.shared.attempt(&request, caller, tenant, false)).await.map(drop)
+            }
             Err(error) => Err(error),
         };
         if let Err(error) = admitted {
-            self.count_dropped(sender.1, count, &error.message());
+            self.count_dropped(tenant, count, &error.message());
         }
     }
 
@@ -279,7 +281,7 @@ impl Context {
 
     fn count_dropped(&self, tenant: TenantId, dropped: usize, reason: &str) {
         let ledger = self.receiver.shared.ingest(Telemetry::Logs).ledger();
-        ledger.drop_unadmitted((tenant, Telemetry::Logs), Protocol::Syslog, dropped as u64);
+        ledger.drop_unadmitted(tenant, Telemetry::Logs, Protocol::Syslog, dropped as u64);
         tracing::warn!(listener = self.name, dropped, reason, "syslog messages dropped");
     }
 }

@@ -16,7 +16,7 @@ use crate::limits::{
     TRANSLATION_SHARE_OF_BUDGET, TRANSLATION_SPARE_BYTES,
 };
 use crate::reply::{ReplyBody, with_message, with_reason};
-use crate::state::ReceiverState;
+use crate::state::{BodyEncoding, ReceiverState};
 use basics::{ErrorClass, Reservation, TenantId};
 use bytes::Bytes;
 use codecs::CodecError;
@@ -73,7 +73,8 @@ impl ReceiverState {
     pub(crate) async fn receive<B, T: TranslationResult>(
         &self,
         mut request: Request<B>,
-        (signal, protocol): (Telemetry, Protocol),
+        signal: Telemetry,
+        protocol: Protocol,
         coding: Option<Coding>,
         translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
     ) -> Result<AdmittedRequest<T>, ReceiveError>
@@ -95,10 +96,14 @@ impl ReceiverState {
             drop(raw);
             reservation.shrink_to(plain.len() as u64);
             let limits = &allowance.body;
-            let new_builder = || RequestBuilder::new(self.ingest(signal).now());
-            let (result, message) =
-                translate_within(limits, &mut reservation, plain.len(), new_builder, |out| translate(&plain, out))
-                    .await?;
+            let (result, message) = translate_within(
+                limits,
+                &mut reservation,
+                plain.len(),
+                || RequestBuilder::new(self.ingest(signal).now()),
+                |out| translate(&plain, out),
+            )
+            .await?;
             drop(plain);
             if message.len() as u64 > limits.bytes_max {
                 return Err(CodecError::TranslationTooLarge { limit_bytes: limits.bytes_max }.into());
@@ -114,7 +119,7 @@ impl ReceiverState {
             self.count_unread(signal, tenant, unread.read_bytes(), &error);
             ReceiveError::Body(error)
         })?;
-        let receipt = self.admit_within(&request, (&caller, tenant), SENDER_WAIT).await?;
+        let receipt = self.admit_within(&request, &caller, tenant, SENDER_WAIT).await?;
         Ok(AdmittedRequest { result, receipt, response_memory })
     }
 
@@ -122,21 +127,22 @@ impl ReceiverState {
     pub(crate) async fn admit_within(
         &self,
         request: &TranslatedRequest,
-        sender: (&Caller, TenantId),
+        caller: &Caller,
+        tenant: TenantId,
         within: Duration,
     ) -> Result<Receipt, ReceiveError> {
         let end = Instant::now() + within;
         let mut backoff = Backoff::new(ATTEMPT_PAUSE_MIN, ATTEMPT_PAUSE_MAX);
         loop {
             let is_last_attempt = Instant::now() >= end;
-            match self.attempt(request, sender, is_last_attempt).await {
+            match self.attempt(request, caller, tenant, is_last_attempt).await {
                 Err(error) if !is_last_attempt && error.class().is_retryable() => {
                     let pause = backoff.next_pause();
                     let wait = match error {
                         ReceiveError::Ingest(IngestError::Quota(over)) => over.wait().max(ATTEMPT_PAUSE_MIN),
                         // A listener that stops waits for its requests.
                         ReceiveError::Ingest(IngestError::Stopping) => {
-                            return self.attempt(request, sender, true).await;
+                            return self.attempt(request, caller, tenant, true).await;
                         }
                         _ => pause,
                     };
@@ -151,7 +157,8 @@ impl ReceiverState {
     pub(crate) async fn attempt(
         &self,
         TranslatedRequest { signal, protocol, message, reservation }: &TranslatedRequest,
-        (caller, tenant): (&Caller, TenantId),
+        caller: &Caller,
+        tenant: TenantId,
         is_last_attempt: bool,
     ) -> Result<Receipt, ReceiveError> {
         // Every series of a scrape repeats the labels of its target, which would fill the write-ahead log.
@@ -173,7 +180,7 @@ impl ReceiverState {
         let body =
             ReservedBody { raw: vec![packed.unwrap_or_else(|| message.clone())], plain: message.clone(), reservation };
         let submission = Submission { protocol: *protocol, is_last_attempt };
-        self.admit_as(submission, *signal, (caller, tenant), (format, coding), body).await
+        self.admit_as(submission, *signal, caller, tenant, BodyEncoding { format, coding }, body).await
     }
 }
 

@@ -37,9 +37,8 @@ where
     let is_protobuf = media_type(request.headers()).ends_with("protobuf");
     let coding = coding_from_headers(request.headers());
     let outcome = shared
-        .receive(request, (Telemetry::Spans, Protocol::Zipkin), coding, |body: &[u8], out: &mut _| match is_protobuf {
-            true => zipkin::from_protobuf(body, out),
-            false => zipkin::from_json(body, out),
+        .receive(request, Telemetry::Spans, Protocol::Zipkin, coding, |body: &[u8], out: &mut _| {
+            if is_protobuf { zipkin::from_protobuf(body, out) } else { zipkin::from_json(body, out) }
         })
         .await;
     text_outcome(shared, outcome, StatusCode::ACCEPTED)

@@ -88,15 +88,12 @@ impl Targets {
 
     /// Answers a request to [`TARGETS_PATH`].
     pub fn respond(&self, request: &Parts) -> Response<ResponseBody> {
-        let may_see = |caller: &Caller| caller.tenant == self.tenant || caller.scopes.has(Scope::Admin);
-        let current =
-            if request.extensions.get().is_some_and(may_see) { self.current.lock().clone() } else { Arc::default() };
-        let write = || {
-            let active_targets = current.targets.iter().map(|target| shown(target)).collect();
-            let data = TargetList { active_targets, dropped_targets: Vec::new(), config_errors: &current.errors };
-            serde_json::to_string(&TargetsResponse { status: "success", data })
-                .expect("the keys of the response are strings")
-        };
+        let may_see = request
+            .extensions
+            .get::<Caller>()
+            .is_some_and(|caller| caller.tenant == self.tenant || caller.scopes.has(Scope::Admin));
+        let current = if may_see { self.current.lock().clone() } else { Arc::default() };
+        let write = || render_targets(&current.targets, &current.errors);
         let body = if current.targets.len() > 100 { tokio::task::block_in_place(write) } else { write() };
         let mut response = Response::new(full(body));
         response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -106,6 +103,13 @@ impl Targets {
     pub(crate) fn set(&self, targets: Vec<Arc<Target>>, errors: Vec<String>) {
         *self.current.lock() = Arc::new(Current { targets, errors });
     }
+}
+
+/// Writes the list of targets as JSON, in the format of Prometheus.
+fn render_targets(targets: &[Arc<Target>], config_errors: &[String]) -> String {
+    let active_targets = targets.iter().map(|target| shown(target)).collect();
+    let data = TargetList { active_targets, dropped_targets: Vec::new(), config_errors };
+    serde_json::to_string(&TargetsResponse { status: "success", data }).expect("the keys of the response are strings")
 }
 
 fn shown(target: &Target) -> ActiveTarget<'_> {

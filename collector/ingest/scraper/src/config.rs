@@ -158,10 +158,10 @@ pub(crate) fn load_groups(path: &Path) -> Result<Vec<Group>, String> {
 /// The files that a path names, whose last part may have `*`.
 pub(crate) fn matching(pattern: &Path) -> Vec<PathBuf> {
     let name = pattern.file_name().unwrap_or_default().to_string_lossy();
-    let Some(regex) =
-        Regex::new(&format!("^{}$", regex::escape(&name).replace(r"\*", ".*"))).ok().filter(|_| name.contains('*'))
-    else {
-        return pattern.exists().then(|| pattern.to_owned()).into_iter().collect();
+    let regex = match Regex::new(&format!("^{}$", regex::escape(&name).replace(r"\*", ".*"))) {
+        Ok(regex) if name.contains('*') => regex,
+        _ if pattern.exists() => return vec![pattern.to_owned()],
+        _ => return Vec::new(),
     };
     let folder = pattern.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
@@ -238,8 +238,10 @@ fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, Located
     let groups = node.list_for("static_configs")?.iter().map(group).collect::<Result<Vec<_>, _>>()?;
     let settings = settings(node, global, folder)?;
     // Rules may turn anything into an address, as they do for the blackbox exporter.
-    let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
-    if let Some(address) = addresses.find(|address| address.contains('/')) {
+    let mut addresses = groups.iter().flat_map(|group| &group.addresses);
+    if settings.target_rules.is_empty()
+        && let Some(address) = addresses.find(|address| address.contains('/'))
+    {
         let address = shown_value(address);
         return Err(
             node.error(format!("the target {address:?} must be HOST:PORT; set scheme and metrics_path for the rest"))
@@ -267,28 +269,17 @@ fn check_keys(job: &Node) -> Result<(), LocatedError> {
 }
 
 fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSettings, LocatedError> {
-    let inherited = |key: &str| node.get(key).or_else(|| global?.get(key));
-    let duration = |key: &str| {
-        inherited(key).map(|node| parse_duration(node.text()?).map_err(|problem| node.error(problem))).transpose()
-    };
-    let count = |key: &str| {
-        let count = inherited(key).map(|node| node.text()?.parse().map_err(|_| node.error("expected a whole number")));
-        Ok(count.transpose()?.filter(|count| *count > 0).unwrap_or(usize::MAX))
-    };
-    let rules = |key: &str| node.list_for(key)?.iter().map(Rule::parse).collect::<Result<Vec<_>, _>>();
-    let text_or = |key: &str, default: &str| node.get(key).map_or(Ok(default), Node::text).map(str::to_owned);
-
-    let name = Some(text_or("job_name", "")?)
+    let name = Some(text_or(node, "job_name", "")?)
         .filter(|name| !name.is_empty())
         .ok_or_else(|| node.error("the job has no job_name"))?;
-    let interval = duration("scrape_interval")?.unwrap_or(Duration::from_secs(60));
-    let timeout = duration("scrape_timeout")?.unwrap_or(Duration::from_secs(10));
+    let interval = inherited_duration(node, global, "scrape_interval")?.unwrap_or(Duration::from_secs(60));
+    let timeout = inherited_duration(node, global, "scrape_timeout")?.unwrap_or(Duration::from_secs(10));
     if let Some(timeout_node) = node.get("scrape_timeout")
         && timeout > interval
     {
         return Err(timeout_node.error("scrape_timeout must not be longer than scrape_interval"));
     }
-    let scheme = Some(text_or("scheme", "http")?).filter(|scheme| matches!(scheme.as_str(), "http" | "https"));
+    let scheme = Some(text_or(node, "scheme", "http")?).filter(|scheme| matches!(scheme.as_str(), "http" | "https"));
     let params =
         node.map_for("params")?.into_iter().map(|(name, values)| Ok((name.to_owned(), texts(values.list()?)?)));
     Ok(JobSettings {
@@ -296,26 +287,55 @@ fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSett
         interval,
         timeout: timeout.min(interval),
         scheme: scheme.ok_or_else(|| node.error("scheme must be http or https"))?,
-        path: text_or("metrics_path", "/metrics")?,
+        path: text_or(node, "metrics_path", "/metrics")?,
         params: params.collect::<Result<_, _>>()?,
         honors_labels: flag(node, "honor_labels", false)?,
         honors_timestamps: flag(node, "honor_timestamps", true)?,
-        target_rules: rules("relabel_configs")?,
-        metric_rules: rules("metric_relabel_configs")?,
+        target_rules: parse_rules(node, "relabel_configs")?,
+        metric_rules: parse_rules(node, "metric_relabel_configs")?,
         limits: PageLimits {
-            bytes: inherited("body_size_limit")
+            bytes: inherited(node, global, "body_size_limit")
                 .map(parse_size)
                 .transpose()?
                 .filter(|bytes| *bytes > 0)
                 .unwrap_or(u64::MAX)
                 .min(PAGE_BYTES_MAX),
-            samples: count("sample_limit")?,
-            labels: count("label_limit")?,
-            name_bytes: count("label_name_length_limit")?,
-            value_bytes: count("label_value_length_limit")?,
+            samples: inherited_limit(node, global, "sample_limit")?,
+            labels: inherited_limit(node, global, "label_limit")?,
+            name_bytes: inherited_limit(node, global, "label_name_length_limit")?,
+            value_bytes: inherited_limit(node, global, "label_value_length_limit")?,
         },
         http: HttpSettings::parse(node, folder)?,
     })
+}
+
+/// Reads the text of an optional key.
+fn text_or(node: &Node, key: &str, default: &str) -> Result<String, LocatedError> {
+    node.get(key).map_or(Ok(default), Node::text).map(str::to_owned)
+}
+
+/// Reads the list of relabelling rules under a key.
+fn parse_rules(node: &Node, key: &str) -> Result<Vec<Rule>, LocatedError> {
+    node.list_for(key)?.iter().map(Rule::parse).collect::<Result<Vec<_>, _>>()
+}
+
+/// Reads a limit from a job or the global section. Zero or no value means unlimited.
+fn inherited_limit(node: &Node, global: Option<&Node>, key: &str) -> Result<usize, LocatedError> {
+    let count = inherited(node, global, key)
+        .map(|node| node.text()?.parse().map_err(|_| node.error("expected a whole number")));
+    Ok(count.transpose()?.filter(|count| *count > 0).unwrap_or(usize::MAX))
+}
+
+/// Reads a duration from a job or the global section.
+fn inherited_duration(node: &Node, global: Option<&Node>, key: &str) -> Result<Option<Duration>, LocatedError> {
+    inherited(node, global, key)
+        .map(|node| parse_duration(node.text()?).map_err(|problem| node.error(problem)))
+        .transpose()
+}
+
+/// Looks a key up in a job, then in the global section.
+fn inherited<'a>(node: &'a Node, global: Option<&'a Node>, key: &str) -> Option<&'a Node> {
+    node.get(key).or_else(|| global?.get(key))
 }
 
 fn group(node: &Node) -> Result<Group, LocatedError> {

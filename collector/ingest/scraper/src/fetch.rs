@@ -58,9 +58,10 @@ impl Clients {
 }
 
 pub(crate) fn tls_config(settings: &TlsSettings) -> Result<ClientConfig, TlsError> {
-    match settings.skips_verification {
-        true => unverified_client_config(settings.files.identity.as_ref()),
-        false => client_config(&settings.files),
+    if settings.skips_verification {
+        unverified_client_config(settings.files.identity.as_ref())
+    } else {
+        client_config(&settings.files)
     }
 }
 
@@ -73,17 +74,17 @@ pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>)
     if head.status != StatusCode::OK {
         return Err(format!("the server returned the status {}", head.status));
     }
-    let header = |name: HeaderName| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or("");
-    let syntax = match header(CONTENT_TYPE).split(';').next().unwrap_or("").trim() {
+    let syntax = match header_text(&head.headers, CONTENT_TYPE).split(';').next().unwrap_or("").trim() {
         "application/openmetrics-text" => Syntax::OpenMetrics,
         "application/vnd.google.protobuf" => {
             return Err("the server sent protobuf, although text was requested".to_owned());
         }
         _ => Syntax::Text,
     };
-    let (mut body, reservation) = collect(body, header(CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explain)?;
+    let (mut body, reservation) =
+        collect(body, header_text(&head.headers, CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explain)?;
     let mut charge = Charge::new(reservation);
-    if header(CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
+    if header_text(&head.headers, CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
         // Pages compress ten to twenty times.
         let bytes = 20 * body.len();
         let mut decompress = || inflate(&body, limits.bytes_max, &mut charge);
@@ -94,6 +95,11 @@ pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>)
         charge.shrink_to(held_bytes);
     }
     Ok(FetchedPage { body, syntax, answered, _charge: charge })
+}
+
+/// Returns the value of a header, which is empty if it is missing or not text.
+fn header_text(headers: &HeaderMap, name: HeaderName) -> &str {
+    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or("")
 }
 
 fn explain(error: CollectError) -> String {
@@ -127,23 +133,26 @@ async fn final_response(target: &Target, client: &HttpClient, turn: &Turn<'_>) -
         }
         let response = client.request(request).await.map_err(|error| error_chain(&error))?;
         let location = response.headers().get(LOCATION).and_then(|location| url.join(location.to_str().ok()?).ok());
-        match location.filter(|_| response.status().is_redirection() && http.follows_redirects) {
-            Some(location) => url = location,
-            None => return Ok(response),
+        match location {
+            Some(location) if response.status().is_redirection() && http.follows_redirects => url = location,
+            _ => return Ok(response),
         }
     }
     Err(format!("the server redirected more than {REDIRECTS_MAX} times"))
 }
 
 fn secret_headers(http: &HttpSettings) -> Result<HeaderMap, String> {
-    let other = |(scheme, credential): &(String, Credential)| Ok(format!("{scheme} {}", credential.read()?));
     let authorization = http
         .basic
         .iter()
         .map(|(user, password)| {
             Ok(format!("Basic {}", STANDARD.encode(format!("{}:{}", user.read()?, password.read()?))))
         })
-        .chain(http.authorization.iter().map(other))
+        .chain(
+            http.authorization
+                .iter()
+                .map(|(scheme, credential): &(String, Credential)| Ok(format!("{scheme} {}", credential.read()?))),
+        )
         .map(|value| (AUTHORIZATION, value));
     let mut headers = HeaderMap::new();
     for (name, value) in authorization.chain(http.headers.iter().map(|(name, value)| (name.clone(), value.read()))) {
@@ -162,21 +171,29 @@ fn is_local(url: &Url) -> bool {
 
 /// Decompresses a page of gzip. The capacity of the result stays charged.
 pub(crate) fn inflate(mut packed: &[u8], bytes_max: u64, charge: &mut Charge) -> Result<Vec<u8>, CollectError> {
-    let no_memory = |NoMemory| CollectError::Memory { limit_bytes: 0 };
-    let failed = |error| match error {
-        codecs::CodecError::BodyTooLarge { limit_bytes } => CollectError::TooLarge { limit_bytes },
-        _ => CollectError::Incomplete("it is not valid gzip".to_owned()),
-    };
     // The decoder of a further member is made while that of the one before still exists.
-    charge.add(2 * INFLATER_BYTES).map_err(no_memory)?;
+    charge.add(2 * INFLATER_BYTES).map_err(memory_error)?;
     let mut inflater = Inflater::new(Coding::Gzip, bytes_max);
     let mut plain = Vec::new();
     loop {
-        charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(no_memory)?;
-        if inflater.step(&mut packed, &mut plain).map_err(failed)? == InflateStep::NeedsInput {
-            charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(no_memory)?;
-            inflater.finish(&mut plain).map_err(failed)?;
+        charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(memory_error)?;
+        if inflater.step(&mut packed, &mut plain).map_err(inflate_error)? == InflateStep::NeedsInput {
+            charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(memory_error)?;
+            inflater.finish(&mut plain).map_err(inflate_error)?;
             return Ok(plain);
         }
     }
+}
+
+/// Reports a failed decompression as an error of reading the body.
+fn inflate_error(error: codecs::CodecError) -> CollectError {
+    match error {
+        codecs::CodecError::BodyTooLarge { limit_bytes } => CollectError::TooLarge { limit_bytes },
+        _ => CollectError::Incomplete("it is not valid gzip".to_owned()),
+    }
+}
+
+/// Reports a failed reservation as an error of reading the body.
+fn memory_error(_: NoMemory) -> CollectError {
+    CollectError::Memory { limit_bytes: 0 }
 }

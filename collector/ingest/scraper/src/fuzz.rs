@@ -51,10 +51,10 @@ fn decode_for(job: &JobSettings, target: &Labels, page: &[u8], limit_bytes: usiz
     let half = &page[..page.len() / 2];
     let half = &half[..half.iter().rposition(|byte| *byte == b'\n').unwrap_or(0)];
     let rounds = [(page, Syntax::OpenMetrics), (page, Syntax::Text), (half, Syntax::Text), (&[], Syntax::Text)];
-    for (round, time_ms) in rounds.into_iter().zip(TIME_MS..) {
+    for ((body, syntax), time_ms) in rounds.into_iter().zip(TIME_MS..) {
         let mut scraped = ScrapeResult::default();
         basics::ignore_error(
-            cache.read(round, time_ms, (job, target), &mut scraped),
+            cache.read(body, syntax, time_ms, job, target, &mut scraped),
             "most pages of a fuzzer are broken",
         );
         cache.end_round(time_ms, &scraped.samples);

@@ -119,7 +119,7 @@ impl Scraper {
                         Some(entry) if entry.0.job == target.job => (Some(entry), None),
                         other => (None, other),
                     };
-                    for (_, removal) in changed.iter() {
+                    for (_, removal) in &changed {
                         removal.request();
                     }
                     running.push(kept.unwrap_or_else(|| {
@@ -133,7 +133,7 @@ impl Scraper {
                 for (_, removal) in old.values() {
                     removal.request();
                 }
-                for error in found.errors.iter() {
+                for error in &found.errors {
                     tracing::error!(error, "invalid scrape configuration");
                 }
                 self.targets.set(running.iter().map(|(target, _)| target.clone()).collect(), found.errors);

@@ -72,25 +72,19 @@ impl Rule {
         node.allow_keys(&KEYS)?;
         // An empty text is a value of its own, not the default.
         let given = node.entries()?;
-        let text = |key: &str, default| {
-            given
-                .iter()
-                .find(|(name, _)| name.text().is_ok_and(|name| name == key))
-                .map_or(Ok(default), |(_, value)| value.text())
-        };
-        let name = text("action", "replace")?.to_ascii_lowercase();
+        let name = text_or(given, "action", "replace")?.to_ascii_lowercase();
         let Some((_, action, needs_target)) = ACTIONS.into_iter().find(|(known, ..)| *known == name) else {
             let known = ACTIONS.map(|(name, ..)| name).join(", ");
             return Err(
                 node.error(format!("unknown action {:?}; allowed: {known}", service::secret::shown_value(&name)))
             );
         };
-        let target = text("target_label", "")?.to_owned();
+        let target = text_or(given, "target_label", "")?.to_owned();
         if needs_target && target.is_empty() {
             return Err(node.error(format!("the action {name} needs a target_label")));
         }
-        let modulus = text("modulus", "0")?.parse().ok().filter(|modulus| *modulus > 0 || action != Action::HashMod);
-        let compile = |pattern: String| Regex::new(&format!("^(?s:{pattern})$")).map_err(|error| error.to_string());
+        let modulus =
+            text_or(given, "modulus", "0")?.parse().ok().filter(|modulus| *modulus > 0 || action != Action::HashMod);
         Ok(Rule {
             action,
             sources: node
@@ -98,32 +92,33 @@ impl Rule {
                 .iter()
                 .map(|name| name.text().map(str::to_owned))
                 .collect::<Result<_, _>>()?,
-            separator: text("separator", ";")?.to_owned(),
+            separator: text_or(given, "separator", ";")?.to_owned(),
             pattern: Pattern(
-                promql::from_re2(text("regex", "(.*)")?)
+                promql::from_re2(text_or(given, "regex", "(.*)")?)
                     .map_err(|error| error.to_string())
-                    .and_then(compile)
+                    .and_then(|pattern: String| {
+                        Regex::new(&format!("^(?s:{pattern})$")).map_err(|error| error.to_string())
+                    })
                     .map_err(|problem| node.error(problem))?,
             ),
             modulus: modulus.ok_or_else(|| node.error("modulus must be a whole number above 0"))?,
             target,
-            replacement: text("replacement", "$1")?.to_owned(),
+            replacement: text_or(given, "replacement", "$1")?.to_owned(),
         })
     }
 
     /// Returns false if the labels are dropped.
     fn apply(&self, labels: &mut Labels) -> bool {
-        let value_of = |name: &String| labels.get(name).map_or("", String::as_str);
-        let value = self.sources.iter().map(value_of).collect::<Vec<_>>().join(&self.separator);
+        let value = self.sources.iter().map(|name| label_value(labels, name)).collect::<Vec<_>>().join(&self.separator);
         let regex = &self.pattern.0;
         match self.action {
             Action::Keep => return regex.is_match(&value),
             Action::Drop => return !regex.is_match(&value),
-            Action::KeepEqual => return value == value_of(&self.target),
-            Action::DropEqual => return value != value_of(&self.target),
+            Action::KeepEqual => return value == label_value(labels, &self.target),
+            Action::DropEqual => return value != label_value(labels, &self.target),
             Action::Replace => {
                 let expanded = self.expanded(&value, &self.target).zip(self.expanded(&value, &self.replacement));
-                for (name, value) in expanded {
+                if let Some((name, value)) = expanded {
                     set(labels, name, value);
                 }
             }
@@ -155,8 +150,6 @@ impl Rule {
             .iter()
             .map(|name| labels.get(name).map_or(0, String::len) + self.separator.len() + size_of::<&str>())
             .sum();
-        // Each `$` of a template may stand for the whole text.
-        let expanded = |template: &str, bytes: usize| template.len() + template.matches('$').count() * bytes;
         let new_bytes = match self.action {
             Action::Keep
             | Action::Drop
@@ -165,7 +158,9 @@ impl Rule {
             | Action::LabelDrop
             | Action::LabelKeep => 0,
             Action::Replace => {
-                LABEL_BYTES + expanded(&self.target, value_bytes) + expanded(&self.replacement, value_bytes)
+                LABEL_BYTES
+                    + expanded_bytes_max(&self.target, value_bytes)
+                    + expanded_bytes_max(&self.replacement, value_bytes)
             }
             // A letter of the other case may be three times as long.
             Action::HashMod | Action::Lowercase | Action::Uppercase => {
@@ -173,7 +168,7 @@ impl Rule {
             }
             Action::LabelMap => labels
                 .iter()
-                .map(|(name, value)| LABEL_BYTES + expanded(&self.replacement, name.len()) + value.len())
+                .map(|(name, value)| LABEL_BYTES + expanded_bytes_max(&self.replacement, name.len()) + value.len())
                 .sum(),
         };
         // A new text grows by doubling, and is copied once more when the labels are encoded.
@@ -186,6 +181,26 @@ impl Rule {
         self.pattern.0.captures(text)?.expand(template, &mut out);
         Some(out)
     }
+}
+
+/// Bounds the length of a template whose references each expand to at most `bytes`.
+///
+/// Each `$` of a template may stand for the whole text.
+fn expanded_bytes_max(template: &str, bytes: usize) -> usize {
+    template.len() + template.matches('$').count() * bytes
+}
+
+/// Returns the value of a label. A missing label is empty.
+fn label_value<'a>(labels: &'a Labels, name: &str) -> &'a str {
+    labels.get(name).map_or("", String::as_str)
+}
+
+/// Returns the text of a key of a rule, or the default if the key is absent.
+fn text_or<'a>(given: &'a [(Node, Node)], key: &str, default: &'a str) -> Result<&'a str, LocatedError> {
+    given
+        .iter()
+        .find(|(name, _)| name.text().is_ok_and(|name| name == key))
+        .map_or(Ok(default), |(_, value)| value.text())
 }
 
 /// Applies rules in their order; `None` if one drops the labels.

@@ -60,7 +60,7 @@ impl Requests<'_> {
         for entry in plan.entries.clone().filter_map(|index| self.entry(index)) {
             match entry {
                 Entry::Sample { labels, time_ms, value, exemplar } => {
-                    push_sample(labels, (time_ms, value), exemplar, &mut request);
+                    push_sample(labels, time_ms, value, exemplar, &mut request);
                 }
                 Entry::Encoded(bytes) => request.extend_from_slice(bytes),
             }

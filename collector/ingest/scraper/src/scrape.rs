@@ -77,11 +77,10 @@ impl Scrapes {
         // Each target has its own place in the interval, so that the scrapes are spread over it.
         let interval = self.target.interval;
         let index = xxh3_64(self.target.identity().as_bytes());
-        let within = |span: Duration| span.mul_f64(f64::from(u32::try_from(index % 1_000).unwrap_or(0)) / 1_000.0);
         // The stale markers of a predecessor must be older than the first samples.
-        sleep(2 * SCHEDULE_TOLERANCE + within(FIRST_SCRAPE_WITHIN.min(interval))).await;
+        sleep(2 * SCHEDULE_TOLERANCE + stagger(index, FIRST_SCRAPE_WITHIN.min(interval))).await;
         let mut due = self.context.clock.now();
-        let mut ticks = interval_at(Instant::now() + interval / 2 + within(interval), interval);
+        let mut ticks = interval_at(Instant::now() + interval / 2 + stagger(index, interval), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
             due = self.scrape(due).await.saturating_add(interval);
@@ -134,14 +133,9 @@ impl Scrapes {
         {
             Ok(page) => {
                 let is_long = page.body.len() > INLINE_BYTES_MAX || self.cache.is_empty();
-                let mut read = || {
-                    self.cache.read(
-                        (&page.body, page.syntax),
-                        time.as_millis(),
-                        (&target.job, &target.labels),
-                        &mut scraped,
-                    )
-                };
+                let time_ms = time.as_millis();
+                let mut read =
+                    || self.cache.read(&page.body, page.syntax, time_ms, &target.job, &target.labels, &mut scraped);
                 if is_long { tokio::task::block_in_place(read) } else { read() }
             }
             Err(error) => {
@@ -224,14 +218,23 @@ impl Scrapes {
     async fn submit(&self, requests: &Requests<'_>, plan: &RequestPlan, end: Instant) -> Result<(), StoreError> {
         let Context { receiver, caller, budget, .. } = &*self.context;
         let limits = service::BodyLimits { budget: budget.clone(), bytes_max: u64::MAX };
-        let refused = |error: &dyn std::fmt::Display| StoreError::Refused(format!("samples are not stored: {error}"));
-        let reservation = limits.reserve(plan.bytes_max as u64).await.map_err(|error| refused(&error))?;
+        let reservation = limits.reserve(plan.bytes_max as u64).await.map_err(|error| not_stored(&error))?;
         let request = requests.build(plan);
         let within = end.saturating_duration_since(Instant::now());
         let receipt = receiver
-            .submit_scrape(caller, (request.into(), reservation), within)
+            .submit_scrape(caller, request.into(), reservation, within)
             .await
-            .map_err(|error| refused(&error))?;
+            .map_err(|error| not_stored(&error))?;
         if receipt.rejected > 0 { Err(StoreError::Rejected(receipt.message)) } else { Ok(()) }
     }
+}
+
+/// Builds the error for a request that was refused as a whole.
+fn not_stored(error: &dyn std::fmt::Display) -> StoreError {
+    StoreError::Refused(format!("samples are not stored: {error}"))
+}
+
+/// Picks a delay within `span` from the hash of a target.
+fn stagger(hash: u64, span: Duration) -> Duration {
+    span.mul_f64(f64::from(u32::try_from(hash % 1_000).unwrap_or(0)) / 1_000.0)
 }

@@ -45,14 +45,21 @@ pub(crate) fn hide_in_address(address: &str, hide: Hide) -> String {
         rest = &rest[at..];
     }
     let Some((path, query)) = rest.split_once('?') else { return shown + rest };
-    let hide_parameter = |parameter: &str| match parameter.split_once('=') {
+    format!(
+        "{shown}{path}?{}",
+        query.split('&').map(|parameter| hide_parameter(hide, parameter)).collect::<Vec<_>>().join("&")
+    )
+}
+
+/// Hides what is secret in one `name=value` of a query string.
+fn hide_parameter(hide: Hide, parameter: &str) -> String {
+    match parameter.split_once('=') {
         Some((name, _)) if hide == Hide::All || is_secret_name(name) => format!("{name}={HIDDEN}"),
         // A proxy or a prober may get a whole URL as a parameter.
         Some((name, value)) if value.contains("://") => format!("{name}={}", hide_in_user_info(value)),
         None if hide == Hide::All => HIDDEN.to_owned(),
         Some(_) | None => parameter.to_owned(),
-    };
-    format!("{shown}{path}?{}", query.split('&').map(hide_parameter).collect::<Vec<_>>().join("&"))
+    }
 }
 
 /// Hides the secrets of a connection string such as `host=db password=a` or `db:1433;password=a`.

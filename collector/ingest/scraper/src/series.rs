@@ -138,14 +138,16 @@ impl SeriesCache {
     /// Reads a page that was scraped at `time_ms`. After an error no series has a sample. [`SeriesCache::end_round`] must follow.
     pub(crate) fn read(
         &mut self,
-        (body, syntax): (&[u8], Syntax),
+        body: &[u8],
+        syntax: Syntax,
         time_ms: i64,
-        (job, target): (&JobSettings, &Labels),
+        job: &JobSettings,
+        target: &Labels,
         out: &mut ScrapeResult,
     ) -> Result<(), String> {
         self.round += 1;
         let mut page = Page::new(body, syntax);
-        let read = self.read_lines(&mut page, time_ms, (job, target), out);
+        let read = self.read_lines(&mut page, time_ms, job, target, out);
         let read =
             read.map_err(|problem| format!("line {}: {problem}", page.line_number())).and_then(|()| match out.kept {
                 kept if kept > job.limits.samples => {
@@ -229,7 +231,8 @@ impl SeriesCache {
         &mut self,
         page: &mut Page<'_>,
         time_ms: i64,
-        rules: (&JobSettings, &Labels),
+        job: &JobSettings,
+        target: &Labels,
         out: &mut ScrapeResult,
     ) -> Result<(), String> {
         let [behind_ms, ahead_ms] = [BEHIND_MAX, AHEAD_MAX].map(millis);
@@ -256,7 +259,7 @@ impl SeriesCache {
             let expected = self.series.get(next).filter(|series| series.text_hash == hash).map(|_| next);
             let index = match expected.or_else(|| self.by_text.get(&hash).copied()) {
                 Some(index) => index,
-                None => self.add(hash, sample.series, rules, &mut out.added)?,
+                None => self.add(hash, sample.series, job, target, &mut out.added)?,
             };
             next = index + 1;
             out.scraped += 1;
@@ -269,7 +272,7 @@ impl SeriesCache {
             if series.labels.is_empty() || std::mem::replace(&mut series.sampled, self.round) == self.round {
                 continue;
             }
-            let own_time_ms = if rules.0.honors_timestamps { sample.time_ms } else { None };
+            let own_time_ms = if job.honors_timestamps { sample.time_ms } else { None };
             if own_time_ms.is_some_and(|sample_ms| !(time_ms - behind_ms..=time_ms + ahead_ms).contains(&sample_ms)) {
                 out.out_of_bounds += 1;
             } else if own_time_ms.is_none_or(|sample_ms| sample_ms > series.own_time_ms) {
@@ -302,7 +305,8 @@ impl SeriesCache {
         &mut self,
         text_hash: u64,
         text: &[u8],
-        (job, target): (&JobSettings, &Labels),
+        job: &JobSettings,
+        target: &Labels,
         added: &mut usize,
     ) -> Result<usize, String> {
         // The labels of the page and of the target are copied into a map, and from there into their encoded form.

@@ -72,12 +72,11 @@ impl Target {
         let params: Vec<(String, String)> = url.query_pairs().into_owned().collect();
         let addresses = [discovered.get("__address__").map_or("", String::as_str)];
         let has_hidden_labels = hide_in_labels(&mut labels, &addresses, &params);
-        let is_hidden = |name: &str, value: &str| {
-            is_secret_name(name)
-                || !labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets))
-        };
-        let hidden: Vec<&str> =
-            params.iter().filter(|(name, value)| is_hidden(name, value)).map(|(_, value)| &**value).collect();
+        let hidden: Vec<&str> = params
+            .iter()
+            .filter(|(name, value)| is_hidden_parameter(&labels, name, value))
+            .map(|(_, value)| &**value)
+            .collect();
         Ok(Some(Target {
             job,
             discovered: shown_labels(discovered, &hidden),
@@ -95,6 +94,11 @@ impl Target {
     pub(crate) fn identity(&self) -> String {
         format!("{:?}", (&self.job.name, self.url.as_str(), &self.labels, self.interval, self.timeout))
     }
+}
+
+/// Whether a URL parameter is named like a secret, or no label shows its value.
+fn is_hidden_parameter(labels: &Labels, name: &str, value: &str) -> bool {
+    is_secret_name(name) || !labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets))
 }
 
 /// A URL without the `hidden` values of its parameters.
@@ -128,7 +132,8 @@ fn scrape_url(labels: &Labels, job: &JobSettings) -> Result<Url, String> {
     let scheme = label("__scheme__");
     let address = label("__address__");
     let url = Url::parse(&format!("{scheme}://{address}")).ok();
-    let url = url.filter(|_| matches!(scheme, "http" | "https") && !address.contains(['/', '@', '?', '#']));
+    let is_valid = matches!(scheme, "http" | "https") && !address.contains(['/', '@', '?', '#']);
+    let url = if is_valid { url } else { None };
     let mut url = url.ok_or("the address must be HOST:PORT, and the scheme http or https")?;
     url.set_path(label("__metrics_path__"));
     // A label replaces the first value of its parameter.

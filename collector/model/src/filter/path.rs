@@ -56,7 +56,8 @@ pub fn at_key_or_path<'v>(entries: &'v Attributes, key: &str) -> Vec<&'v Value> 
 /// The ways to split a path in two, the longest first half first; none for a path of too many names.
 pub fn halves(path: &str) -> impl Iterator<Item = (&str, &str)> {
     let is_path = path.split('.').count() <= BODY_PATH_NAMES_MAX;
-    let dots = path.rmatch_indices('.').filter(move |_| is_path);
+    let searched = if is_path { path } else { "" };
+    let dots = searched.rmatch_indices('.');
     dots.filter_map(|(dot, _)| Some((path.get(..dot)?, path.get(dot + 1..)?)))
 }
 

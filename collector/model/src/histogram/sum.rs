@@ -98,16 +98,9 @@ impl NativeHistogram {
 
     /// Whether any bucket has less than that of another histogram with the same layout.
     fn has_less_than(&self, other: &NativeHistogram) -> bool {
-        let has_less = |buckets: &[Bucket], other: &[Bucket]| {
-            let mut buckets = buckets.iter().peekable();
-            other.iter().any(|other| {
-                while buckets.next_if(|bucket| bucket.index < other.index).is_some() {}
-                buckets.next_if(|bucket| bucket.index == other.index).map_or(0.0, |bucket| bucket.count) < other.count
-            })
-        };
         self.zero_count < other.zero_count
-            || has_less(&self.positive, &other.positive)
-            || has_less(&self.negative, &other.negative)
+            || has_smaller_bucket(&self.positive, &other.positive)
+            || has_smaller_bucket(&self.negative, &other.negative)
     }
 
     /// Raises the zero threshold to `threshold`, or to the end of a bucket with observations that it would cut.
@@ -138,6 +131,15 @@ impl NativeHistogram {
     }
 }
 
+/// Whether any bucket counts less than the same bucket of `other`. Both lists are sorted by index.
+fn has_smaller_bucket(buckets: &[Bucket], other: &[Bucket]) -> bool {
+    let mut buckets = buckets.iter().peekable();
+    other.iter().any(|other| {
+        while buckets.next_if(|bucket| bucket.index < other.index).is_some() {}
+        buckets.next_if(|bucket| bucket.index == other.index).map_or(0.0, |bucket| bucket.count) < other.count
+    })
+}
+
 fn add_buckets(buckets: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
     // The samples of one series mostly fill the same buckets.
     if buckets.len() == other.len() && buckets.iter().zip(other).all(|(bucket, other)| bucket.index == other.index) {
@@ -148,7 +150,7 @@ fn add_buckets(buckets: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
         return;
     }
     if other.len() <= IN_PLACE_BUCKETS_MAX && other.len() < buckets.len() {
-        for bucket in other.iter() {
+        for bucket in other {
             add_in_place(buckets, bucket.index, bucket.count * factor);
         }
         return;

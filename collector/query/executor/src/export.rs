@@ -168,7 +168,7 @@ impl Exporter<'_> {
                 ExportRow::Cells(cells?)
             }
         };
-        Ok(Some(row).filter(|_| !self.sources.is_damaged(found.source, &batch)))
+        Ok((!self.sources.is_damaged(found.source, &batch)).then_some(row))
     }
 }
 

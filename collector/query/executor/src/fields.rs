@@ -284,7 +284,7 @@ impl Table {
     }
 
     fn forget_pending(&mut self) {
-        for entry in self.found.iter_mut() {
+        for entry in &mut self.found {
             entry.pending = [0; KINDS];
         }
         self.pending_records = 0;
@@ -321,7 +321,7 @@ fn paths_into(value: &Value, before: &str, out: &mut Vec<String>) {
             }
         }
         Value::Array(values) => {
-            for value in values.iter() {
+            for value in values {
                 paths_into(value, before, out);
             }
         }

@@ -29,7 +29,7 @@ impl FilterFields {
         match filter {
             Filter::All => {}
             Filter::And(parts) | Filter::Or(parts) => {
-                for part in parts.iter() {
+                for part in parts {
                     self.collect(part);
                 }
             }

@@ -144,7 +144,6 @@ const BODIES: [&str; 12] = [
 ];
 
 fn dataset_record(position: u64, number: usize) -> Record {
-    let text = |text: &str| Value::Str(text.into());
     let whole = i64::try_from(number).unwrap_or(0);
     let byte = u8::try_from(number).unwrap_or(0);
     let resource = match number % 3 {
@@ -182,6 +181,11 @@ fn dataset_record(position: u64, number: usize) -> Record {
         stream: Arc::new(Stream { resource, scope_name: "app.logger".into(), ..Stream::default() }),
         span: None,
     }
+}
+
+/// Copies a string into a value.
+fn text(text: &str) -> Value {
+    Value::Str(text.into())
 }
 
 fn has_regex(filter: &Filter) -> bool {

@@ -108,7 +108,7 @@ impl HistogramResult {
 /// Removes from the scan the row groups whose rollups answer the filter and fit the buckets.
 fn take_rollups(scan: &mut Scan, step: TimeStep, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
     let is_one = |times: TimeRange| grid.index(times.start.0) == grid.index(times.end.0.saturating_sub(1));
-    rollups::take(scan, &[Field::Level], (&TimeSlots::from_steps(&[step]), is_one), guard)
+    rollups::take(scan, &[Field::Level], &TimeSlots::from_steps(&[step]), is_one, guard)
 }
 
 /// The counts of one worker.
@@ -238,7 +238,7 @@ impl Grid {
         let first = i128::from(range.start.0).div_euclid(width);
         let last = (i128::from(range.end.0) - 1).div_euclid(width);
         let buckets = (last - first + 1).unsigned_abs();
-        let count = usize::try_from(buckets).ok().filter(|_| buckets <= u128::from(BUCKETS_MAX));
+        let count = if buckets <= u128::from(BUCKETS_MAX) { usize::try_from(buckets).ok() } else { None };
         let count = count.ok_or(QueryError::TooManyBuckets { buckets })?;
         if step.is_even() {
             return Ok(Grid::Even { width, first, count });
@@ -297,7 +297,11 @@ impl Grid {
 
     fn empty_buckets(&self, guard: &QueryGuard) -> Result<(Vec<HistogramBucket>, Reservation), Stop> {
         let memory = guard.reserve((self.count() * size_of::<HistogramBucket>()) as u64)?;
-        let bucket = |index| HistogramBucket { start: self.moment(index), count: 0, by_level: [0; LEVEL_COUNT] };
-        Ok(((0..self.count()).map(bucket).collect(), memory))
+        Ok((
+            (0..self.count())
+                .map(|index| HistogramBucket { start: self.moment(index), count: 0, by_level: [0; LEVEL_COUNT] })
+                .collect(),
+            memory,
+        ))
     }
 }

@@ -114,13 +114,8 @@ pub fn patterns(
     shown.sort_by_cached_key(|pattern| (Reverse(pattern.all.count()), pattern.all.shape.clone()));
     shown.truncate(request.count);
     shown.shrink_to_fit();
-    // The counts of all other patterns are gone. A shape is held twice, the second time with `<_>`.
-    let bytes = |JoinedPattern { all, shapes }: &JoinedPattern| {
-        let shapes = shapes.iter().map(|(shape, _)| shape.len() * 2 + size_of::<(Box<str>, u64)>() * 2).sum::<usize>();
-        size_of::<PatternFacts>() * 2 + all.shape.len() * 4 + size_of_val(all.cells.as_slice()) * 2 + shapes
-    };
-    for memory in progress.memory.iter_mut() {
-        memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64);
+    for memory in &mut progress.memory {
+        memory.shrink_to(shown.iter().map(pattern_bytes).sum::<usize>() as u64);
     }
     result.memory.append(&mut progress.memory);
     result.patterns = shown.iter().map(facts).collect();
@@ -149,18 +144,31 @@ pub fn patterns(
     Ok(result)
 }
 
+/// Estimates the memory that a pattern needs in the result.
+///
+/// The counts of all other patterns are gone. A shape is held twice, the second time with `<_>`.
+fn pattern_bytes(pattern: &JoinedPattern) -> usize {
+    let JoinedPattern { all, shapes } = pattern;
+    let shapes = shapes.iter().map(|(shape, _)| shape.len() * 2 + size_of::<(Box<str>, u64)>() * 2).sum::<usize>();
+    size_of::<PatternFacts>() * 2 + all.shape.len() * 4 + size_of_val(all.cells.as_slice()) * 2 + shapes
+}
+
 fn facts(JoinedPattern { all, shapes }: &JoinedPattern) -> PatternFacts {
-    let shown = |shape: &str| Box::from(shape.replace(PLACEHOLDER, "<_>"));
     let listed = shapes.iter().take(if shapes.len() > 1 { PATTERN_SHAPES_MAX } else { 0 });
     PatternFacts {
-        pattern: shown(&all.shape),
-        shapes: listed.map(|(shape, count)| (shown(shape), *count)).collect(),
+        pattern: display_shape(&all.shape),
+        shapes: listed.map(|(shape, count)| (display_shape(shape), *count)).collect(),
         shape_count: shapes.len(),
         count: all.count(),
         example: "".into(),
         record: None,
         trend: Vec::new(),
     }
+}
+
+/// Writes a shape with `<_>` for each variable.
+fn display_shape(shape: &str) -> Box<str> {
+    Box::from(shape.replace(PLACEHOLDER, "<_>"))
 }
 
 /// Reads the newest record of each pattern, row group by row group.
@@ -222,7 +230,8 @@ fn add_trends(
     for (pattern, counted) in result.patterns.iter_mut().zip(shown) {
         pattern.trend = vec![0; grid.count()];
         let of_shapes = counted.shapes.iter().filter_map(|(shape, _)| by_shape.get(&**shape).copied()).flatten();
-        for cell in of_shapes.chain(counted.all.cells.iter().filter(|_| by_bucket.is_none())) {
+        let of_pattern = if by_bucket.is_none() { counted.all.cells.as_slice() } else { &[] };
+        for cell in of_shapes.chain(of_pattern) {
             if let Some(count) = pattern.trend.get_mut(cell.cell) {
                 *count += cell.count;
             }

@@ -146,7 +146,7 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
-    run(snapshot, request, (ArrivalBounds::default(), None), &mut |_, _, _| Ok(()), guard)
+    run(snapshot, request, ArrivalBounds::default(), None, &mut |_, _, _| Ok(()), guard)
 }
 
 /// Changes the groups of a `stats` after the scan.
@@ -156,7 +156,8 @@ type Regroup<'a> = dyn FnMut(&mut Stats, &QueryGuard, &mut HeldMemory<'_>) -> Re
 fn run(
     snapshot: &Snapshot,
     request: &PipelineRequest,
-    (arrived, stop): (ArrivalBounds, Option<Stop>),
+    arrived: ArrivalBounds,
+    stop: Option<Stop>,
     regroup: &mut Regroup<'_>,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
@@ -436,21 +437,23 @@ impl Run<'_> {
 }
 
 fn sides(before: u32, after: u32) -> Sides {
-    let count = |count: u32| usize::try_from(count).unwrap_or(usize::MAX);
-    Sides { before: count(before), after: count(after) }
+    Sides { before: usize::try_from(before).unwrap_or(usize::MAX), after: usize::try_from(after).unwrap_or(usize::MAX) }
 }
 
 impl PipelineState {
     /// What was charged for the rows covers this form of them.
     fn become_table(&mut self, made: PipeOutput) {
         let columns = made.columns;
-        let row = |cells: Vec<Cell>| Row {
-            position: None,
-            record: None,
-            made: columns.iter().cloned().zip(cells).collect(),
-            bytes: 0,
-        };
-        self.rows = made.rows.into_iter().map(row).collect();
+        self.rows = made
+            .rows
+            .into_iter()
+            .map(|cells: Vec<Cell>| Row {
+                position: None,
+                record: None,
+                made: columns.iter().cloned().zip(cells).collect(),
+                bytes: 0,
+            })
+            .collect();
         self.columns = Some(columns);
     }
 }

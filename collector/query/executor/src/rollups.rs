@@ -12,7 +12,7 @@
 use crate::filter_fields::all_fields_of_filter;
 use crate::scan::Scan;
 use basics::Reservation;
-use engine::{Batch, KeyLocation, Part, Rollup, RollupPiece};
+use engine::{Batch, KeyLocation, Part, Rollup};
 use filter::limits::SLICE_RECORDS;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
@@ -54,7 +54,8 @@ pub(crate) struct MatchingRows(Vec<bool>);
 pub(crate) fn take(
     scan: &mut Scan,
     fields: &[Field],
-    (slots, is_one): (&TimeSlots, impl Fn(TimeRange) -> bool),
+    slots: &TimeSlots,
+    is_one: impl Fn(TimeRange) -> bool,
     guard: &QueryGuard,
 ) -> Vec<CountedGroups> {
     let of_filter = all_fields_of_filter(scan.own_filter());
@@ -90,8 +91,6 @@ fn take_stored(
         return Vec::new();
     }
     let range = scan.range();
-    let is_within = |times: TimeRange| range.intersect(times) == times;
-    let are_one = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
     let mut taken = Vec::new();
     scan.sources.take_groups(|part, groups| {
         // The scan of the remaining records will report the stop.
@@ -109,8 +108,12 @@ fn take_stored(
         let mut numbers = Vec::new();
         if let Some(rollup) = rollup.as_ref() {
             for (number, piece) in rollup.pieces().iter().enumerate() {
-                let is_counted = piece.slots.is_some() && are_one(piece);
-                if is_counted && groups.times(piece.groups.clone()).is_some_and(is_within) {
+                let is_counted = piece.slots.as_ref().is_some_and(|slots| slots.iter().all(|slot| is_one(slot.times)));
+                if is_counted
+                    && groups
+                        .times(piece.groups.clone())
+                        .is_some_and(|times: TimeRange| range.intersect(times) == times)
+                {
                     pieces.push(number);
                     numbers.extend(piece.groups.clone());
                 }
@@ -158,8 +161,7 @@ fn part_rollup(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option
         }
     }
     // Parts without summaries counted attributes by `service.name` alone, whatever else names a service.
-    let has_summaries = || part.summaries().is_ok_and(|pieces| !pieces.is_empty());
-    if column.is_some() && (is_of_streams || !has_summaries()) {
+    if column.is_some() && (is_of_streams || !part.summaries().is_ok_and(|pieces| !pieces.is_empty())) {
         return None;
     }
     part.rollup(column).ok().filter(|rollup| rollup.is_some())

@@ -155,7 +155,8 @@ impl Scan {
         guard: &QueryGuard,
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError> {
-        self.sources.pass_counts(grouping, guard, take)
+        let (fields, slots, spans) = grouping;
+        self.sources.pass_counts(fields, slots, spans, guard, take)
     }
 
     /// Why some source could not be read, if so.

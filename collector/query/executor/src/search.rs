@@ -56,8 +56,8 @@ impl SearchResult {
         } else {
             self.records.append(&mut older.records);
         }
-        self.scanned = self.scanned + older.scanned;
-        self.matched = self.matched + older.matched;
+        self.scanned += older.scanned;
+        self.matched += older.matched;
         self.cut_short = self.cut_short.into_iter().chain(older.cut_short).min();
         self.next = older.next;
         self.work = self.work.and(older.work);
@@ -129,9 +129,10 @@ fn find_newest(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchRe
     let may_follow = newest.has_left_out() || progress.is_unfinished;
     let (found, found_memory) = newest.into_sorted(frontier);
     result.next = match (found.last(), frontier) {
-        (Some(last), _) if found.len() == limit => Some(last.position).filter(|_| may_follow),
+        (Some(last), _) if found.len() == limit => may_follow.then_some(last.position),
         (_, Some(frontier)) => Some(frontier.successor()),
-        (last, None) => last.map(|last| last.position).filter(|_| may_follow),
+        (Some(last), None) if may_follow => Some(last.position),
+        (_, None) => None,
     };
     if let Err(stop) = materialise(&scan.sources, &found, &mut result, guard) {
         stopped = Some(stop.cut_short()?);

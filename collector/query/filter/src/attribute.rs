@@ -44,7 +44,8 @@ pub(crate) fn attribute(
 
 /// Like `attribute`, on one level only.
 pub(crate) fn scoped(
-    (scope, key): (AttributeScope, &str),
+    scope: AttributeScope,
+    key: &str,
     test: &impl ValueTest,
     slice: Slice<'_>,
     candidates: RowBitmap,
@@ -223,15 +224,16 @@ fn at_path(
     let batch = slice.columns().batch();
     let start = slice.rows().start;
     let mut answered = RowBitmap::EMPTY;
-    let passed = match batch.rest().is_empty() {
-        true => RowBitmap::EMPTY,
-        false => candidates.try_retain(|row| {
+    let passed = if batch.rest().is_empty() {
+        RowBitmap::EMPTY
+    } else {
+        candidates.try_retain(|row| {
             let found = own_values_at(batch, start + row, path, guard)?;
             if !found.is_empty() {
                 answered.set(row);
             }
             any_passes(test, &found, guard)
-        })?,
+        })?
     };
     let open = candidates.and_not(answered);
     let in_stream = stream(slice, open, guard, |stream| any_passes(test, stream.values_at(path), guard))?;

@@ -116,7 +116,9 @@ impl RowBitmap {
     pub fn for_each_row(self, mut each: impl FnMut(usize)) {
         for (index, mut word) in self.words.into_iter().enumerate() {
             if word == u64::MAX {
-                (index * 64..(index + 1) * 64).for_each(&mut each);
+                for row in index * 64..(index + 1) * 64 {
+                    each(row);
+                }
                 continue;
             }
             while word != 0 {

@@ -32,12 +32,12 @@ fn open_that_pass(
     let are_few = open.count() * SPARSE_CANDIDATES < open.span().len();
     if let Some(mut page) = are_few.then(|| columns.passed_bodies(rows.clone())).flatten() {
         let mut is_whole = true;
-        let passed = open.try_retain(|row| match page.text(rows.start + row).filter(|_| is_whole) {
-            Some(text) => {
+        let passed = open.try_retain(|row| match page.text(rows.start + row) {
+            Some(text) if is_whole => {
                 guard.spend(WORK_PER_VALUE + text.len())?;
                 test.guarded_text(text, guard)
             }
-            None => {
+            _ => {
                 is_whole = false;
                 Ok(false)
             }
@@ -59,23 +59,24 @@ pub(crate) fn body(
     let columns = slice.columns();
     // For most row groups this is known without reading the kinds.
     let group = columns.batch().group();
-    let kinds = match group.is_some_and(|group| !group.has_other_messages()) {
-        true => None,
-        false => columns.body_kinds().map(|kinds| &kinds[slice.rows()]),
+    let kinds = if group.is_some_and(|group| !group.has_other_messages()) {
+        None
+    } else {
+        columns.body_kinds().map(|kinds| &kinds[slice.rows()])
     };
     let kinds = kinds.filter(|kinds| kinds.iter().any(|kind| *kind != ValueKind::Str as u8));
     let strings = match kinds {
         None => candidates,
         Some(kinds) => candidates.retain(|row| kinds[row] == ValueKind::Str as u8),
     };
-    let passed = match test.index().filter(|_| group.is_some()) {
-        Some(index) => {
+    let passed = match test.index() {
+        Some(index) if group.is_some() => {
             let known = index.messages(slice, strings, guard);
             // Texts are read only for undecided records.
             known.passed.or(open_that_pass(test, slice, known.open, guard)?)
         }
-        None if strings.is_empty() => RowBitmap::EMPTY,
-        None => texts_that_pass(test, columns.bodies(slice.rows()), slice, strings, guard)?,
+        _ if strings.is_empty() => RowBitmap::EMPTY,
+        _ => texts_that_pass(test, columns.bodies(slice.rows()), slice, strings, guard)?,
     };
     let Some(kinds) = kinds else { return Ok(passed) };
     let others = candidates.and_not(strings).retain(|row| kinds[row] != ValueKind::Empty as u8);

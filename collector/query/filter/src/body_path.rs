@@ -85,9 +85,10 @@ pub(super) fn in_body_column(
     {
         // The columns of attributes have the lower numbers.
         let decided = memo.records((opened, ATTRIBUTE_COLUMNS_MAX + column), || {
-            match test.may_be_in_variables(&|keys| lines.may_hold_words(column, keys)) {
-                true => lines.equal_to(column, test.only_texts()?),
-                false => Some(BooleanBuffer::new_unset(batch.len())),
+            if test.may_be_in_variables(&|keys| lines.may_hold_words(column, keys)) {
+                lines.equal_to(column, test.only_texts()?)
+            } else {
+                Some(BooleanBuffer::new_unset(batch.len()))
             }
         });
         if let Some(records) = decided {
@@ -224,10 +225,8 @@ impl<'p> Path<'p> {
 
     /// Looks for the value instead of the name, if only one passes and it has only one spelling.
     fn with_value_of(self, test: &'p impl ValueTest) -> Path<'p> {
-        // A bare key of logfmt is true, and numbers, lists and maps have several spellings.
-        let is_string = |text: &str| text != "true" && !text.starts_with(['[', '{']) && Number::parse(text).is_none();
         match test.only_texts() {
-            Some([text]) if is_string(text) => Path { required: memmem::Finder::new(text.as_bytes()), ..self },
+            Some([text]) if is_plain_string(text) => Path { required: memmem::Finder::new(text.as_bytes()), ..self },
             _ => self,
         }
     }
@@ -235,6 +234,13 @@ impl<'p> Path<'p> {
     fn may_be_in(&self, body: &str) -> bool {
         self.required.find(body.as_bytes()).is_some() || memchr(b'\\', body.as_bytes()).is_some()
     }
+}
+
+/// Whether a value that equals this text can only be a string.
+///
+/// A bare key of logfmt is true, and numbers, lists and maps have several spellings.
+fn is_plain_string(text: &str) -> bool {
+    text != "true" && !text.starts_with(['[', '{']) && Number::parse(text).is_none()
 }
 
 fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guard: &QueryGuard) -> Result<bool, Stop> {

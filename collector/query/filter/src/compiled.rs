@@ -182,7 +182,7 @@ impl Node {
         match self {
             Node::All | Node::Not(_) | Node::Nothing | Node::Or(_) => {}
             Node::And(parts) => {
-                for part in parts.iter() {
+                for part in parts {
                     part.required_keys(keys);
                 }
             }
@@ -193,7 +193,6 @@ impl Node {
 
 impl Condition {
     fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
-        let in_values = |keys: &[u64]| group.may_hold_value_words(keys).unwrap_or(true);
         match self {
             // Numbers are no words of the index.
             Condition::Anywhere(test) if test.number().is_some() => true,
@@ -205,17 +204,17 @@ impl Condition {
                 test.index().is_none_or(|index| index.may_be_in_messages(group, guard))
             }
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
-            Condition::Equals(field, test) if is_id(field) => in_values(test.keys()),
+            Condition::Equals(field, test) if is_id(field) => may_hold_words(group, test.keys()),
             // A string that is in one column alone has its words among those of values.
             Condition::Equals(Field::Attribute(key) | Field::Scoped(_, key), test)
                 if group.has_strings_in_column_only(key) =>
             {
-                in_values(test.keys())
+                may_hold_words(group, test.keys())
             }
             Condition::OneOf(Field::Attribute(key) | Field::Scoped(_, key), test)
                 if group.has_strings_in_column_only(key) =>
             {
-                test.keys().is_none_or(|values| values.iter().any(|keys| in_values(keys)))
+                test.keys().is_none_or(|values| values.iter().any(|keys| may_hold_words(group, keys)))
             }
             Condition::Text(Field::Attribute(key) | Field::Scoped(_, key), test)
                 if group.has_strings_in_column_only(key) =>
@@ -284,6 +283,11 @@ impl Condition {
             Condition::CompareText(of, test) => field(of, test, slice, candidates, guard),
         }
     }
+}
+
+/// Whether the group's values may hold these words. An unreadable index rules nothing out.
+fn may_hold_words(group: &StoredGroup, keys: &[u64]) -> bool {
+    group.may_hold_value_words(keys).unwrap_or(true)
 }
 
 /// True for fields that hold an id and nothing else.

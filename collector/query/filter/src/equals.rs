@@ -107,9 +107,11 @@ impl ValueTest for EqualsTest {
         guard.spend(candidates.count() * WORK_PER_VALUE)?;
         // Ids and names mostly differ at their ends.
         let last = self.text.as_bytes().last();
-        let is_equal = |text: &str| text.as_bytes().last() == last && self.text(text);
         Ok(PrefilterResult {
-            passed: candidates.retain(|row| is_equal(column.value(start + row))),
+            passed: candidates.retain(|row| {
+                let text = column.value(start + row);
+                text.as_bytes().last() == last && self.text(text)
+            }),
             open: RowBitmap::EMPTY,
         })
     }
@@ -126,7 +128,10 @@ pub(super) fn base64_part(text_form: &str) -> Option<&str> {
 
 /// The bytes that a text names in lower-case hexadecimal digits.
 pub(super) fn decode_digits(digits: &str) -> Option<Vec<u8>> {
-    hex::decode(digits).ok().filter(|_| !digits.bytes().any(|digit| digit.is_ascii_uppercase()))
+    if digits.bytes().any(|digit| digit.is_ascii_uppercase()) {
+        return None;
+    }
+    hex::decode(digits).ok()
 }
 
 #[cfg(test)]

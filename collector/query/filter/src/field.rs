@@ -42,7 +42,7 @@ pub(crate) fn field(
         Field::Record(RecordField::Name) => body(test, slice, candidates, guard),
         Field::Record(of) => record_field(*of, test, slice, candidates, guard),
         Field::Attribute(key) => attribute(key, test, slice, candidates, guard),
-        Field::Scoped(scope, key) => scoped((*scope, key), test, slice, candidates, guard),
+        Field::Scoped(scope, key) => scoped(*scope, key, test, slice, candidates, guard),
         Field::BodyPath(path) => body_path(path, test, slice, candidates, guard),
     }
 }

@@ -49,9 +49,9 @@ impl record_store::FetchWatch for QueryGuard {
 
     fn note_fetch(&self, sql: &str, rows: u64, bytes: u64) {
         let mut all = self.fetches.lock();
-        all.rows = all.rows + rows;
-        all.bytes = all.bytes + bytes;
-        all.count = all.count + 1;
+        all.rows += rows;
+        all.bytes += bytes;
+        all.count += 1;
         let is_full = all.statements.len() >= crate::limits::EXPLAINED_STATEMENTS_MAX;
         match all.statements.iter_mut().find(|(known, _)| known == sql) {
             Some((_, of_statement)) => *of_statement += rows,

@@ -56,7 +56,7 @@ fn parse_short(text: &[u8]) -> Option<Number> {
         match byte {
             b'0'..=b'9' => {
                 digits = digits * 10 + i64::from(byte - b'0');
-                divisor = divisor * 10;
+                divisor *= 10;
             }
             b'.' if divisor == 0 && index > 0 && index + 1 < text.len() => divisor = 1,
             _ => return None,

@@ -44,14 +44,15 @@ enum NumberKey {
 impl OneOfTest {
     pub(crate) fn new(values: &[Box<str>]) -> OneOfTest {
         let has = |text: &str| values.iter().any(|value| **value == *text);
-        let keys_of = |text: &str| required_word_keys(Needle { text, is_open_start: false, is_open_end: false });
-        let few = || Few {
-            texts: values.to_vec(),
-            keys: values.iter().map(|text| keys_of(text)).collect(),
-            variable_keys: OnceCell::new(),
-        };
         OneOfTest {
-            few: (values.len() <= FEW_VALUES_MAX).then(few),
+            few: (values.len() <= FEW_VALUES_MAX).then(|| Few {
+                texts: values.to_vec(),
+                keys: values
+                    .iter()
+                    .map(|text| required_word_keys(Needle { text, is_open_start: false, is_open_end: false }))
+                    .collect(),
+                variable_keys: OnceCell::new(),
+            }),
             texts: values.iter().cloned().collect(),
             numbers: values.iter().filter_map(|value| number_key(Number::parse(value)?)).collect(),
             ids: values.iter().filter_map(|value| decode_digits(value)).collect(),

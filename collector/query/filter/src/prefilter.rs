@@ -73,7 +73,6 @@ struct AsciiPiece {
 impl Prefilter {
     pub(crate) fn new(term: &str) -> Prefilter {
         let folded = text_index::fold(term);
-        let is_hangul = |character: char| matches!(character, '가'..='힣');
         let ascii =
             longest_run(&folded, |character: char| character.is_ascii_graphic() && !matches!(character, '"' | '\\'));
         let hangul = longest_run(&folded, is_hangul);
@@ -154,6 +153,11 @@ impl Prefilter {
     }
 }
 
+/// Whether the character is a precomposed Hangul syllable.
+fn is_hangul(character: char) -> bool {
+    matches!(character, '가'..='힣')
+}
+
 /// How much faster the prefilter is than the exact matcher.
 const BYTES_PER_WORK: usize = 16;
 
@@ -182,7 +186,7 @@ impl PrefilterPiece {
     /// Where the piece begins first.
     fn find(&self, bytes: &[u8]) -> Option<usize> {
         match self {
-            PrefilterPiece::Nothing => Some(0).filter(|_| !bytes.is_empty()),
+            PrefilterPiece::Nothing => (!bytes.is_empty()).then_some(0),
             PrefilterPiece::Hangul(finder) => finder.find(bytes),
             PrefilterPiece::Ascii(piece) => piece.find(bytes),
         }

@@ -96,9 +96,7 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
                 return Ok(true);
             }
             let mut row_values = row.own_values();
-            // They were all copied, also those that are not searched.
-            let bytes_of = |value: &Value| if let Value::Bytes(bytes) = value { bytes.len() } else { 0 };
-            guard.spend(row_values.iter().map(|value| WORK_PER_VALUE + bytes_of(value)).sum())?;
+            guard.spend(row_values.iter().map(|value| WORK_PER_VALUE + binary_length(value)).sum())?;
             if test.number().is_some() && row_values.iter().any(|value| has_number(value, test)) {
                 return Ok(true);
             }
@@ -117,6 +115,13 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
         Condition::CompareAmount(field, test) => any_passes(test, &row.values(field, guard)?, guard),
         Condition::CompareText(field, test) => any_passes(test, &row.values(field, guard)?, guard),
     }
+}
+
+/// Returns the length of a binary value, and 0 for any other.
+///
+/// They were all copied, also those that are not searched.
+fn binary_length(value: &Value) -> usize {
+    if let Value::Bytes(bytes) = value { bytes.len() } else { 0 }
 }
 
 fn any_passes(test: &impl ValueTest, values: &[Value], guard: &QueryGuard) -> Result<bool, Stop> {

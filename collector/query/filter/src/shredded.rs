@@ -59,8 +59,9 @@ fn with_piece(
     if let Some(known) = &searched.found {
         found.append_buffer(known);
     } else {
-        let is_text = |row| !skeletons.is_valid(row) || skeletons.value(row).is_empty();
-        found.append_buffer(&BooleanBuffer::collect_bool(records, is_text));
+        found.append_buffer(&BooleanBuffer::collect_bool(records, |row| {
+            !skeletons.is_valid(row) || skeletons.value(row).is_empty()
+        }));
         add_strings(skeletons, &prefilter, &mut found, guard)?;
     }
     for column in (0..lines.keys().len()).filter(|column| columns >> column & 1 == 1) {

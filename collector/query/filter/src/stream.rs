@@ -59,7 +59,11 @@ pub(crate) fn known_stream(
 /// How many numbers equal the first, which exists. Whole blocks are compared without a branch.
 fn run_length(numbers: &[u32]) -> usize {
     let first = numbers[0];
-    let is_equal = |block: &&[u32; 16]| block.iter().fold(0, |differences, number| differences | (number ^ first)) == 0;
-    let blocks = 16 * numbers.as_chunks::<16>().0.iter().take_while(is_equal).count();
+    let blocks = 16 * numbers.as_chunks::<16>().0.iter().take_while(|block| all_equal(first, block)).count();
     blocks + numbers[blocks..].iter().take_while(|number| **number == first).count()
+}
+
+/// Whether every number equals `first`, tested without a branch per number.
+fn all_equal(first: u32, block: &[u32; 16]) -> bool {
+    block.iter().fold(0, |differences, number| differences | (number ^ first)) == 0
 }

@@ -64,8 +64,7 @@ impl WildcardMatcher {
             }
             ends = follow(piece, &folded, &ends);
         }
-        let goes_on = |end: &usize| folded[*end..].chars().next().is_some_and(is_word);
-        ends.iter().any(|end| !self.is_bound_at_end || !goes_on(end))
+        ends.iter().any(|end| !self.is_bound_at_end || !folded[*end..].chars().next().is_some_and(is_word))
     }
 }
 

@@ -69,12 +69,11 @@ impl Bursts {
 
 /// Extends an episode of short bursts by the bursts before and after it.
 pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
-    let between = |from: usize, until: usize| grid.time(until).since(grid.time(from));
     let calm = calm_baseline(cells);
     // Group the suspicious cells into runs, across pauses that are too short to separate two bursts.
     let mut runs: Vec<Episode> = Vec::new();
     for (at, cell) in cells.iter().enumerate().filter(|(_, cell)| likelier(**cell, calm) >= LIKELIER_CELL) {
-        match runs.last_mut().filter(|run| between(run.until, at) <= PAUSE_MIN) {
+        match runs.last_mut().filter(|run| time_between(grid, run.until, at) <= PAUSE_MIN) {
             Some(run) => {
                 run.until = at + 1;
                 run.within = run.within.and(*cell);
@@ -82,31 +81,41 @@ pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid)
             None => runs.push(Episode { from: at, until: at + 1, within: *cell, likelier: 0.0 }),
         }
     }
-    // A burst may straddle two cells.
-    let is_short = |run: &Episode| run.until - run.from <= 2 || between(run.from, run.until) <= BURST_MAX;
     let mut bursts = Bursts::ONE;
     // Sustained trouble is not a burst, and is not joined with its neighbours.
-    if !runs.iter().filter(|run| run.meets(&episode)).all(is_short) {
+    if !runs.iter().filter(|run| run.meets(&episode)).all(|run| is_burst(grid, run)) {
         return (episode, bursts);
     }
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
     // A single stray failure must not extend the episode, and a run in the first cell with data has no known start.
     runs.retain(|run| {
-        run.from > begins && is_short(run) && run.within.bad > 1 && likelier(run.within, calm) >= LIKELIER_NEARBY
+        run.from > begins && is_burst(grid, run) && run.within.bad > 1 && likelier(run.within, calm) >= LIKELIER_NEARBY
     });
     // Work outwards from the episode in both directions, so that each pause is measured from the burst that was joined
     // last.
     let earlier = runs.partition_point(|run| run.from < episode.from);
     for run in runs[..earlier].iter().rev().chain(&runs[earlier..]) {
-        let pause = between(run.until, episode.from).max(between(episode.until, run.from));
+        let pause = time_between(grid, run.until, episode.from).max(time_between(grid, episode.until, run.from));
         if pause <= PAUSE_MAX {
             episode.from = episode.from.min(run.from);
             episode.until = episode.until.max(run.until);
             if pause > PAUSE_MIN {
                 // Cells round a pause down.
-                bursts = bursts.and_after(pause + between(0, 1));
+                bursts = bursts.and_after(pause + time_between(grid, 0, 1));
             }
         }
     }
     (episode, bursts)
+}
+
+/// Whether a run is short enough to count as a burst.
+///
+/// A burst may straddle two cells.
+fn is_burst(grid: Grid, run: &Episode) -> bool {
+    run.until - run.from <= 2 || time_between(grid, run.from, run.until) <= BURST_MAX
+}
+
+/// Returns the time from the start of one cell to the start of another.
+fn time_between(grid: Grid, from: usize, until: usize) -> Duration {
+    grid.time(until).since(grid.time(from))
 }

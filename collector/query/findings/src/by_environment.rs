@@ -18,7 +18,6 @@ use executor::{QueryError, QueryGuard};
 use insights::query_text::for_service;
 use insights::{Environments, compared_from, environment_queries, first_match};
 use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};
-use record_store::Snapshot;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -54,17 +53,15 @@ pub fn findings(
     let mut all = FindingsResult { compared_from: window.start, ..FindingsResult::default() };
     for environment in wanted {
         let is_primary = known.primary().is_none_or(|primary| primary == environment);
-        let is_own = |incident: &&TrackedIncident| match &incident.environment {
-            Some(candidate) => candidate == environment,
-            // This incident was opened before the environments were separated. It follows its service, or else goes to
-            // the primary environment.
-            None => match known.for_service(&incident.service).collect::<Vec<_>>()[..] {
-                [only] => only == environment,
-                _ => is_primary,
-            },
-        };
-        let mut tracked: Vec<TrackedIncident> = sources.tracked.iter().filter(is_own).cloned().collect();
-        tracked.iter_mut().flat_map(|incident| &mut incident.findings).for_each(remove_marks);
+        let mut tracked: Vec<TrackedIncident> = sources
+            .tracked
+            .iter()
+            .filter(|incident| belongs_to(&known, environment, is_primary, incident))
+            .cloned()
+            .collect();
+        for finding in tracked.iter_mut().flat_map(|incident| &mut incident.findings) {
+            remove_marks(finding);
+        }
         let [logs, spans] = [sources.logs, sources.spans].map(|snapshot| snapshot.in_environment(Some(environment)));
         let metrics = sources.metrics.map(|source| SeriesOfEnvironment {
             source,
@@ -86,6 +83,19 @@ pub fn findings(
     Ok(all)
 }
 
+/// Whether a tracked incident is checked with this environment.
+fn belongs_to(known: &Environments, environment: &Environment, is_primary: bool, incident: &TrackedIncident) -> bool {
+    match &incident.environment {
+        Some(candidate) => candidate == environment,
+        // This incident was opened before the environments were separated. It follows its service, or else goes to
+        // the primary environment.
+        None => match known.for_service(&incident.service).collect::<Vec<_>>()[..] {
+            [only] => only == environment,
+            _ => is_primary,
+        },
+    }
+}
+
 /// Whether a service without an environment has gone on in production, or in one where it began as it stopped here.
 fn has_moved(
     fault: &Fault,
@@ -94,21 +104,33 @@ fn has_moved(
     window: TimeRange,
     guard: &QueryGuard,
 ) -> bool {
-    let first_in = |environment: &Environment| {
-        [sources.logs, sources.spans]
-            .into_iter()
-            .filter_map(|snapshot| {
-                let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
-                let filter = search_lang::parse(&for_service(&fault.service), present).ok()?;
-                first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
-            })
-            .min()
-    };
     let others = known.for_service(&fault.service).filter(|other| *other.0 != *Environment::NONE);
-    others.filter_map(|other| Some((other, first_in(other)?))).any(|(other, there)| {
-        let is_successor = |here: Timestamp| here < there && fault.since <= there.saturating_add(ROLLOUT);
-        Some(other) == known.primary() || first_in(&Environment(Environment::NONE.into())).is_some_and(is_successor)
-    })
+    others.filter_map(|other| Some((other, first_seen(&fault.service, sources, window, guard, other)?))).any(
+        |(other, there)| {
+            let is_successor = |here: Timestamp| here < there && fault.since <= there.saturating_add(ROLLOUT);
+            Some(other) == known.primary()
+                || first_seen(&fault.service, sources, window, guard, &Environment(Environment::NONE.into()))
+                    .is_some_and(is_successor)
+        },
+    )
+}
+
+/// Finds the time of the service's first record or span in an environment.
+fn first_seen(
+    service: &str,
+    sources: FindingsSources<'_>,
+    window: TimeRange,
+    guard: &QueryGuard,
+    environment: &Environment,
+) -> Option<Timestamp> {
+    [sources.logs, sources.spans]
+        .into_iter()
+        .filter_map(|snapshot| {
+            let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
+            let filter = search_lang::parse(&for_service(service), present).ok()?;
+            first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
+        })
+        .min()
 }
 
 impl FindingsResult {
@@ -121,49 +143,32 @@ impl FindingsResult {
             .filter(|fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(fault))
             .map(|fault| fault.incident.clone())
             .collect();
-        let is_kept = |id: &String, until: &mut Option<Timestamp>| {
-            if ids.contains(id) {
-                until.get_or_insert(now);
-            }
-            !ids.contains(id) || tracked.iter().any(|known| known.id == *id)
-        };
-        self.incidents.retain_mut(|incident| is_kept(&incident.id, &mut incident.until));
-        self.faults.retain_mut(|fault| is_kept(&fault.incident, &mut fault.until));
-        self.patterns.retain_mut(|pattern| is_kept(&pattern.incident, &mut pattern.until));
+        self.incidents.retain_mut(|incident| end_if_listed(&ids, tracked, now, &incident.id, &mut incident.until));
+        self.faults.retain_mut(|fault| end_if_listed(&ids, tracked, now, &fault.incident, &mut fault.until));
+        self.patterns.retain_mut(|pattern| end_if_listed(&ids, tracked, now, &pattern.incident, &mut pattern.until));
     }
 
     /// Adds the environment to the ids and the queries. Tracked incidents keep their ids.
     fn mark(&mut self, environment: &Environment, condition: &str, tracked: &[TrackedIncident]) {
-        let mark = |id: &mut String| id.push_str(&format!("{ID_MARK}{}", environment.0));
-        let mark_incident = |id: &mut String| {
-            if tracked.iter().all(|known| known.id != *id) {
-                id.push_str(&format!("-{}", environment.0));
-            }
-        };
-        let limit = |query: &mut String| {
-            if !query.is_empty() {
-                query.push_str(&format!(" {condition}"));
-            }
-        };
         for incident in &mut self.incidents {
-            mark_incident(&mut incident.id);
-            mark(&mut incident.finding);
+            mark_incident(environment, tracked, &mut incident.id);
+            mark_finding(environment, &mut incident.finding);
             incident.environment = Some(environment.clone());
         }
         for fault in &mut self.faults {
-            mark_incident(&mut fault.incident);
-            mark(&mut fault.id);
+            mark_incident(environment, tracked, &mut fault.incident);
+            mark_finding(environment, &mut fault.id);
             for record_query in fault.record_queries() {
-                limit(record_query);
+                append_condition(condition, record_query);
             }
         }
         for pattern in &mut self.patterns {
-            mark_incident(&mut pattern.incident);
-            mark(&mut pattern.id);
-            limit(&mut pattern.query);
+            mark_incident(environment, tracked, &mut pattern.incident);
+            mark_finding(environment, &mut pattern.id);
+            append_condition(condition, &mut pattern.query);
         }
-        for release in self.releases.iter_mut() {
-            limit(&mut release.query);
+        for release in &mut self.releases {
+            append_condition(condition, &mut release.query);
         }
     }
 
@@ -187,6 +192,40 @@ impl FindingsResult {
         self.cut_short = self.cut_short.into_iter().chain(other.cut_short).min();
         self.work = self.work.and(other.work);
     }
+}
+
+/// Narrows a query; an empty query stays empty.
+fn append_condition(condition: &str, query: &mut String) {
+    if !query.is_empty() {
+        query.push_str(&format!(" {condition}"));
+    }
+}
+
+/// Appends the environment to an incident's id, unless that id is already tracked.
+fn mark_incident(environment: &Environment, tracked: &[TrackedIncident], id: &mut String) {
+    if tracked.iter().all(|known| known.id != *id) {
+        id.push_str(&format!("-{}", environment.0));
+    }
+}
+
+/// Appends the environment to a finding's id.
+fn mark_finding(environment: &Environment, id: &mut String) {
+    id.push_str(&format!("{ID_MARK}{}", environment.0));
+}
+
+/// Sets `until` if `id` is among `ids`, and returns whether to keep the entry: an ended one stays only if tracked.
+fn end_if_listed(
+    ids: &[String],
+    tracked: &[TrackedIncident],
+    now: Timestamp,
+    id: &str,
+    until: &mut Option<Timestamp>,
+) -> bool {
+    if !ids.iter().any(|listed| listed == id) {
+        return true;
+    }
+    until.get_or_insert(now);
+    tracked.iter().any(|known| known.id == id)
 }
 
 /// The id of a finding without its environment, which it gets or loses as other environments come and go.

@@ -7,7 +7,6 @@ use crate::context::FindingsContext;
 use crate::episodes::{Cell, Episode, LIKELIER, episodes, rise, shift, shifted, sum};
 use crate::operations::{Example, Operation, TimeSeries, TimeSeriesSet, rounded_up, slow_from};
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
-use model::TimeRange;
 use record_store::traffic::{duration_step, nanos_of_step};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -128,13 +127,16 @@ impl Search<'_> {
         if found.is_empty() {
             let shifted =
                 shift(cells.to_vec(), self.context.range_from(), DOUBLED_SHARE_MIN, self.context.likelier_min);
-            let lasts = |times: TimeRange| times.end.since(times.start) >= MARGIN_LASTS;
             let shifted = shifted.filter(|(episode, before)| {
-                has_doubled(episode.within, *before) && lasts(self.context.times(*episode))
+                if !has_doubled(episode.within, *before) {
+                    return false;
+                }
+                let times = self.context.times(*episode);
+                times.end.since(times.start) >= MARGIN_LASTS
             });
             found.extend(shifted.map(|(episode, _)| episode));
         }
-        for episode in found.iter() {
+        for episode in &found {
             _ = self.add(operation, series, *episode, Trouble::Failure);
         }
         // A smaller rise outside those episodes may be the fault of one tenant or instance.
@@ -188,17 +190,16 @@ impl Search<'_> {
         let cells = time_series.slower_than(slow);
         // Few very slow spans may hide among many slightly slow ones. They are counted from half that duration, which cannot cut
         // through them.
-        let tails = SLOWER
-            .into_iter()
-            .filter(|_| cells.iter().any(|cell| cell.bad > 0))
-            .map(|times| slow.saturating_mul(times));
+        let has_slow_spans = cells.iter().any(|cell| cell.bad > 0);
+        let factors: &[_] = if has_slow_spans { &SLOWER } else { &[] };
+        let tails = factors.iter().map(|times| slow.saturating_mul(*times));
         let mut series: Vec<(i64, Vec<Cell>)> =
             tails.map(|slower| (rounded_up(slower / 2), time_series.slower_than(slower))).collect();
         series.insert(0, (slow, cells));
         for (slow, cells) in &series {
             if found.is_empty() {
                 found = self.episodes(cells, SLOW_SHARE_MIN);
-                for episode in found.iter() {
+                for episode in &found {
                     _ = self.add(operation, time_series, *episode, Trouble::Delay(*slow));
                 }
             }
@@ -226,11 +227,10 @@ impl Search<'_> {
     /// An episode in which the median or the 90th percentile is beyond the gate's margin, with the duration that shows it,
     /// and whether it is brief.
     fn at_margin(&self, series: &TimeSeries, usual: [i64; 2]) -> Option<(i64, Episode, bool)> {
-        let beyond =
-            |usual: i64, factor: f64| (usual as f64 * factor).max(usual.saturating_add(SLOWER_NANOS_MIN) as f64);
         let margins = usual.into_iter().zip(SLOWER_MARGINS).zip([50, 90]);
         let found = margins.filter_map(|((usual, (share, factor)), percent)| {
-            let slow = nanos_of_step(duration_step(crate::episodes::whole(beyond(usual, factor)).cast_signed()));
+            let slow =
+                nanos_of_step(duration_step(crate::episodes::whole(slow_threshold(usual, factor)).cast_signed()));
             let share_min = (2.0 * (1.0 - share)).min(0.5);
             let (episode, _) =
                 shift(series.slower_than(slow), self.context.range_from(), share_min, self.context.likelier_min)?;
@@ -248,11 +248,16 @@ impl Search<'_> {
             let times = self.context.times(episode);
             let length = times.end.since(times.start);
             let is_brief = length < MARGIN_LASTS * if during - before < FELT_NANOS { 2 } else { 1 };
-            (length >= REPEATS_LAST && during as f64 >= beyond(before, factor) * (1.0 - INTERPOLATION_ERROR))
+            (length >= REPEATS_LAST && during as f64 >= slow_threshold(before, factor) * (1.0 - INTERPOLATION_ERROR))
                 .then_some((rounded_up(slow), episode, is_brief))
         });
         found.min_by_key(|(.., is_brief)| *is_brief)
     }
+}
+
+/// Returns the duration that exceeds the usual one both by `factor` and by the absolute minimum.
+fn slow_threshold(usual: i64, factor: f64) -> f64 {
+    (usual as f64 * factor).max(usual.saturating_add(SLOWER_NANOS_MIN) as f64)
 }
 
 /// Whether work that failed often before clearly fails twice as often. That is the gate's margin.

@@ -110,7 +110,8 @@ impl<'a> FindingsContext<'a> {
     pub(crate) fn goes_on(
         &self,
         episode: Episode,
-        (first, last): (Timestamp, Timestamp),
+        first: Timestamp,
+        last: Timestamp,
         count: u64,
         bursts: Bursts,
     ) -> bool {

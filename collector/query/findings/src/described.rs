@@ -34,7 +34,7 @@ pub(crate) fn measure_episode(
     over: TimeRange,
 ) -> Result<Option<(Fault, Measurements)>, QueryError> {
     let fault = draft.fault(evidence.time_series, query_text, Timestamp::MIN);
-    measure_within(context, evidence, fault, (draft.episode, draft.bursts), over)
+    measure_within(context, evidence, fault, draft.episode, draft.bursts, over)
 }
 
 /// Like [`measure_episode`], for any fault whose query finds its bad spans. It gets its times.
@@ -42,7 +42,8 @@ pub(crate) fn measure_within(
     context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     fault: Fault,
-    (episode, bursts): (Episode, Bursts),
+    episode: Episode,
+    bursts: Bursts,
     over: TimeRange,
 ) -> Result<Option<(Fault, Measurements)>, QueryError> {
     let times = context.times(episode);
@@ -62,11 +63,11 @@ pub(crate) fn measure_within(
         let part = context.times(Episode { from, until: (from + cells).min(episode.until), ..episode });
         let Some((_, times)) = count_matches(context, evidence.spans, &fault.query, part)? else { return Ok(None) };
         first.extend(times);
-        from = from + cells;
-        cells = cells * 2;
+        from += cells;
+        cells *= 2;
     }
     let since = without_strays(&first, last, episode.within.bad).unwrap_or(last);
-    let goes_on = context.goes_on(episode, (since, last), episode.within.bad, bursts);
+    let goes_on = context.goes_on(episode, since, last, episode.within.bad, bursts);
     let fault = Fault { since, until: if !goes_on { Some(last) } else { None }, ..fault };
     let during = fault.times(context.window());
     let measured = measure(context, evidence, &fault, during, TimeRange { end: over.end.max(during.end), ..over })?;
@@ -109,7 +110,7 @@ pub(crate) fn described(
                 sample(context, Evidence { searched: Duration::MAX, ..evidence }, &query_text, later, 1)?.is_empty()
             }
         };
-        if is_unseen || context.goes_on(draft.episode, (fault.since, last), measured.during.cell().bad, bursts) {
+        if is_unseen || context.goes_on(draft.episode, fault.since, last, measured.during.cell().bad, bursts) {
             fault.until = None;
             let Some(whole) = extended(context, evidence, &fault, measured)? else { return Ok(None) };
             measured = whole;

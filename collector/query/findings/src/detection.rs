@@ -3,7 +3,6 @@
 //! Start at [`check`].
 
 use crate::context::{FindingsContext, READ_RECORDS_MAX};
-use crate::episodes::Episode;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault};
 use crate::finding::Finding;
@@ -112,13 +111,8 @@ fn detect(
     let open = sources.tracked.iter().flat_map(|incident| &incident.findings).filter_map(Finding::fault);
     let open: Vec<&Fault> = open.filter(|fault| fault.since < context.window().start).collect();
     let is_known = |operation: &Operation| {
-        let is_hit = |fault: &&Fault| {
-            let is_named = fault.operations.is_empty() || fault.operations.contains(&operation.name);
-            (*fault.reporter() == *operation.service && (is_named || fault.called.is_some()))
-                || fault.passed_on_by.contains(&operation.service)
-        };
         candidates.iter().any(|candidate| !candidate.is_faint && candidate.operations.contains(operation))
-            || open.iter().any(is_hit)
+            || open.iter().any(|fault| affects(operation, fault))
     };
     for lasting in earlier::lasting(context, sources, evidence, &is_known)? {
         let is_new = found.iter().all(|known| !known.finding.is_same_as(&lasting.finding));
@@ -148,6 +142,13 @@ fn detect(
     Ok(found)
 }
 
+/// Whether the fault is in this operation, or is passed on by its service.
+fn affects(operation: &Operation, fault: &Fault) -> bool {
+    let is_named = fault.operations.is_empty() || fault.operations.contains(&operation.name);
+    (*fault.reporter() == *operation.service && (is_named || fault.called.is_some()))
+        || fault.passed_on_by.contains(&operation.service)
+}
+
 /// Gives an id to each finding that has none. Of different faults in one place, the later ones are told apart by their work.
 pub(crate) fn name(found: &mut [RelatedFinding]) {
     // Tracked findings come first and then the oldest, so a later fault never takes the id of an earlier one. An id
@@ -165,7 +166,7 @@ pub(crate) fn name(found: &mut [RelatedFinding]) {
                     .iter()
                     .any(|other| other.finding.id() == fault.location() && !other.finding.is_same_as(&related.finding));
                 let exception = fault.detail(DetailKind::Exception).and_then(|detail| detail.names.first());
-                let work = exception.or(fault.operations.first().filter(|_| is_taken));
+                let work = if is_taken { exception.or(fault.operations.first()) } else { exception };
                 fault.location() + &work.map_or_else(String::new, |work| format!(":{work}"))
             }
         };

@@ -65,27 +65,27 @@ pub(crate) fn merged(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
 /// Leaves out the requests that fail more only because they pass on another fault. A few of their traces still lead to themselves,
 /// as they always did.
 pub(crate) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
-    let is_echo = |draft: &Draft| {
-        let is_passed_on = |other: &Draft| {
+    drafts.iter().filter(|draft| !is_echo(drafts, draft)).cloned().collect()
+}
+
+/// Whether the draft only passes on the failures of another one.
+fn is_echo(drafts: &[Draft], draft: &Draft) -> bool {
+    draft.has_failures
+        && draft.first().is_request()
+        && draft.caller.is_none()
+        && draft.refusal.is_none()
+        && !draft.fails_by_itself
+        && drafts.iter().any(|other: &Draft| {
             other.has_failures
                 && other.episode.meets(&draft.episode)
                 && other.passed_on_by.contains(&draft.service)
                 && !draft.passed_on_by.contains(&other.service)
-        };
-        draft.has_failures
-            && draft.first().is_request()
-            && draft.caller.is_none()
-            && draft.refusal.is_none()
-            && !draft.fails_by_itself
-            && drafts.iter().any(is_passed_on)
-    };
-    drafts.iter().filter(|draft| !is_echo(draft)).cloned().collect()
+        })
 }
 
 /// Blames slow calls on the service that they have in common. A service without CPU, or with a slow network, sees all its
 /// callees as slow, although their own spans are as fast as before.
 pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
-    let is_slow_call = |draft: &Draft| !draft.has_failures && draft.first().is_outgoing() && draft.detail.is_none();
     let callers: BTreeSet<Box<str>> =
         drafts.iter().filter(|draft| is_slow_call(draft)).map(|draft| draft.reporter().into()).collect();
     let mut by_callees: BTreeMap<(usize, Box<str>), Draft> = BTreeMap::new();
@@ -125,6 +125,11 @@ pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
         }
     }
     drafts
+}
+
+/// Whether the draft is about outgoing calls that are slow for no known reason.
+fn is_slow_call(draft: &Draft) -> bool {
+    !draft.has_failures && draft.first().is_outgoing() && draft.detail.is_none()
 }
 
 impl Draft {
@@ -170,7 +175,17 @@ impl Draft {
 
     /// Whether a span with this outcome and duration is bad.
     fn is_bad(&self, is_failed: bool, nanos: i64) -> bool {
-        self.slow_nanos.filter(|_| !self.has_failures).map_or(is_failed, |slow| nanos >= slow)
+        self.delay_threshold().map_or(is_failed, |slow| nanos >= slow)
+    }
+
+    /// Returns the duration from which a span is bad, unless the draft is about failures.
+    fn delay_threshold(&self) -> Option<i64> {
+        if self.has_failures { None } else { self.slow_nanos }
+    }
+
+    /// Whether the draft is about repeated calls.
+    pub(crate) fn has_repeats(&self) -> bool {
+        self.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats)
     }
 
     pub(crate) fn is_bad_record(&self, record: &Record) -> bool {
@@ -179,7 +194,7 @@ impl Draft {
 
     /// The queries for the bad and the good spans among those of a query.
     pub(crate) fn bad_and_good(&self, query_text: &str) -> (String, String) {
-        match self.slow_nanos.filter(|_| !self.has_failures).map(Amount::from_nanos) {
+        match self.delay_threshold().map(Amount::from_nanos) {
             Some(slow) => (format!("{query_text} duration>={slow}"), format!("{query_text} duration<{slow}")),
             None => (format!("{query_text} status:error"), format!("{query_text} NOT status:error")),
         }
@@ -217,38 +232,29 @@ impl Draft {
     /// Extends the episode by earlier and later bursts of its operation.
     pub(crate) fn add_recurrences(&mut self, time_series: &TimeSeriesSet, grid: Grid) {
         let Some(series) = self.operations.iter().find_map(|operation| time_series.get(operation)) else { return };
-        let cells = self
-            .slow_nanos
-            .filter(|_| !self.has_failures)
-            .map_or_else(|| series.failures(), |slow| series.slower_than(slow));
+        let cells = self.delay_threshold().map_or_else(|| series.failures(), |slow| series.slower_than(slow));
         let cells: Vec<_> = cells.into_iter().map(|cell| cell.divided_by(self.per_trace)).collect();
         (self.episode, self.bursts) = with_recurrences(self.episode, &cells, grid);
         self.earliest = self.earliest.min(self.episode.from);
     }
 
     pub(crate) fn begins_with(&self, other: &Draft, grid: Grid) -> bool {
-        let is_by = |draft: &Draft, other: &Draft| {
-            draft.earliest <= other.episode.from + 1
-                || grid.time(draft.earliest).since(grid.time(other.episode.from)) <= TOGETHER
-        };
-        self.episode.meets(&other.episode) && is_by(self, other) && is_by(other, self)
+        self.episode.meets(&other.episode) && begins_by(grid, self, other) && begins_by(grid, other, self)
     }
 
     /// Trouble that begins later in other operations, or of another kind, has another cause.
     pub(crate) fn is_same_trouble(&self, other: &Draft, grid: Grid) -> bool {
-        let is_named = |operation: &Operation| {
-            self.operations
-                .iter()
-                .any(|own_operation| own_operation.name == operation.name || own_operation.proxy != operation.proxy)
-        };
-        let is_part = other.has_failures == self.has_failures && other.operations.iter().all(is_named);
+        let is_part = other.has_failures == self.has_failures
+            && other.operations.iter().all(|operation: &Operation| {
+                self.operations
+                    .iter()
+                    .any(|own_operation| own_operation.name == operation.name || own_operation.proxy != operation.proxy)
+            });
         self.is_of_one_position(other)
             && (self.begins_with(other, grid) || (is_part && self.episode.meets(&other.episode)))
     }
 
     pub(crate) fn is_of_one_position(&self, other: &Draft) -> bool {
-        let caller_of = |draft: &Draft| draft.caller.as_ref().map(|caller| caller.name.clone());
-        let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
         let operation = self.first();
         let others = other.first();
         // The failures of one route say nothing about the delay of another.
@@ -259,17 +265,15 @@ impl Draft {
             && self.called == other.called
             // A proxy's span for a call may be a server span.
             && (operation.kind == others.kind || (self.caller.is_some() && operation.proxy.or(others.proxy).is_some()))
-            && caller_of(self) == caller_of(other)
-            && (repeats(self) == repeats(other) || !self.operations.is_disjoint(&other.operations))
+&& self.caller.as_ref().map(|caller| &caller.name) == other.caller.as_ref().map(|caller| &caller.name)
+            && (self.has_repeats() == other.has_repeats() || !self.operations.is_disjoint(&other.operations))
             && is_related
     }
 
     pub(crate) fn absorb(&mut self, mut other: Draft) {
         // Where a service and its proxy report the same work, only one of them is counted. The proxy knows more about
         // calls, and the service about its requests.
-        let source = |draft: &Draft| (draft.first().proxy, draft.first().kind);
-        let is_other_source = source(self) != source(&other);
-        let is_best_source = |draft: &Draft| draft.first().proxy.is_some() == draft.caller.is_some();
+        let is_other_source = self.first().proxy != other.first().proxy || self.first().kind != other.first().kind;
         let are_apart = !self.has_failures
             && !other.has_failures
             && self.operations.is_disjoint(&other.operations)
@@ -320,4 +324,15 @@ impl Draft {
             self.episode.likelier = self.episode.likelier.max(other.episode.likelier);
         }
     }
+}
+
+/// Whether the preferred source reports the draft: a proxy if it has a caller, else the service itself.
+fn is_best_source(draft: &Draft) -> bool {
+    draft.first().proxy.is_some() == draft.caller.is_some()
+}
+
+/// Whether `draft` may have begun before `other`, or only just after it.
+fn begins_by(grid: Grid, draft: &Draft, other: &Draft) -> bool {
+    draft.earliest <= other.episode.from + 1
+        || grid.time(draft.earliest).since(grid.time(other.episode.from)) <= TOGETHER
 }

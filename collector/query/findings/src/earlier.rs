@@ -56,16 +56,10 @@ pub(crate) fn lasting(
     // range.
     let last = context.grid.last_cell() + 1;
     let recent = (last - last.div_ceil(4)).max(context.range_from().min(last - 1))..last;
-    let is_worse = |now: &TimeSeries, then: &TimeSeries| {
-        let failed = sum(&now.failures()[recent.clone()]);
-        let median = |series: &TimeSeries, cells| series.percentile(cells, 50).filter(|(_, spans)| *spans >= SPANS_MIN);
-        let is_slower = median(now, recent.clone()).zip(median(then, 0..CELLS)).is_some_and(|((now, _), (then, _))| {
-            now as f64 >= then as f64 * SLOWER_MARGINS[0].1 && now - then >= SLOWER_NANOS_MIN
-        });
-        is_slower || (failed.share() >= FAILED_SHARE_MIN && is_clear(failed, sum(&then.failures())))
-    };
-    let worse =
-        then.all.iter().filter(|(operation, then)| present.all.get(operation).is_some_and(|now| is_worse(now, then)));
+    let worse = then
+        .all
+        .iter()
+        .filter(|(operation, then)| present.all.get(operation).is_some_and(|now| is_worse(&recent, now, then)));
     let worse: BTreeSet<&Operation> =
         worse.map(|(operation, _)| operation).filter(|operation| !is_known(operation)).collect();
     if worse.is_empty() {
@@ -86,4 +80,18 @@ pub(crate) fn lasting(
         // The traces of another sample cannot be compared with those of the other findings.
         Ok(found.into_iter().map(|related| related.finding.into()).collect())
     })
+}
+
+/// Whether the recent cells of `now` are clearly slower, or fail more often, than `then`.
+fn is_worse(recent: &std::ops::Range<usize>, now: &TimeSeries, then: &TimeSeries) -> bool {
+    let failed = sum(&now.failures()[recent.clone()]);
+    let is_slower = reliable_median(now, recent.clone()).zip(reliable_median(then, 0..CELLS)).is_some_and(
+        |((now, _), (then, _))| now as f64 >= then as f64 * SLOWER_MARGINS[0].1 && now - then >= SLOWER_NANOS_MIN,
+    );
+    is_slower || (failed.share() >= FAILED_SHARE_MIN && is_clear(failed, sum(&then.failures())))
+}
+
+/// Returns the median duration and the span count, if there are enough spans.
+fn reliable_median(series: &TimeSeries, cells: std::ops::Range<usize>) -> Option<(i64, u64)> {
+    series.percentile(cells, 50).filter(|(_, spans)| *spans >= SPANS_MIN)
 }

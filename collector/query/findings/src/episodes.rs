@@ -60,19 +60,25 @@ impl Episode {
     fn widen(&mut self, cells: &[Cell], calm: &[Cell]) {
         let total = sum(cells);
         let calm_total = sum(calm);
-        let is_worse = |cell: Cell, rest: Cell| cell.bad > 0 && cell.share() >= TIMES_MORE_BESIDE * rest.share();
         let belongs = |at: usize, within: Cell| {
             let others = calm_total.without(calm[at]);
-            is_worse(cells[at], total.without(within.and(cells[at])))
-                || (is_worse(calm[at], others) && likelier(calm[at], others) >= LIKELIER_CONFIRMING)
+            stands_out(cells[at], total.without(within.and(cells[at])))
+                || (stands_out(calm[at], others) && likelier(calm[at], others) >= LIKELIER_CONFIRMING)
         };
         if self.from > 0 && belongs(self.from - 1, self.within) {
-            (self.from, self.within) = (self.from - 1, self.within.and(cells[self.from - 1]));
+            self.from -= 1;
+            self.within = self.within.and(cells[self.from]);
         }
         if self.until < cells.len() && belongs(self.until, self.within) {
-            (self.until, self.within) = (self.until + 1, self.within.and(cells[self.until]));
+            self.within = self.within.and(cells[self.until]);
+            self.until += 1;
         }
     }
+}
+
+/// Whether a cell beside an episode has a clearly higher bad share than the rest.
+fn stands_out(cell: Cell, rest: Cell) -> bool {
+    cell.bad > 0 && cell.share() >= TIMES_MORE_BESIDE * rest.share()
 }
 
 /// The episodes that reach into the range, which begins with cell `range_from`, the earliest first. One that was
@@ -94,7 +100,7 @@ pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
     });
     // Widening comes before the test of the start: an episode that then reaches the first cell with data has no
     // baseline.
-    for episode in found.iter_mut() {
+    for episode in &mut found {
         episode.widen(cells, &calm);
     }
     found.retain(|episode| episode.from > begins && episode.until > range_from);
@@ -110,28 +116,31 @@ pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
 /// This runs several times for every operation, so it does not try every stretch. It finds the one with the greatest
 /// excess over a share, and repeats that with the share that best separates this stretch from the rest.
 pub(crate) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, least: f64) -> Option<Episode> {
-    for episode in known.iter() {
+    for episode in known {
         cells[episode.from..episode.until].fill(Cell::default());
     }
     let total = Some(sum(&cells)).filter(|total| total.bad >= RISE_BAD_MIN)?;
-    // Half an event stands in for none.
-    let times_more = |within: Cell| {
-        let without = total.without(within);
-        within.share() * without.all as f64 / (without.bad as f64).max(0.5)
-    };
     let mut found = greatest_excess(&cells, total.share())?;
     // The next threshold is the logarithmic mean of the shares inside and outside. A cell above it is likelier under
     // the higher share than under the lower one.
     for _ in 0..3 {
-        let times = Some(times_more(found.within)).filter(|times| *times > 1.0)?;
+        let times = Some(share_ratio(total, found.within)).filter(|times| *times > 1.0)?;
         found = greatest_excess(&cells, found.within.share() * (1.0 - 1.0 / times) / times.ln())?;
     }
     let likelier = log_ratio(found.within, total.without(found.within));
-    let times = times_more(found.within);
+    let times = share_ratio(total, found.within);
     let begins = cells.iter().position(|cell| cell.all > 0)?;
     let is_rise = found.within.bad >= RISE_BAD_MIN && times >= RISE_TIMES_MORE && likelier >= least;
     (is_rise && found.from > begins && found.until > range_from)
         .then(|| Episode { likelier: likelier.min(RISE_LIKELIER_MAX) * times.ln(), ..found })
+}
+
+/// Divides the bad share of `within` by that of the rest of `total`.
+///
+/// Half an event stands in for none.
+fn share_ratio(total: Cell, within: Cell) -> f64 {
+    let without = total.without(within);
+    within.share() * without.all as f64 / (without.bad as f64).max(0.5)
 }
 
 /// The clearest stretch of the range in which at least `share_min` is bad, with the counts of the calm cells before it.
@@ -171,7 +180,7 @@ fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
         // the required minimum or above, so that slightly raised cells do not dilute the stretch.
         let of_bad = (high / low).ln();
         let of_good = ((1.0 - low) / (1.0 - high)).ln();
-        let border = Some(of_good / (of_bad + of_good)).filter(|_| high > low)?;
+        let border = (high > low).then_some(of_good / (of_bad + of_good))?;
         found = greatest_excess(cells, border.max(share_min * 0.9))?;
     }
     let likelier = shifted(found.within, total.without(found.within));

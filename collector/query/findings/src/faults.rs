@@ -14,7 +14,7 @@ use crate::episodes::{
     BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
 };
 use crate::evidence::Evidence;
-use crate::fault::{CallTarget, Caller, DetailKind, Fault, FaultKind};
+use crate::fault::{CallTarget, Caller, Fault, FaultKind};
 use crate::incidents::RelatedFinding;
 use crate::observations::observations;
 use crate::operations::{Example, Operation, TimeSeries, rounded_up, spread};
@@ -83,7 +83,7 @@ pub(crate) fn faults(
     // that hit one route stay apart (decision 0030). The longer episodes may then overlap, and are merged again.
     let mut drafts =
         merged(clear.into_iter().flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
-    for draft in drafts.iter_mut() {
+    for draft in &mut drafts {
         draft.add_recurrences(evidence.time_series, grid);
     }
     let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
@@ -122,12 +122,12 @@ pub(crate) fn faults(
 
 /// Whether another fault is about the same value at the same time, here or in a service that waited.
 fn explains(known: &Fault, other: &Fault) -> bool {
-    let value = |fault: &Fault| fault.only.as_ref().map(|only| (only.field.clone(), only.value.clone()));
-    let begins_before_end = |fault: &Fault, other: &Fault| other.until.is_none_or(|until| fault.since <= until);
-    (known.kind, value(known)) == (other.kind, value(other))
+    known.kind == other.kind
+        && known.only.as_ref().map(|only| (&only.field, &only.value))
+            == other.only.as_ref().map(|only| (&only.field, &only.value))
         && (known.service == other.service || known.passed_on_by.contains(&other.service))
-        && begins_before_end(known, other)
-        && begins_before_end(other, known)
+        && other.until.is_none_or(|until| known.since <= until)
+        && known.until.is_none_or(|until| other.since <= until)
 }
 
 /// Counts exactly what a draft stands for. Returns its fault, unless the faults of single values say it better, and those.
@@ -291,15 +291,11 @@ fn followed(context: &FindingsContext<'_>, evidence: Evidence<'_>, candidate: &C
             None => drafts.push((draft, 1)),
         }
     }
-    // Now and then a breaker lets a call through, so that few of the traces may show it.
-    let is_refused =
-        |draft: &Draft| draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
     let most = drafts.iter().map(|(_, count)| *count).max().unwrap_or(0);
     // An origin needs a third of the traces, and more than half as many as the leading origin.
     drafts.retain(|(draft, count)| (count * 3 >= bad.len() && count * 2 > most) || is_refused(draft));
     // A brief delay may be noise, unless its traces show a repeated call as the reason.
-    let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
-    drafts.retain(|(draft, _)| !candidate.is_brief || repeats(draft));
+    drafts.retain(|(draft, _)| !candidate.is_brief || draft.has_repeats());
     let mut drafts: Vec<Draft> = drafts.into_iter().map(|(draft, _)| draft).collect();
     for draft in drafts.iter_mut().filter(|draft| draft.is_own) {
         // Few traces cannot show all the operations that fail together.
@@ -307,6 +303,13 @@ fn followed(context: &FindingsContext<'_>, evidence: Evidence<'_>, candidate: &C
         draft.fails_by_itself = draft.has_failures && candidate.fails_by_itself(evidence, &bad);
     }
     drafts
+}
+
+/// Whether the draft or its caller records a refusal.
+///
+/// Now and then a breaker lets a call through, so that few of the traces may show it.
+fn is_refused(draft: &Draft) -> bool {
+    draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused)
 }
 
 /// Follows the traces of one candidate.
@@ -329,18 +332,13 @@ impl Follower<'_> {
             Trouble::Failure => self.for_failure(bad),
             Trouble::Delay(_) => time_spent::origin(&self.usual, bad)?,
         };
-        let of_span = |span: usize| Draft {
-            slow_nanos: self.threshold(span),
-            passed_on_by: passed_on_by(sample, span, trouble),
-            ..self.draft(sample.operation(span))
-        };
         let operation = sample.operation(span);
         let is_failure = trouble == Trouble::Failure;
         let mut draft = Draft {
-            refusal: origin::refusal(sample, span).filter(|_| is_failure).map(|(reason, _)| reason),
-            requests: requests_above(sample, span, trouble).into_iter().map(of_span).collect(),
+            refusal: if is_failure { origin::refusal(sample, span).map(|(reason, _)| reason) } else { None },
+            requests: requests_above(sample, span, trouble).into_iter().map(|span| self.draft_for_span(span)).collect(),
             detail,
-            ..of_span(span)
+            ..self.draft_for_span(span)
         };
         match callee.filter(|callee| *callee != operation.service) {
             // The trouble is between two services. The callee is blamed, but only the caller's spans can be counted.
@@ -353,7 +351,7 @@ impl Follower<'_> {
             None if operation.is_request() && operation.proxy.is_none() => {}
             // Any other call is named by the service that answered it, or else by the peer that its span names.
             None => {
-                let answering = sample.answers(span).pop().filter(|_| operation.is_outgoing());
+                let answering = if operation.is_outgoing() { sample.answers(span).pop() } else { None };
                 let answering = answering.map(|response| CallTarget {
                     name: sample.operation(response).service.clone(),
                     kind: NodeKind::Service,
@@ -366,27 +364,48 @@ impl Follower<'_> {
         Some(draft)
     }
 
+    /// Starts a draft for a span's operation, with its threshold and the services that pass the trouble on.
+    fn draft_for_span(&self, span: usize) -> Draft {
+        Draft {
+            slow_nanos: self.threshold(span),
+            passed_on_by: passed_on_by(self.evidence.sample, span, self.candidate.trouble),
+            ..self.draft(self.evidence.sample.operation(span))
+        }
+    }
+
     fn for_failure(&self, bad: usize) -> Origin {
-        let Evidence { sample, time_series, .. } = self.evidence;
-        let is_unusual = |operation: &Operation| {
-            let mut known = self.unusual.borrow_mut();
-            *known.entry(operation.clone()).or_insert_with(|| self.candidate.is_unusual(time_series.get(operation)))
-        };
-        let span = origin::find_failure_origin(sample, bad, &is_unusual);
+        let sample = self.evidence.sample;
+        let span = origin::find_failure_origin(sample, bad, &|operation| self.is_unusual(operation));
         let operation = sample.operation(span);
-        // Blame the service that sends spans but does not respond, not its caller.
-        let silent = || {
-            let address = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::External);
-            let addressed =
-                address.and_then(|peer| self.context.names.at_address(&peer.name, &sample.class(span).service));
-            let addressed = addressed.filter(|service| time_series.for_service(service).next().is_some());
-            addressed.or_else(|| sample.answering(operation).filter(|_| address.is_some() || operation.peer.is_none()))
-        };
         let refusing = origin::refusal(sample, span).and_then(|(_, callee)| callee).map(Box::from);
         Origin {
-            callee: refusing.or_else(|| origin::is_unanswered(sample, span).then(silent).flatten()),
+            callee: refusing.or_else(|| {
+                if origin::is_unanswered(sample, span) { self.silent_callee(span, operation) } else { None }
+            }),
             ..Origin::at(span)
         }
+    }
+
+    /// Names the service that should have answered a call.
+    ///
+    /// Blame the service that sends spans but does not respond, not its caller.
+    fn silent_callee(&self, span: usize, operation: &Operation) -> Option<Box<str>> {
+        let Evidence { sample, time_series, .. } = self.evidence;
+        let address = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::External);
+        let addressed = address.and_then(|peer| self.context.names.at_address(&peer.name, &sample.class(span).service));
+        let addressed = addressed.filter(|service| time_series.for_service(service).next().is_some());
+        if addressed.is_none() && (address.is_some() || operation.peer.is_none()) {
+            return sample.answering(operation);
+        }
+        addressed
+    }
+
+    /// Whether the trouble is unusual for the operation. The result is cached.
+    fn is_unusual(&self, operation: &Operation) -> bool {
+        let mut known = self.unusual.borrow_mut();
+        *known
+            .entry(operation.clone())
+            .or_insert_with(|| self.candidate.is_unusual(self.evidence.time_series.get(operation)))
     }
 
     /// A draft of an operation that the candidate's traces pass through.

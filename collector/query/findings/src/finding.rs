@@ -181,8 +181,9 @@ impl Finding {
         // missing from the usual rate.
         let additional =
             (during.affected as f64 - spans * before.affected as f64 / before.stats.requests.max(1) as f64).max(0.0);
-        let seconds = |range: TimeRange| range.end.since(range.start).as_secs_f64().max(1.0);
-        let lost = (before.stats.requests as f64 / seconds(fault.baseline) * seconds(fault.counted) - spans).max(0.0);
+        let lost = (before.stats.requests as f64 / length_seconds(fault.baseline) * length_seconds(fault.counted)
+            - spans)
+            .max(0.0);
         let (value, usual) = fault.detail.as_ref().map_or((0.0, 0.0), |detail| (detail.value, detail.before));
         match fault.kind {
             FaultKind::Failure => additional,
@@ -199,7 +200,12 @@ impl Finding {
             FaultKind::Traffic => lost / 10.0,
             FaultKind::Backlog => value,
             // A target may send no spans at all, so each minute counts as at least ten requests.
-            FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(seconds(fault.counted) / 6.0),
+            FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(length_seconds(fault.counted) / 6.0),
         }
     }
+}
+
+/// Returns the length of a range in seconds, at least 1 so that it can be a divisor.
+pub(crate) fn length_seconds(range: TimeRange) -> f64 {
+    range.end.since(range.start).as_secs_f64().max(1.0)
 }

@@ -35,18 +35,14 @@ impl Fault {
         let work = self.work();
         let names = self.detail.as_ref().map_or_else(String::new, |detail| listed(&detail.names));
         let value = self.detail.as_ref().map_or(0.0, |detail| detail.value);
-        let affected = |noun: &str| match self.is_sampled_unevenly {
-            true => format!("{} {noun}", during.affected),
-            false => format!("{} {noun}", percent(during.affected as f64 / during.stats.requests.max(1) as f64)),
-        };
         let queue = self.called.as_ref().map(|queue| &queue.name);
         let what = match self.kind {
             FaultKind::Failure if self.detail(DetailKind::Exception).is_some() => {
-                format!("{} in {work} ({names})", affected("errors"))
+                format!("{} in {work} ({names})", self.format_affected("errors"))
             }
-            FaultKind::Failure => format!("{} in {work}", affected("errors")),
+            FaultKind::Failure => format!("{} in {work}", self.format_affected("errors")),
             FaultKind::Delay => format!("{work} slow ({})", self.durations()),
-            FaultKind::Refusals => format!("{} in {work} (status {names})", affected("refused")),
+            FaultKind::Refusals => format!("{} in {work} (status {names})", self.format_affected("refused")),
             FaultKind::Wait => {
                 format!("messages{} wait long for it", queue.map_or_else(String::new, |name| format!(" in {name}")))
             }
@@ -66,9 +62,6 @@ impl Fault {
                 format!("{handled} handled{sent}")
             }
             FaultKind::Traffic => {
-                let per_minute = |spans: u64, time: model::TimeRange| {
-                    spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
-                };
                 let now = per_minute(during.affected, self.counted);
                 let before = per_minute(self.before.affected, self.baseline);
                 format!("traffic fell to {now:.1} requests a minute, was {before:.1}")
@@ -79,6 +72,15 @@ impl Fault {
             FaultKind::Memory => format!("memory at {} of its limit in {names}", percent(value)),
         };
         format!("{}: {what}", self.service)
+    }
+
+    /// Writes the affected spans as a share, or as a count if uneven sampling would distort the share.
+    fn format_affected(&self, noun: &str) -> String {
+        if self.is_sampled_unevenly {
+            format!("{} {noun}", self.during.affected)
+        } else {
+            format!("{} {noun}", percent(self.during.affected as f64 / self.during.stats.requests.max(1) as f64))
+        }
     }
 
     fn work(&self) -> String {
@@ -96,8 +98,6 @@ impl Fault {
     fn durations(&self) -> String {
         let during = &self.during.stats;
         let before = &self.before.stats;
-        let growth =
-            |(now, then): (Option<i64>, Option<i64>)| now.unwrap_or(0) as f64 / then.unwrap_or(i64::MAX).max(1) as f64;
         let median = (during.p50_nanos, before.p50_nanos);
         let tail = (during.p95_nanos, before.p95_nanos);
         let (name, (now, then)) =
@@ -116,6 +116,17 @@ impl Fault {
         let was = then.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
         format!("{name} {}{was}", duration(now.unwrap_or(0)))
     }
+}
+
+/// Divides a current duration by the earlier one. The result is about 0 if either is unknown.
+fn growth(durations: (Option<i64>, Option<i64>)) -> f64 {
+    let (now, then) = durations;
+    now.unwrap_or(0) as f64 / then.unwrap_or(i64::MAX).max(1) as f64
+}
+
+/// Converts a count to a rate, over at least one second.
+fn per_minute(spans: u64, time: model::TimeRange) -> f64 {
+    spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
 }
 
 fn listed(names: &[Box<str>]) -> String {

@@ -253,13 +253,25 @@ pub(crate) fn incidents(mut found: Vec<RelatedFinding>) -> Vec<(Incident, Vec<Fi
         };
         all.push((incident, findings));
     }
-    // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
-    let harm = |findings: &[Finding]| findings.iter().map(Finding::harm).sum::<f64>();
-    let urgency = |incident: &Incident| (incident.until.is_some(), incident.severity != Severity::Critical);
     all.sort_by(|(left, own), (right, others)| {
-        urgency(left).cmp(&urgency(right)).then(harm(others).total_cmp(&harm(own))).then(left.id.cmp(&right.id))
+        urgency_key(left)
+            .cmp(&urgency_key(right))
+            .then(total_harm(others).total_cmp(&total_harm(own)))
+            .then(left.id.cmp(&right.id))
     });
     all
+}
+
+/// Returns a key that sorts ongoing incidents first, and then critical ones.
+fn urgency_key(incident: &Incident) -> (bool, bool) {
+    (incident.until.is_some(), incident.severity != Severity::Critical)
+}
+
+/// Adds up the harm of an incident's findings.
+///
+/// Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
+fn total_harm(findings: &[Finding]) -> f64 {
+    findings.iter().map(Finding::harm).sum::<f64>()
 }
 
 fn tracked_in(group: &[RelatedFinding]) -> Option<&str> {
@@ -269,14 +281,10 @@ fn tracked_in(group: &[RelatedFinding]) -> Option<&str> {
 /// Joins a finding with the groups that it belongs to, which are taken out. A symptom does not join two faults: it goes to the
 /// one that has most of its traces.
 fn joined(found: RelatedFinding, groups: &mut Vec<Vec<RelatedFinding>>) -> Vec<RelatedFinding> {
-    let has_fault = |group: &[RelatedFinding]| group.iter().any(|member| !member.is_symptom());
-    let shared = |group: &[RelatedFinding]| {
-        found.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
-    };
     // The order decides where a symptom goes, because it joins only the first matching group that has a fault. Its own
     // tracked incident is tried first, then the groups that share the most traces with it.
     groups.sort_by_cached_key(|group| {
-        (tracked_in(group) != Some(found.finding.incident()), std::cmp::Reverse(shared(group)))
+        (tracked_in(group) != Some(found.finding.incident()), std::cmp::Reverse(count_shared_traces(&found, group)))
     });
     let mut group = vec![found];
     for other in std::mem::take(groups) {
@@ -293,50 +301,23 @@ fn joined(found: RelatedFinding, groups: &mut Vec<Vec<RelatedFinding>>) -> Vec<R
     group
 }
 
+/// Counts the traces of `found` that the group also affects.
+fn count_shared_traces(found: &RelatedFinding, group: &[RelatedFinding]) -> usize {
+    found.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
+}
+
+/// Whether some member is more than a symptom.
+fn has_fault(group: &[RelatedFinding]) -> bool {
+    group.iter().any(|member| !member.is_symptom())
+}
+
 fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     let id = tracked_in(&group).map(str::to_owned);
-    // Two findings that explain each other are both still candidates for the cause. When suspects are ranked, only a
-    // cause in another service or a saturated resource counts against a finding.
-    let is_explained = |found: &RelatedFinding, is_elsewhere: bool| {
-        let is_far =
-            |other: &RelatedFinding| other.finding.service() != found.finding.service() || other.is_saturation();
-        group.iter().any(|other| {
-            !std::ptr::eq(found, other)
-                && (!is_elsewhere || is_far(other))
-                && other.explains(found)
-                && !found.explains(other)
-        })
-    };
-    // Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
-    // other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
-    let telling = |found: &RelatedFinding| match found.kind() {
-        Some(FaultKind::Cpu | FaultKind::Memory) => 0,
-        Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
-        Some(FaultKind::Missing) => 3,
-        None => 2,
-        Some(_) => 1,
-    };
-    // Find the consequences that add nothing to their cause.
-    let is_redundant = |found: &RelatedFinding| match found.kind() {
-        // A tracked finding stays in the result until its recovery is seen.
-        _ if !found.finding.incident().is_empty() => false,
-        Some(FaultKind::Missing) => {
-            // Work that fails or is slow logs other lines than it did.
-            let is_of_lines = found.fault().is_some_and(|fault| fault.detail(DetailKind::MissingLines).is_some());
-            let is_troubled = |other: &RelatedFinding| {
-                matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay))
-                    && other.finding.service() == found.finding.service()
-            };
-            is_explained(found, true) || (is_of_lines && group.iter().any(is_troubled))
-        }
-        Some(FaultKind::Silence | FaultKind::Traffic) => {
-            is_explained(found, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
-        }
-        _ => false,
-    };
     // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
-    let ranks: Vec<_> =
-        group.iter().map(|member| (is_redundant(member), is_explained(member, true), telling(member))).collect();
+    let ranks: Vec<_> = group
+        .iter()
+        .map(|member| (is_redundant(&group, member), is_explained(&group, member, true), cause_rank(member)))
+        .collect();
     let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, member)| (rank, member.finding)).collect();
     ranked.sort_by(|(left, own), (right, others)| left.cmp(right).then(others.harm().total_cmp(&own.harm())));
     let service = Box::<str>::from(ranked[0].1.service());
@@ -370,4 +351,58 @@ fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
         affects,
     };
     (incident, findings)
+}
+
+/// Whether the finding adds nothing to the rest of its group.
+///
+/// Find the consequences that add nothing to their cause.
+fn is_redundant(group: &[RelatedFinding], found: &RelatedFinding) -> bool {
+    match found.kind() {
+        // A tracked finding stays in the result until its recovery is seen.
+        _ if !found.finding.incident().is_empty() => false,
+        Some(FaultKind::Missing) => {
+            // Work that fails or is slow logs other lines than it did.
+            let is_of_lines = found.fault().is_some_and(|fault| fault.detail(DetailKind::MissingLines).is_some());
+            is_explained(group, found, true)
+                || (is_of_lines && group.iter().any(|other| troubles_same_service(found, other)))
+        }
+        Some(FaultKind::Silence | FaultKind::Traffic) => {
+            is_explained(group, found, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
+        }
+        _ => false,
+    }
+}
+
+/// Whether `other` is a failure or delay in the same service as `found`.
+fn troubles_same_service(found: &RelatedFinding, other: &RelatedFinding) -> bool {
+    matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay))
+        && other.finding.service() == found.finding.service()
+}
+
+/// Ranks a finding by how much its kind says about the cause; 0 says most.
+///
+/// Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
+/// other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
+fn cause_rank(found: &RelatedFinding) -> u8 {
+    match found.kind() {
+        Some(FaultKind::Cpu | FaultKind::Memory) => 0,
+        Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
+        Some(FaultKind::Missing) => 3,
+        None => 2,
+        Some(_) => 1,
+    }
+}
+
+/// Whether another member explains `found`, and not the reverse.
+///
+/// Two findings that explain each other are both still candidates for the cause. When suspects are ranked, only a
+/// cause in another service or a saturated resource counts against a finding.
+fn is_explained(group: &[RelatedFinding], found: &RelatedFinding, is_elsewhere: bool) -> bool {
+    let is_far = |other: &RelatedFinding| other.finding.service() != found.finding.service() || other.is_saturation();
+    group.iter().any(|other| {
+        !std::ptr::eq(found, other)
+            && (!is_elsewhere || is_far(other))
+            && other.explains(found)
+            && !found.explains(other)
+    })
 }

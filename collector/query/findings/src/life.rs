@@ -113,26 +113,24 @@ fn confirms(finding: &Finding, seen: &Finding) -> bool {
 
 /// Whether a silence is like an earlier one that turned out to be none, because the sender delivers in batches.
 fn may_be_late(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bool {
-    // Late spans fill the gap afterwards, so the earlier silence has ended up shorter than any that is reported.
-    let was_late = |old: &Finding, closed: Timestamp| {
-        let is_filled = old.until().is_some_and(|until| until.since(old.since()) < SILENCE_MIN);
-        old.is_same_as(finding)
-            && is_filled
-            && now.since(finding.since()) < closed.since(old.since()).saturating_mul(LATE_TIMES)
-    };
     finding.fault().is_some_and(|fault| fault.kind == FaultKind::Silence)
-        && all
-            .iter()
-            .any(|known| known.closed.is_some_and(|closed| known.findings.iter().any(|old| was_late(old, closed))))
+        && all.iter().any(|known| {
+            known.closed.is_some_and(|closed| known.findings.iter().any(|old| was_late(finding, now, old, closed)))
+        })
+}
+
+/// Whether `old` was the same silence, caused by late spans, and `finding` is still short enough to be so too.
+///
+/// Late spans fill the gap afterwards, so the earlier silence has ended up shorter than any that is reported.
+fn was_late(finding: &Finding, now: Timestamp, old: &Finding, closed: Timestamp) -> bool {
+    let is_filled = old.until().is_some_and(|until| until.since(old.since()) < SILENCE_MIN);
+    old.is_same_as(finding)
+        && is_filled
+        && now.since(finding.since()) < closed.since(old.since()).saturating_mul(LATE_TIMES)
 }
 
 fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<Finding>, now: Timestamp) {
     if all.iter().filter(|known| known.closed.is_none()).count() >= OPEN_MAX {
-        let serves_users = |environment: &Option<Environment>| {
-            environment
-                .as_ref()
-                .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
-        };
         // The list is in the order of opening and the first minimum wins. So this picks the oldest incident outside
         // production, or else the oldest of all. It is dismissed, so that the next check does not reopen it.
         let open = all.iter_mut().filter(|known| known.closed.is_none());
@@ -143,18 +141,12 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
             Some(_) | None => return,
         }
     }
-    // Trouble that returns has a new start, and may therefore have a new id. It is recognised by its findings, and
-    // takes over the earlier id.
-    let has_come_back = |known: &TrackedIncident| {
-        let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
-        known.id == incident.id
-            || (is_recent
-                && known.environment == incident.environment
-                && known.findings.iter().any(|old| findings.iter().any(|finding| finding.is_same_as(old))))
-    };
-    let earlier = all.iter().rposition(has_come_back).map(|location| all.remove(location));
+    let earlier = all
+        .iter()
+        .rposition(|known| is_recurrence(incident, &findings, now, known))
+        .map(|location| all.remove(location));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
-    for finding in findings.iter_mut() {
+    for finding in &mut findings {
         finding.state().1.clone_from(&id);
     }
     let service = incident.service.clone();
@@ -173,6 +165,25 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
     });
 }
 
+/// Whether the incident is `known` itself, or repeats it soon after it closed.
+///
+/// Trouble that returns has a new start, and may therefore have a new id. It is recognised by its findings, and
+/// takes over the earlier id.
+fn is_recurrence(incident: &Incident, findings: &[Finding], now: Timestamp, known: &TrackedIncident) -> bool {
+    let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
+    known.id == incident.id
+        || (is_recent
+            && known.environment == incident.environment
+            && known.findings.iter().any(|old| findings.iter().any(|finding| finding.is_same_as(old))))
+}
+
+/// Whether the environment is production or has no name.
+fn serves_users(environment: &Option<Environment>) -> bool {
+    environment
+        .as_ref()
+        .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
+}
+
 impl TrackedIncident {
     /// Takes the current state of its findings. One that the result lacks stays as it was.
     fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
@@ -180,16 +191,10 @@ impl TrackedIncident {
             self.findings.iter().filter(|old| findings.iter().all(|finding| unmarked_id(finding) != unmarked_id(old)));
         let missing: Vec<Finding> =
             missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
-        // A value that sinks from alarming to notable has not recovered.
-        let was_urgent = |finding: &Finding| {
-            self.findings
-                .iter()
-                .any(|old| unmarked_id(old) == unmarked_id(finding) && old.until().is_none() && is_tracked(old))
-        };
         let goes_on = findings
             .iter()
             .chain(&missing)
-            .any(|finding| is_urgent(finding) || (finding.until().is_none() && was_urgent(finding)));
+            .any(|finding| is_urgent(finding) || (finding.until().is_none() && self.was_urgent(finding)));
         let ongoing = findings.iter().filter(|finding| finding.until().is_none());
         // The severity never falls while the incident is open, since each change is sent as a new alert.
         self.severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
@@ -200,6 +205,15 @@ impl TrackedIncident {
         }
     }
 
+    /// Whether the incident already tracks this finding as ongoing.
+    ///
+    /// A value that sinks from alarming to notable has not recovered.
+    fn was_urgent(&self, finding: &Finding) -> bool {
+        self.findings
+            .iter()
+            .any(|old| unmarked_id(old) == unmarked_id(finding) && old.until().is_none() && is_tracked(old))
+    }
+
     /// Closes it at a person's request. Its findings are not reported again unless they end and come back.
     pub fn dismiss(&mut self, now: Timestamp) {
         self.is_dismissed = true;
@@ -208,7 +222,7 @@ impl TrackedIncident {
 
     fn close(&mut self, now: Timestamp) {
         self.closed = Some(now);
-        for finding in self.findings.iter_mut() {
+        for finding in &mut self.findings {
             _ = finding.state().2.get_or_insert(now);
         }
     }

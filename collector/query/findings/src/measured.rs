@@ -70,7 +70,7 @@ pub(crate) fn measure(
     }
     let counting = PeriodCounter { during, slow_nanos: fault.slow_nanos, sides: Default::default() };
     let mut count =
-        |query_text: &str| counting.clone().count(context, evidence.spans, (fault.reporter(), query_text), over);
+        |query_text: &str| counting.clone().count(context, evidence.spans, fault.reporter(), query_text, over);
     let Some(mut sides) = count(&fault.all_query)? else { return Ok(None) };
     let Some(matching) = (if has_own_query { count(&fault.query)? } else { Some(Default::default()) }) else {
         return Ok(None);
@@ -201,7 +201,8 @@ impl PeriodCounter {
         mut self,
         context: &mut FindingsContext<'_>,
         spans: &Snapshot,
-        (service, query_text): (&str, &str),
+        service: &str,
+        query_text: &str,
         over: TimeRange,
     ) -> Result<Option<[Side; 3]>, QueryError> {
         let Some(filter) = &context.parse(query_text, Signal::Spans) else { return Ok(None) };
@@ -216,32 +217,47 @@ impl PeriodCounter {
             let is_failed = columns.spans().is_some_and(|spans| spans.status(row) == SpanStatus::Error);
             for slot in &group.slots {
                 let mut durations = Durations::default();
-                for (nanos, spans) in slot.durations.iter() {
+                for (nanos, spans) in &slot.durations {
                     _ = durations.add_many(*nanos, *spans);
                 }
                 self.add_all(slot.times.start, &durations, is_failed);
             }
         }
         let counted = counts.map_or(0, |(counts, _)| counts.records());
-        // A summary can stand in for its spans only if they all lie on one side of the fault's start and end. Other
-        // pieces are read span by span, so that the counts equal those of a search.
-        let accept = |piece: &SummarizedPiece| {
-            let times = piece.times();
-            let shared = piece.times().intersect(self.during);
-            let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
-            let totals = if is_on_one_side { tables.read(piece, service, &mut classes, guard)? } else { None };
-            for (class, total) in totals.iter().flatten() {
-                self.add_all(times.start, &total.durations, classes[*class].is_error);
-            }
-            Ok(totals.is_some())
-        };
-        let scan = scan_with_summaries(scan, guard, accept, || Ok(empty.clone()))?;
+        let scan = scan_with_summaries(
+            scan,
+            guard,
+            |piece| self.add_summary(&mut tables, &mut classes, service, guard, piece),
+            || Ok(empty.clone()),
+        )?;
         for read in &scan.outputs {
             for (side, other) in self.sides.iter_mut().zip(read) {
                 side.absorb(other);
             }
         }
         Ok(context.count(scan.scanned + counted, scan.cut_short, scan.work).then_some(self.sides))
+    }
+
+    /// Counts a piece from its summary, unless it straddles an edge of the period. Returns whether it did.
+    ///
+    /// A summary can stand in for its spans only if they all lie on one side of the fault's start and end. Other
+    /// pieces are read span by span, so that the counts equal those of a search.
+    fn add_summary(
+        &mut self,
+        tables: &mut OperationTables,
+        classes: &mut Classes,
+        service: &str,
+        guard: &QueryGuard,
+        piece: &SummarizedPiece,
+    ) -> Result<bool, Stop> {
+        let times = piece.times();
+        let shared = piece.times().intersect(self.during);
+        let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
+        let totals = if is_on_one_side { tables.read(piece, service, classes, guard)? } else { None };
+        for (class, total) in totals.iter().flatten() {
+            self.add_all(times.start, &total.durations, classes[*class].is_error);
+        }
+        Ok(totals.is_some())
     }
 
     fn side_at(&mut self, time: Timestamp) -> &mut Side {

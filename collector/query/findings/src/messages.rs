@@ -72,11 +72,15 @@ pub(crate) fn new_patterns(
     let joined = by_service.into_iter().map(|(service, shapes)| (service, join_patterns(shapes, context.guard)));
     let joined: Vec<(Box<str>, Vec<JoinedPattern>)> = joined.collect();
     // A count is compared with elapsed time.
-    let weight = |(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight(cell) } else { 0 };
     // Where only trouble is logged, a calm time has spans and no records.
     let troubles: u64 = joined.iter().flat_map(|(_, all)| all).map(|pattern| pattern.all.count()).sum();
     let watched = if troubles >= logged.records { &series.heard[..] } else { &logged.cells[..] };
-    let without_records: Vec<Cell> = watched.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
+    let without_records: Vec<Cell> = watched
+        .iter()
+        .enumerate()
+        .map(|(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight(cell) } else { 0 })
+        .map(|all| Cell { all, bad: 0 })
+        .collect();
     // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
     // may keep.
     let mut fresh: Vec<Candidate<'_>> = Vec::new();
@@ -88,7 +92,7 @@ pub(crate) fn new_patterns(
             return Ok(Vec::new());
         }
         let mut cells = without_records.clone();
-        for times in pattern.all.cells.iter() {
+        for times in &pattern.all.cells {
             cells[times.cell].bad += times.count;
         }
         let mut joined_until = 0;
@@ -114,14 +118,17 @@ pub(crate) fn new_patterns(
     let cell_width = grid.time(1).since(grid.time(0));
     let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
     let searched = Duration::try_from_secs_f64(busy_seconds * SEARCHED_RECORDS as f64 / logged.records as f64);
-    let searched = searched.ok().filter(|_| logged.records > SEARCHED_RECORDS).unwrap_or(Duration::MAX);
+    let searched = match searched {
+        Ok(searched) if logged.records > SEARCHED_RECORDS => searched,
+        _ => Duration::MAX,
+    };
     let mut found: Vec<RelatedFinding> = Vec::new();
     for candidate in fresh {
         let Some(pattern) = described(context, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
         // Patterns that differ only far into a stack trace have one query.
-        let is_copy =
-            |known: &NewPattern| known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty();
-        if !found.iter().filter_map(RelatedFinding::pattern).any(is_copy) {
+        if !found.iter().filter_map(RelatedFinding::pattern).any(|known: &NewPattern| {
+            known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty()
+        }) {
             let shapes = candidate.pattern.shapes.iter().map(|(shape, _)| shape_key(shape)).collect();
             found.push(RelatedFinding::from_lines(pattern, traces, &shapes));
         }
@@ -159,7 +166,7 @@ fn described(
         .into_iter()
         .map(|stretch| {
             let last = times().map(|times| Timestamp(times.last)).filter(|last| stretch.contains(*last)).max();
-            let end = last.filter(|_| stretch.end.since(stretch.start) > logs.searched);
+            let end = if stretch.end.since(stretch.start) > logs.searched { last } else { None };
             range_tail(
                 TimeRange { end: end.map_or(stretch.end, |last| Timestamp(last.0 + 1)), ..stretch },
                 logs.searched,
@@ -184,8 +191,9 @@ fn described(
     // A finding's numbers must equal the results of its query. If the query may match other records than the pattern's,
     // count with the query.
     if !is_exact {
-        let mut count = |range| count_matches(context, logs.snapshot, &query, range);
-        let Some((during, earlier)) = count(counted)?.zip(count(baseline)?) else { return Ok(None) };
+        let during = count_matches(context, logs.snapshot, &query, counted)?;
+        let earlier = count_matches(context, logs.snapshot, &query, baseline)?;
+        let Some((during, earlier)) = during.zip(earlier) else { return Ok(None) };
         records = during.0;
         before = earlier.0;
     }
@@ -200,7 +208,7 @@ fn described(
         message,
         record: (!those.is_empty()).then(|| those.swap_remove(0)),
         since,
-        until: if !context.goes_on(episode, (since, last), records, bursts) { Some(last) } else { None },
+        until: if !context.goes_on(episode, since, last, records, bursts) { Some(last) } else { None },
         records,
         counted,
         before,
@@ -229,28 +237,16 @@ fn sample(
     let of_service = for_service(candidate.service);
     let texts = shape_texts(&candidate.pattern.all.shape);
     let shapes: HashSet<&str> = candidate.pattern.shapes.iter().map(|(shape, _)| &**shape).collect();
-    let has_all = |shape: &str, texts: &[String]| {
-        let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
-        texts.iter().all(|text| shape.contains(&text.to_lowercase()))
-    };
     // The query searches for the fixed words of the pattern, which other patterns may contain too. Such a pattern is
     // excluded by its own words, unless that would also exclude records of this one.
     let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
     let similar: Vec<&JoinedPattern> =
-        others.filter(|other| other.shapes.iter().any(|(shape, _)| has_all(shape, &texts))).collect();
+        others.filter(|other| other.shapes.iter().any(|(shape, _)| contains_all(shape, &texts))).collect();
     let excluded = similar.iter().map(|other| shape_texts(&other.all.shape));
     let excluded: Vec<Vec<String>> =
-        excluded.filter(|texts| !shapes.iter().any(|shape| has_all(shape, texts))).take(EXCLUDED_MAX).collect();
+        excluded.filter(|texts| !shapes.iter().any(|shape| contains_all(shape, texts))).take(EXCLUDED_MAX).collect();
     let before = TimeRange { start: context.window().start, end: during.start };
     let mut splitter = Splitter::new();
-    let mut fetch = |query_text: &str, range, limit| -> Result<(Vec<Record>, Vec<Record>), QueryError> {
-        let filter = context.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
-        let records = context.newest(logs.snapshot, filter, range, limit)?.records.into_iter();
-        Ok(records.partition(|record| {
-            let text = record.message();
-            shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
-        }))
-    };
     let in_field = |field: &str| {
         let excluded = excluded.iter().map(|texts| format!(" NOT ({})", for_texts(field, texts)));
         format!("{of_service} {TROUBLE} {}{}", for_texts(field, &texts), excluded.collect::<String>())
@@ -261,7 +257,15 @@ fn sample(
         Records { those: Vec::new(), others: Vec::new(), query: String::new(), is_exact: similar.is_empty() };
     for query in queries {
         for stretch in stretches {
-            let (those, strays) = fetch(&query, *stretch, DURING_RECORDS / stretches.len())?;
+            let (those, strays) = fetch_by_shape(
+                context,
+                logs.snapshot,
+                &shapes,
+                &mut splitter,
+                &query,
+                *stretch,
+                DURING_RECORDS / stretches.len(),
+            )?;
             // The fields of a structured line may have the words too.
             found.is_exact &= strays.is_empty() && those.iter().all(|record| record.own_message().is_none());
             found.those.extend(those);
@@ -274,9 +278,45 @@ fn sample(
     }
     // The service's other records, from before and during the episode, show which values set the pattern apart.
     let [before, during] = [before, during].map(|range| range_tail(range, logs.searched.saturating_mul(2)));
-    found.others = fetch(&of_service, before, SAMPLE_RECORDS)?.1;
-    found.others.extend(fetch(&format!("{of_service} NOT ({})", for_texts("body", &texts)), during, DURING_RECORDS)?.1);
+    found.others =
+        fetch_by_shape(context, logs.snapshot, &shapes, &mut splitter, &of_service, before, SAMPLE_RECORDS)?.1;
+    found.others.extend(
+        fetch_by_shape(
+            context,
+            logs.snapshot,
+            &shapes,
+            &mut splitter,
+            &format!("{of_service} NOT ({})", for_texts("body", &texts)),
+            during,
+            DURING_RECORDS,
+        )?
+        .1,
+    );
     Ok(found)
+}
+
+/// Fetches the newest matches and splits them into those with one of `shapes` and the rest.
+fn fetch_by_shape(
+    context: &mut FindingsContext<'_>,
+    logs: &Snapshot,
+    shapes: &HashSet<&str>,
+    splitter: &mut Splitter,
+    query_text: &str,
+    range: TimeRange,
+    limit: usize,
+) -> Result<(Vec<Record>, Vec<Record>), QueryError> {
+    let filter = context.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
+    let records = context.newest(logs, filter, range, limit)?.records.into_iter();
+    Ok(records.partition(|record| {
+        let text = record.message();
+        shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
+    }))
+}
+
+/// Whether the shape contains every text, ignoring case and the shape's spacing.
+fn contains_all(shape: &str, texts: &[String]) -> bool {
+    let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+    texts.iter().all(|text| shape.contains(&text.to_lowercase()))
 }
 
 /// The last part of a range, of at most this length.

@@ -38,12 +38,7 @@ pub(crate) fn add(
     if !context.count(0, result.cut_short, result.work) {
         return Ok(());
     }
-    let is_clear = |group: &&ExceptionGroup| {
-        let cases = observations(group.occurrences.iter().map(|(time, trace)| (*trace, time.0)));
-        let lasts = group.occurrences.last().is_some_and(|(last, _)| last.since(group.first) >= LASTS_MIN);
-        group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= context.likelier_min
-    };
-    let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
+    let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(|group| is_clearly_new(context, group)).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
     for group in groups.into_iter().take(GROUPS_MAX) {
         // The first scan does not collect the names of failed operations. They are read only for a new group that spans
@@ -73,6 +68,13 @@ pub(crate) fn add(
         found.extend(finding.map(|finding| RelatedFinding::hitting(finding, hits)));
     }
     Ok(())
+}
+
+/// Whether an exception is new, and lasting and frequent enough to report.
+fn is_clearly_new(context: &FindingsContext<'_>, group: &ExceptionGroup) -> bool {
+    let cases = observations(group.occurrences.iter().map(|(time, trace)| (*trace, time.0)));
+    let lasts = group.occurrences.last().is_some_and(|(last, _)| last.since(group.first) >= LASTS_MIN);
+    group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= context.likelier_min
 }
 
 /// Whether a finding is about the same trouble.

@@ -193,11 +193,15 @@ impl TimeSeriesSet {
 
 fn peer_conditions(class: &SpanClass) -> Option<String> {
     let (_, named_by) = peer_of_class(class)?;
-    // A class has only the beginning of a URL, and of a destination with a routing key.
-    let condition = |(key, value): &(&str, Box<str>)| {
-        if key.contains("url") || value.ends_with(':') { phrase(key, value) } else { equals(key, value) }
-    };
-    (!named_by.is_empty()).then(|| named_by.iter().map(condition).collect::<Vec<_>>().join(" "))
+    (!named_by.is_empty())
+        .then(|| named_by.iter().map(|(key, value)| peer_condition(key, value)).collect::<Vec<_>>().join(" "))
+}
+
+/// Writes the search condition for an attribute that names a peer.
+///
+/// A class has only the beginning of a URL, and of a destination with a routing key.
+fn peer_condition(key: &str, value: &str) -> String {
+    if key.contains("url") || value.ends_with(':') { phrase(key, value) } else { equals(key, value) }
 }
 
 impl TimeSeries {
@@ -284,14 +288,14 @@ impl TimeSeries {
 
     /// Spans that took `slow_nanos` or more, or else failed ones, spread over some cells.
     pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
-        let of_cell = |(cell, spans): (&usize, &Spans)| {
+        let examples = self.cells.range(cells).filter_map(|(cell, spans)| {
             let (nanos, trace) = match slow_nanos {
                 Some(slow) => spans.all.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?,
                 None => spans.failed_in?,
             };
             Some(Example { cell: *cell, nanos, trace })
-        };
-        spread(self.cells.range(cells).filter_map(of_cell).collect(), most)
+        });
+        spread(examples.collect(), most)
     }
 }
 

@@ -57,10 +57,14 @@ fn failed_below(sample: &Sample, at: usize) -> Vec<usize> {
     // A driver's steps within a call say less than the call.
     let is_call = sample.operation(at).is_outgoing();
     let mut failed: Vec<usize> = below.filter(|child| !(is_call && is_layer(sample, *child, at))).collect();
-    // A duplicate span without children is a dead end, so it is tried after the span that leads to the callee.
-    let is_copy = |child: usize| sample.operation(child).is_duplicate && sample.children(child).next().is_none();
-    failed.sort_by_key(|child| (is_copy(*child), std::cmp::Reverse(sample.spans[*child].end())));
+    // A dead end is tried after the span that leads to the callee.
+    failed.sort_by_key(|child| (is_dead_end(sample, *child), std::cmp::Reverse(sample.spans[*child].end())));
     failed
+}
+
+/// Whether the span is a duplicate without children.
+fn is_dead_end(sample: &Sample, at: usize) -> bool {
+    sample.operation(at).is_duplicate && sample.children(at).next().is_none()
 }
 
 /// Whether a span failed after a call of its own had failed.
@@ -117,11 +121,22 @@ pub(crate) fn is_refused(sample: &Sample, at: usize) -> bool {
 
 /// Why a proxy refused a call. Also returns the callee's service if it was the callee's proxy.
 pub(crate) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
-    let of = |span: usize| sample.class(span).facts.refusal;
-    let of_sidecar = |child: usize| of(child).filter(|_| sample.operation(child).proxy == Some(ProxyRole::Outbound));
-    let of_callee = |response: usize| Some((of(response)?, Some(&*sample.operation(response).service)));
-    let direct = of(at).or_else(|| sample.children(at).find_map(of_sidecar));
-    direct.map(|refusal| (refusal, None)).or_else(|| sample.answers(at).into_iter().find_map(of_callee))
+    if let Some(refusal) = sample.class(at).facts.refusal {
+        return Some((refusal, None));
+    }
+    for child in sample.children(at) {
+        if let Some(refusal) = sample.class(child).facts.refusal
+            && sample.operation(child).proxy == Some(ProxyRole::Outbound)
+        {
+            return Some((refusal, None));
+        }
+    }
+    for response in sample.answers(at) {
+        if let Some(refusal) = sample.class(response).facts.refusal {
+            return Some((refusal, Some(&*sample.operation(response).service)));
+        }
+    }
+    None
 }
 
 /// The nearest and the outermost request that failed or waited because of a span.

@@ -51,38 +51,12 @@ pub(crate) fn add(
     let sample = evidence.sample;
     let mut candidates = candidates(context, sample);
     candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
-    // A candidate is related to a plain failure finding that covers one of its operations at the same time.
-    let fails = |found: &RelatedFinding, candidate: &Candidate<'_>| {
-        let Some(fault) = found.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none())
-        else {
-            return false;
-        };
-        let is_its = |operation: &&Operation| {
-            *operation.service == *fault.reporter()
-                && (fault.operations.is_empty() || fault.operations.contains(&operation.name))
-        };
-        let times = context.times(candidate.episode);
-        candidate.outcome.is_some()
-            && fault.called.is_none()
-            && candidate.operations.iter().any(is_its)
-            && !fault.times(times).is_empty()
-    };
-    // Reading the exceptions of a large store takes long, so there they only add what the counts have missed.
-    let is_plain = |found: &RelatedFinding| {
-        let matching: Vec<&Candidate<'_>> = candidates.iter().filter(|candidate| fails(found, candidate)).collect();
-        found.fault().is_some_and(|fault| {
-            let is_alone = matches!(matching[..], [only] if only.operations.iter().all(|operation| fault.operations.contains(&operation.name))
-                && begin_together(fault.since, context.grid.time(only.episode.from)));
-            let was_calm = (fault.before.affected as f64) < FAILED_BEFORE_MIN * fault.before.stats.requests as f64 || fault.before.affected == 0;
-            !sample.is_complete || fault.only.is_some() || fault.episodes > 1 || (is_alone && was_calm)
-        })
-    };
     // A failure finding is also kept if it names a value, comes in bursts, or has a single exception after a calm
     // baseline. Its related candidates are then skipped.
-    let plain: Vec<bool> = found.iter().map(is_plain).collect();
+    let plain: Vec<bool> = found.iter().map(|found| is_plain_failure(context, sample, &candidates, found)).collect();
     let related: Vec<Vec<usize>> = candidates
         .iter()
-        .map(|candidate| (0..found.len()).filter(|at| fails(&found[*at], candidate)).collect())
+        .map(|candidate| (0..found.len()).filter(|at| is_same_failure(context, &found[*at], candidate)).collect())
         .collect();
     let mut replaced = BTreeSet::new();
     for (candidate, related) in candidates.iter().zip(related).take(OUTCOMES_MAX) {
@@ -104,12 +78,50 @@ pub(crate) fn add(
     Ok(())
 }
 
+/// Whether a failure stands as it is, instead of being split by exception.
+///
+/// Reading the exceptions of a large store takes long, so there they only add what the counts have missed.
+fn is_plain_failure(
+    context: &FindingsContext<'_>,
+    sample: &Sample,
+    candidates: &[Candidate<'_>],
+    found: &RelatedFinding,
+) -> bool {
+    let matching: Vec<&Candidate<'_>> =
+        candidates.iter().filter(|candidate| is_same_failure(context, found, candidate)).collect();
+    let Some(fault) = found.fault() else { return false };
+    let is_alone = matches!(matching[..], [only] if only.operations.iter().all(|operation| fault.operations.contains(&operation.name))
+                && begin_together(fault.since, context.grid.time(only.episode.from)));
+    let was_calm = (fault.before.affected as f64) < FAILED_BEFORE_MIN * fault.before.stats.requests as f64
+        || fault.before.affected == 0;
+    !sample.is_complete || fault.only.is_some() || fault.episodes > 1 || (is_alone && was_calm)
+}
+
+/// Whether `found` is a failure of the candidate's operations at the same time.
+///
+/// A candidate is related to a plain failure finding that covers one of its operations at the same time.
+fn is_same_failure(context: &FindingsContext<'_>, found: &RelatedFinding, candidate: &Candidate<'_>) -> bool {
+    let Some(fault) = found.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none()) else {
+        return false;
+    };
+    let times = context.times(candidate.episode);
+    candidate.outcome.is_some()
+        && fault.called.is_none()
+        && candidate.operations.iter().any(|operation: &&Operation| {
+            *operation.service == *fault.reporter()
+                && (fault.operations.is_empty() || fault.operations.contains(&operation.name))
+        })
+        && !fault.times(times).is_empty()
+}
+
 /// What a request's span says of its own accord. The exception of a failed call is that call's fault.
 fn span_outcome(sample: &Sample, at: usize) -> Option<Outcome> {
     let span = &sample.spans[at];
-    match sample.class(at).is_error {
-        true => span.exception.filter(|_| !fails_in_call(sample, at)).map(Some),
-        false => span.status.is_some_and(StatusCode::is_client_error).then_some(None),
+    if sample.class(at).is_error {
+        let exception = span.exception?;
+        (!fails_in_call(sample, at)).then_some(Some(exception))
+    } else {
+        span.status.is_some_and(StatusCode::is_client_error).then_some(None)
     }
 }
 
@@ -136,34 +148,43 @@ fn candidates<'a>(context: &FindingsContext<'_>, sample: &'a Sample) -> Vec<Cand
             by_outcome.entry((&operation.service, outcome)).or_default().push((operation, cells));
         }
     }
-    let candidate = |((_, outcome), mut series): ((&str, Outcome), Series<'a>)| {
-        // A service and its sidecar report the same requests, so only one source counts: the service, if it is among
-        // them.
-        let proxy = series.iter().map(|(operation, _)| operation.proxy).min()?;
-        // Unknown paths are always refused, so more of them are only more traffic.
+    by_outcome.into_iter().filter_map(|((_, outcome), series)| find_candidate(context, outcome, series)).collect()
+}
+
+/// Looks for an episode in which an outcome became more frequent in one service.
+fn find_candidate<'a>(
+    context: &FindingsContext<'_>,
+    outcome: Outcome,
+    mut series: Series<'a>,
+) -> Option<Candidate<'a>> {
+    // A service and its sidecar report the same requests, so only one source counts: the service, if it is among
+    // them.
+    let proxy = series.iter().map(|(operation, _)| operation.proxy).min()?;
+    // Unknown paths are always refused, so more of them are only more traffic.
+    series.retain(|(operation, cells)| operation.proxy == proxy && (outcome.is_some() || sum(cells).share() < 0.95));
+    let pooled = (0..CELLS).map(|cell| series.iter().fold(Cell::default(), |all, (_, cells)| all.and(cells[cell])));
+    let share_min = if outcome.is_some() { EXCEPTION_SHARE_MIN } else { REFUSED_SHARE_MIN };
+    // One route may stand out where the others have that outcome all the time.
+    let episode = find_rise(context, share_min, pooled.collect()).or_else(|| {
         series
-            .retain(|(operation, cells)| operation.proxy == proxy && (outcome.is_some() || sum(cells).share() < 0.95));
-        let pooled = (0..CELLS).map(|cell| series.iter().fold(Cell::default(), |all, (_, cells)| all.and(cells[cell])));
-        let share_min = if outcome.is_some() { EXCEPTION_SHARE_MIN } else { REFUSED_SHARE_MIN };
-        let find = |cells: Vec<Cell>| {
-            let (episode, before) = shift(cells, context.range_from(), share_min, context.likelier_min)?;
-            (episode.within.share() >= TIMES_MORE * before.share()).then_some(episode)
-        };
-        // One route may stand out where the others have that outcome all the time.
-        let episode = find(pooled.collect()).or_else(|| {
-            series
-                .iter()
-                .filter_map(|(_, cells)| find(cells.clone()))
-                .max_by(|left, right| left.likelier.total_cmp(&right.likelier))
-        })?;
-        let has_risen = |cells: &[Cell]| {
-            sum(&cells[episode.from..episode.until]).share() > 2.0 * sum(&cells[..episode.from]).share()
-        };
-        let operations: BTreeSet<&Operation> =
-            series.iter().filter(|(_, cells)| has_risen(cells)).map(|(candidate, _)| *candidate).collect();
-        (!operations.is_empty()).then_some(Candidate { outcome, operations, episode })
-    };
-    by_outcome.into_iter().filter_map(candidate).collect()
+            .iter()
+            .filter_map(|(_, cells)| find_rise(context, share_min, cells.clone()))
+            .max_by(|left, right| left.likelier.total_cmp(&right.likelier))
+    })?;
+    let operations: BTreeSet<&Operation> =
+        series.iter().filter(|(_, cells)| has_risen(episode, cells)).map(|(candidate, _)| *candidate).collect();
+    (!operations.is_empty()).then_some(Candidate { outcome, operations, episode })
+}
+
+/// Whether the share has more than doubled in the episode.
+fn has_risen(episode: Episode, cells: &[Cell]) -> bool {
+    sum(&cells[episode.from..episode.until]).share() > 2.0 * sum(&cells[..episode.from]).share()
+}
+
+/// Finds an episode whose share is several times the earlier one.
+fn find_rise(context: &FindingsContext<'_>, share_min: f64, cells: Vec<Cell>) -> Option<Episode> {
+    let (episode, before) = shift(cells, context.range_from(), share_min, context.likelier_min)?;
+    (episode.within.share() >= TIMES_MORE * before.share()).then_some(episode)
 }
 
 fn counted(
@@ -223,7 +244,7 @@ fn counted(
     let until = if reaches_end { context.grid.last_cell() + 1 } else { candidate.episode.until };
     let episode = Episode { from, until, ..candidate.episode };
     let window = context.window();
-    let Some((fault, measured)) = measure_within(context, evidence, fault, (episode, Bursts::ONE), window)? else {
+    let Some((fault, measured)) = measure_within(context, evidence, fault, episode, Bursts::ONE, window)? else {
         return Ok(None);
     };
     let within = measured.during.cell();

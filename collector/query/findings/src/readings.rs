@@ -181,15 +181,6 @@ impl Readings {
             let known = oldest.entry((reading.kind.name(), &reading.service)).or_insert(reading);
             *known = if reading.points[0].0 < known.points[0].0 { reading } else { known };
         }
-        let usual_of = |reading: &Reading| {
-            let older = oldest.get(&(reading.kind.name(), &*reading.service));
-            older
-                .filter(|older| {
-                    reading.points.first().is_some_and(|first| first.0 > older.points[USUAL_VALUES_MIN - 1].0)
-                })
-                .unwrap_or(&reading)
-                .usual()
-        };
         // A target counts as replaced if its series has ended while another target of its job is still up.
         let mut last_up: HashMap<&str, i64> = HashMap::new();
         for reading in self.0.iter().filter(|reading| reading.kind == FaultKind::Down) {
@@ -197,21 +188,15 @@ impl Readings {
                 last_up.entry(&reading.service).and_modify(|known| *known = *time_ms.max(known)).or_insert(*time_ms);
             }
         }
-        let is_replaced = |reading: &Reading| {
-            reading.kind == FaultKind::Down
-                && last_up.get(&*reading.service) > reading.points.last().map(|(time_ms, _)| time_ms)
-        };
         // Merge the instances of a service. An ongoing fault wins over an ended one, then the higher value. The other
         // instances are only named.
         let mut by_position: BTreeMap<(&str, String), Fault> = BTreeMap::new();
-        for mut fault in
-            self.0.iter().filter_map(|reading| reading.fault(context, usual_of(reading)?, is_replaced(reading)))
-        {
+        for mut fault in self.0.iter().filter_map(|reading| {
+            reading.fault(context, usual_value(&oldest, reading)?, is_replaced(&last_up, reading))
+        }) {
             let key = (fault.kind.name(), fault.location());
             if let Some(mut known) = by_position.remove(&key) {
-                let rank =
-                    |fault: &Fault| (fault.until.is_none(), fault.detail.as_ref().map_or(0.0, |detail| detail.value));
-                if rank(&known) >= rank(&fault) {
+                if fault_rank(&known) >= fault_rank(&fault) {
                     std::mem::swap(&mut known, &mut fault);
                 }
                 for (ours, other) in fault.detail.iter_mut().zip(known.detail) {
@@ -266,6 +251,26 @@ impl Readings {
     }
 }
 
+/// Whether a target's series ended while another target of its service stayed up.
+fn is_replaced(last_up: &HashMap<&str, i64>, reading: &Reading) -> bool {
+    reading.kind == FaultKind::Down
+        && last_up.get(&*reading.service) > reading.points.last().map(|(time_ms, _)| time_ms)
+}
+
+/// Ranks ongoing faults above ended ones, and then by their value.
+fn fault_rank(fault: &Fault) -> (bool, f64) {
+    (fault.until.is_none(), fault.detail.as_ref().map_or(0.0, |detail| detail.value))
+}
+
+/// Returns a reading's usual value, taken from the service's oldest series if the reading began later.
+fn usual_value(oldest: &HashMap<(&str, &str), &Reading>, reading: &Reading) -> Option<f64> {
+    let older = oldest.get(&(reading.kind.name(), &*reading.service));
+    older
+        .filter(|older| reading.points.first().is_some_and(|first| first.0 > older.points[USUAL_VALUES_MIN - 1].0))
+        .unwrap_or(&reading)
+        .usual()
+}
+
 /// A fault begins at the high bar and ends below the low one, so a value near one of them does not flap.
 #[derive(Clone, Copy)]
 enum Bar {
@@ -307,15 +312,12 @@ impl Reading {
         // Start from the latest value above the high threshold, and extend the run both ways while values stay raised.
         // A backlog is traced further back, to where it began to grow.
         let last = points.iter().rposition(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
-        let is_raised = |value: f64| {
-            if kind == FaultKind::Backlog { value > usual * 1.5 } else { is_bad(kind, value, usual, Bar::Low) }
-        };
-        let from = points[..last].iter().rposition(|(_, value)| !is_raised(*value)).map_or(0, |calm| calm + 1);
+        let from =
+            points[..last].iter().rposition(|(_, value)| !is_raised(kind, usual, *value)).map_or(0, |calm| calm + 1);
         let until = last + points[last..].iter().take_while(|(_, value)| is_bad(kind, *value, usual, Bar::Low)).count();
         let run = &points[from..until];
         let earlier = &points[..from];
         let [since, end] = [run.first()?.0, run.last()?.0].map(Timestamp::from_millis);
-        let peak = |points: &[(i64, f64)]| points.iter().map(|(_, value)| *value).fold(0.0, f64::max);
         // A scheduled job makes the same peak again and again.
         let peaks = earlier.chunk_by(|current, next| (current.1 * 2.0 > peak(run)) == (next.1 * 2.0 > peak(run)));
         let recurs =
@@ -332,8 +334,11 @@ impl Reading {
             _ => !recurs || kind == FaultKind::Memory,
         };
         // A backlog grows from some moment between two values.
-        let calm =
-            earlier.last().filter(|_| kind == FaultKind::Backlog).map(|(time_ms, _)| Timestamp::from_millis(*time_ms));
+        let calm = if kind == FaultKind::Backlog {
+            earlier.last().map(|(time_ms, _)| Timestamp::from_millis(*time_ms))
+        } else {
+            None
+        };
         let since = calm.map_or(since, |calm| calm.saturating_add(since.since(calm) / 2));
         let queue =
             (kind == FaultKind::Backlog).then(|| CallTarget { name: self.subject.clone(), kind: NodeKind::Queue });
@@ -358,6 +363,16 @@ impl Reading {
     }
 }
 
+/// Whether a value is high enough to belong to an episode, which takes less than starting one.
+fn is_raised(kind: FaultKind, usual: f64, value: f64) -> bool {
+    if kind == FaultKind::Backlog { value > usual * 1.5 } else { is_bad(kind, value, usual, Bar::Low) }
+}
+
+/// Returns the highest value, and at least 0.
+fn peak(points: &[(i64, f64)]) -> f64 {
+    points.iter().map(|(_, value)| *value).fold(0.0, f64::max)
+}
+
 impl Reader<'_> {
     /// The series of a query over the examined time, in about `steps` steps and at its end. The steps are the same in each look,
     /// so that the start of a finding does not move.
@@ -372,20 +387,19 @@ impl Reader<'_> {
         let watch = self.context.guard.for_series();
         let settings = Settings::default();
         let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &settings };
-        let evaluate = |first_ms: i64| {
-            let steps = Steps { first_ms: first_ms.min(last_ms), last_ms, step_ms };
-            let found = Query::parse(&template.replace('$', "")).and_then(|query| engine.range(&query, steps));
-            let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
-            all
-        };
         // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
         // adds the value at the end of the range.
-        let mut all = evaluate(first_ms.div_euclid(step_ms) * step_ms);
-        let latest = if all.is_empty() || last_ms % step_ms == 0 { Vec::new() } else { evaluate(last_ms) };
+        let first_ms = (first_ms.div_euclid(step_ms) * step_ms).min(last_ms);
+        let mut all = evaluate_range(&engine, template, Steps { first_ms, last_ms, step_ms });
+        let latest = if all.is_empty() || last_ms % step_ms == 0 {
+            Vec::new()
+        } else {
+            evaluate_range(&engine, template, Steps { first_ms: last_ms, last_ms, step_ms })
+        };
         let latest: HashMap<LabelSet, f64> =
             latest.into_iter().filter_map(|series| Some((series.labels, *series.samples.values.first()?))).collect();
         for series in &mut all {
-            for value in latest.get(&series.labels) {
+            if let Some(value) = latest.get(&series.labels) {
                 series.samples.push(last_ms, *value);
             }
         }
@@ -416,10 +430,10 @@ impl Reader<'_> {
         let mut all = self.by_instance(shares);
         let limits = self.by_instance(limits);
         let mut by_instance: HashMap<Instance, Vec<&Series>> = HashMap::new();
-        for limit in limits.iter() {
+        for limit in &limits {
             by_instance.entry(instance_from_labels(&limit.labels).0).or_default().push(limit);
         }
-        for series in all.iter() {
+        for series in &all {
             by_instance.remove(&instance_from_labels(&series.labels).0);
         }
         for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages) } {
@@ -431,24 +445,39 @@ impl Reader<'_> {
                 [container.as_str(), ""].contains(&instance_from_labels(&limit.labels).1.as_str())
                     || container.is_empty()
             });
-            let latest = |limit: &&Series| limit.points.last().map_or(0.0, |(_, value)| *value);
             let Some(limit) = instance_limits
                 .copied()
-                .max_by(|left, right| latest(left).total_cmp(&latest(right)))
-                .filter(|limit| latest(limit) > 0.0)
+                .max_by(|left, right| latest_value(left).total_cmp(&latest_value(right)))
+                .filter(|limit| latest_value(limit) > 0.0)
             else {
                 continue;
             };
             let points = usage
                 .points
                 .iter()
-                .map(|(time_ms, value)| (*time_ms, value / latest(&limit)))
+                .map(|(time_ms, value)| (*time_ms, value / latest_value(limit)))
                 .filter(|(_, share)| share.is_finite())
                 .collect();
-            all.push(Series { query: format!("{} / {}", usage.query, latest(&limit)), points, labels: usage.labels });
+            all.push(Series {
+                query: format!("{} / {}", usage.query, latest_value(limit)),
+                points,
+                labels: usage.labels,
+            });
         }
         all
     }
+}
+
+/// Returns the last value of a series, or 0 if it is empty.
+fn latest_value(series: &Series) -> f64 {
+    series.points.last().map_or(0.0, |(_, value)| *value)
+}
+
+/// Evaluates a query template over a range. A failed query gives no series.
+fn evaluate_range(engine: &Engine<'_>, template: &str, steps: Steps) -> Vec<promql::Series> {
+    let found = Query::parse(&template.replace('$', "")).and_then(|query| engine.range(&query, steps));
+    let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
+    all
 }
 
 /// A namespace and a pod, or else a job and an instance.
@@ -473,17 +502,19 @@ struct Services {
 impl Services {
     fn new(context: &FindingsContext<'_>, sources: FindingsSources<'_>, is_needed: bool) -> Services {
         let mut services = Services::default();
-        for snapshot in [sources.logs, sources.spans].into_iter().filter(|_| is_needed) {
-            insights::for_each_stream(snapshot, context.window(), context.guard, &mut |stream| {
-                let id = stream.service_id();
-                let label = context.names.label(&id);
-                for key in ["k8s.pod.name", "service.instance.id"] {
-                    if let Some(Value::Str(instance)) = stream.attribute(key) {
-                        services.by_instance.insert(instance.clone(), label.clone());
+        if is_needed {
+            for snapshot in [sources.logs, sources.spans] {
+                insights::for_each_stream(snapshot, context.window(), context.guard, &mut |stream| {
+                    let id = stream.service_id();
+                    let label = context.names.label(&id);
+                    for key in ["k8s.pod.name", "service.instance.id"] {
+                        if let Some(Value::Str(instance)) = stream.attribute(key) {
+                            services.by_instance.insert(instance.clone(), label.clone());
+                        }
                     }
-                }
-                services.by_name.insert(id.name, label);
-            });
+                    services.by_name.insert(id.name, label);
+                });
+            }
         }
         services
     }

@@ -91,21 +91,26 @@ impl Sample {
         // A complete read may take at most a quarter of the free query memory.
         let affordable = context.guard.free_bytes() / (4 * spans::SPAN_BYTES);
         let is_complete = time_series.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
-        let slices = match is_complete {
-            true => vec![context.window()],
-            false => slices(context, time_series, log_records, wanted, settled),
+        let slices = if is_complete {
+            vec![context.window()]
+        } else {
+            slices(context, time_series, log_records, wanted, settled)
         };
         let mut sample = Sample { is_complete, settled: settled.0, ..Sample::default() };
-        for slice in slices.iter().filter(|_| !time_series.all.is_empty()) {
-            if !sample.add_spans(context, sources.spans, &Filter::All, *slice, Some(*slice))? {
-                return Ok(Sample::default());
+        if !time_series.all.is_empty() {
+            for slice in &slices {
+                if !sample.add_spans(context, sources.spans, &Filter::All, *slice, Some(*slice))? {
+                    return Ok(Sample::default());
+                }
             }
         }
         // Without some of the lines, the others would seem to be all there is.
-        for slice in slices.iter().filter(|_| log_records > 0 && !time_series.all.is_empty()) {
-            if !lines::add(&mut sample, context, sources.logs, *slice)? {
-                sample.lines.clear();
-                break;
+        if log_records > 0 && !time_series.all.is_empty() {
+            for slice in &slices {
+                if !lines::add(&mut sample, context, sources.logs, *slice)? {
+                    sample.lines.clear();
+                    break;
+                }
             }
         }
         sample.slices = slices;
@@ -244,8 +249,11 @@ impl Sample {
 
     /// The first cell in which something may have begun that the sample first shows in `cell`.
     pub(crate) fn unseen_from(&self, context: &FindingsContext<'_>, cell: usize) -> usize {
+        if self.is_complete {
+            return cell;
+        }
         let before = self.slices.iter().rev().find(|slice| slice.end <= context.grid.time(cell));
-        before.and_then(|slice| context.grid.cell(slice.end.0)).filter(|_| !self.is_complete).unwrap_or(cell)
+        before.and_then(|slice| context.grid.cell(slice.end.0)).unwrap_or(cell)
     }
 }
 

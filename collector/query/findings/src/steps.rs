@@ -66,17 +66,16 @@ pub(crate) fn missing(
     for missing in all_missing(context, sample) {
         let service = &*sample.operations[missing.operation].service;
         let since = context.grid.time(missing.episode.from);
-        let is_near = |release: &Release| {
-            *release.service == *service && release.time.since(since).max(since.since(release.time)) <= NEAR_RELEASE
-        };
-        if matches!(missing.step, Step::Span(_)) || !releases.iter().any(is_near) {
+        if matches!(missing.step, Step::Span(_))
+            || !releases.iter().any(|release| is_near_release(service, since, release))
+        {
             by_service.entry(service).or_default().push(missing);
         }
     }
     // Each service gets one finding. A removed call takes its log lines and inner spans with it, and these are one
     // change.
     let mut services: Vec<Vec<MissingStep>> = by_service.into_values().collect();
-    for all in services.iter_mut() {
+    for all in &mut services {
         all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
     services.sort_by(|left, right| right[0].episode.likelier.total_cmp(&left[0].episode.likelier));
@@ -98,6 +97,11 @@ pub(crate) fn missing(
     Ok(found)
 }
 
+/// Whether the service was released shortly before or after `since`.
+fn is_near_release(service: &str, since: Timestamp, release: &Release) -> bool {
+    *release.service == *service && release.time.since(since).max(since.since(release.time)) <= NEAR_RELEASE
+}
+
 fn build_fault(
     context: &FindingsContext<'_>,
     evidence: Evidence<'_>,
@@ -106,24 +110,11 @@ fn build_fault(
 ) -> Fault {
     let sample = evidence.sample;
     let operation = &sample.operations[first.operation];
-    let name_of = |step: Step| match step {
-        Step::Line(statement) => sample.statements.get(&statement).cloned().unwrap_or_default(),
-        Step::Span(number) => {
-            let span = &sample.operations[number];
-            let callee = || sample.answering(span).or_else(|| Some(span.peer.as_ref()?.name.clone()));
-            span.is_outgoing()
-                .then(callee)
-                .flatten()
-                .map_or(span.name.clone(), |callee| format!("{callee} ({})", span.name).into())
-        }
-    };
-    let is_alike = |missing: &&MissingStep| {
-        missing.operation == first.operation
-            && missing.step != first.step
-            && matches!(missing.step, Step::Span(_)) == matches!(first.step, Step::Span(_))
-    };
-    let names =
-        [first].into_iter().chain(all.iter().filter(is_alike)).take(NAMED_MAX).map(|candidate| name_of(candidate.step));
+    let names = [first]
+        .into_iter()
+        .chain(all.iter().filter(|missing| is_alike(first, missing)))
+        .take(NAMED_MAX)
+        .map(|candidate| step_name(sample, candidate.step));
     let (kind, query) = match first.step {
         Step::Span(number) => (DetailKind::MissingSpans, evidence.time_series.query([&sample.operations[number]])),
         Step::Line(_) => (DetailKind::MissingLines, String::new()),
@@ -143,6 +134,28 @@ fn build_fault(
             evidence.time_series.query([operation]),
             starts().min().unwrap_or(later.start),
         )
+    }
+}
+
+/// Whether `missing` is another step of the same kind in the same operation.
+fn is_alike(first: &MissingStep, missing: &MissingStep) -> bool {
+    missing.operation == first.operation
+        && missing.step != first.step
+        && matches!(missing.step, Step::Span(_)) == matches!(first.step, Step::Span(_))
+}
+
+/// Names a step by its log statement, or by its span and the callee.
+fn step_name(sample: &Sample, step: Step) -> Box<str> {
+    match step {
+        Step::Line(statement) => sample.statements.get(&statement).cloned().unwrap_or_default(),
+        Step::Span(number) => {
+            let span = &sample.operations[number];
+            if !span.is_outgoing() {
+                return span.name.clone();
+            }
+            let callee = sample.answering(span).or_else(|| Some(span.peer.as_ref()?.name.clone()));
+            callee.map_or(span.name.clone(), |callee| format!("{callee} ({})", span.name).into())
+        }
     }
 }
 
@@ -180,15 +193,18 @@ fn all_missing(context: &FindingsContext<'_>, sample: &Sample) -> Vec<MissingSte
         // A step that came and went is not missing.
         let was_always = sum(&cells[..episode.from]).inverted().share() >= USUAL_MIN;
         let is_within = |index: &usize| (episode.from..episode.until).contains(&requests[*index].cell) && lacks(*index);
-        let lacking = || {
-            own_requests.iter().filter(counts).copied().filter(is_within).map(|index| requests[index].span).collect()
-        };
         (was_always && now < PART_MAX * usual).then(|| MissingStep {
             operation,
             step,
             episode,
             before,
-            lacking: lacking(),
+            lacking: own_requests
+                .iter()
+                .filter(counts)
+                .copied()
+                .filter(is_within)
+                .map(|index| requests[index].span)
+                .collect(),
         })
     });
     missing.collect()

@@ -153,10 +153,14 @@ impl<'a> Work<'a> {
         if senders.len() * 2 > examined.len() {
             self.senders = senders.into_iter().collect();
         } else if self.operations[0].kind == SpanKind::Consumer && queue.is_some() {
-            let is_producer = |operation: &&Operation| {
-                operation.kind == SpanKind::Producer && operation.peer == *queue && !operation.is_duplicate
-            };
-            self.senders = evidence.time_series.all.keys().filter(is_producer).collect();
+            self.senders = evidence
+                .time_series
+                .all
+                .keys()
+                .filter(|operation: &&Operation| {
+                    operation.kind == SpanKind::Producer && operation.peer == *queue && !operation.is_duplicate
+                })
+                .collect();
         }
         if !self.senders.is_empty() {
             self.reference = operation_counts(evidence, self.senders.iter().copied());
@@ -184,21 +188,24 @@ impl<'a> Work<'a> {
         let pauses: Vec<Range<usize>> = runs(self.begins.min(end)..end, |cell| self.counts[cell] == 0.0).collect();
         // Pauses are measured in units of the reference: calls that were sent, or seconds in which data arrived. If n
         // requests were expected, none arrive by chance with probability e^-n, so n is the log-likelihood ratio.
-        let is_silence = |(index, pause): &(usize, &Range<usize>)| {
-            let missed = total(&self.reference, (*pause).clone());
+        for (index, pause) in pauses.iter().enumerate().rev() {
+            let missed = total(&self.reference, pause.clone());
             let before = self.begins..pause.start;
-            let earlier = pauses[..*index].iter().map(|other| total(&self.reference, other.clone()));
+            let earlier = pauses[..index].iter().map(|other| total(&self.reference, other.clone()));
             let similar: Vec<f64> = earlier.filter(|other| other * PAUSES_TIMES > missed).collect();
             // One earlier outage is no habit, unless the work is more often off than on, as a scheduled job is.
             let running = total(&self.reference, before.clone());
             let is_job = total(&self.reference, 0..self.begins) > running;
             let is_usual = is_job || similar.len() > 1 || similar.iter().sum::<f64>() * 3.0 > running;
-            pause.end > context.range_from()
+            if pause.end > context.range_from()
                 && Work::lasts(context, before.clone()) >= STEADY_MIN
                 && missed * self.ratio(before) >= context.likelier_min
                 && !is_usual
-        };
-        pauses.iter().enumerate().rfind(is_silence).map(|(_, pause)| pause.clone())
+            {
+                return Some(pause.clone());
+            }
+        }
+        None
     }
 
     /// The cell from which far less has arrived from outside than at any time before.
@@ -210,16 +217,18 @@ impl<'a> Work<'a> {
         let mut seen = 0.0;
         let mut seconds = 0.0;
         let usual = self.ratio(self.begins.min(end)..end);
-        for from in (self.begins + 1..end).rev().filter(|_| self.senders.is_empty()) {
-            seen = seen + self.counts[from];
-            seconds = seconds + self.reference[from];
-            if seen >= usual * seconds || seen == 0.0 {
-                continue;
-            }
-            let expected = self.ratio(self.begins..from) * seconds;
-            let likelier = expected - seen + seen * (seen / expected).ln();
-            if seen <= DROP_PART_MAX * expected && best.is_none_or(|(most, _)| likelier > most) {
-                best = Some((likelier, from));
+        if self.senders.is_empty() {
+            for from in (self.begins + 1..end).rev() {
+                seen += self.counts[from];
+                seconds += self.reference[from];
+                if seen >= usual * seconds || seen == 0.0 {
+                    continue;
+                }
+                let expected = self.ratio(self.begins..from) * seconds;
+                let likelier = expected - seen + seen * (seen / expected).ln();
+                if seen <= DROP_PART_MAX * expected && best.is_none_or(|(most, _)| likelier > most) {
+                    best = Some((likelier, from));
+                }
             }
         }
         let (_, from) = best.filter(|(likelier, _)| *likelier >= 2.0 * context.likelier_min)?;
@@ -245,8 +254,11 @@ impl<'a> Work<'a> {
         // Any request is a sign of life, whatever its name.
         let nameless: Vec<Operation> =
             self.operations.iter().map(|operation| Operation { name: "".into(), ..(*operation).clone() }).collect();
-        let named = || evidence.time_series.query(self.operations.iter().copied());
-        let query = if queue.is_some() { named() } else { evidence.time_series.query(&nameless) };
+        let query = if queue.is_some() {
+            evidence.time_series.query(self.operations.iter().copied())
+        } else {
+            evidence.time_series.query(&nameless)
+        };
         Fault {
             called: queue.map(|queue| CallTarget { name: queue.name, kind: queue.kind.into() }),
             ..Fault::new(kind, &first.service, query, since)
@@ -269,11 +281,8 @@ fn silent(
         return Ok(None);
     }
     let mut fault = work.fault(evidence, FaultKind::Silence, Timestamp::MIN);
-    // Narrow the cells down to the exact time between the last request and the next one.
-    let cell =
-        |from: usize| context.times(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 });
-    let before = cell(cells.start - 1);
-    let after = cell(cells.end);
+    let before = cell_times(context, cells.start - 1);
+    let after = cell_times(context, cells.end);
     let Some(last) = sample(context, evidence, &fault.query, before, 1)?.pop() else { return Ok(None) };
     fault.since = Timestamp(last.position.time.0.saturating_add(1));
     if cells.end <= context.grid.last_cell() {
@@ -297,7 +306,7 @@ fn silent(
     }
     // Count what was sent to the service meanwhile. Each query can describe only one sender's spans of one kind.
     let mut by_sender: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
-    for sender in work.senders.iter() {
+    for sender in &work.senders {
         by_sender.entry((&sender.service, sender.proxy, sender.kind)).or_default().push(sender);
     }
     let queries: Vec<String> =
@@ -309,6 +318,13 @@ fn silent(
     });
     count_sent(context, evidence, &mut fault)?;
     Ok(Some(fault))
+}
+
+/// Returns the time range of a single cell.
+///
+/// Narrow the cells down to the exact time between the last request and the next one.
+fn cell_times(context: &FindingsContext<'_>, from: usize) -> TimeRange {
+    context.times(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 })
 }
 
 /// Counts what was sent to a silent service meanwhile.

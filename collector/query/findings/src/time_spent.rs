@@ -128,18 +128,21 @@ fn is_slower(usual: &Usual<'_>, at: usize) -> bool {
 
 /// A span and those that it waited for. Each call is among them once.
 fn waited_for(sample: &Sample, slow: usize) -> Vec<usize> {
-    let is_waited_for = |at: usize| {
-        // A childless duplicate beside a call would count that call twice. A span that starts after its parent has
-        // ended is background work, which can be seen only within one service, where the clocks agree.
-        let is_copy = sample.operation(at).is_duplicate
-            && sample.parent(at).is_some_and(|above| !sample.operation(above).is_outgoing())
-            && sample.children(at).next().is_none();
-        let is_later =
-            |above: usize| sample.is_one_service(above, at) && sample.spans[at].start > sample.spans[above].end();
-        !is_copy && !sample.parent(at).is_some_and(is_later)
-    };
     let tops = [slow].into_iter().chain(sample.calls_beside(slow));
-    tops.flat_map(|top| sample.walk(top, is_waited_for)).collect()
+    tops.flat_map(|top| sample.walk(top, |at| is_waited_for(sample, at))).collect()
+}
+
+/// Whether a span's duration counts towards that of its parent.
+fn is_waited_for(sample: &Sample, at: usize) -> bool {
+    // A childless duplicate beside a call would count that call twice. A span that starts after its parent has
+    // ended is background work, which can be seen only within one service, where the clocks agree.
+    let is_copy = sample.operation(at).is_duplicate
+        && sample.parent(at).is_some_and(|above| !sample.operation(above).is_outgoing())
+        && sample.children(at).next().is_none();
+    !is_copy
+        && !sample.parent(at).is_some_and(|above: usize| {
+            sample.is_one_service(above, at) && sample.spans[at].start > sample.spans[above].end()
+        })
 }
 
 fn span_spender(sample: &Sample, at: usize) -> Spender<'_> {

@@ -70,18 +70,11 @@ pub(crate) fn merge(
         .chain(closed)
         .flat_map(|incident| incident.findings.iter().map(move |finding| (incident, finding)))
     {
-        // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
-        let overlaps = |other: &Finding| !other.times().intersect(tracked.times()).is_empty();
-        let is_new = |found: &RelatedFinding| found.finding.incident().is_empty() && overlaps(&found.finding);
-        let is_same = |found: &RelatedFinding| is_new(found) && found.finding.is_same_as(tracked);
-        // It takes a minute to see that a fault is limited to one value. The narrower finding then takes over the
-        // tracked one, but only if it is the sole match.
-        let is_refined = |found: &RelatedFinding| {
-            is_new(found) && found.fault().zip(tracked.fault()).is_some_and(|(new, old)| new.refines(old))
-        };
-        let may_refine = found.iter().filter(|candidate| is_same(candidate) || is_refined(candidate)).count() == 1;
+        let is_same = |found: &RelatedFinding| is_unclaimed(tracked, found) && found.finding.is_same_as(tracked);
+        let may_refine =
+            found.iter().filter(|candidate| is_same(candidate) || is_refinement(tracked, candidate)).count() == 1;
         let detected = found
-            .extract_if(.., |candidate| is_same(candidate) || (may_refine && is_refined(candidate)))
+            .extract_if(.., |candidate| is_same(candidate) || (may_refine && is_refinement(tracked, candidate)))
             .collect::<Vec<RelatedFinding>>()
             .into_iter()
             .max_by_key(|candidate| candidate.finding.times().end);
@@ -124,17 +117,12 @@ pub(crate) fn merge(
         if tracked.since() >= range.end || (until.is_some_and(|until| until < range.start) && !is_newly_closed) {
             continue;
         }
-        // The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
-        // statistics are counted again for the right times.
-        let sees_beginning = |found: &RelatedFinding| {
-            found.finding.since() <= tracked.since() || begin_together(found.finding.since(), tracked.since())
-        };
         let mut current = match detected {
-            Some(candidate) if sees_beginning(&candidate) && candidate.finding.until() == until => candidate,
+            Some(candidate) if covers_beginning(tracked, &candidate) && candidate.finding.until() == until => candidate,
             detected => {
                 let mut finding = detected
                     .as_ref()
-                    .filter(|candidate| sees_beginning(candidate))
+                    .filter(|candidate| covers_beginning(tracked, candidate))
                     .map_or(tracked, |candidate| &candidate.finding)
                     .clone();
                 *finding.state().2 = until;
@@ -154,6 +142,29 @@ pub(crate) fn merge(
         found.push(current);
     }
     Ok(())
+}
+
+/// Whether `found` reaches back to when the tracked finding began.
+///
+/// The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
+/// statistics are counted again for the right times.
+fn covers_beginning(tracked: &Finding, found: &RelatedFinding) -> bool {
+    found.finding.since() <= tracked.since() || begin_together(found.finding.since(), tracked.since())
+}
+
+/// Whether `found` is a more precise report of the tracked fault.
+///
+/// It takes a minute to see that a fault is limited to one value. The narrower finding then takes over the
+/// tracked one, but only if it is the sole match.
+fn is_refinement(tracked: &Finding, found: &RelatedFinding) -> bool {
+    is_unclaimed(tracked, found) && found.fault().zip(tracked.fault()).is_some_and(|(new, old)| new.refines(old))
+}
+
+/// Whether `found` has no incident yet and overlaps the tracked finding in time.
+///
+/// Take out the detected findings that are this tracked one, and keep the one that lasts longest.
+fn is_unclaimed(tracked: &Finding, found: &RelatedFinding) -> bool {
+    found.finding.incident().is_empty() && !found.finding.times().intersect(tracked.times()).is_empty()
 }
 
 impl Finding {
@@ -272,7 +283,6 @@ fn health_of_fault(
     let good_if = |is_good: Option<bool>| {
         is_good.map_or(Health::Unknown, |is_good| if is_good { Health::Good(recent.start) } else { Health::Bad })
     };
-    let per_second = |spans: u64, time: TimeRange| spans as f64 / time.end.since(time.start).as_secs_f64().max(1.0);
     let mut count = |query_text: &str, range| count_matches(context, evidence.spans, query_text, range);
     // Each kind has its own test. A wait must have lost three quarters of its increase. A missing log line has no query
     // to count it with, so it always passes, and ends as soon as the detector stops reporting it.
@@ -316,6 +326,11 @@ fn health_of_fault(
     })
 }
 
+/// Converts a count to a rate, over at least one second.
+fn per_second(spans: u64, time: TimeRange) -> f64 {
+    spans as f64 / time.end.since(time.start).as_secs_f64().max(1.0)
+}
+
 /// Whether recent spans are more like those before a fault than like those during it; `None` if they are too few to tell.
 fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
     let [before, during] = [&fault.before, &fault.during].map(|of| Cell { all: of.stats.requests, bad: of.affected });
@@ -341,9 +356,10 @@ fn health_of_pattern(
     let Some((records, _)) = count_matches(context, checks.sources.logs, &pattern.query, recent)? else {
         return Ok(Health::Unknown);
     };
-    let seconds = |time: TimeRange| time.end.since(time.start).as_secs_f64().max(1.0);
-    let [usual, expected] = [(pattern.before, pattern.baseline), (pattern.records, pattern.counted)]
-        .map(|(records, time)| records as f64 / seconds(time) * seconds(recent));
+    let [usual, expected] =
+        [(pattern.before, pattern.baseline), (pattern.records, pattern.counted)].map(|(records, time)| {
+            records as f64 / crate::finding::length_seconds(time) * crate::finding::length_seconds(recent)
+        });
     // The message continues if it is above twice its baseline rate and keeps more than a tenth of its increase. One or
     // two records decide nothing.
     if records as f64 > (2.0 * usual).max(usual + (expected - usual) / 10.0) {

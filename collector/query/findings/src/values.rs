@@ -162,11 +162,9 @@ fn confirmed(
         Cell { all: 0, .. } if suspect.is_of_resource => count(&all, measured.baseline)?.unwrap_or_default().cell(),
         past => past,
     };
-    // The two may have been counted over different times.
-    let rate = |spans: Cell, range: TimeRange| spans.all as f64 / range.end.since(range.start).as_secs_f64();
     let within = measured.during.cell();
-    let own_rate = rate(within, during);
-    let other_rate = rate(others.cell(), recent);
+    let own_rate = spans_per_second(within, during);
+    let other_rate = spans_per_second(others.cell(), recent);
     // The value is compared twice (decision 0030). Its own past rules out a tenant that was always slow. The other
     // spans at the same time rule out trouble that hits everyone.
     let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
@@ -181,6 +179,13 @@ fn confirmed(
     described(context, evidence, work, Fault { only, ..fault }, measured)
 }
 
+/// Returns the rate of all spans, good and bad.
+///
+/// The two may have been counted over different times.
+fn spans_per_second(spans: Cell, range: TimeRange) -> f64 {
+    spans.all as f64 / range.end.since(range.start).as_secs_f64()
+}
+
 /// Fits the work's episode to the spans with a value, whose edges are sharper. `None` if they are not worth counting,
 /// because they have no past or were bad in it.
 fn find_episode(
@@ -193,21 +198,24 @@ fn find_episode(
     let grid = context.grid;
     let window = context.window();
     let during = context.times(work.episode);
-    let are_bad =
-        |records: &[Record]| records.iter().filter(|record| work.is_bad_record(record)).count() * 2 > records.len();
     let cell_of = |record: &Record| grid.cell(record.position.time.0);
     let earlier = sample(context, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
     // The spans come newest first. An unbroken run of bad ones just before the episode is its real start, and the rest
     // is the value's past.
     let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad_record(record)).count());
-    if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
+    if are_mostly_bad(work, past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
         return Ok(None);
     }
     let later = sample(context, evidence, query_text, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
-    let last = later.iter().find(|record| work.is_bad_record(record)).filter(|_| are_bad(&later));
+    let last = if are_mostly_bad(work, &later) { later.iter().find(|record| work.is_bad_record(record)) } else { None };
     Ok(Some(Episode {
         from: begun.last().and_then(cell_of).unwrap_or(work.episode.from),
         until: last.and_then(cell_of).map_or(work.episode.until, |cell| cell + 1),
         ..work.episode
     }))
+}
+
+/// Whether more than half of the records show the draft's trouble.
+fn are_mostly_bad(work: &Draft, records: &[Record]) -> bool {
+    records.iter().filter(|record| work.is_bad_record(record)).count() * 2 > records.len()
 }

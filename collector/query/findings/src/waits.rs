@@ -42,7 +42,7 @@ pub(crate) fn long_waits(
         let long = rounded_up(usual.saturating_mul(TIMES_LONGER).max(usual.saturating_add(LONGER_NANOS)));
         let cell_of = |(at, _): &(usize, i64)| context.grid.cell(sample.spans[*at].start).unwrap_or(0);
         let mut cells = vec![Cell::default(); CELLS];
-        for wait in waits.iter() {
+        for wait in &waits {
             cells[cell_of(wait)] = cells[cell_of(wait)].and(Cell { all: 1, bad: u64::from(wait.1 >= long) });
         }
         let Some((episode, _)) = shift(cells, context.range_from(), SHARE_MIN, context.likelier_min) else { continue };
@@ -74,13 +74,19 @@ pub(crate) fn long_waits(
 
 /// The median wait of a service's sampled messages in a range, in nanoseconds; `None` with fewer than three.
 pub(crate) fn median_wait(sample: &Sample, fault: &Fault, range: TimeRange) -> Option<i64> {
-    let is_its = |operation: &&Operation| {
-        operation.kind == SpanKind::Consumer
-            && operation.service == fault.service
-            && fault.operations.contains(&operation.name)
-    };
-    let waits = collect_waits(sample, &sample.operations.iter().filter(is_its).collect::<Vec<_>>(), range);
+    let waits = collect_waits(
+        sample,
+        &sample.operations.iter().filter(|operation| is_affected_consumer(fault, operation)).collect::<Vec<_>>(),
+        range,
+    );
     if waits.len() >= 3 { percentile(&waits, 50) } else { None }
+}
+
+/// Whether the operation is one of the consumers that the fault names.
+fn is_affected_consumer(fault: &Fault, operation: &Operation) -> bool {
+    operation.kind == SpanKind::Consumer
+        && operation.service == fault.service
+        && fault.operations.contains(&operation.name)
 }
 
 /// The spans of consumers with their waits, the earliest first.

@@ -181,11 +181,14 @@ const SIDES: [Side; 2] = [Side::Selected, Side::Others];
 impl CompareRequest {
     /// Compares the records of `among` that match `selected` with its other records.
     pub fn from_selection(among: &RecordSet, selected: Filter) -> CompareRequest {
-        let side =
-            |condition| RecordSet { filter: Filter::And(vec![among.filter.clone(), condition]), range: among.range };
-        let others = side(Filter::Not(Box::new(selected.clone())));
-        CompareRequest { sides: Sides { selected: side(selected.clone()), others }, divided_by: selected }
+        let others = narrow(among, Filter::Not(Box::new(selected.clone())));
+        CompareRequest { sides: Sides { selected: narrow(among, selected.clone()), others }, divided_by: selected }
     }
+}
+
+/// Returns the records of a set that also meet the condition.
+fn narrow(among: &RecordSet, condition: Filter) -> RecordSet {
+    RecordSet { filter: Filter::And(vec![among.filter.clone(), condition]), range: among.range }
 }
 
 /// The filter for the records of a service, or for its spans of one name.

@@ -210,20 +210,9 @@ impl Change {
 /// Judges a deployment.
 pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, QueryError> {
     let mut effort = Effort::default();
-    let undecided = |inconclusive_reason, effort: Effort| GateResult {
-        verdict: Verdict::Inconclusive(if effort.cut_short.is_some() {
-            InconclusiveReason::CutShort
-        } else {
-            inconclusive_reason
-        }),
-        is_final: false,
-        compared: None,
-        changes: Vec::new(),
-        effort,
-    };
     let (version, since) = match arrival(sources, request, &mut effort)? {
         Ok(found) => found,
-        Err(inconclusive_reason) => return Ok(undecided(inconclusive_reason, effort)),
+        Err(inconclusive_reason) => return Ok(inconclusive(inconclusive_reason, effort)),
     };
     // Spans are exported in batches, and slow ones last.
     let settled = request.at.saturating_sub(GATE_SETTLE);
@@ -249,7 +238,7 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     let new_runs = last_of(&new_side)?.is_some_and(|last| last.span.is_some() || new.requests().seen == 0);
     let still_runs = version.is_some() && last_of(&old_side)?.is_some();
     if is_guessed && !(new_runs && still_runs) {
-        return Ok(undecided(InconclusiveReason::NoCanary, effort));
+        return Ok(inconclusive(InconclusiveReason::NoCanary, effort));
     }
     let mut beside = None;
     if still_runs {
@@ -274,11 +263,12 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
         let lengths = [evaluated.end.since(evaluated.start), before.end.since(came.unwrap_or(before.start))];
         seconds = Some(lengths.map(|length| length.as_secs_f64()));
     }
-    changes.extend(changes::missing_work([&new, &old], seconds).filter(|_| has_enough_traffic));
+    if has_enough_traffic {
+        changes.extend(changes::missing_work([&new, &old], seconds));
+    }
     changes::excuse_fixes(&mut changes, [&new, &old]);
     let changes = finished(changes, [&new_side.query, &old_side.query]);
 
-    let has = |effect| changes.iter().any(|change| change.effect == effect);
     let is_over = planned_end.is_none_or(|end| end <= settled);
     // Durations may still be those of a cold process, so alone they decide only in the second half.
     let is_warm = request.length.is_none_or(|length| end.since(since) >= length / 2);
@@ -289,12 +279,25 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
         () if !is_over => Verdict::Inconclusive(InconclusiveReason::TooEarly),
         () if !has_enough_traffic => Verdict::Inconclusive(InconclusiveReason::TooLittleTraffic),
         () if !new_runs => Verdict::Inconclusive(InconclusiveReason::Silent),
-        () if has(Effect::Unclear) => Verdict::Inconclusive(InconclusiveReason::Unclear),
+        () if changes.iter().any(|change| change.effect == Effect::Unclear) => {
+            Verdict::Inconclusive(InconclusiveReason::Unclear)
+        }
         () => Verdict::NoWorse,
     };
     let sides = [(new_side, new.observations()), (old_side, old.observations())];
     let is_final = effort.cut_short.is_none() && (is_worse || is_over);
     Ok(GateResult { verdict, is_final, compared: Some(ComparedSides { since, sides, is_beside }), changes, effort })
+}
+
+/// Builds a result without a verdict. A query that was cut short overrides the given reason.
+fn inconclusive(reason: InconclusiveReason, effort: Effort) -> GateResult {
+    GateResult {
+        verdict: Verdict::Inconclusive(if effort.cut_short.is_some() { InconclusiveReason::CutShort } else { reason }),
+        is_final: false,
+        compared: None,
+        changes: Vec::new(),
+        effort,
+    }
 }
 
 /// The version that is judged, if the sides are told apart by one, and when it came.
@@ -339,7 +342,7 @@ fn previous(
     effort: &mut Effort,
 ) -> Result<Side, QueryError> {
     let of = |version: Option<&str>| Side::new(&request.service, &request.field, version, before);
-    let Some(version) = version.filter(|_| request.against.is_none()) else {
+    let (Some(version), None) = (version, &request.against) else {
         return Ok(of(request.against.as_deref()));
     };
     let others = Side { query: format!("{} NOT {}", of(None).query, equals(&request.field, version)), ..of(None) };
@@ -370,7 +373,6 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
         .map(|change| change.peer.clone())
         .collect();
     let mut excused: Vec<(Option<Box<str>>, Effect)> = Vec::new();
-    let is_bad = |change: &Change| matches!(change.effect, Effect::Worse | Effect::Unclear);
     for change in changes.iter_mut().filter(|it| !is_beside && is_bad(it) && !loaded.contains(&it.peer)) {
         if let Some((effect, why)) = surroundings.excuse(change) {
             change.effect = effect;
@@ -400,6 +402,11 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
         true
     });
     changes
+}
+
+/// Whether the change is, or may be, a regression.
+fn is_bad(change: &Change) -> bool {
+    matches!(change.effect, Effect::Worse | Effect::Unclear)
 }
 
 /// When each version of a service was first seen in a range. `None` stands for its records without a version.

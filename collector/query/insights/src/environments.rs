@@ -63,24 +63,12 @@ impl Environments {
                 }
             });
         }
-        let is_same_deployment = |service: &str, unlabelled: &EnvironmentSenders| {
-            let mut others = all
-                .iter()
-                .filter(|(name, senders)| **name != *Environment::NONE && senders.signals(service) != [false; 2])
-                .peekable();
-            others.peek().is_some()
-                && others.all(|(name, senders)| {
-                    let [both_log, both_trace] =
-                        [0, 1].map(|at| senders.signals(service)[at] && unlabelled.signals(service)[at]);
-                    !both_trace && (!both_log || Environment::is_production(name))
-                })
-        };
         let services: Vec<BTreeSet<Box<str>>> = all
             .iter()
             .map(|(name, senders)| {
                 let own_senders = senders.by_signal.iter().flatten();
                 own_senders
-                    .filter(|service| **name != *Environment::NONE || !is_same_deployment(service, senders))
+                    .filter(|service| **name != *Environment::NONE || !is_same_deployment(&all, service, senders))
                     .cloned()
                     .collect()
             })
@@ -131,6 +119,20 @@ impl Environments {
             [true, true] | [false, false] => either,
         }
     }
+}
+
+/// Whether a service's data without an environment comes from a deployment that names one elsewhere.
+fn is_same_deployment(all: &[(Box<str>, EnvironmentSenders)], service: &str, unlabelled: &EnvironmentSenders) -> bool {
+    let mut others = all
+        .iter()
+        .filter(|(name, senders)| **name != *Environment::NONE && senders.signals(service) != [false; 2])
+        .peekable();
+    others.peek().is_some()
+        && others.all(|(name, senders)| {
+            let [both_log, both_trace] =
+                [0, 1].map(|at| senders.signals(service)[at] && unlabelled.signals(service)[at]);
+            !both_trace && (!both_log || Environment::is_production(name))
+        })
 }
 
 /// The conditions for an environment that is named by the current key, by the former one, and by either.

@@ -132,11 +132,10 @@ pub fn exceptions_since(
     let mut result = ExceptionsResult { known_from, ..ExceptionsResult::default() };
     let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
     for snapshot in snapshots {
-        let has = |key: &str| Filter::Exists(Field::Attribute(key.into()));
         let logged = match snapshot.signal() {
-            Signal::Logs => Some(Filter::Or(vec![has(KEYS[0]), has(KEYS[2])])),
+            Signal::Logs => Some(Filter::Or(vec![attribute_exists(KEYS[0]), attribute_exists(KEYS[2])])),
             // The reader finds the spans with events faster than a filter would, unless it must fetch them.
-            Signal::Spans => snapshot.has_external().then(|| has(model::AddedAttribute::Events.key())),
+            Signal::Spans => snapshot.has_external().then(|| attribute_exists(model::AddedAttribute::Events.key())),
         };
         let conditions: Vec<Filter> =
             logged.into_iter().chain(request.service.as_deref().map(crate::service_filter)).collect();
@@ -155,9 +154,11 @@ pub fn exceptions_since(
     }
     drop_partial_reports(&mut tallies);
     let mut names = model::ServiceNames::default();
-    for snapshot in snapshots.into_iter().filter(|_| !tallies.is_empty()) {
-        for id in Senders::new(snapshot, window, guard).ids.iter() {
-            names.add(id);
+    if !tallies.is_empty() {
+        for snapshot in snapshots {
+            for id in &Senders::new(snapshot, window, guard).ids {
+                names.add(id);
+            }
         }
     }
     // What was not read may have had any group.
@@ -165,32 +166,36 @@ pub fn exceptions_since(
     let mut searches = search::searches(&tallies);
     let groups = tallies.into_iter().filter_map(|(id, tally)| {
         let service = names.label(&tally.service);
-        build_group(id, service, tally, searches.remove(&id)?, (calm_from, request.range))
+        build_group(id, service, tally, searches.remove(&id)?, calm_from, request.range)
     });
     result.groups = groups.collect();
     result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
     Ok(result)
 }
 
+/// Builds a filter for records that have the attribute.
+fn attribute_exists(key: &str) -> Filter {
+    Filter::Exists(Field::Attribute(key.into()))
+}
+
 /// A library's span records an exception before that has reached the application, so its stack trace has none of the application's
 /// frames. Drops such a report if its trace has a fuller one.
 fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
-    let is_full = |tally: &Tally| tally.frame.as_ref().is_some_and(|frame| frame.is_application);
-    let kind_of = |tally: &Tally| {
-        (tally.service.clone(), tally.types.iter().flatten().next().map(|kind| short_type(kind).to_owned()))
-    };
-    let mut full: HashMap<_, Vec<Report>> =
-        tallies.values().filter(|tally| !is_full(tally)).map(|tally| (kind_of(tally), Vec::new())).collect();
-    for tally in tallies.values().filter(|tally| is_full(tally)) {
-        for reports in full.get_mut(&kind_of(tally)) {
+    let mut full: HashMap<_, Vec<Report>> = tallies
+        .values()
+        .filter(|tally| !has_application_frame(tally))
+        .map(|tally| (report_key(tally), Vec::new()))
+        .collect();
+    for tally in tallies.values().filter(|tally| has_application_frame(tally)) {
+        if let Some(reports) = full.get_mut(&report_key(tally)) {
             reports.extend(&tally.reports);
         }
     }
     for reports in full.values_mut() {
         reports.sort_unstable();
     }
-    for tally in tallies.values_mut().filter(|tally| !is_full(tally)) {
-        let others = &full[&kind_of(tally)];
+    for tally in tallies.values_mut().filter(|tally| !has_application_frame(tally)) {
+        let others = &full[&report_key(tally)];
         tally.reports.retain(|&Report { trace, time }| {
             let next = others
                 .get(others.partition_point(|other| *other < Report { trace, time: time.saturating_sub(SAME_NANOS) }));
@@ -199,13 +204,24 @@ fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
     }
 }
 
+/// Returns the service and the short exception type, which partial and full reports share.
+fn report_key(tally: &Tally) -> (model::ServiceId, Option<String>) {
+    (tally.service.clone(), tally.types.iter().flatten().next().map(|kind| short_type(kind).to_owned()))
+}
+
+/// Whether the group's stack trace reaches the application's own code.
+fn has_application_frame(tally: &Tally) -> bool {
+    tally.frame.as_ref().is_some_and(|frame| frame.is_application)
+}
+
 /// `None` if it did not occur in the range.
 fn build_group(
     id: u64,
     service: Box<str>,
     mut tally: Tally,
     searches: Searches,
-    (known_from, range): (Timestamp, TimeRange),
+    known_from: Timestamp,
+    range: TimeRange,
 ) -> Option<ExceptionGroup> {
     tally.reports.sort_unstable();
     let all = tally

@@ -260,13 +260,12 @@ impl<'a> Way<'a> {
         let mut next = 0;
         while let Some(index) = all.get(next).copied() {
             let service = &self.spans[index].service;
-            let is_within = |child: &&usize| match kind {
+            all.extend(self.below(index).iter().filter(|child: &&usize| match kind {
                 StepKind::Service | StepKind::Consumer => self.position(**child, Some(service)).is_none(),
                 StepKind::Cache | StepKind::Database | StepKind::Queue | StepKind::Waiting | StepKind::External => {
                     self.is_outbound_of(**child, service)
                 }
-            };
-            all.extend(self.below(index).iter().filter(is_within));
+            }));
             next += 1;
         }
         all
@@ -333,7 +332,9 @@ impl<'a> Way<'a> {
         for ((kind, name), GatheredStep { members, below }) in found {
             let service = &*self.spans[members[0]].service;
             let inner = if kind == StepKind::Waiting { None } else { Some(service) };
-            steps.extend(self.wait_before(&members, depth).filter(|_| kind == StepKind::Consumer && !has_wait));
+            if kind == StepKind::Consumer && !has_wait {
+                steps.extend(self.wait_before(&members, depth));
+            }
             steps.push(self.step(kind, name, depth, &members, &below));
             self.tell_of(&below, inner, depth + 1, steps);
         }
@@ -378,22 +379,27 @@ impl<'a> Way<'a> {
             StepKind::Service | StepKind::Consumer => self.logs.get(&first.service).copied().unwrap_or_default(),
             StepKind::Cache | StepKind::Database | StepKind::Queue | StepKind::Waiting | StepKind::External => (0, 0),
         };
-        let is_error = |span: &&JourneySpan<'_>| span.record.span.is_some_and(|span| span.status == SpanStatus::Error);
         let within = self.within(members, kind);
         // A service names a request better than its sidecar does, and knows better whether it failed.
-        let is_own_request = |span: &&JourneySpan<'_>| span.proxy.is_none() && span.kind == SpanKind::Server;
-        let own_requests = || within.iter().map(|index| &self.spans[*index]).filter(is_own_request);
+        let own_requests = within
+            .iter()
+            .map(|index| &self.spans[*index])
+            .filter(|span| span.proxy.is_none() && span.kind == SpanKind::Server);
         let counted = || spans().filter(|span| !span.is_uncounted());
         let is_call = !matches!(kind, StepKind::Service | StepKind::Consumer);
-        let telling =
-            counted().filter(|_| is_call).max_by_key(|span| (is_error(span), span.end - span.start, -span.start));
+        let telling = if is_call {
+            counted().max_by_key(|span| (has_failed(span), span.end - span.start, -span.start))
+        } else {
+            None
+        };
         // Waiting for a connection is worth naming if it took most of the time.
         let longest = spans().filter(|span| is_call && span.is_uncounted()).max_by_key(|span| span.end - span.start);
         let longest = longest.filter(|longest| {
-            telling.is_some_and(|span| !is_error(&span) && (longest.end - longest.start) / 2 > span.end - span.start)
+            telling.is_some_and(|span| !has_failed(span) && (longest.end - longest.start) / 2 > span.end - span.start)
         });
-        let named = own_requests().min_by_key(|span| span.start).or(longest).or(telling).unwrap_or(first);
-        let errors = counted().filter(is_error).count().max(own_requests().filter(is_error).count());
+        let named = own_requests.clone().min_by_key(|span| span.start).or(longest).or(telling).unwrap_or(first);
+        let errors =
+            counted().filter(|span| has_failed(span)).count().max(own_requests.filter(|span| has_failed(span)).count());
         RequestStep {
             kind,
             name,
@@ -414,11 +420,19 @@ impl<'a> Way<'a> {
     }
 }
 
+/// Whether the span's status is an error.
+fn has_failed(span: &JourneySpan<'_>) -> bool {
+    span.record.span.is_some_and(|span| span.status == SpanStatus::Error)
+}
+
 /// The topic that a message waited in, when the span is about that.
 fn waited_in(record: &Record) -> Option<&str> {
     let is_waiting = record.span?.kind == SpanKind::Internal
         && matches!(&record.body, Value::Str(name) if name.starts_with("wait in "));
-    match record.attribute(DESTINATION).filter(|_| is_waiting)? {
+    if !is_waiting {
+        return None;
+    }
+    match record.attribute(DESTINATION)? {
         Value::Str(topic) => Some(topic),
         _ => None,
     }
@@ -426,22 +440,24 @@ fn waited_in(record: &Record) -> Option<&str> {
 
 /// How much time some stretches cover that `without` does not.
 pub fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
-    let total = |stretches: &mut Vec<(i64, i64)>| {
-        stretches.sort_unstable();
-        let mut sum = 0i64;
-        let mut reached = i64::MIN;
-        for (start, end) in stretches.iter() {
-            sum = sum.saturating_add(end.saturating_sub((*start).max(reached)).max(0));
-            reached = reached.max(*end);
-        }
-        sum
-    };
-    let whole = total(&mut stretches);
+    let whole = union_length(&mut stretches);
     let first = stretches.first().map_or(0, |stretch| stretch.0);
     let last = stretches.iter().map(|stretch| stretch.1).max().unwrap_or(0);
     let mut waited: Vec<(i64, i64)> =
         without.iter().map(|(start, end)| ((*start).clamp(first, last), (*end).clamp(first, last))).collect();
-    whole.saturating_sub(total(&mut waited)).max(0)
+    whole.saturating_sub(union_length(&mut waited)).max(0)
+}
+
+/// Sorts the stretches and measures them, counting overlaps once.
+fn union_length(stretches: &mut [(i64, i64)]) -> i64 {
+    stretches.sort_unstable();
+    let mut sum = 0i64;
+    let mut reached = i64::MIN;
+    for (start, end) in stretches.iter() {
+        sum = sum.saturating_add(end.saturating_sub((*start).max(reached)).max(0));
+        reached = reached.max(*end);
+    }
+    sum
 }
 
 #[cfg(test)]

@@ -134,7 +134,11 @@ pub fn statements(
     all.sort_by_key(|(entry, tally)| (Reverse(tally.nanos.rounded()), entry.id));
     let names = Senders::new(snapshot, request.range, guard).names;
     let mut result = StatementsResult {
-        statements: all.iter().take(request.limit).map(|entry| build_statement(entry, &all, &names, request)).collect(),
+        statements: all
+            .iter()
+            .take(request.limit)
+            .map(|(entry, tally)| build_statement(entry, tally, &all, &names, request))
+            .collect(),
         count: all.len(),
         total_nanos: all.iter().fold(0, |sum, (_, tally)| tally.nanos.rounded().saturating_add(sum)),
         is_sampled: false,
@@ -150,7 +154,7 @@ pub fn statements(
         let start = Timestamp(first).saturating_sub(REQUEST_LEAD).max(request.range.start);
         let range = TimeRange { start, end: Timestamp(last.saturating_add(1)) };
         let spans = if snapshot.has_external() { result.scanned } else { spans_within(snapshot, range) };
-        result.is_sampled = !callers::add_callers(&mut result.statements, (snapshot, &names), (range, spans), guard)?;
+        result.is_sampled = !callers::add_callers(&mut result.statements, snapshot, &names, range, spans, guard)?;
     }
     Ok(result)
 }
@@ -162,23 +166,28 @@ const REQUEST_LEAD: std::time::Duration = std::time::Duration::from_secs(10);
 fn spans_within(snapshot: &Snapshot, range: TimeRange) -> u64 {
     let parts = snapshot.parts().iter().map(|part| (part.time_range(), part.entry().records));
     let batches = snapshot.batches().iter().map(|batch| (batch.time_range(), batch.len() as u64));
-    let nanos = |times: TimeRange| times.end.since(times.start).as_nanos();
     parts
         .chain(batches)
-        .map(|(times, spans)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1))
+        .map(|(times, spans)| u128::from(spans) * length_nanos(times.intersect(range)) / length_nanos(times).max(1))
         .sum::<u128>()
         .try_into()
         .unwrap_or(u64::MAX)
 }
 
+/// Returns the length of a range, in a type wide enough to multiply.
+fn length_nanos(times: TimeRange) -> u128 {
+    times.end.since(times.start).as_nanos()
+}
+
 fn build_statement(
-    (entry, tally): &(Entry, Tally),
+    entry: &Entry,
+    tally: &Tally,
     all: &[(Entry, Tally)],
     names: &ServiceNames,
     request: &StatementsRequest,
 ) -> Statement {
     let mut by_label: BTreeMap<Box<str>, AdjustedCount> = BTreeMap::new();
-    for (id, calls) in tally.services.iter() {
+    for (id, calls) in &tally.services {
         *by_label.entry(names.label(id)).or_default() += *calls;
     }
     let mut services: Vec<(Box<str>, u64)> =

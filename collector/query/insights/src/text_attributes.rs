@@ -14,10 +14,11 @@ pub(crate) struct TextAttributes<'a, const N: usize> {
 impl<'a, const N: usize> TextAttributes<'a, N> {
     /// Reads the columns.
     pub(crate) fn new(batch: &'a Batch, keys: [&'static str; N]) -> TextAttributes<'a, N> {
-        let columns = |(number, key): (usize, &'static str)| {
-            batch.attribute_columns(key).map(move |attribute_column| (number, attribute_column))
-        };
-        TextAttributes { keys, typed: keys.into_iter().enumerate().flat_map(columns).collect(), rest: batch.rest() }
+        let mut typed = Vec::new();
+        for (number, key) in keys.into_iter().enumerate() {
+            typed.extend(batch.attribute_columns(key).map(|column| (number, column)));
+        }
+        TextAttributes { keys, typed, rest: batch.rest() }
     }
 
     /// The text of each attribute of a record; empty where it has none.

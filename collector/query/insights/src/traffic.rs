@@ -152,17 +152,21 @@ impl Counter<'_> {
             return Ok(stop);
         }
         let mut pieces = Vec::new();
-        let accept = |piece: &SummarizedPiece| {
-            if !uses_summaries {
-                return Ok(false);
-            }
-            let accepted = traffic.add_piece(piece, (wanted, share), operations.as_mut(), guard);
-            pieces.extend((accepted == Ok(true)).then(|| piece.clone()));
-            accepted.inspect_err(|error| stop = Some(*error))
-        };
-        let scan = scan_with_summaries(scan, guard, accept, || {
-            Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 })
-        })?;
+        let scan = scan_with_summaries(
+            scan,
+            guard,
+            |piece: &SummarizedPiece| {
+                if !uses_summaries {
+                    return Ok(false);
+                }
+                let accepted = traffic.add_piece(piece, wanted, share, operations.as_mut(), guard);
+                if accepted == Ok(true) {
+                    pieces.push(piece.clone());
+                }
+                accepted.inspect_err(|error| stop = Some(*error))
+            },
+            || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 }),
+        )?;
         traffic.scanned = traffic.scanned.max(scan.scanned + counted);
         traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
         traffic.work = traffic.work.and(scan.work);
@@ -215,7 +219,8 @@ impl Traffic {
     fn add_piece(
         &mut self,
         piece: &SummarizedPiece,
-        (wanted, share): (CountScope<'_>, Share),
+        wanted: CountScope<'_>,
+        share: Share,
         operations: Option<&mut OperationTables>,
         guard: &QueryGuard,
     ) -> Result<bool, Stop> {
@@ -227,7 +232,7 @@ impl Traffic {
         let added = match (wanted, operations) {
             (CountScope::Operations(service), Some(operations)) => {
                 let Some(found) = operations.read(piece, service, classes, guard)? else { return Ok(false) };
-                for (class, total) in found.iter() {
+                for (class, total) in &found {
                     totals.absorb_one(*class, total);
                 }
                 Some(())
@@ -266,9 +271,11 @@ impl Traffic {
             } else {
                 pairing.wants_inbound_parents(classes)
             };
-            for piece in pieces.iter().filter(|_| is_wanted) {
-                let table = piece.table_of_all_environments(table.number(), guard)?.ok_or(UNUSABLE_SUMMARY)?;
-                pairing.offer_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+            if is_wanted {
+                for piece in pieces {
+                    let table = piece.table_of_all_environments(table.number(), guard)?.ok_or(UNUSABLE_SUMMARY)?;
+                    pairing.offer_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+                }
             }
         }
         pairing.finish(classes);
@@ -348,10 +355,10 @@ impl Counts {
                 } else {
                     totals.add_counted(class, slot)
                 }
-                calls.add_unpaired((class, group.roles), &slot.durations, &classifier.classes);
+                calls.add_unpaired(class, group.roles, &slot.durations, &classifier.classes);
             }
         }
-        for family in portion.families.iter() {
+        for family in &portion.families {
             calls.add_family(family, numbers, &classifier.classes);
         }
         Ok(())
@@ -461,7 +468,11 @@ pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard
         }
     };
     for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
-        batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
+        for stream in batch.streams() {
+            if seen.insert(Arc::as_ptr(stream)) {
+                each(stream);
+            }
+        }
     }
     // The scan reports a failure of the database, because the snapshot is then incomplete.
     for stream in snapshot.external_streams(range, guard).unwrap_or_default() {

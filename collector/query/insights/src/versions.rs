@@ -56,19 +56,24 @@ pub fn scan_versions(
         }
     }
     let counted = counts.map_or(0, |(counts, _)| counts.records());
-    let accept = |piece: &SummarizedPiece| {
-        let Some(table) = piece.table_of_all_environments(Activity::TABLE, guard)? else { return Ok(false) };
-        let _decoded = guard.reserve(table.bytes.len() as u64 * Activity::BYTES_PER_TABLE_BYTE)?;
-        let Some(activity) = Activity::decode(&table.bytes, piece.streams().len()) else { return Ok(false) };
-        let first_times = activity.first_times.into_iter();
-        summarized.note(piece.streams(), first_times, |bytes| guard.reserve(bytes).map(|more| memory.push(more)))?;
-        // Cells are whole seconds.
-        for second in activity.seconds.iter() {
-            summarized.hear(*second);
-        }
-        Ok(true)
-    };
-    let scan = scan_with_summaries(scan, guard, accept, || Ok(Streams::new(grid)))?;
+    let scan = scan_with_summaries(
+        scan,
+        guard,
+        |piece: &SummarizedPiece| {
+            let Some(table) = piece.table_of_all_environments(Activity::TABLE, guard)? else { return Ok(false) };
+            let _decoded = guard.reserve(table.bytes.len() as u64 * Activity::BYTES_PER_TABLE_BYTE)?;
+            let Some(activity) = Activity::decode(&table.bytes, piece.streams().len()) else { return Ok(false) };
+            let first_times = activity.first_times.into_iter();
+            summarized
+                .note(piece.streams(), first_times, |bytes| guard.reserve(bytes).map(|more| memory.push(more)))?;
+            // Cells are whole seconds.
+            for second in &activity.seconds {
+                summarized.hear(*second);
+            }
+            Ok(true)
+        },
+        || Ok(Streams::new(grid)),
+    )?;
     let mut result = VersionScan {
         heard: [false; CELLS],
         scanned: scan.scanned + counted,

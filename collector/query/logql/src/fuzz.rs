@@ -12,7 +12,7 @@ pub fn logql(data: &[u8]) {
     match crate::parse(text, |expression| Ok(expression.to_owned())).map(|parsed| parsed.query) {
         Ok(Query::Logs(logs)) => apply(&logs, line),
         Ok(Query::Metric(metric)) => {
-            for range in metric.ranges.iter() {
+            for range in &metric.ranges {
                 apply(&range.logs, line);
             }
         }

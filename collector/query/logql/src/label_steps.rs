@@ -52,26 +52,20 @@ impl StreamLabel {
 impl LabelSteps {
     /// `None` when the plan does not begin with such steps. `grouping` is that of a metric query.
     pub fn new(plan: &Plan, grouping: Option<&Grouping>) -> Option<LabelSteps> {
-        let action = |index: usize| match plan.steps.get(index)? {
-            Step::Change(change) => Some(&change.0),
-            Step::Filter(_) => None,
-        };
-        // A path into a list or into the text form of bytes has no column.
-        let is_key = |key: &str| key.parse::<usize>().is_err() && !key.starts_with('$');
-        let parser_count = match (action(0)?, action(1)) {
-            (Action::Json(chosen), _) if !chosen.iter().flat_map(|(_, path)| path).all(|key| is_key(key)) => {
+        let parser_count = match (action_at(plan, 0)?, action_at(plan, 1)) {
+            (Action::Json(chosen), _) if !chosen.iter().flat_map(|(_, path)| path).all(|key| is_plain_key(key)) => {
                 return None;
             }
             (Action::Json(_), Some(Action::Logfmt { is_strict: false, .. })) => 2,
             (Action::Json(_) | Action::Logfmt { .. }, _) => 1,
             _ => return None,
         };
-        let parsers = (0..parser_count).filter_map(action).cloned().map(Change).collect();
+        let parsers = (0..parser_count).filter_map(|index| action_at(plan, index)).cloned().map(Change).collect();
         let mut steps = LabelSteps { parsers, ..LabelSteps::default() };
         let rest: Vec<&Step> = plan.steps[parser_count..].iter().skip_while(|step| steps.add(step).is_some()).collect();
         steps.has_all_filters = rest.iter().all(|step| matches!(step, Step::Change(_)));
         if let Some(Grouping::By(names)) = grouping
-            && let [] = &rest[..]
+            && rest[..].is_empty()
         {
             steps.grouped = steps.visible(names.iter().map(|name| &**name));
         }
@@ -114,11 +108,7 @@ impl LabelSteps {
     /// Each label of a record that has this stream and level, and no attribute that is read.
     pub fn for_stream(&self, stream: &Stream, level: Option<Level>) -> Vec<StreamLabel> {
         let entry = Entry::from_stream(stream, level);
-        let label = |name: &str| match entry.label(name) {
-            "" if parsed_name(name) == name || !entry.label(parsed_name(name)).is_empty() => StreamLabel::Parsed,
-            value => StreamLabel::Fixed(value.into()),
-        };
-        self.labels.iter().map(|name| label(name)).collect()
+        self.labels.iter().map(|name| classify_label(&entry, name)).collect()
     }
 
     /// What the parsers find for each label in a JSON or logfmt line. `None` when that depends on the labels of the
@@ -126,7 +116,7 @@ impl LabelSteps {
     pub fn parse<E>(&self, line: &str, spend: Spend<'_, E>) -> Result<Option<Vec<String>>, E> {
         let is_logfmt_first = matches!(self.parsers[0].0, Action::Logfmt { .. });
         let mut entry = Entry::from_line(line);
-        for parser in self.parsers.iter() {
+        for parser in &self.parsers {
             parser.apply(&mut entry, spend)?;
         }
         let is_certain = (!is_logfmt_first || LineSyntax::new(line.as_bytes()) == LineSyntax::Logfmt)
@@ -173,6 +163,29 @@ impl LabelSteps {
     }
 }
 
+/// Decides whether the stream fixes a label or a parser supplies it.
+fn classify_label(entry: &Entry<'_>, name: &str) -> StreamLabel {
+    match entry.label(name) {
+        "" if parsed_name(name) == name || !entry.label(parsed_name(name)).is_empty() => StreamLabel::Parsed,
+        value => StreamLabel::Fixed(value.into()),
+    }
+}
+
+/// Whether a part of a path is no index and does not begin with `$`.
+///
+/// A path into a list or into the text form of bytes has no column.
+fn is_plain_key(key: &str) -> bool {
+    key.parse::<usize>().is_err() && !key.starts_with('$')
+}
+
+/// Returns the action of a step, unless the step is a filter.
+fn action_at(plan: &Plan, index: usize) -> Option<&Action> {
+    match plan.steps.get(index)? {
+        Step::Change(change) => Some(&change.0),
+        Step::Filter(_) => None,
+    }
+}
+
 /// The name under which a parser finds a label, before it turns out to be taken.
 fn parsed_name(label: &str) -> &str {
     label.strip_suffix(TAKEN_SUFFIX).unwrap_or(label)
@@ -182,7 +195,7 @@ fn parsed_name(label: &str) -> &str {
 fn collect_labels<'f>(filter: &'f Filter, names: &mut Vec<&'f str>) -> Option<()> {
     match filter {
         Filter::And(parts) | Filter::Or(parts) => {
-            for part in parts.iter() {
+            for part in parts {
                 collect_labels(part, names)?;
             }
         }

@@ -104,7 +104,12 @@ pub(crate) fn label_name(key: &str) -> Cow<'_, str> {
 
 /// A text as the name of a label. Letters of all scripts stay, since names of underscores alone could not be told apart.
 pub fn sanitized(key: &str) -> Cow<'_, str> {
-    let is_foreign = |character: char| !character.is_alphanumeric() && character != '_';
-    let name: Cow<'_, str> = if key.contains(is_foreign) { key.replace(is_foreign, "_").into() } else { key.into() };
+    let name: Cow<'_, str> =
+        if key.contains(is_forbidden) { key.replace(is_forbidden, "_").into() } else { key.into() };
     if name.starts_with(|first: char| first.is_alphabetic() || first == '_') { name } else { format!("_{name}").into() }
+}
+
+/// Whether a label name may not contain the character.
+fn is_forbidden(character: char) -> bool {
+    !character.is_alphanumeric() && character != '_'
 }

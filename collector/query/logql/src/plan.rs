@@ -50,8 +50,9 @@ impl LogQuery {
                     filters.push(filter_from_condition(condition, &|name| keys.source(name)))
                 }
                 Stage::Filter(condition) => {
-                    let keeps_labels = |step: &Step| !matches!(step, Step::Change(change) if !change.is_parser());
-                    filters.extend(by_trace_id(condition).filter(|_| steps.iter().all(keeps_labels)));
+                    if steps.iter().all(keeps_labels) {
+                        filters.extend(by_trace_id(condition));
+                    }
                     steps.push(Step::Filter(filter_from_condition(condition, &source_in_entry)));
                 }
                 Stage::Change(change) => steps.push(Step::Change(change.clone())),
@@ -74,6 +75,11 @@ impl LogQuery {
             (stage, !is_changed)
         })
     }
+}
+
+/// Whether the step leaves existing labels alone, as filters and parsers do.
+fn keeps_labels(step: &Step) -> bool {
+    !matches!(step, Step::Change(change) if !change.is_parser())
 }
 
 impl Plan {
@@ -103,15 +109,19 @@ fn source_in_entry(name: &str) -> LabelSource {
 }
 
 fn filter_from_condition(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Filter {
-    let each = |parts: &[Condition]| parts.iter().map(|part| filter_from_condition(part, source)).collect();
     match condition {
-        Condition::And(parts) => Filter::And(each(parts)),
-        Condition::Or(parts) => Filter::Or(each(parts)),
+        Condition::And(parts) => Filter::And(operand_filters(source, parts)),
+        Condition::Or(parts) => Filter::Or(operand_filters(source, parts)),
         Condition::Not(inner) => not(filter_from_condition(inner, source)),
         Condition::Line(regex) => Filter::Regex { target: TextTarget::Printed(Field::Body), regex: regex.clone() },
         Condition::LineIp(range) => Filter::InIpRange { field: Field::Body, range: *range },
         Condition::Label(name, test) => label_filter(&source(name), test),
     }
+}
+
+/// Translates each operand of an `and` or an `or`.
+fn operand_filters(source: &dyn Fn(&str) -> LabelSource, parts: &[Condition]) -> Vec<Filter> {
+    parts.iter().map(|part| filter_from_condition(part, source)).collect()
 }
 
 /// The records with a value that passes and, if the value for records without one passes, those too.
@@ -121,28 +131,32 @@ fn label_filter(source: &LabelSource, test: &Test) -> Filter {
             (field_filter(&Field::Service, test).into_iter().collect(), UNNAMED_SERVICE, Filter::Exists(Field::Service))
         }
         LabelSource::Level => {
-            let is = |level| {
-                Filter::And(vec![level_is(Comparison::GreaterOrEqual, level), level_is(Comparison::LessOrEqual, level)])
-            };
             let levels = Level::ALL.into_iter().filter(|level| test.passes(level.name()));
-            (levels.map(is).collect(), UNKNOWN_LEVEL, level_is(Comparison::GreaterOrEqual, Level::Trace))
+            (levels.map(exact_level).collect(), UNKNOWN_LEVEL, level_is(Comparison::GreaterOrEqual, Level::Trace))
         }
         LabelSource::Fields(fields) => {
-            let has = |field: &Field| match field {
-                // An attribute may exist and print as nothing: an empty string, or a value that was sent empty.
-                Field::Attribute(_) => {
-                    Filter::Regex { target: TextTarget::Printed(field.clone()), regex: "(?s).".into() }
-                }
-                _ => Filter::Exists(field.clone()),
-            };
             let any = fields.iter().filter_map(|field| field_filter(field, test)).collect();
-            (any, "", Filter::Or(fields.iter().map(has).collect()))
+            (any, "", Filter::Or(fields.iter().map(non_empty_filter).collect()))
         }
     };
     if test.passes(otherwise) {
         any.push(not(has_value));
     }
     Filter::Or(any)
+}
+
+/// Builds a filter for records in which the field is not empty.
+fn non_empty_filter(field: &Field) -> Filter {
+    match field {
+        // An attribute may exist and print as nothing: an empty string, or a value that was sent empty.
+        Field::Attribute(_) => Filter::Regex { target: TextTarget::Printed(field.clone()), regex: "(?s).".into() },
+        _ => Filter::Exists(field.clone()),
+    }
+}
+
+/// Builds a filter for the severities of exactly one level.
+fn exact_level(level: Level) -> Filter {
+    Filter::And(vec![level_is(Comparison::GreaterOrEqual, level), level_is(Comparison::LessOrEqual, level)])
 }
 
 /// `None` when no value but the empty one passes.

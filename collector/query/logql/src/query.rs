@@ -178,7 +178,7 @@ impl Condition {
     pub(crate) fn labels<'c>(&'c self, names: &mut Vec<&'c str>) {
         match self {
             Condition::And(parts) | Condition::Or(parts) => {
-                for part in parts.iter() {
+                for part in parts {
                     part.labels(names);
                 }
             }

@@ -54,22 +54,20 @@ pub(crate) fn tokens(text: &str) -> Result<Vec<Token<'_>>, LogqlError> {
 }
 
 fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
-    let run = |is_inside: fn(char) -> bool| rest.find(|next| !is_inside(next)).unwrap_or(rest.len());
-    let word = || run(|next| next.is_alphanumeric() || matches!(next, '_' | '.'));
     Ok(match first {
         '"' | '`' => {
             let (text, length) = string(rest)?;
             (Kind::Text(text), length)
         }
         '0'..='9' | '.' => {
-            let (digits, behind) = rest.split_at(word());
-            let exponent = behind.strip_prefix(['+', '-']).filter(|_| digits.ends_with(['e', 'E']));
+            let (digits, behind) = rest.split_at(word_length(rest));
+            let exponent = if digits.ends_with(['e', 'E']) { behind.strip_prefix(['+', '-']) } else { None };
             let more = exponent.map_or(0, |exponent| 1 + exponent.bytes().take_while(u8::is_ascii_digit).count());
             (Kind::Number, digits.len() + more)
         }
-        _ if first.is_alphabetic() || first == '_' => (Kind::Name, word()),
+        _ if first.is_alphabetic() || first == '_' => (Kind::Name, word_length(rest)),
         _ if rest.starts_with("--strict") || rest.starts_with("--keep-empty") => {
-            (Kind::Flag, run(|next| next.is_ascii_alphabetic() || next == '-'))
+            (Kind::Flag, prefix_length(rest, |next| next.is_ascii_alphabetic() || next == '-'))
         }
         '$' => return Err("a Grafana variable was not replaced by its value".to_owned()),
         _ => match SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
@@ -82,6 +80,16 @@ fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
             None => return Err(format!("unexpected character {first:?}")),
         },
     })
+}
+
+/// Measures in bytes the name or number at the start of `rest`.
+fn word_length(rest: &str) -> usize {
+    prefix_length(rest, |next| next.is_alphanumeric() || matches!(next, '_' | '.'))
+}
+
+/// Measures in bytes the leading characters that pass the test.
+fn prefix_length(rest: &str, is_inside: fn(char) -> bool) -> usize {
+    rest.find(|next| !is_inside(next)).unwrap_or(rest.len())
 }
 
 /// Reads the string that `rest` begins with, in quotes with the escapes of Go or raw in backquotes. Returns its value and

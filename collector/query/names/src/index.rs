@@ -231,9 +231,7 @@ impl TenantNames {
             names[shown[number].1.clone()].iter().filter_map(|name| self.catalog.totals(name)).reduce(Totals::and)
         };
         let is_wanted = |number: usize| {
-            let name = &shown[number].0;
-            request.kinds.contains(&name.kind)
-                && request.parent.as_deref().is_none_or(|parent| *parent == *name.parent)
+            is_requested(request, &shown[number].0)
                 && totals(number).is_some_and(|totals| request.signal.is_none_or(|signal| totals.occurs_in(signal)))
         };
         // It is stopped only when the caller has gone, so an incomplete result is never shown.
@@ -268,6 +266,11 @@ impl TenantNames {
     }
 }
 
+/// Whether the name has a kind and a parent that the request asks for.
+fn is_requested(request: &NamesRequest, name: &Name) -> bool {
+    request.kinds.contains(&name.kind) && request.parent.as_deref().is_none_or(|parent| *parent == *name.parent)
+}
+
 impl BuiltIndex {
     /// Returns `None` when the memory of queries is too small for the writer.
     ///
@@ -277,8 +280,10 @@ impl BuiltIndex {
         let Ok(mut memory) = guard.reserve(0) else { return Ok(None) };
         let mut builder = NameIndexBuilder::new()?;
         let services: ServiceNames = names.iter().filter_map(|name| name.service.as_deref()).collect();
-        let labelled = |name: Arc<Name>| (name.labelled(&services).map_or_else(|| name.clone(), Arc::new), name);
-        let mut labelled: Vec<(Arc<Name>, Arc<Name>)> = names.into_iter().map(labelled).collect();
+        let mut labelled: Vec<(Arc<Name>, Arc<Name>)> = names
+            .into_iter()
+            .map(|name: Arc<Name>| (name.labelled(&services).map_or_else(|| name.clone(), Arc::new), name))
+            .collect();
         labelled.sort_unstable();
         let mut shown: Vec<(Arc<Name>, Range<usize>)> = Vec::new();
         for equal in labelled.chunk_by(|left, right| left.0 == right.0) {
@@ -288,7 +293,7 @@ impl BuiltIndex {
         let names = labelled.into_iter().map(|(_, name)| name).collect();
         for step in shown.chunks(INDEX_BUILD_STEP) {
             guard.may_continue();
-            for (name, _) in step.iter() {
+            for (name, _) in step {
                 builder.add(&name.text, &name.help)?;
             }
             if !memory.try_grow_to(builder.memory_bytes()) {

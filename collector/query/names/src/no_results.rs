@@ -159,7 +159,7 @@ fn conditions(filter: &Filter) -> Vec<Filter> {
 fn flatten(filter: &Filter, parts: &mut Vec<Filter>) {
     match filter {
         Filter::And(inner) => {
-            for part in inner.iter() {
+            for part in inner {
                 flatten(part, parts);
             }
         }
@@ -318,10 +318,8 @@ fn near(
     let sample = reader.sample(request.range, &of_values)?;
     for ((index, searched), words) in of_values.iter().zip(&sample.words) {
         for (wanted, found) in nearest_words(searched, words) {
-            let text: Box<str> = match searched.is_whole {
-                true => found.clone(),
-                false => replaced(&searched.text, &wanted, &found).into(),
-            };
+            let text: Box<str> =
+                if searched.is_whole { found.clone() } else { replaced(&searched.text, &wanted, &found).into() };
             let filter = with(parts, *index, Some(saying(&parts[*index], &text)));
             result.near.push(Near { condition: *index, asked: wanted, found, filter });
         }
@@ -380,7 +378,6 @@ fn saying(filter: &Filter, text: &str) -> Filter {
 
 /// Replaces one word of a text.
 fn replaced(text: &str, word: &str, other: &str) -> String {
-    let is_in_word = |next: char| character_kind(next) != CharacterKind::Separator;
     let mut out = String::new();
     let mut rest = text;
     while let Some(start) = rest.find(is_in_word) {
@@ -392,6 +389,11 @@ fn replaced(text: &str, word: &str, other: &str) -> String {
     }
     out.push_str(rest);
     out
+}
+
+/// Whether the text index treats the character as part of a word.
+fn is_in_word(next: char) -> bool {
+    character_kind(next) != CharacterKind::Separator
 }
 
 /// The words in the newest records, for each condition that searches for a text.
@@ -430,7 +432,7 @@ fn note_words(
     match &searched.target {
         TextTarget::Anywhere => {
             collect_strings(&record.body, &mut texts);
-            for (_, value) in record.attributes.iter() {
+            for (_, value) in &record.attributes {
                 collect_strings(value, &mut texts);
             }
         }
@@ -441,35 +443,39 @@ fn note_words(
         }
     }
     let mut bytes = 0;
-    let mut note = |word: &str| {
-        if let Some(count) = words.get_mut(word) {
-            *count += 1;
-        } else {
-            bytes += ENTRY_BYTES + word.len() as u64;
-            words.insert(word.into(), 1);
-        }
-    };
     for text in texts {
         guard.spend(text.len())?;
         if searched.is_whole {
-            note(&text);
+            bytes += count_word(words, &text);
         } else {
-            text_index::words(&text_index::fold(&text)).for_each(&mut note);
+            for word in text_index::words(&text_index::fold(&text)) {
+                bytes += count_word(words, word);
+            }
         }
     }
     Ok(bytes)
+}
+
+/// Counts one occurrence, and returns the bytes by which the map grew.
+fn count_word(words: &mut HashMap<Box<str>, u64>, word: &str) -> u64 {
+    if let Some(count) = words.get_mut(word) {
+        *count += 1;
+        return 0;
+    }
+    words.insert(word.into(), 1);
+    ENTRY_BYTES + word.len() as u64
 }
 
 fn collect_strings(value: &Value, out: &mut Vec<String>) {
     match value {
         Value::Str(text) => out.push(text.to_string()),
         Value::Array(values) => {
-            for value in values.iter() {
+            for value in values {
                 collect_strings(value, out);
             }
         }
         Value::Map(entries) => {
-            for (_, value) in entries.iter() {
+            for (_, value) in entries {
                 collect_strings(value, out);
             }
         }
@@ -479,9 +485,10 @@ fn collect_strings(value: &Value, out: &mut Vec<String>) {
 
 /// Pairs of a requested word and an existing one, the nearest first.
 fn nearest_words(searched: &SearchTerm, words: &HashMap<Box<str>, u64>) -> Vec<(Box<str>, Box<str>)> {
-    let wanted: Vec<Box<str>> = match searched.is_whole {
-        true => vec![searched.text.clone()],
-        false => text_index::words(&text_index::fold(&searched.text)).map(Into::into).collect(),
+    let wanted: Vec<Box<str>> = if searched.is_whole {
+        vec![searched.text.clone()]
+    } else {
+        text_index::words(&text_index::fold(&searched.text)).map(Into::into).collect()
     };
     let mut found = Vec::new();
     for wanted in wanted.iter().filter(|wanted| !words.contains_key(&***wanted)) {

@@ -55,11 +55,14 @@ impl Engine<'_> {
                 Outcome::Numbers(numbers) => Value::Scalar { time_ms, value: numbers.at(0) },
                 Outcome::Rows(rows) => {
                     let rows = evaluator.with_final_names(rows)?;
-                    let point = |mut row: Row| {
-                        let histogram = row.histograms.pop().flatten();
-                        Point { labels: row.labels, time_ms, value: row.values[0], histogram }
-                    };
-                    Value::Vector(rows.into_iter().map(point).collect())
+                    Value::Vector(
+                        rows.into_iter()
+                            .map(|mut row: Row| {
+                                let histogram = row.histograms.pop().flatten();
+                                Point { labels: row.labels, time_ms, value: row.values[0], histogram }
+                            })
+                            .collect(),
+                    )
                 }
             },
         };
@@ -85,16 +88,15 @@ impl Engine<'_> {
 
 fn grid_from_steps(steps: Steps) -> Result<Grid, PromqlError> {
     let Steps { first_ms, last_ms, step_ms } = steps;
-    let refuse = |message: &str| Err(PromqlError::Evaluation(message.to_owned()));
     if first_ms.abs() > TIME_MS_MAX || last_ms.abs() > TIME_MS_MAX {
-        return refuse("the query's start or end time is out of range");
+        return Err(PromqlError::Evaluation("the query's start or end time is out of range".to_owned()));
     }
     #[expect(clippy::cast_precision_loss, reason = "the ceiling needs no exact milliseconds")]
     if step_ms < 1 || step_ms as f64 > DURATION_MS_MAX {
-        return refuse("the step must be between 1ms and 1000 years");
+        return Err(PromqlError::Evaluation("the step must be between 1ms and 1000 years".to_owned()));
     }
     if last_ms < first_ms {
-        return refuse("the end time must not be before the start time");
+        return Err(PromqlError::Evaluation("the end time must not be before the start time".to_owned()));
     }
     let count = usize::try_from((last_ms - first_ms) / step_ms + 1).ok().filter(|&count| count <= STEPS_MAX);
     let count = count.ok_or_else(|| {
@@ -167,23 +169,29 @@ impl Evaluator<'_> {
         let frame = self.frame(range.selector.moment, range.range_ms, grid);
         let extended = ExtendedRanges::new(range.selector.edges, frame, self.engine.settings.lookback_ms);
         let frame = extended.map_or(frame, ExtendedRanges::reach);
-        let times = (frame.first_ms(), frame.last_ms());
-        self.each_series(&range.selector, times, &Vec::new, None, &|series: &mut Vec<Series>, labels, samples| {
-            self.meter.worked(samples.values.len())?;
-            self.meter.hold_size(Size { samples: samples.size(), bytes: size_of_labels(labels) })?;
-            let mut kept = samples.filtered(|index| !is_stale(samples.values[index]));
-            if let Some(extended) = extended {
-                kept = extended.samples(
-                    Stretch::from_samples(&kept),
-                    &self.meter,
-                    &mut self.notes.remarks(0, Some(labels)),
-                )?;
-            }
-            if !kept.values.is_empty() {
-                series.push(Series { labels: labels.clone(), samples: kept });
-            }
-            Ok(())
-        })
+        self.each_series(
+            &range.selector,
+            frame.first_ms(),
+            frame.last_ms(),
+            &Vec::new,
+            None,
+            &|series: &mut Vec<Series>, labels, samples| {
+                self.meter.worked(samples.values.len())?;
+                self.meter.hold_size(Size { samples: samples.size(), bytes: size_of_labels(labels) })?;
+                let mut kept = samples.filtered(|index| !is_stale(samples.values[index]));
+                if let Some(extended) = extended {
+                    kept = extended.samples(
+                        Stretch::from_samples(&kept),
+                        &self.meter,
+                        &mut self.notes.remarks(0, Some(labels)),
+                    )?;
+                }
+                if !kept.values.is_empty() {
+                    series.push(Series { labels: labels.clone(), samples: kept });
+                }
+                Ok(())
+            },
+        )
     }
 }
 

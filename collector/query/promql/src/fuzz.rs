@@ -90,7 +90,6 @@ fn native_samples(kind: &str) -> Samples {
     for sample in 0..20u8 {
         let time_ms = i64::from(sample) * 30_000;
         let count = f64::from(1 + sample % 11);
-        let exponential = |scale, zero_threshold| BucketLayout::Exponential { scale, zero_threshold };
         let (layout, indexes, reset_hint) = match (kind, sample % 4) {
             ("mixed", 0) => {
                 samples.push(time_ms, if sample == 8 { model::STALE } else { count });
@@ -115,14 +114,20 @@ fn native_samples(kind: &str) -> Samples {
     samples
 }
 
+/// Builds an exponential bucket layout.
+fn exponential(scale: i8, zero_threshold: f64) -> BucketLayout {
+    BucketLayout::Exponential { scale, zero_threshold }
+}
+
 impl SeriesSource for Dataset {
     fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let series =
             self.0.iter().zip(0..).map(|((labels, _), position)| FoundSeries { labels: labels.clone(), position });
-        let fits = |found: &FoundSeries| {
-            selection.matchers.iter().all(|matcher| matcher.matches(found.labels.get(&matcher.name)))
-        };
-        Ok(series.filter(fits).collect())
+        Ok(series
+            .filter(|found: &FoundSeries| {
+                selection.matchers.iter().all(|matcher| matcher.matches(found.labels.get(&matcher.name)))
+            })
+            .collect())
     }
 
     fn read(

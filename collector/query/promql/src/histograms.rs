@@ -32,12 +32,20 @@ pub(crate) fn is_reset(before: &NativeHistogram, later: &NativeHistogram) -> boo
 
 /// Whether layout and all numbers are identical. NaN equals NaN, and the reset hint does not count.
 pub(crate) fn is_same(histogram: &NativeHistogram, other: &NativeHistogram) -> bool {
-    let stats = |of: &NativeHistogram| [of.count, of.sum, of.zero_count].map(f64::to_bits);
-    let bits = |bucket: &Bucket| (bucket.index, bucket.count.to_bits());
-    stats(histogram) == stats(other)
+    total_bits(histogram) == total_bits(other)
         && histogram.layout == other.layout
-        && histogram.positive.iter().map(bits).eq(other.positive.iter().map(bits))
-        && histogram.negative.iter().map(bits).eq(other.negative.iter().map(bits))
+        && histogram.positive.iter().map(bucket_bits).eq(other.positive.iter().map(bucket_bits))
+        && histogram.negative.iter().map(bucket_bits).eq(other.negative.iter().map(bucket_bits))
+}
+
+/// Returns a bucket's index and the bits of its count.
+fn bucket_bits(bucket: &Bucket) -> (i32, u64) {
+    (bucket.index, bucket.count.to_bits())
+}
+
+/// Returns the totals as bits, so that NaN equals itself.
+fn total_bits(histogram: &NativeHistogram) -> [u64; 3] {
+    [histogram.count, histogram.sum, histogram.zero_count].map(f64::to_bits)
 }
 
 /// Adds `other`, and keeps the reset hint. `None`, with a warning, if the layouts cannot be combined.

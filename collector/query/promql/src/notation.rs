@@ -116,15 +116,8 @@ fn histogram(text: &str) -> Option<NativeHistogram> {
         rest = after;
     }
     let mut field = |key: &str| fields.remove(key);
-    let list = |value: Option<&str>| value.unwrap_or("").split_whitespace().map(number).collect::<Option<Vec<f64>>>();
-    let statistic = |value: Option<&str>| value.map_or(Some(0.0), number);
-    let buckets = |counts: Option<&str>, offset: Option<&str>| {
-        let indexes = offset.map_or(Some(0), |offset| offset.parse().ok())?..i32::MAX;
-        let buckets = indexes.zip(list(counts)?).map(|(index, count)| Bucket { index, count });
-        Some(buckets.filter(|bucket| bucket.count != 0.0).collect())
-    };
-    let bounds = list(field("custom_values"))?;
-    let zero_threshold = statistic(field("z_bucket_w"))?;
+    let bounds = parse_list(field("custom_values"))?;
+    let zero_threshold = parse_or_zero(field("z_bucket_w"))?;
     let histogram = NativeHistogram {
         reset_hint: match field("counter_reset_hint") {
             None | Some("unknown") => ResetHint::Unknown,
@@ -140,13 +133,30 @@ fn histogram(text: &str) -> Option<NativeHistogram> {
             scale @ -10..=20 => BucketLayout::Exponential { scale, zero_threshold },
             _ => return None,
         },
-        count: statistic(field("count"))?,
-        sum: statistic(field("sum"))?,
-        zero_count: statistic(field("z_bucket"))?,
-        positive: buckets(field("buckets"), field("offset"))?,
-        negative: buckets(field("n_buckets"), field("n_offset"))?,
+        count: parse_or_zero(field("count"))?,
+        sum: parse_or_zero(field("sum"))?,
+        zero_count: parse_or_zero(field("z_bucket"))?,
+        positive: parse_buckets(field("buckets"), field("offset"))?,
+        negative: parse_buckets(field("n_buckets"), field("n_offset"))?,
     };
     (fields.is_empty() && rest.trim().is_empty()).then_some(histogram)
+}
+
+/// Parses the counts of consecutive buckets, and drops the empty ones.
+fn parse_buckets(counts: Option<&str>, offset: Option<&str>) -> Option<Vec<Bucket>> {
+    let indexes = offset.map_or(Some(0), |offset| offset.parse().ok())?..i32::MAX;
+    let buckets = indexes.zip(parse_list(counts)?).map(|(index, count)| Bucket { index, count });
+    Some(buckets.filter(|bucket| bucket.count != 0.0).collect())
+}
+
+/// Parses a number that defaults to 0.
+fn parse_or_zero(value: Option<&str>) -> Option<f64> {
+    value.map_or(Some(0.0), number)
+}
+
+/// Parses numbers separated by spaces; an absent list is empty.
+fn parse_list(value: Option<&str>) -> Option<Vec<f64>> {
+    value.unwrap_or("").split_whitespace().map(number).collect::<Option<Vec<f64>>>()
 }
 
 /// `1`, `1x3`, `1+2x3`, `_`, `_x3` or `stale`.

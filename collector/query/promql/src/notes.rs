@@ -79,8 +79,9 @@ impl Notes {
         // Threads find them in any order.
         notes.sort_by(|left, right| (left.position, &left.text).cmp(&(right.position, &right.text)));
         let (warnings, infos): (Vec<_>, Vec<_>) = notes.into_iter().partition(|note| note.is_warning);
-        let written = |notes: Vec<Note>| notes.iter().map(|note| note.written(query)).collect();
-        (written(warnings), written(infos))
+        let warnings = warnings.iter().map(|note| note.written(query)).collect();
+        let infos = infos.iter().map(|note| note.written(query)).collect();
+        (warnings, infos)
     }
 }
 
@@ -106,14 +107,14 @@ impl Note {
 fn date(time_ms: i64) -> String {
     let seconds = time_ms.div_euclid(1_000);
     #[expect(clippy::cast_precision_loss, reason = "seconds of a date are far below 2^53")]
-    let of = |wanted| part(wanted, seconds as f64);
+    let time = seconds as f64;
     format!(
         "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z",
-        of(DatePart::Year),
-        of(DatePart::Month),
-        of(DatePart::DayOfMonth),
-        of(DatePart::Hour),
-        of(DatePart::Minute),
+        part(DatePart::Year, time),
+        part(DatePart::Month, time),
+        part(DatePart::DayOfMonth, time),
+        part(DatePart::Hour, time),
+        part(DatePart::Minute, time),
         seconds.rem_euclid(60),
     )
 }

@@ -97,11 +97,15 @@ pub(crate) fn apply_to_any(
             false => Element::Float(GAP),
         },
         _ => {
-            let kind = |value| if matches!(value, Float(_)) { "float" } else { "histogram" };
-            remarks.add(Remark::Incompatible(kind(left), symbol(binary.operator), kind(right)));
+            remarks.add(Remark::Incompatible(type_name(left), symbol(binary.operator), type_name(right)));
             Element::Float(GAP)
         }
     }
+}
+
+/// Names the type of a sample for an annotation.
+fn type_name(value: SampleValue<'_>) -> &'static str {
+    if matches!(value, SampleValue::Float(_)) { "float" } else { "histogram" }
 }
 
 /// The sum or the difference of two histograms.

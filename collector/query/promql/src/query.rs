@@ -91,8 +91,7 @@ impl Query {
     /// Whether it has a range over a selector that tests no metric name, such as `{level="error"}[5m]`.
     pub fn has_range_without_name(&self) -> bool {
         fn is_in(node: &Node) -> bool {
-            let is_name = |matcher: &LabelMatcher| &*matcher.name == model::NAME_LABEL;
-            matches!(&node.kind, Kind::Range(range) if !range.selector.matchers.iter().any(is_name))
+            matches!(&node.kind, Kind::Range(range) if !range.selector.matchers.iter().any(|matcher: &LabelMatcher| &*matcher.name == model::NAME_LABEL))
                 || node.children().any(is_in)
         }
         is_in(&self.plan)

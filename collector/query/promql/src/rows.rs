@@ -36,10 +36,13 @@ const SHARED_TEXT_BYTES: usize = 48;
 
 /// The memory of labels.
 pub(crate) fn size_of_labels(labels: &LabelSet) -> usize {
-    let size = |(name, value): &(Arc<str>, Arc<str>)| {
-        LABEL_BYTES + (name.len() + value.len()).saturating_sub(SHARED_TEXT_BYTES)
-    };
-    ROW_BYTES + labels.iter().map(size).sum::<usize>()
+    ROW_BYTES
+        + labels
+            .iter()
+            .map(|(name, value): &(Arc<str>, Arc<str>)| {
+                LABEL_BYTES + (name.len() + value.len()).saturating_sub(SHARED_TEXT_BYTES)
+            })
+            .sum::<usize>()
 }
 
 impl Row {
@@ -278,10 +281,9 @@ pub(crate) fn with_label(labels: &LabelSet, name: &Arc<str>, value: &str) -> Lab
 
 /// The labels that a list chooses; a list of exceptions takes the name away as well.
 pub(crate) fn chosen(labels: &LabelSet, choice: &LabelChoice) -> LabelSet {
-    let is_listed = |name: &str| choice.lists(name);
     if choice.is_without {
-        keep(labels, |name| name != NAME_LABEL && !is_listed(name))
+        keep(labels, |name| name != NAME_LABEL && !choice.lists(name))
     } else {
-        keep(labels, is_listed)
+        keep(labels, |name| choice.lists(name))
     }
 }

@@ -48,7 +48,9 @@ pub fn dataset() -> impl Strategy<Value = Dataset> {
             let is_whole = ordinals.last().is_none_or(|last| *last as usize + 1 == ordinals.len());
             let ordinals = if !is_whole { Some(ordinals) } else { None };
             store.append(vec![NewRecords { tenant, ..new_logs(position, &kept, ordinals) }]);
-            records.extend(kept.into_iter().filter(|_| tenant == TENANT));
+            if tenant == TENANT {
+                records.extend(kept);
+            }
             if is_sealed && store.freeze() {
                 store.seal().unwrap();
             }

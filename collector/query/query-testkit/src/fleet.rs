@@ -21,17 +21,18 @@ pub const START: i64 = NOW.0 - 3_600 * SECOND;
 #[derive(Debug, Clone, Copy)]
 struct Service {
     label: &'static str,
-    id: (&'static str, &'static str),
+    name: &'static str,
+    namespace: &'static str,
     has_sdk: bool,
     has_sidecar: bool,
 }
 
 const SERVICES: [Service; 5] = [
-    Service { label: "cart.shop", id: ("cart", "shop"), has_sdk: true, has_sidecar: true },
-    Service { label: "cart.admin", id: ("cart", "admin"), has_sdk: false, has_sidecar: true },
-    Service { label: "pay", id: ("pay", "shop"), has_sdk: true, has_sidecar: false },
-    Service { label: "stock", id: ("stock", "shop"), has_sdk: false, has_sidecar: true },
-    Service { label: "users", id: ("users", "shop"), has_sdk: true, has_sidecar: true },
+    Service { label: "cart.shop", name: "cart", namespace: "shop", has_sdk: true, has_sidecar: true },
+    Service { label: "cart.admin", name: "cart", namespace: "admin", has_sdk: false, has_sidecar: true },
+    Service { label: "pay", name: "pay", namespace: "shop", has_sdk: true, has_sidecar: false },
+    Service { label: "stock", name: "stock", namespace: "shop", has_sdk: false, has_sidecar: true },
+    Service { label: "users", name: "users", namespace: "shop", has_sdk: true, has_sidecar: true },
 ];
 
 /// Requests, errors and refusals of each node (`"pay"`) and edge (`"pay > stock"`).
@@ -72,13 +73,13 @@ impl Fleet {
 
     fn count(&mut self, what: String, is_error: bool, is_refused: bool) {
         let [requests, errors, refused] = self.counts.entry(what).or_default();
-        *requests = *requests + 1;
-        *errors = *errors + u64::from(is_error);
-        *refused = *refused + u64::from(is_refused);
+        *requests += 1;
+        *errors += u64::from(is_error);
+        *refused += u64::from(is_refused);
     }
 
     /// Adds a span, and returns its id.
-    pub fn add(&mut self, (name, namespace): (&str, &str), role: &str, parent: u64, record: Record) -> u64 {
+    pub fn add(&mut self, name: &str, namespace: &str, role: &str, parent: u64, record: Record) -> u64 {
         // The SDK of a service with a unique name need not state its namespace.
         let namespace = if role.is_empty() && name != "cart" { "" } else { namespace };
         let resource = [("service.name", name), ("k8s.namespace.name", namespace), ("outrigger.proxy", role)];
@@ -107,7 +108,7 @@ impl Fleet {
         let callee = usize::try_from(self.chance.number() % 3).unwrap();
         let is_error = self.one_in(20);
         let record = self.span(SpanKind::Client, "route", is_error);
-        let call = self.add(("gateway", "edge"), "gateway", parent, record);
+        let call = self.add("gateway", "edge", "gateway", parent, record);
         self.count("gateway".into(), is_error, false);
         self.count(format!("gateway > {}", SERVICES[callee].label), is_error, false);
         self.serve(callee, call, is_error);
@@ -119,22 +120,22 @@ impl Fleet {
         for (role, is_there) in [("inbound", service.has_sidecar), ("", service.has_sdk)] {
             if is_there {
                 let record = self.span(SpanKind::Server, "GET /", is_error);
-                parent = self.add(service.id, role, parent, record);
+                parent = self.add(service.name, service.namespace, role, parent, record);
             }
         }
         if service.label == "users" {
             let mut query = with(self.span(SpanKind::Client, "SELECT", false), "db.system", "postgresql");
             query.span.as_mut().unwrap().duration_nanos *= if self.time >= self.slow_from { 200 } else { 1 };
-            self.add(service.id, "", parent, query);
+            self.add(service.name, service.namespace, "", parent, query);
             self.count("users > postgresql".into(), false, false);
             return self.count("postgresql".into(), false, false);
         }
         if service.label == "pay" && self.one_in(2) {
             let record = with(self.span(SpanKind::Producer, "send", false), "messaging.system", "kafka");
-            let message = self.add(service.id, "", parent, record);
+            let message = self.add(service.name, service.namespace, "", parent, record);
             let record = self.span(SpanKind::Consumer, "take", false);
-            self.add(("mail", ""), "", message, record);
-            for what in ["pay > kafka", "kafka", "kafka > mail", "mail"].iter() {
+            self.add("mail", "", "", message, record);
+            for what in &["pay > kafka", "kafka", "kafka > mail", "mail"] {
                 self.count((*what).into(), false, false);
             }
         }
@@ -144,19 +145,20 @@ impl Fleet {
 
     fn call(&mut self, caller: Service, number: usize, mut parent: u64) {
         let callee = SERVICES[number];
-        let host = format!("{}.{}.svc.cluster.local", callee.id.0, callee.id.1);
+        let host = format!("{}.{}.svc.cluster.local", callee.name, callee.namespace);
         let is_refused = caller.has_sidecar && self.one_in(10);
         let is_error = is_refused || self.one_in(20);
         if caller.has_sdk {
             let url = format!("http://{host}/items/{}", self.trace);
             let record = with(self.span(SpanKind::Client, "GET", is_error), "url.full", &url);
-            parent = self.add(caller.id, "", parent, record);
+            parent = self.add(caller.name, caller.namespace, "", parent, record);
         }
         if caller.has_sidecar {
             let record =
                 with(self.span(SpanKind::Client, "out", is_error), "upstream_cluster", &format!("outbound|80||{host}"));
             parent = self.add(
-                caller.id,
+                caller.name,
+                caller.namespace,
                 "outbound",
                 parent,
                 with(record, "response_flags", if is_refused { "UO" } else { "-" }),

@@ -250,7 +250,7 @@ impl WorkerPool for Helpers {
             }
             first();
             // Runs the items for which no thread was free.
-            for other in others.iter() {
+            for other in &others {
                 do_once(other);
             }
             if helpers.iter().all(thread::ScopedJoinHandle::is_finished) {

@@ -141,10 +141,10 @@ fn named(name: &str, signal: Signal) -> Option<Field> {
         ("scope_name", _) => Field::ScopeName,
         ("body", Signal::Logs) => Field::Body,
         ("event_name", Signal::Logs) => Field::EventName,
-        _ => match (of_record, name.strip_prefix("body.").filter(|_| signal == Signal::Logs)) {
+        _ => match (of_record, name.strip_prefix("body.")) {
             (Some(field), _) => Field::Record(*field),
-            (None, Some(path)) => Field::BodyPath(BodyPath::new(path)?),
-            (None, None) => Field::Attribute(name.into()),
+            (None, Some(path)) if signal == Signal::Logs => Field::BodyPath(BodyPath::new(path)?),
+            (None, _) => Field::Attribute(name.into()),
         },
     })
 }
@@ -172,11 +172,15 @@ pub fn spell_field(field: &Field, signal: Signal) -> String {
 }
 
 fn bare_name(text: &str) -> Option<&str> {
-    let goes_on = |next: char| next.is_alphanumeric() || matches!(next, '_' | '.' | '-' | '/' | '@' | '$');
-    let name = &text[..text.find(|next| !goes_on(next)).unwrap_or(text.len())];
+    let name = &text[..text.find(|next| !is_name_character(next)).unwrap_or(text.len())];
     let begins = name.starts_with(|first: char| first.is_alphabetic() || matches!(first, '_' | '@' | '$'));
     let ends = name.ends_with(|last: char| last.is_alphanumeric() || last == '_');
     (begins && ends).then_some(name)
+}
+
+/// Whether an unquoted field name may contain the character.
+fn is_name_character(next: char) -> bool {
+    next.is_alphanumeric() || matches!(next, '_' | '.' | '-' | '/' | '@' | '$')
 }
 
 /// Reads what links a field to its value; `None` when the name before was text.

@@ -68,8 +68,8 @@ pub(crate) enum HasPipes {
 fn foreign_selector(text: &str) -> Option<std::ops::Range<usize>> {
     let (before, rest) = text.split_once('{')?;
     let (inside, _) = rest.split_once('}')?;
-    let is_call = |letter: char| letter.is_ascii_alphanumeric() || "_(), ".contains(letter);
-    let is_first = before.trim().is_empty() || (before.trim_end().ends_with('(') && before.chars().all(is_call));
+    let is_first =
+        before.trim().is_empty() || (before.trim_end().ends_with('(') && before.chars().all(is_call_character));
     let name = inside.trim_start();
     let operator =
         name.trim_start_matches(|letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.' | ':'));
@@ -77,6 +77,11 @@ fn foreign_selector(text: &str) -> Option<std::ops::Range<usize>> {
     let has_condition = operator.len() < name.len() && value.len() < operator.trim_start().len();
     (is_first && has_condition && value.starts_with([' ', '"', '`']))
         .then_some(before.len()..before.len() + inside.len() + 2)
+}
+
+/// Whether the character can occur in the function calls before a selector.
+fn is_call_character(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || "_(), ".contains(letter)
 }
 
 impl<'a> Parser<'a> {

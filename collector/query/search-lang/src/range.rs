@@ -10,10 +10,7 @@ use model::{Comparison, Field, Filter, Literal, Present};
 /// Reads a range; the scanner is at its opening bracket. `*` as an end leaves that side open.
 pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) -> Result<Filter, SearchLangError> {
     let start = scanner.at();
-    let lower = match scanner.take("[") {
-        true => Comparison::GreaterOrEqual,
-        false => Comparison::Greater,
-    };
+    let lower = if scanner.take("[") { Comparison::GreaterOrEqual } else { Comparison::Greater };
     scanner.return_to(start);
     scanner.advance(1);
     let from = end(scanner, start)?;
@@ -32,11 +29,7 @@ pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) 
     if let Some(filter) = ip::between(field, &sides, start..scanner.at())? {
         return Ok(filter);
     }
-    let side = |word: &Word, comparison| match word.is_everything() {
-        true => Ok(None),
-        false => value::compare(field, comparison, word, present).map(Some),
-    };
-    match (side(&from, lower)?, side(&to, upper)?) {
+    match (bound_filter(field, present, &from, lower)?, bound_filter(field, present, &to, upper)?) {
         (None, None) => Ok(Filter::Exists(field.clone())),
         (Some(only), None) | (None, Some(only)) => Ok(only),
         (Some(from), Some(to)) if is_text(&from) != is_text(&to) => {
@@ -45,6 +38,16 @@ pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) 
         }
         (Some(from), Some(to)) => Ok(Filter::And(vec![from, to])),
     }
+}
+
+/// Builds the comparison for one end of a range. An open end needs none.
+fn bound_filter(
+    field: &Field,
+    present: Present,
+    word: &Word,
+    comparison: Comparison,
+) -> Result<Option<Filter>, SearchLangError> {
+    if word.is_everything() { Ok(None) } else { value::compare(field, comparison, word, present).map(Some) }
 }
 
 fn end(scanner: &mut Scanner<'_>, start: usize) -> Result<Word, SearchLangError> {

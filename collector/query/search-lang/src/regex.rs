@@ -20,10 +20,6 @@ pub(crate) struct Cost {
 
 /// Checks an expression and adds it to the `cost` of its query. Returns its named groups in order.
 pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
-    let refused = |message: String| {
-        let text = quote(&format!("/{}/", slashed.text));
-        SearchLangError::new(slashed.span.clone(), message).suggest(text)
-    };
     if slashed.text.len() > REGEX_BYTES_MAX {
         let message = format!(
             "a regular expression must be at most {REGEX_BYTES_MAX} bytes long; quote it to search for the text"
@@ -41,13 +37,13 @@ pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<s
         Ok(hir) => hir,
         Err(regex_syntax::Error::Parse(error)) => {
             let location = error.span().start.offset..error.span().end.offset;
-            return Err(refused(error_message(error.kind())).at(slashed.span(location)));
+            return Err(regex_error(slashed, error_message(error.kind())).at(slashed.span(location)));
         }
         Err(regex_syntax::Error::Translate(error)) => {
             let location = error.span().start.offset..error.span().end.offset;
-            return Err(refused(error_message(error.kind())).at(slashed.span(location)));
+            return Err(regex_error(slashed, error_message(error.kind())).at(slashed.span(location)));
         }
-        Err(other) => return Err(refused(error_message(&other))),
+        Err(other) => return Err(regex_error(slashed, error_message(&other))),
     };
     let program = program_bytes(&hir);
     if program > REGEX_PROGRAM_BYTES_MAX {
@@ -60,6 +56,12 @@ pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<s
     let mut names = Vec::new();
     named_groups(&hir, &mut names);
     Ok(names)
+}
+
+/// Builds an error that suggests searching for the expression as text.
+fn regex_error(slashed: &SlashedRegex, message: String) -> SearchLangError {
+    let text = quote(&format!("/{}/", slashed.text));
+    SearchLangError::new(slashed.span.clone(), message).suggest(text)
 }
 
 /// Deepest nesting of an expression: its parser recurses that deep.
@@ -108,7 +110,7 @@ fn named_groups(hir: &Hir, names: &mut Vec<Box<str>>) {
             named_groups(&capture.sub, names);
         }
         HirKind::Concat(parts) | HirKind::Alternation(parts) => {
-            for part in parts.iter() {
+            for part in parts {
                 named_groups(part, names);
             }
         }

@@ -26,8 +26,9 @@ pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
         Filter::Wildcard { target, wildcard } => {
             // A query has no quotes within a word, so its pieces hold nothing that ends one.
             let text = wildcard.pieces.join("*");
-            let is_plain = |next: char| next.is_alphanumeric() && !matches!(next, '*');
-            let is_bare = text.split('*').all(|piece| !piece.is_empty() && piece.chars().all(is_plain));
+            let is_bare = text.split('*').all(|piece| {
+                !piece.is_empty() && piece.chars().all(|next: char| next.is_alphanumeric() && !matches!(next, '*'))
+            });
             let is_open_start = wildcard.is_open_start;
             let is_open_end = wildcard.is_open_end;
             let term = Term { text: text.into(), is_open_start, is_open_end };
@@ -65,9 +66,9 @@ fn is_read_as(query: &str, filter: &Filter, signal: Signal) -> bool {
 
 /// True for a text that means the same in any context.
 fn is_word(text: &str) -> bool {
-    let is_plain = |next: char| next.is_alphanumeric() || matches!(next, '_' | '-' | '.');
     let ends = text.starts_with(char::is_alphanumeric) && text.ends_with(char::is_alphanumeric);
-    ends && text.chars().all(is_plain) && !matches!(text, "in" | "IN")
+    ends && text.chars().all(|next: char| next.is_alphanumeric() || matches!(next, '_' | '-' | '.'))
+        && !matches!(text, "in" | "IN")
 }
 
 fn joined(parts: &[Filter], signal: Signal, between: &str, empty: &str) -> Option<String> {
@@ -97,8 +98,9 @@ fn starred(term: &Term) -> String {
 }
 
 fn with_stars(term: &Term) -> String {
-    let star = |is_open: bool| if is_open { "*" } else { "" };
-    format!("{}{}{}", star(term.is_open_start), term.text, star(term.is_open_end))
+    let start = if term.is_open_start { "*" } else { "" };
+    let end = if term.is_open_end { "*" } else { "" };
+    format!("{start}{}{end}", term.text)
 }
 
 fn single_quoted(text: &str) -> String {

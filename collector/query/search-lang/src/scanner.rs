@@ -73,8 +73,12 @@ pub(crate) struct SlashedRegex {
 impl SlashedRegex {
     /// The span in the query of a piece of the text.
     pub(crate) fn span(&self, piece: Range<usize>) -> Range<usize> {
-        let index = |at: usize| self.span.start + 1 + at + self.bared.iter().filter(|slash| **slash < at).count();
-        index(piece.start)..index(piece.end)
+        self.query_offset(piece.start)..self.query_offset(piece.end)
+    }
+
+    /// Maps an offset in the expression to the query, in which slashes are escaped.
+    fn query_offset(&self, at: usize) -> usize {
+        self.span.start + 1 + at + self.bared.iter().filter(|slash| **slash < at).count()
     }
 }
 

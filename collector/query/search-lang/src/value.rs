@@ -244,22 +244,27 @@ fn compare_time(field: &Field, comparison: Comparison, span: Span) -> Filter {
 
 /// `time:2026-11-24T10:30:00.123Z`: a time that was copied from a result finds its records.
 fn at_time(field: &Field, word: &Word, present: Present) -> Result<Filter, SearchLangError> {
-    let span = parse_span(&word.text, present).filter(|_| !word.has_star()).ok_or_else(|| no_time(word))?;
+    if word.has_star() {
+        return Err(no_time(word));
+    }
+    let span = parse_span(&word.text, present).ok_or_else(|| no_time(word))?;
     let is_distance =
         span.is_moment() && !word.text.contains(':') && !word.text.bytes().all(|byte| byte.is_ascii_digit());
     if is_distance {
         return Err(time_needs_comparison(word, present));
     }
-    let side = |comparison| compare_time(field, comparison, span);
-    Ok(Filter::And(vec![side(Comparison::GreaterOrEqual), side(Comparison::LessOrEqual)]))
+    let from = compare_time(field, Comparison::GreaterOrEqual, span);
+    let to = compare_time(field, Comparison::LessOrEqual, span);
+    Ok(Filter::And(vec![from, to]))
 }
 
 fn refuse_stars(word: &Word, message: &str) -> Result<(), SearchLangError> {
     if !word.has_star() {
         return Ok(());
     }
-    let stars = |is_there: bool| if is_there { "*" } else { "" };
-    let text = format!("{}{}{}", stars(word.is_open_start), word.text, stars(word.is_open_end));
+    let start = if word.is_open_start { "*" } else { "" };
+    let end = if word.is_open_end { "*" } else { "" };
+    let text = format!("{start}{}{end}", word.text);
     Err(SearchLangError::new(word.span.clone(), message).suggest(quote(&text)))
 }
 

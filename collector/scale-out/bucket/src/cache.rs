@@ -328,11 +328,11 @@ impl Cache {
         if self.disk.free_bytes(&self.dir).is_ok_and(|free| free < DISK_FREE_BYTES_MIN) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let create = || self.disk.open(path, OpenMode::CreateNew);
-        let file = create().or_else(|_| {
+        let file = self.disk.open(path, OpenMode::CreateNew).or_else(|_| {
             // An operator may have removed the directory, or a torn file has the name.
             ignore_error(self.disk.remove_file(path), "the second attempt reports the error");
-            self.disk.create_dir_all(&self.dir).and_then(|()| create())
+            self.disk.create_dir_all(&self.dir)?;
+            self.disk.open(path, OpenMode::CreateNew)
         })?;
         file.write_all_at(&mut [IoSlice::new(bytes)], 0).inspect_err(|_| {
             ignore_error(self.disk.remove_file(path), "its checksum shows that it is torn");

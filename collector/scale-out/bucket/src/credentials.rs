@@ -49,10 +49,10 @@ struct Role {
 impl Profile {
     /// Reads the profile that `AWS_PROFILE` names, or the default one. Without the files it is empty.
     pub(crate) fn find(variable: Variables<'_>) -> Result<Profile, BucketError> {
-        let file = |name, usual| {
-            variable(name).map(PathBuf::from).or(variable("HOME").map(|home| PathBuf::from(home).join(usual)))
-        };
-        let files = [file("AWS_CONFIG_FILE", ".aws/config"), file("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials")];
+        let files = [
+            locate_file(variable, "AWS_CONFIG_FILE", ".aws/config"),
+            locate_file(variable, "AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials"),
+        ];
         let name = variable("AWS_PROFILE");
         let is_named = name.is_some();
         let mut profile = Profile { name: name.unwrap_or_else(|| "default".into()), files, values: BTreeMap::new() };
@@ -100,6 +100,11 @@ impl Profile {
     }
 }
 
+/// Returns the path in the variable `name`, or else the usual path in the home directory.
+fn locate_file(variable: Variables<'_>, name: &str, usual: &str) -> Option<PathBuf> {
+    variable(name).map(PathBuf::from).or(variable("HOME").map(|home| PathBuf::from(home).join(usual)))
+}
+
 impl fmt::Debug for Profile {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_struct("Profile").field("name", &self.name).finish_non_exhaustive()
@@ -115,8 +120,7 @@ pub(crate) fn find(
     if let Some(keys) = keys(variable).map_err(|what| BucketError::Settings(format!("the environment {what}")))? {
         return Ok(Arc::new(StaticCredentialProvider::new(keys)));
     }
-    let identity = |get: Variables<'_>, file, role| Some((get(file)?, get(role)?));
-    let of_profile = identity(&|name| profile.get(name), "web_identity_token_file", "role_arn");
+    let of_profile = find_web_identity(&|name| profile.get(name), "web_identity_token_file", "role_arn");
     if let Some(setting) = UNSUPPORTED.iter().find(|name| of_profile.is_none() && profile.get(name).is_some()) {
         return Err(profile.error(&format!(
             "uses {setting}, which is not supported: put its keys into the environment with \
@@ -127,8 +131,13 @@ pub(crate) fn find(
         let newest = Mutex::new((Instant::now(), Arc::new(keys)));
         return Ok(Arc::new(ProfileKeys { profile: profile.clone(), newest }));
     }
-    let identity = of_profile.or_else(|| identity(variable, "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"));
+    let identity = of_profile.or_else(|| find_web_identity(variable, "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"));
     role(variable, identity, builder)
+}
+
+/// Returns the token file and the role if both are set.
+fn find_web_identity(get: Variables<'_>, file: &str, role: &str) -> Option<(String, String)> {
+    Some((get(file)?, get(role)?))
 }
 
 fn role(
@@ -196,8 +205,7 @@ impl CredentialProvider for ProfileKeys {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        let lock = || self.newest.lock();
-        let (read_at, known) = lock().clone();
+        let (read_at, known) = self.newest.lock().clone();
         if read_at.elapsed() < CREDENTIALS_FILE_AGE_MAX {
             return Ok(known);
         }
@@ -205,7 +213,7 @@ impl CredentialProvider for ProfileKeys {
         profile.read();
         // A file that is being rewritten leaves the old keys in use.
         let keys = profile.keys().ok().flatten().map_or(known, Arc::new);
-        *lock() = (Instant::now(), keys.clone());
+        *self.newest.lock() = (Instant::now(), keys.clone());
         Ok(keys)
     }
 }
@@ -224,9 +232,10 @@ impl CredentialProvider for Role {
                 BucketError::Unreachable { reason, .. } => reason,
                 other => other.to_string(),
             };
-            let error = match self.is_a_guess.load(Relaxed) {
-                true => BucketError::NoCredentials,
-                false => BucketError::Credentials { from: self.from.to_owned(), reason },
+            let error = if self.is_a_guess.load(Relaxed) {
+                BucketError::NoCredentials
+            } else {
+                BucketError::Credentials { from: self.from.to_owned(), reason }
             };
             object_store::Error::Generic { store: "credentials", source: error.into() }
         })

@@ -162,15 +162,11 @@ impl Refusal {
     /// Reads an error document. Only its code and message are kept: the rest may repeat a session token.
     pub(crate) fn new(status: u16, body: &[u8], region: Option<&str>) -> Refusal {
         let body = String::from_utf8_lossy(body);
-        let element = |name: &str| {
-            let (_, rest) = body.split_once(&format!("<{name}>"))?;
-            Some(brief(rest.split_once('<')?.0))
-        };
         Refusal {
             status,
-            code: element("Code").unwrap_or_default(),
-            message: element("Message").unwrap_or_default(),
-            region: region.map(brief).or_else(|| element("Region")).unwrap_or_default(),
+            code: element_text(&body, "Code").unwrap_or_default(),
+            message: element_text(&body, "Message").unwrap_or_default(),
+            region: region.map(brief).or_else(|| element_text(&body, "Region")).unwrap_or_default(),
         }
     }
 
@@ -207,6 +203,12 @@ impl Refusal {
         };
         if advice.is_empty() { String::new() } else { format!(": {advice}") }
     }
+}
+
+/// Returns the shortened text of the first XML element with this name.
+fn element_text(body: &str, name: &str) -> Option<String> {
+    let (_, rest) = body.split_once(&format!("<{name}>"))?;
+    Some(brief(rest.split_once('<')?.0))
 }
 
 /// The start of a text from the store, on one line.

@@ -50,25 +50,28 @@ impl FromStr for BucketUrl {
     type Err = BucketError;
 
     fn from_str(text: &str) -> Result<BucketUrl, BucketError> {
-        let invalid = || {
-            BucketError::Settings(format!(
-                "{:?} is not a valid bucket URL: expected s3://BUCKET or s3://BUCKET/PREFIX, with letters, digits, \
-                 -, _ and dots; the address of the store belongs in collector.bucket.endpoint or AWS_ENDPOINT_URL",
-                service::secret::shown(text)
-            ))
-        };
-        let rest = text.strip_prefix("s3://").ok_or_else(invalid)?;
+        let rest = text.strip_prefix("s3://").ok_or_else(|| invalid_url(text))?;
         let pieces: Vec<&str> = rest.strip_suffix('/').unwrap_or(rest).split('/').collect();
-        let (bucket, prefix) = pieces.split_first().filter(|(bucket, _)| Key::is_piece(bucket)).ok_or_else(invalid)?;
-        let prefix = (!prefix.is_empty()).then(|| Key::join(prefix)).transpose().map_err(|_| invalid())?;
+        let (bucket, prefix) =
+            pieces.split_first().filter(|(bucket, _)| Key::is_piece(bucket)).ok_or_else(|| invalid_url(text))?;
+        let prefix = (!prefix.is_empty()).then(|| Key::join(prefix)).transpose().map_err(|_| invalid_url(text))?;
         Ok(BucketUrl { bucket: (*bucket).to_owned(), prefix })
     }
+}
+
+/// Builds the error that explains the form of a bucket URL.
+fn invalid_url(text: &str) -> BucketError {
+    BucketError::Settings(format!(
+        "{:?} is not a valid bucket URL: expected s3://BUCKET or s3://BUCKET/PREFIX, with letters, digits, \
+                 -, _ and dots; the address of the store belongs in collector.bucket.endpoint or AWS_ENDPOINT_URL",
+        service::secret::shown(text)
+    ))
 }
 
 impl fmt::Display for BucketUrl {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "s3://{}", self.bucket)?;
-        for prefix in self.prefix.iter() {
+        for prefix in &self.prefix {
             write!(out, "/{prefix}")?;
         }
         Ok(())

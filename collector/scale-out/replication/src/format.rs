@@ -125,9 +125,11 @@ pub struct SideFile {
 impl LogObject {
     /// Encodes the object.
     pub fn encode(&self) -> Bytes {
-        let whole =
-            |entry: &LogEntry| (entry.position, NewEntry { kind: entry.kind, slices: vec![entry.body.clone()] });
-        self.encode_with(&self.entries.iter().map(whole).collect::<Vec<_>>())
+        let mut entries = Vec::with_capacity(self.entries.len());
+        for entry in &self.entries {
+            entries.push((entry.position, NewEntry { kind: entry.kind, slices: vec![entry.body.clone()] }));
+        }
+        self.encode_with(&entries)
     }
 
     /// Encodes the object with these entries and their positions in place of its own. Their slices need not be joined first.
@@ -243,7 +245,8 @@ fn read_log_object(plain: &Bytes) -> Option<LogObject> {
     let flags = input.u8()?;
     let state = StateName { number: read_number(input)?, run: input.u64()? };
     // Earlier versions put samples after the entries, and their base here.
-    let (positions, _) = (read_number(input)?..read_number(input)?, input.u64()?);
+    let positions = read_number(input)?..read_number(input)?;
+    input.u64()?;
     let mut next = positions.start;
     let entries = read_list(input, |input| {
         let position = input.u64().filter(|position| (next..positions.end).contains(position))?;
@@ -313,8 +316,13 @@ fn read_store(input: &mut ByteReader<'_>) -> Option<StoreState> {
 
 /// Such a path cannot leave the directory that it is joined to.
 fn is_side_path(path: &str) -> bool {
-    let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-    path.len() <= SIDE_PATH_BYTES_MAX && path.split('/').all(|piece| !piece.is_empty() && piece.bytes().all(is_plain))
+    path.len() <= SIDE_PATH_BYTES_MAX
+        && path.split('/').all(|piece| !piece.is_empty() && piece.bytes().all(is_path_byte))
+}
+
+/// Whether a byte may occur between the slashes of a side file's path.
+fn is_path_byte(byte: u8) -> bool {
+    byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-'
 }
 
 fn read_number(input: &mut ByteReader<'_>) -> Option<u64> {

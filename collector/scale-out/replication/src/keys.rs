@@ -30,9 +30,10 @@ pub enum Section {
 
 /// True for a name that a collector may have: letters, digits, `.`, `_` and `-`, beginning with a letter or digit.
 pub fn is_name(name: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let starts_well = name.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric());
-    starts_well && name.len() <= NAME_BYTES_MAX && name.bytes().all(is_allowed)
+    starts_well
+        && name.len() <= NAME_BYTES_MAX
+        && name.bytes().all(|byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
 /// The folder whose folders are the collectors.

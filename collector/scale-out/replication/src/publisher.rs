@@ -160,7 +160,7 @@ impl Publisher {
         starts.write(&*data.disk, &data.dir)?;
         for (signal, store) in data.stores() {
             store.read_through(Arc::new(BucketParts::new(cache.clone(), folder.clone(), signal)));
-            for bytes in settings.local_bytes_max {
+            if let Some(bytes) = settings.local_bytes_max {
                 store.limit_local_bytes(bytes);
             }
         }

@@ -64,8 +64,9 @@ pub struct AdoptionResult {
 
 /// True when `dir` holds no collector, so that one can be restored into it.
 pub fn is_vacant(disk: &dyn Disk, dir: &Path) -> bool {
-    let is_absent = |name: &str| disk.list(&dir.join(name)).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-    disk.open(&dir.join(UNFINISHED_FILE), OpenMode::Read).is_ok() || data_dirs().all(is_absent)
+    disk.open(&dir.join(UNFINISHED_FILE), OpenMode::Read).is_ok()
+        || data_dirs()
+            .all(|name: &str| disk.list(&dir.join(name)).is_err_and(|error| error.kind() == io::ErrorKind::NotFound))
 }
 
 impl Adoption<'_> {

@@ -178,10 +178,11 @@ impl Client {
         );
         // The statement and its parameters are sent as a form, because long lists would not fit into a URL.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
-        let field = |(name, value)| {
-            format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
-        };
-        let form = fields.map(field).collect::<String>() + &format!("--{BOUNDARY}--\r\n");
+        let mut form = String::new();
+        for (name, value) in fields {
+            form += &format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");
+        }
+        form += &format!("--{BOUNDARY}--\r\n");
         let header = (CONTENT_TYPE, format!("multipart/form-data; boundary={BOUNDARY}"));
         self.read(self.send(&query, header, form.into()).await?, Vec::new(), bytes_max).await
     }

@@ -173,11 +173,15 @@ impl<'a> Translator<'a> {
         });
         let (ids, probes) = probes.as_ref()?;
         let verdicts = (self.evaluate)(filter, probes).ok()?;
-        let with = |verdict: bool| {
-            Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, candidate)| **candidate == verdict).map(|(id, _)| id))
-        };
-        let passed = with(true);
-        let failed = with(false);
+        let mut passed = Vec::new();
+        let mut failed = Vec::new();
+        for (id, verdict) in ids.iter().zip(&verdicts) {
+            if *verdict {
+                passed.push(id);
+            } else {
+                failed.push(id);
+            }
+        }
         // The list has all streams of the range, so excluding those that fail equals naming those that pass.
         match (passed.len(), failed.len()) {
             (0, _) => Some(NONE.to_owned()),
@@ -198,12 +202,12 @@ impl<'a> Translator<'a> {
         count: u8,
         index: impl for<'r> Fn(&'r mut Row<'static>) -> &'r mut u8,
     ) -> Option<String> {
-        let probe = |number: u8| {
+        let mut rows = Vec::with_capacity(count.into());
+        for number in 0..count {
             let mut row = Row::probe(number.into(), 0);
             *index(&mut row) = number;
-            row
-        };
-        let rows = Vec::from_iter((0..count).map(probe));
+            rows.push(row);
+        }
         let verdicts =
             (self.evaluate)(filter, &build_batches(self.signal, rows.iter(), &|_| Some(Arc::default()))?).ok()?;
         let passed = Vec::from_iter((0..count).zip(verdicts).filter_map(|(number, passes)| passes.then_some(number)));
@@ -232,16 +236,13 @@ impl<'a> Translator<'a> {
     }
 
     fn for_id(&mut self, filter: &Filter, column: &str, bytes: usize) -> Option<String> {
-        let is_id = |text: &str| text.len() == 2 * bytes && hex::decode(text).is_ok();
         let ids: Vec<String> = match filter {
             Filter::Exists(_) => return Some(format!("notEmpty({column})")),
-            Filter::Text { term, .. } if is_id(&term.text) => vec![term.text.to_ascii_lowercase()],
+            Filter::Text { term, .. } if is_hex_id(bytes, &term.text) => vec![term.text.to_ascii_lowercase()],
             _ => whole_values(filter)?.iter().map(ToString::to_string).collect(),
         };
-        // An id is shown in lower-case hex, and all zeros stand for no id. Any other text can equal no id.
-        let is_possible =
-            |id: &&String| is_id(id) && **id == id.to_ascii_lowercase() && id.bytes().any(|digit| digit != b'0');
-        let ids = Vec::from_iter(ids.iter().filter(is_possible).filter_map(|id| hex::decode(id).ok()));
+        let ids =
+            Vec::from_iter(ids.iter().filter(|id| is_possible_id(bytes, id)).filter_map(|id| hex::decode(id).ok()));
         Some(if ids.is_empty() { NONE.to_owned() } else { format!("{column} IN {}", self.parameters.ids(bytes, &ids)) })
     }
 
@@ -324,6 +325,18 @@ impl<'a> Translator<'a> {
         };
         format!("{value} {operator} {}", self.parameters.number("Float64", format_args!("{limit:e}")))
     }
+}
+
+/// Whether a text can equal a stored id.
+///
+/// An id is shown in lower-case hex, and all zeros stand for no id. Any other text can equal no id.
+fn is_possible_id(bytes: usize, id: &str) -> bool {
+    is_hex_id(bytes, id) && id == id.to_ascii_lowercase() && id.bytes().any(|digit| digit != b'0')
+}
+
+/// Whether a text is the hexadecimal form of an id of this length.
+fn is_hex_id(bytes: usize, text: &str) -> bool {
+    text.len() == 2 * bytes && hex::decode(text).is_ok()
 }
 
 /// The fields that a filter reads. The body stands for a search of all texts.

@@ -34,7 +34,7 @@ impl MetricDescription {
             }
         }
         let columns = "tenant String, name String, type String, unit String, help String";
-        if rows.is_empty() { Ok(()) } else { insert_copies(client, "descriptions", (columns, "now(), "), &rows).await }
+        if rows.is_empty() { Ok(()) } else { insert_copies(client, "descriptions", columns, "now(), ", &rows).await }
     }
 
     /// The latest one of each metric, among those that were published this recently.
@@ -48,8 +48,13 @@ impl MetricDescription {
         client
             .look_up(&Statement { sql, parameters }, Shards::Reachable, |row: &mut RowReader<'_>| {
                 let tenant = tenant_named(row.text()?)?;
-                let mut text = || row.text().map(Box::from);
-                Some(MetricDescription { tenant, name: text()?, kind: text()?, unit: text()?, help: text()? })
+                Some(MetricDescription {
+                    tenant,
+                    name: row.text()?.into(),
+                    kind: row.text()?.into(),
+                    unit: row.text()?.into(),
+                    help: row.text()?.into(),
+                })
             })
             .await
     }

@@ -60,8 +60,10 @@ impl Documents {
     async fn newest(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
         // All documents share one cached list. A list from before the caller's last read or write is not used: after a
         // lost write it would lack the winner's version, and the caller would try the same number again.
-        let is_fresh = |all: &&Versions| all.read_at.elapsed() < VERSIONS_AGE_MAX && Some(all.read_at) > since;
-        if let Some(all) = self.newest.lock().as_ref().filter(is_fresh) {
+        if let Some(all) = self.newest.lock().as_ref()
+            && all.read_at.elapsed() < VERSIONS_AGE_MAX
+            && Some(all.read_at) > since
+        {
             return Ok(all.by_name.get(name).copied().unwrap_or(0));
         }
         // The time is taken before the read, because the response may lack any change that is made while it runs.

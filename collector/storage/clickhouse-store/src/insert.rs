@@ -106,7 +106,6 @@ impl Insert {
         for row in 0..records.len() {
             let time = resolved.time[row];
             let (stream, service, sender, keep, texts) = &streams[records.stream[row] as usize];
-            let after = |keep: Duration| unix_seconds(Timestamp(time).saturating_add(keep));
             // A stream is stored once for each hour in which it has records, so that a query can list the streams of
             // its range. The comparison with the previous record saves most lookups in the set.
             let hour = unix_hour(Timestamp(time));
@@ -118,16 +117,16 @@ impl Insert {
                 self.streams.extend(stream.to_le_bytes());
                 self.streams.text(&texts.resource);
                 self.streams.text(&texts.scope);
-                self.streams.extend(after(longest).to_le_bytes());
+                self.streams.extend(expiry_seconds(time, longest).to_le_bytes());
             }
             let Insert { signal, collector, .. } = *self;
-            let expires = match after(keep.for_severity(Severity(resolved.severity[row]))) {
+            let expires = match expiry_seconds(time, keep.for_severity(Severity(resolved.severity[row]))) {
                 // The record was deleted in the embedded store, but is still in the write-ahead log.
                 _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => unix_seconds(Timestamp::MIN),
                 // In a move, a span that has outlasted its own retention belongs to a failed trace. With its own expiry
                 // it would vanish at once, and leave a gap in that trace.
                 expiry if signal == Signal::Spans && expiry < unix_seconds(self.outlasted) => {
-                    expiry.max(after(keep.for_severity(Level::Error.lowest())))
+                    expiry.max(expiry_seconds(time, keep.for_severity(Level::Error.lowest())))
                 }
                 expiry => expiry,
             };
@@ -145,7 +144,7 @@ impl Insert {
             // The commit must outlive every row that it makes visible, so it gets the longest retention. Its longest
             // duration tells queries how far before their range a span may have begun.
             let all = extent.get_or_insert(CommittedRun::at(time));
-            all.cover(time, after(longest));
+            all.cover(time, expiry_seconds(time, longest));
             all.longest = all.longest.max(records.spans.duration.get(row).copied().unwrap_or(0));
         }
         self.tenants.extend(extent.map(|extent| (tenant.clone(), extent)));
@@ -185,7 +184,7 @@ impl Insert {
         window: Duration,
     ) -> Result<usize, ClickHouseError> {
         let keys = Vec::from_iter(self.requests.iter().map(|(request, _)| *request));
-        let stored = requests::claim(client, (self.collector, run), &keys, window).await?;
+        let stored = requests::claim(client, self.collector, run, &keys, window).await?;
         if stored.is_empty() {
             return Ok(0);
         }
@@ -225,7 +224,7 @@ impl Insert {
         // Streams need no run and no commit. A repeated or leftover stream adds no record to any result.
         if !self.streams.is_empty() {
             let columns = "tenant String, signal String, hour UInt32, stream UInt64, resource String, scope String, expires UInt32";
-            insert_copies(client, "streams", (columns, ""), &self.streams).await?;
+            insert_copies(client, "streams", columns, "", &self.streams).await?;
         }
         insert_rows(client, self.signal.name(), written_columns(self.signal), Some(run), &self.records).await
     }
@@ -282,6 +281,11 @@ impl Insert {
     }
 }
 
+/// Returns when a record expires, in seconds since 1970.
+fn expiry_seconds(time: i64, keep: Duration) -> u32 {
+    unix_seconds(Timestamp(time).saturating_add(keep))
+}
+
 /// Equal for the streams that no condition on their service can tell apart.
 fn stream_sender(stream: &Stream) -> u64 {
     let id = stream.service_id();
@@ -317,7 +321,8 @@ pub(crate) async fn insert_rows(
 pub(crate) async fn insert_copies(
     client: &Client,
     table: &str,
-    (columns, more): (&str, &str),
+    columns: &str,
+    more: &str,
     rows: &[u8],
 ) -> Result<(), ClickHouseError> {
     let table = client.table(table);

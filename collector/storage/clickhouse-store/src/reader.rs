@@ -132,15 +132,10 @@ impl ClickHouseStore {
     fn view(&self, signal: Telemetry, tenant: TenantId) -> View {
         let shared = self.0.clone();
         let committed = self.0.committed.read();
-        let of = |subject| {
-            committed
-                .runs
-                .get(&(tenant, subject))
-                .map(|(name, runs)| (name.to_string(), runs.clone()))
-                .unwrap_or_default()
-        };
-        let (tenant, runs) = of(Subject::Stored(signal));
-        let (_, deletes) = of(Subject::Deleted(signal));
+        let stored = committed.runs.get(&(tenant, Subject::Stored(signal)));
+        let deleted = committed.runs.get(&(tenant, Subject::Deleted(signal)));
+        let (tenant, runs) = stored.map(|(name, runs)| (name.to_string(), runs.clone())).unwrap_or_default();
+        let deletes = deleted.map(|(_, runs)| runs.clone()).unwrap_or_default();
         // Old commits still give a consistent snapshot, but it may lack recent data and recent deletes.
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
         let now = shared.clock.now();
@@ -208,7 +203,8 @@ impl View {
     /// Like [`View::fetch_whole`], and decodes the rows.
     fn fetch_rows<T>(
         &self,
-        (statement, shards): (&Statement, Shards),
+        statement: &Statement,
+        shards: Shards,
         bytes_max: u64,
         watch: &dyn FetchWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
@@ -228,34 +224,44 @@ impl View {
         watch: &dyn FetchWatch,
         mut take: impl FnMut(&mut RowReader<'_>) -> Result<usize, FetchError>,
     ) -> Result<(), FetchError> {
-        let portion_bytes = PORTION_BYTES.min(row_bytes_max);
         let mut rows = 0;
         let mut used_bytes = 0;
-        let mut read = || {
-            let mut response = self.fetch(statement, Shards::All, portion_bytes, watch)?;
-            loop {
-                let Rows { mut bytes, rest } = response;
-                let mut input = RowReader(&bytes);
-                rows += take(&mut input)? as u64;
-                // A portion may end within a row. Those bytes are kept for the next portion; at the end of the response
-                // they are an error.
-                let used = bytes.len() - input.0.len();
-                used_bytes += bytes.drain(..used).len() as u64;
-                let left = bytes.len() as u64;
-                let Some(rest) = rest else {
-                    return if left == 0 { Ok(()) } else { Err(self.malformed("a row is invalid")) };
-                };
-                if left > row_bytes_max {
-                    return Err(FetchError::TooLarge);
-                }
-                // Doubling keeps a long row from being decoded again for each portion.
-                let more = self.watched(self.client().read(rest, bytes, portion_bytes.max(2 * left)), watch)?;
-                response = more.map_err(|error| self.report_failure(&error))?;
-            }
-        };
-        let result = read();
+        let result = self.read_portions(statement, row_bytes_max, watch, &mut take, &mut rows, &mut used_bytes);
         watch.note_fetch(&statement.sql, rows, used_bytes);
         result
+    }
+
+    /// Passes a response to `take` in portions. The counters keep their values after an error.
+    fn read_portions(
+        &self,
+        statement: &Statement,
+        row_bytes_max: u64,
+        watch: &dyn FetchWatch,
+        take: &mut impl FnMut(&mut RowReader<'_>) -> Result<usize, FetchError>,
+        rows: &mut u64,
+        used_bytes: &mut u64,
+    ) -> Result<(), FetchError> {
+        let portion_bytes = PORTION_BYTES.min(row_bytes_max);
+        let mut response = self.fetch(statement, Shards::All, portion_bytes, watch)?;
+        loop {
+            let Rows { mut bytes, rest } = response;
+            let mut input = RowReader(&bytes);
+            *rows += take(&mut input)? as u64;
+            // A portion may end within a row. Those bytes are kept for the next portion; at the end of the response
+            // they are an error.
+            let used = bytes.len() - input.0.len();
+            *used_bytes += bytes.drain(..used).len() as u64;
+            let left = bytes.len() as u64;
+            let Some(rest) = rest else {
+                return if left == 0 { Ok(()) } else { Err(self.malformed("a row is invalid")) };
+            };
+            if left > row_bytes_max {
+                return Err(FetchError::TooLarge);
+            }
+            // Doubling keeps a long row from being decoded again for each portion.
+            let more = self.watched(self.client().read(rest, bytes, portion_bytes.max(2 * left)), watch)?;
+            response = more.map_err(|error| self.report_failure(&error))?;
+        }
     }
 
     /// Waits on the calling thread, until the work is done or the watch cancels it.

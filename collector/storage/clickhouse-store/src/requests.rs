@@ -46,7 +46,8 @@ enum CopyState {
 /// Claims requests for a run. Returns the hashes of those that another collector received within `window`, and has committed.
 pub(crate) async fn claim(
     client: &Client,
-    (this_collector, run): (CollectorId, Run),
+    this_collector: CollectorId,
+    run: Run,
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashSet<u128>, ClickHouseError> {
@@ -56,7 +57,7 @@ pub(crate) async fn claim(
     let deadline = Instant::now() + CLAIM_WAIT;
     let mut announced = HashSet::new();
     loop {
-        let copies = other_copies(client, (this_collector, run), requests, window).await?;
+        let copies = other_copies(client, this_collector, run, requests, window).await?;
         let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
             copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
         });
@@ -94,7 +95,8 @@ async fn store(
 /// The copies that other collectors received within `window`, each by its hash and the time of its arrival.
 async fn other_copies(
     client: &Client,
-    (this_collector, own_run): (CollectorId, Run),
+    this_collector: CollectorId,
+    own_run: Run,
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
@@ -113,11 +115,7 @@ async fn other_copies(
         let sql = format!(
             "SELECT hash, checksum, received, sequence, run FROM {table} WHERE hash IN {hashes} AND stored >= {since}"
         );
-        let copy = |row: &mut RowReader<'_>| {
-            let hash = u128::from_le_bytes(row.fixed()?);
-            Some((StoredRequest { hash, received: Timestamp(row.i64()?), sequence: row.u64()? }, row.u64()?))
-        };
-        copies.extend(client.look_up(&Statement { sql, parameters }, Shards::All, copy).await?);
+        copies.extend(client.look_up(&Statement { sql, parameters }, Shards::All, read_copy).await?);
     }
     // Equal bytes count as a retry only within the window. Arrival times are compared, not insert times, so a backlog
     // after an outage does not change the result.
@@ -159,4 +157,10 @@ async fn other_copies(
         *known = state.max(*known);
     }
     Ok(states)
+}
+
+/// Reads a stored request and the run that stored it.
+fn read_copy(row: &mut RowReader<'_>) -> Option<(StoredRequest, u64)> {
+    let hash = u128::from_le_bytes(row.fixed()?);
+    Some((StoredRequest { hash, received: Timestamp(row.i64()?), sequence: row.u64()? }, row.u64()?))
 }

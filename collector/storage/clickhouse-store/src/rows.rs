@@ -145,10 +145,13 @@ impl<'a> Row<'a> {
         row.attribute_kinds = input.bytes().filter(|kinds| kinds.len() == count)?;
         match signal {
             Signal::Logs => {
-                (row.observed, row.severity_text, row.event_name) = (input.i64()?, input.text()?, input.text()?)
+                row.observed = input.i64()?;
+                row.severity_text = input.text()?;
+                row.event_name = input.text()?;
             }
             Signal::Spans => {
-                (row.duration, row.parent_span_id) = (input.i64()?, input.fixed()?);
+                row.duration = input.i64()?;
+                row.parent_span_id = input.fixed()?;
                 [row.kind, row.status, row.added] = input.fixed()?;
             }
         }
@@ -190,7 +193,7 @@ pub(crate) fn decoded_spans(
     stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>,
 ) -> Option<DecodedRecords> {
     let mut gathered = GatheredColumns::default();
-    for row in rows.iter() {
+    for row in rows {
         gathered.push(Signal::Spans, row, stream_of)?;
     }
     Some(DecodedRecords {
@@ -202,27 +205,15 @@ pub(crate) fn decoded_spans(
 
 /// Stored records in the form of a request.
 pub(crate) fn resolve_records(all: &[Record]) -> ResolvedRecords {
-    let text_of = |value: &Value| {
-        let mut text = String::new();
-        // A column holds a string without its quotes.
-        match value {
-            Value::Empty => {}
-            Value::Str(string) => text.push_str(string),
-            Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
-                value.write_text_form(&mut text)
-            }
-        }
-        text
-    };
     let encoded = Vec::from_iter(all.iter().map(|record| {
         let mut attributes = Vec::new();
-        for (key, value) in record.attributes.iter() {
-            for text in [&**key, &text_of(value)] {
+        for (key, value) in &record.attributes {
+            for text in [&**key, &column_text(value)] {
                 attributes.text(text);
             }
         }
         (
-            text_of(&record.body),
+            column_text(&record.body),
             attributes,
             Vec::from_iter(record.attributes.iter().map(|(_, value)| value.kind() as u8)),
         )
@@ -260,6 +251,20 @@ pub(crate) fn resolve_records(all: &[Record]) -> ResolvedRecords {
     }
     gathered.resolved.records.streams = gathered.streams.into_iter().map(Arc::unwrap_or_clone).collect();
     gathered.resolved
+}
+
+/// Formats a value as a column stores it.
+fn column_text(value: &Value) -> String {
+    let mut text = String::new();
+    // A column holds a string without its quotes.
+    match value {
+        Value::Empty => {}
+        Value::Str(string) => text.push_str(string),
+        Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
+            value.write_text_form(&mut text)
+        }
+    }
+    text
 }
 
 /// The rows of one collector, in columns.

@@ -43,11 +43,15 @@ pub(crate) fn read_histogram(input: &mut RowReader<'_>, count: f64) -> Option<Na
         CUSTOM => BucketLayout::Custom(input.list(|input| input.f64())?.into()),
         _ => return None,
     };
-    let bucket = |input: &mut RowReader<'_>| Some(Bucket { index: input.u32()?.cast_signed(), count: input.f64()? });
-    let positive = input.list(bucket)?;
-    let negative = input.list(bucket)?;
+    let positive = input.list(read_bucket)?;
+    let negative = input.list(read_bucket)?;
     let histogram = NativeHistogram { reset_hint, layout, count, sum, zero_count, positive, negative };
     (histogram.bucket_count() <= HISTOGRAM_BUCKETS_MAX).then_some(histogram)
+}
+
+/// Reads the index and the count of a bucket.
+fn read_bucket(input: &mut RowReader<'_>) -> Option<Bucket> {
+    Some(Bucket { index: input.u32()?.cast_signed(), count: input.f64()? })
 }
 
 /// Appends labels as a map of texts.

@@ -45,7 +45,8 @@ impl SampleInsert {
     /// Adds what a series has, to be kept this long. It counts as `known` from here on, so that must be reset if the insert is given up.
     pub fn add(
         &mut self,
-        (tenant, keep): (&TenantName, Duration),
+        tenant: &TenantName,
+        keep: Duration,
         labels: &LabelSet,
         all: &FetchedSeries,
         known: &mut KnownSeries,
@@ -54,58 +55,82 @@ impl SampleInsert {
         if known.0.len() >= KNOWN_SERIES_MAX {
             known.0.clear();
         }
-        let id = series_id(labels);
-        let name = labels.get(NAME_LABEL);
         let mut detail = Vec::new();
-        let mut last = None;
-        let after = |time_ms: i64, keep: Duration| {
-            unix_seconds(Timestamp(time_ms.saturating_mul(1_000_000)).saturating_add(keep))
-        };
-        let mut extent = self.tenants.get(tenant).copied();
-        let mut write = |kind: u8, (time_ms, start_ms): (i64, i64), value: f64, detail: &[u8]| {
-            // Samples carry only the id of their series. The labels are stored once for each hour and kind, which is
-            // how queries find the series of a range.
-            let hour = time_ms.div_euclid(HOUR_MS);
-            let key = [id, hour.cast_unsigned(), kind.into()].map(u64::to_le_bytes);
-            let hash = || xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes()));
-            if last.replace((hour, kind)) != Some((hour, kind)) && known.0.insert(hash()) {
-                self.series.text(tenant.as_str());
-                self.series.text(name);
-                self.series.extend(hour.to_le_bytes());
-                self.series.extend(id.to_le_bytes());
-                self.series.push(kind);
-                write_labels(&mut self.series, labels);
-                self.series.extend(after(time_ms, keep.saturating_add(GRACE)).to_le_bytes());
-            }
-            self.samples.text(tenant.as_str());
-            self.samples.text(name);
-            self.samples.extend([id, self.sequence].map(u64::to_le_bytes).as_flattened());
-            self.samples.push(kind);
-            self.samples.extend([time_ms, start_ms].map(i64::to_le_bytes).as_flattened());
-            self.samples.extend(value.to_le_bytes());
-            self.samples.bytes(detail);
-            self.samples.extend(after(time_ms, keep).to_le_bytes());
-            extent.get_or_insert(CommittedRun::at(time_ms)).cover(time_ms, after(time_ms, keep.saturating_add(GRACE)));
+        let extent = self.tenants.get(tenant).copied();
+        let mut series = OpenSeries {
+            tenant,
+            keep,
+            labels,
+            id: series_id(labels),
+            name: labels.get(NAME_LABEL),
+            known,
+            listed: None,
+            extent,
         };
         for sample in all.samples.iter() {
             match sample.value {
-                SampleValue::Float(value) => write(FLOAT, (sample.time_ms, sample.start_ms), value, &[]),
+                SampleValue::Float(value) => {
+                    self.write_row(&mut series, FLOAT, sample.time_ms, sample.start_ms, value, &[])
+                }
                 SampleValue::Histogram(histogram) => {
                     detail.clear();
                     write_histogram(&mut detail, histogram);
-                    write(HISTOGRAM, (sample.time_ms, sample.start_ms), histogram.count, &detail);
+                    self.write_row(&mut series, HISTOGRAM, sample.time_ms, sample.start_ms, histogram.count, &detail);
                 }
             }
         }
         for exemplar in &all.exemplars {
             detail.clear();
             write_labels(&mut detail, &exemplar.labels);
-            write(EXEMPLAR, (exemplar.time_ms, 0), exemplar.value, &detail);
+            self.write_row(&mut series, EXEMPLAR, exemplar.time_ms, 0, exemplar.value, &detail);
         }
+        let extent = series.extent;
         match self.tenants.get_mut(tenant).zip(extent) {
             Some((known, extent)) => *known = extent,
             None => self.tenants.extend(extent.map(|extent| (tenant.clone(), extent))),
         }
+    }
+
+    /// Writes a sample or an exemplar, and the labels of its series where they are needed.
+    fn write_row(
+        &mut self,
+        series: &mut OpenSeries<'_>,
+        kind: u8,
+        time_ms: i64,
+        start_ms: i64,
+        value: f64,
+        detail: &[u8],
+    ) {
+        let OpenSeries { tenant, keep, labels, id, name, .. } = *series;
+        // Samples carry only the id of their series. The labels are stored once for each hour and kind, which is
+        // how queries find the series of a range.
+        let hour = time_ms.div_euclid(HOUR_MS);
+        let key = [id, hour.cast_unsigned(), kind.into()].map(u64::to_le_bytes);
+        let has_changed = series.listed != Some((hour, kind));
+        series.listed = Some((hour, kind));
+        if has_changed
+            && series.known.0.insert(xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes())))
+        {
+            self.series.text(tenant.as_str());
+            self.series.text(name);
+            self.series.extend(hour.to_le_bytes());
+            self.series.extend(id.to_le_bytes());
+            self.series.push(kind);
+            write_labels(&mut self.series, labels);
+            self.series.extend(expiry_seconds(time_ms, keep.saturating_add(GRACE)).to_le_bytes());
+        }
+        self.samples.text(tenant.as_str());
+        self.samples.text(name);
+        self.samples.extend([id, self.sequence].map(u64::to_le_bytes).as_flattened());
+        self.samples.push(kind);
+        self.samples.extend([time_ms, start_ms].map(i64::to_le_bytes).as_flattened());
+        self.samples.extend(value.to_le_bytes());
+        self.samples.bytes(detail);
+        self.samples.extend(expiry_seconds(time_ms, keep).to_le_bytes());
+        series
+            .extent
+            .get_or_insert(CommittedRun::at(time_ms))
+            .cover(time_ms, expiry_seconds(time_ms, keep.saturating_add(GRACE)));
     }
 
     /// Whether its rows should be sent before more are added.
@@ -132,6 +157,24 @@ impl SampleInsert {
         }
         commit
     }
+}
+
+/// The series whose samples are being written.
+struct OpenSeries<'a> {
+    tenant: &'a TenantName,
+    keep: Duration,
+    labels: &'a LabelSet,
+    id: u64,
+    name: &'a str,
+    known: &'a mut KnownSeries,
+    /// The hour and kind of the previous row.
+    listed: Option<(i64, u8)>,
+    extent: Option<CommittedRun>,
+}
+
+/// Returns when a sample expires, in seconds since 1970.
+fn expiry_seconds(time_ms: i64, keep: Duration) -> u32 {
+    unix_seconds(Timestamp(time_ms.saturating_mul(1_000_000)).saturating_add(keep))
 }
 
 /// The id of a series in ClickHouse.

@@ -178,44 +178,22 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
 }
 
 fn tables() -> [Table; 11] {
-    let defined = |(name, kind, codec): Column| format!("{name} {kind} CODEC({codec})");
-    let small = |columns: &[&str]| columns.iter().chain(&["copy UInt32"]).map(|column| (*column).to_owned()).collect();
-    let records = |signal: Signal| {
-        let columns = written_columns(signal).chain([RUN]);
-        let indexes = [
-            format!(
-                "INDEX by_word {SEARCHED} TYPE text(tokenizer = splitByNonAlpha, posting_list_codec = 'bitpacking')"
-            ),
-            "INDEX by_trace trace_id TYPE bloom_filter(0.001) GRANULARITY 1".to_owned(),
-            "INDEX by_arrival sequence TYPE minmax GRANULARITY 1".to_owned(),
-        ];
-        Table {
-            name: signal.name(),
-            columns: columns.map(defined).chain(indexes).collect(),
-            engine: ("MergeTree", ""),
-            layout: "PARTITION BY toDate(time)\nORDER BY (tenant, time)\nTTL expires",
-            sharded_by: match signal {
-                Signal::Logs => "cityHash64(collector, sequence)",
-                Signal::Spans => "cityHash64(trace_id)",
-            },
-        }
-    };
     // Spans are sharded by trace id, so that each shard can pair the spans of its traces. Samples and series share
     // their key, so that each shard can join them. A document's version replaces the one that is 32 numbers older; that
     // modulus must equal `VERSIONS_KEPT`.
     [
-        records(Signal::Logs),
-        records(Signal::Spans),
+        records_table(Signal::Logs),
+        records_table(Signal::Spans),
         Table {
             name: "samples",
-            columns: SAMPLES.into_iter().chain([RUN]).map(defined).collect(),
+            columns: SAMPLES.into_iter().chain([RUN]).map(define_column).collect(),
             engine: ("MergeTree", ""),
             layout: "PARTITION BY intDiv(time, 86400000)\nORDER BY (tenant, name, intDiv(time, 3600000), series, time)\nTTL expires",
             sharded_by: "series",
         },
         Table {
             name: "series",
-            columns: SERIES.map(defined).into(),
+            columns: SERIES.map(define_column).into(),
             engine: ("ReplacingMergeTree", "expires"),
             layout: "PARTITION BY intDiv(hour, 24)\nORDER BY (tenant, name, series, kind, hour)\nTTL expires",
             sharded_by: "series",
@@ -247,7 +225,7 @@ fn tables() -> [Table; 11] {
         },
         Table {
             name: "deleted",
-            columns: small(&[
+            columns: with_copy_column(&[
                 "tenant LowCardinality(String)",
                 "signal LowCardinality(String)",
                 "run UInt64",
@@ -261,7 +239,7 @@ fn tables() -> [Table; 11] {
         },
         Table {
             name: "descriptions",
-            columns: small(&[
+            columns: with_copy_column(&[
                 "tenant String",
                 "name String",
                 "type String",
@@ -275,7 +253,7 @@ fn tables() -> [Table; 11] {
         },
         Table {
             name: "streams",
-            columns: small(&[
+            columns: with_copy_column(&[
                 "tenant LowCardinality(String)",
                 "signal LowCardinality(String)",
                 "hour DateTime('UTC')",
@@ -290,7 +268,7 @@ fn tables() -> [Table; 11] {
         },
         Table {
             name: "commits",
-            columns: small(&[
+            columns: with_copy_column(&[
                 "tenant String",
                 "signal String",
                 "collector UInt32",
@@ -307,7 +285,12 @@ fn tables() -> [Table; 11] {
         },
         Table {
             name: "collectors",
-            columns: small(&["collector UInt32", "name String", "complete_until Int64", "seen DateTime64(3, 'UTC')"]),
+            columns: with_copy_column(&[
+                "collector UInt32",
+                "name String",
+                "complete_until Int64",
+                "seen DateTime64(3, 'UTC')",
+            ]),
             engine: ("ReplacingMergeTree", "seen"),
             layout: "ORDER BY collector\nTTL toDateTime(seen) + INTERVAL 30 DAY",
             sharded_by: "copy",
@@ -315,9 +298,39 @@ fn tables() -> [Table; 11] {
     ]
 }
 
+/// Defines the table of logs or spans, with its indexes.
+fn records_table(signal: Signal) -> Table {
+    let columns = written_columns(signal).chain([RUN]);
+    let indexes = [
+        format!("INDEX by_word {SEARCHED} TYPE text(tokenizer = splitByNonAlpha, posting_list_codec = 'bitpacking')"),
+        "INDEX by_trace trace_id TYPE bloom_filter(0.001) GRANULARITY 1".to_owned(),
+        "INDEX by_arrival sequence TYPE minmax GRANULARITY 1".to_owned(),
+    ];
+    Table {
+        name: signal.name(),
+        columns: columns.map(define_column).chain(indexes).collect(),
+        engine: ("MergeTree", ""),
+        layout: "PARTITION BY toDate(time)\nORDER BY (tenant, time)\nTTL expires",
+        sharded_by: match signal {
+            Signal::Logs => "cityHash64(collector, sequence)",
+            Signal::Spans => "cityHash64(trace_id)",
+        },
+    }
+}
+
+/// Adds the column that numbers the copies of a small table's rows.
+fn with_copy_column(columns: &[&str]) -> Vec<String> {
+    columns.iter().chain(&["copy UInt32"]).map(|column| (*column).to_owned()).collect()
+}
+
+/// Formats a column for `CREATE TABLE`.
+fn define_column(column: Column) -> String {
+    let (name, kind, codec) = column;
+    format!("{name} {kind} CODEC({codec})")
+}
+
 /// The committed records, with the column names of the OpenTelemetry Collector's exporter for ClickHouse.
 fn view(database: &str, deleted: &str, signal: Signal) -> String {
-    let id = |column: &str, name: &str| format!("if(empty({column}), '', lower(hex({column}))) AS {name}");
     let signal_columns = match signal {
         Signal::Logs => {
             "severity_text AS SeverityText, severity AS SeverityNumber, body AS Body, event_name AS EventName,\n    \
@@ -328,12 +341,12 @@ fn view(database: &str, deleted: &str, signal: Signal) -> String {
             "{},\n    body AS SpanName, duration AS Duration, attributes AS SpanAttributes,\n    \
              ['Unspecified', 'Internal', 'Server', 'Client', 'Producer', 'Consumer'][kind + 1] AS SpanKind,\n    \
              ['Unset', 'Ok', 'Error'][status + 1] AS StatusCode",
-            id("parent_span_id", "ParentSpanId")
+            hex_column("parent_span_id", "ParentSpanId")
         ),
     };
     let name = signal.name();
-    let trace = id("trace_id", "TraceId");
-    let span = id("span_id", "SpanId");
+    let trace = hex_column("trace_id", "TraceId");
+    let span = hex_column("span_id", "SpanId");
     format!(
         "WITH (\n    SELECT maxMap([run], [toUInt64(next_sequence)]) FROM `{database}`.commits WHERE signal = '{name}'\n) AS committed\n\
          SELECT tenant AS Tenant, time AS Timestamp, service AS ServiceName, stream AS StreamId,\n    {trace},\n    {span},\n    {signal_columns}\n\
@@ -341,6 +354,11 @@ fn view(database: &str, deleted: &str, signal: Signal) -> String {
          WHERE sequence < committed.2[indexOf(committed.1, run)] AND expires > now()\n    \
          AND (collector, sequence) NOT IN (SELECT collector, id FROM {deleted} WHERE signal = '{name}')"
     )
+}
+
+/// Builds the SQL that shows an id in lower-case hex.
+fn hex_column(column: &str, name: &str) -> String {
+    format!("if(empty({column}), '', lower(hex({column}))) AS {name}")
 }
 
 /// The committed samples that are floats, with their labels. Stale markers are left out.
@@ -364,11 +382,7 @@ fn view_of_samples(database: &str, deleted: &str) -> String {
 
 /// Checks the versions of the server and of its tables. Creates the tables on a server that is in no cluster.
 pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
-    let text = async |sql: &str| {
-        let rows = client.look_up(&Statement::plain(sql), Shards::All, |row| row.text().map(str::to_owned)).await;
-        rows.map(|rows| rows.into_iter().next())
-    };
-    let server = text("SELECT version()").await?.unwrap_or_default();
+    let server = query_text(client, "SELECT version()").await?.unwrap_or_default();
     let mut numbers = server.split('.').map(|number| number.parse().unwrap_or(0));
     if (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) < SERVER_VERSION_MIN {
         return Err(ClickHouseError::OldServer(server));
@@ -379,7 +393,8 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     }
     // Behind a load balancer, tables on one server would hold a random share of the records.
     if let Some(cluster) =
-        text("SELECT cluster FROM system.clusters GROUP BY cluster HAVING count() > 1 ORDER BY cluster").await?
+        query_text(client, "SELECT cluster FROM system.clusters GROUP BY cluster HAVING count() > 1 ORDER BY cluster")
+            .await?
     {
         return Err(ClickHouseError::NoClusterTables(cluster));
     }
@@ -388,6 +403,12 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     }
     tracing::info!(database = client.database(), "tables created in ClickHouse");
     check_tables(client).await
+}
+
+/// Runs a query and returns the text in its first row.
+async fn query_text(client: &Client, sql: &str) -> Result<Option<String>, ClickHouseError> {
+    let rows = client.look_up(&Statement::plain(sql), Shards::All, |row| row.text().map(str::to_owned)).await;
+    rows.map(|rows| rows.into_iter().next())
 }
 
 /// Checks the version of the tables, and learns the name of their cluster and its quorum.
@@ -446,9 +467,11 @@ async fn read_quorum(client: &Client, cluster: &str) -> Result<u64, ClickHouseEr
 /// Fails unless every server that an insert needs answers.
 pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
     // A read of the distributed table needs only one replica of each shard, but an insert with a quorum needs all.
-    let table = match client.cluster().filter(|_| client.quorum.load(Ordering::Relaxed) > 0) {
-        Some(cluster) => format!("clusterAllReplicas('{cluster}', {})", client.local_table("collectors")),
-        None => client.table("collectors"),
+    let table = match client.cluster() {
+        Some(cluster) if client.quorum.load(Ordering::Relaxed) > 0 => {
+            format!("clusterAllReplicas('{cluster}', {})", client.local_table("collectors"))
+        }
+        _ => client.table("collectors"),
     };
     let statement = Statement::plain(format!("SELECT count() FROM {table}"));
     client.look_up(&statement, Shards::All, |row| row.u64()).await.map(drop)

@@ -84,9 +84,6 @@ impl Parameters {
 fn escaped(text: &[u8]) -> String {
     text.iter()
         .copied()
-        .map(|byte| match byte.is_ascii_alphanumeric() {
-            true => char::from(byte).to_string(),
-            false => format!("\\x{byte:02x}"),
-        })
+        .map(|byte| if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("\\x{byte:02x}") })
         .collect()
 }

@@ -31,7 +31,7 @@ pub(crate) fn push_words(out: &mut String, kind: ValueKind, text: &str) {
         false
     });
     if matches!(kind, ValueKind::Array | ValueKind::Map) && !is_plain(text) {
-        for value in Value::parse_text_form(text).iter() {
+        for value in &Value::parse_text_form(text) {
             push_inner_words(out, value);
         }
     }
@@ -41,12 +41,12 @@ fn push_inner_words(out: &mut String, value: &Value) {
     match value {
         Value::Str(text) if !is_plain(text) => push_words(out, ValueKind::Str, text),
         Value::Array(values) => {
-            for value in values.iter() {
+            for value in values {
                 push_inner_words(out, value);
             }
         }
         Value::Map(entries) => {
-            for (_, value) in entries.iter() {
+            for (_, value) in entries {
                 push_inner_words(out, value);
             }
         }
@@ -102,16 +102,14 @@ impl RequiredWords {
 
     /// For the pieces of a wildcard.
     pub(crate) fn from_pieces(pieces: &[Box<str>]) -> RequiredWords {
-        let of_piece =
-            |text: &str| RequiredWords::from_term(&Term { text: text.into(), is_open_start: true, is_open_end: true });
-        pieces.iter().take(TERM_WORDS_MAX / 2).map(|piece| of_piece(piece)).fold(
-            RequiredWords::default(),
-            |mut all, required| {
-                all.words.extend(required.words);
-                all.pieces.extend(required.pieces);
-                all
-            },
-        )
+        let mut all = RequiredWords::default();
+        for piece in pieces.iter().take(TERM_WORDS_MAX / 2) {
+            let required =
+                RequiredWords::from_term(&Term { text: (&**piece).into(), is_open_start: true, is_open_end: true });
+            all.words.extend(required.words);
+            all.pieces.extend(required.pieces);
+        }
+        all
     }
 }
 

@@ -39,7 +39,6 @@ pub fn lay_out(
     disk.create_dir_all(&part_dir)?;
     write(&**disk, &part_dir.join(RECORDS_FILE), &records)?;
     write(&**disk, &part_dir.join(INDEX_FILE), &index)?;
-    let file = |kind, facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
     let entry = PartEntry {
         id,
         tenant,
@@ -55,14 +54,19 @@ pub fn lay_out(
         format_version: 1,
         min_reader: 1,
         files: vec![
-            file(Records::FORMAT.data_file.0, records_facts(&records)),
-            file(
+            part_file(Records::FORMAT.data_file.0, records_facts(&records)),
+            part_file(
                 Records::FORMAT.index_file.0,
                 FileFacts { bytes: index.len() as u64, tail_crc32c: crc32c::crc32c(index_tail(&index)) },
             ),
         ],
     };
     manifest.commit(&[Edit::AddPart(entry)]).map_err(io::Error::other)
+}
+
+/// Describes a file for the manifest.
+fn part_file(kind: u8, facts: FileFacts) -> PartFile {
+    PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c }
 }
 
 /// The manifest's facts about a records file. The length of the tail is taken from the end of the file.

@@ -76,7 +76,7 @@ pub(crate) fn batch_with_streams(samples: &[Sample], stream_bytes: u64) -> Batch
     let texts: Vec<Vec<String>> = samples.iter().map(|sample| to_entries(&sample.attributes)).collect();
     let attributes = attribute_entries(samples.iter().map(|sample| &sample.attributes).zip(&texts));
     let mut builder = StringBuilder::with_capacity(samples.len(), samples.iter().map(|sample| sample.text.len()).sum());
-    for sample in samples.iter() {
+    for sample in &samples {
         builder.append_value(&sample.text);
     }
     let new = NewBatch {

@@ -15,18 +15,20 @@ pub(crate) struct Bounds {
 
 impl Bounds {
     pub(crate) fn new(values: &[f64]) -> Bounds {
-        let text = |bound: &f64| {
-            let mut text = String::new();
-            numbers::push_bound(&mut text, *bound);
-            text.into_boxed_str()
-        };
-        Bounds { values: values.into(), texts: values.iter().map(text).collect() }
+        Bounds { values: values.into(), texts: values.iter().map(format_bound).collect() }
     }
 
     /// The bucket that counts `value`.
     pub(crate) fn bucket(&self, value: f64) -> usize {
         self.values.partition_point(|bound| *bound < value)
     }
+}
+
+/// Formats a bound as the value of a label.
+fn format_bound(bound: &f64) -> Box<str> {
+    let mut text = String::new();
+    numbers::push_bound(&mut text, *bound);
+    text.into_boxed_str()
 }
 
 /// All bounds in use, and some that are not swept yet.

@@ -114,7 +114,10 @@ impl Edge {
     /// `None` for calls within a service, and for those to an unknown callee.
     pub(crate) fn new(call: &Side, callee: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
-        let named = callee.filter(|_| call.service.environment.is_empty()).unwrap_or(call);
+        let named = match callee {
+            Some(callee) if call.service.environment.is_empty() => callee,
+            _ => call,
+        };
         let environment = named.service.environment.clone();
         if let Some(callee) = callee {
             let connection = callee.is_message.then_some("messaging_system");
@@ -373,7 +376,11 @@ impl Calls {
                 Some(ProxyRole::Inbound) => attempts,
                 Some(ProxyRole::Outbound | ProxyRole::Gateway) => attempts.max(answers),
             };
-            ended.extend(caller.filter(|_| tries > 1).map(|proxy| Outcome::Retried(proxy.clone(), tries - 1)));
+            if tries > 1
+                && let Some(proxy) = caller
+            {
+                ended.push(Outcome::Retried(proxy.clone(), tries - 1));
+            }
             match (call, callee) {
                 (Some(call), _) if since < oldest => ended.push(Outcome::Unanswered(call)),
                 (Some(call), _) => ended.push(Outcome::Evicted(call)),

@@ -48,14 +48,9 @@ impl ClassicRange {
     /// Grows to hold the buckets of a series.
     pub(crate) fn cover(&mut self, native: &Native) {
         let histogram = &native.histogram;
-        let ends =
-            |buckets: &[Bucket]| buckets.first().zip(buckets.last()).map(|(first, last)| (first.index, last.index));
-        let with = |ends: Option<(i32, i32)>, index: i32| {
-            Some(ends.map_or((index, index), |(first, last)| (first.min(index), last.max(index))))
-        };
         let sides = [
-            ends(&histogram.negative),
-            native.pending_buckets().map(|(index, _)| index).fold(ends(&histogram.positive), with),
+            index_range(&histogram.negative),
+            native.pending_buckets().map(|(index, _)| index).fold(index_range(&histogram.positive), widen_range),
         ];
         for (exponents, ends) in self.exponents.iter_mut().zip(sides) {
             let Some((first, last)) = ends else { continue };
@@ -69,20 +64,36 @@ impl ClassicRange {
 
     /// The finest bounds that are not too many.
     pub(crate) fn view(&self) -> ClassicView {
-        let indexes_at = |scale: i8| {
-            let indexes = |(low, high): (i32, i32)| -rescaled(-low, 0, scale)..rescaled(high, 0, scale) + 1;
-            self.exponents.map(|exponents| exponents.map_or(0..0, indexes))
-        };
-        let buckets_at =
-            |scale| indexes_at(scale).iter().map(|range| (range.end - range.start - 1).max(0)).sum::<i32>();
         let mut scales = (SCALE_MIN..=self.scale.min(CLASSIC_SCALE_MAX)).rev();
-        let scale = scales.find(|scale| buckets_at(*scale) <= CLASSIC_BUCKETS_MAX).unwrap_or(SCALE_MIN);
-        let indexes = indexes_at(scale);
+        let scale = scales.find(|scale| self.buckets_at(*scale) <= CLASSIC_BUCKETS_MAX).unwrap_or(SCALE_MIN);
+        let indexes = self.indexes_at(scale);
         let negative = indexes[0].clone().rev().map(|index| -exponential_bound(index, scale));
         let positive = indexes[1].clone().map(|index| exponential_bound(index, scale));
         let values: Vec<f64> = negative.chain([0.0]).chain(positive).collect();
         ClassicView { scale, indexes, bounds: Arc::new(Bounds::new(&values)) }
     }
+
+    /// Counts the buckets that both sides need at a scale.
+    fn buckets_at(&self, scale: i8) -> i32 {
+        self.indexes_at(scale).iter().map(|range| (range.end - range.start - 1).max(0)).sum::<i32>()
+    }
+
+    /// Returns the bucket indexes that each side covers at a scale.
+    fn indexes_at(&self, scale: i8) -> [Range<i32>; 2] {
+        self.exponents.map(|exponents| {
+            exponents.map_or(0..0, |(low, high): (i32, i32)| -rescaled(-low, 0, scale)..rescaled(high, 0, scale) + 1)
+        })
+    }
+}
+
+/// Extends an inclusive range so that it contains `index`.
+fn widen_range(ends: Option<(i32, i32)>, index: i32) -> Option<(i32, i32)> {
+    Some(ends.map_or((index, index), |(first, last)| (first.min(index), last.max(index))))
+}
+
+/// Returns the indexes of the first and the last bucket.
+fn index_range(buckets: &[Bucket]) -> Option<(i32, i32)> {
+    buckets.first().zip(buckets.last()).map(|(first, last)| (first.index, last.index))
 }
 
 impl ClassicView {
@@ -93,16 +104,15 @@ impl ClassicView {
         let zero = negative.len();
         let mut counts = vec![0u64; self.bounds.values.len() + 1];
         let mut add = |index: usize, count: f64| counts[index] = counts[index].saturating_add(numbers::to_count(count));
-        let steps = |from: i32, to: i32| usize::try_from(i64::from(to) - i64::from(from)).unwrap_or(0);
         for bucket in &histogram.negative {
             // It ends where the bucket before it ends on the positive side.
             let index = rescaled(bucket.index, native.scale(), self.scale);
-            add(steps(index, negative.end).min(zero), bucket.count);
+            add(steps_between(index, negative.end).min(zero), bucket.count);
         }
         add(zero, histogram.zero_count);
         for bucket in &histogram.positive {
             let index = rescaled(bucket.index, native.scale(), self.scale);
-            add(zero + 1 + steps(positive.start, index).min(positive.len()), bucket.count);
+            add(zero + 1 + steps_between(positive.start, index).min(positive.len()), bucket.count);
         }
         let mut classic = Histogram {
             bounds: self.bounds.clone(),
@@ -111,11 +121,16 @@ impl ClassicView {
             sum: Some(histogram.sum).filter(|sum| !sum.is_nan()),
             exemplars: Vec::new(),
         };
-        for kept in native.exemplars.iter() {
+        for kept in &native.exemplars {
             classic.keep_exemplar(kept.exemplar);
         }
         classic
     }
+}
+
+/// Returns how far `to` lies above `from`, or zero.
+fn steps_between(from: i32, to: i32) -> usize {
+    usize::try_from(i64::from(to) - i64::from(from)).unwrap_or(0)
 }
 
 /// The index of the first bound of another scale that is not below the bound `index`.

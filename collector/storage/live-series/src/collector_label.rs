@@ -30,9 +30,13 @@ pub(crate) fn with_label(
 
 /// The labels of a total in the history.
 pub(crate) fn labelled(labels: &LabelSet, collector: &Arc<str>) -> LabelSet {
-    let renamed = |name: &Arc<str>| if **name == *LABEL { EXPORTED_LABEL.into() } else { name.clone() };
-    let sent = labels.iter().map(|(name, value)| (renamed(name), value.clone()));
+    let sent = labels.iter().map(|(name, value)| (exported_name(name), value.clone()));
     LabelSet::new(sent.chain([(LABEL.into(), collector.clone())]).collect())
+}
+
+/// Renames a sender's label that would clash with the collector's.
+fn exported_name(name: &Arc<str>) -> Arc<str> {
+    if **name == *LABEL { EXPORTED_LABEL.into() } else { name.clone() }
 }
 
 impl SeriesSink for LabellingSink<'_> {

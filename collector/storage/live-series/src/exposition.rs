@@ -40,22 +40,12 @@ pub enum Format {
 impl Format {
     /// What a scraper prefers by its header `Accept`; text when it asks for no other format.
     pub fn accepted(accept: &str) -> Format {
-        let weight = |name: &str, needed: &[&str]| {
-            let has =
-                |media_type: &str, needed: &str| media_type.split(';').any(|parameter| parameter.trim() == needed);
-            let fits = |media_type: &&str| {
-                media_type.trim_start().starts_with(name) && needed.iter().all(|needed| has(media_type, needed))
-            };
-            let Some(wanted) = accept.split(',').find(fits) else { return 0.0 };
-            let mut parameters = wanted.split(';').filter_map(|parameter| parameter.trim().strip_prefix("q="));
-            parameters.next_back().and_then(|weight| weight.trim().parse::<f32>().ok()).unwrap_or(1.0)
-        };
         let delimited = ["proto=io.prometheus.client.MetricFamily", "encoding=delimited"];
         // Of equal weights the last wins.
         let weights = [
-            (Format::Text, weight("text/plain", &[])),
-            (Format::OpenMetrics, weight("application/openmetrics-text", &[])),
-            (Format::Protobuf, weight("application/vnd.google.protobuf", &delimited)),
+            (Format::Text, accept_weight(accept, "text/plain", &[])),
+            (Format::OpenMetrics, accept_weight(accept, "application/openmetrics-text", &[])),
+            (Format::Protobuf, accept_weight(accept, "application/vnd.google.protobuf", &delimited)),
         ];
         let wanted = weights.into_iter().filter(|(_, weight)| *weight > 0.0);
         wanted.max_by(|left, right| left.1.total_cmp(&right.1)).map_or(Format::Text, |(format, _)| format)
@@ -71,6 +61,23 @@ impl Format {
             }
         }
     }
+}
+
+/// Returns the `q` that an `Accept` header gives a media type with these parameters, or zero.
+fn accept_weight(accept: &str, name: &str, needed: &[&str]) -> f32 {
+    let Some(wanted) = accept.split(',').find(|media_type| is_media_type(name, needed, media_type)) else { return 0.0 };
+    let mut parameters = wanted.split(';').filter_map(|parameter| parameter.trim().strip_prefix("q="));
+    parameters.next_back().and_then(|weight| weight.trim().parse::<f32>().ok()).unwrap_or(1.0)
+}
+
+/// Whether a media type has this name and all these parameters.
+fn is_media_type(name: &str, needed: &[&str], media_type: &str) -> bool {
+    media_type.trim_start().starts_with(name) && needed.iter().all(|needed| has_parameter(media_type, needed))
+}
+
+/// Whether a media type has exactly this `name=value`.
+fn has_parameter(media_type: &str, needed: &str) -> bool {
+    media_type.split(';').any(|parameter| parameter.trim() == needed)
 }
 
 /// A walk through the series of a tenant as they are now.
@@ -267,7 +274,6 @@ impl Scrape {
     /// Writes the series that were not sent: information about the sources, and the culprit at the limit of series.
     fn write_end(&self, table: &Table, writer: &mut dyn FamilyWriter) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
-        let has_labels = |source: &Source| !source.labels.is_empty() || !source.identity.is_empty();
         let sources = table
             .sources
             .iter()
@@ -284,6 +290,11 @@ impl Scrape {
             writer.limit_reached(&labels);
         }
     }
+}
+
+/// Whether anything tells a source apart from others.
+fn has_labels(source: &Source) -> bool {
+    !source.labels.is_empty() || !source.identity.is_empty()
 }
 
 impl Drop for Scrape {

@@ -11,7 +11,7 @@ use crate::snapshot::{self, SnapshotContent, SnapshotError};
 use crate::table::collisions::Collision;
 use crate::table::counted::{Overflow, WithHistory};
 use crate::table::writers::TwoWriters;
-use crate::table::{Culprit, Family, LabelChoice, Table};
+use crate::table::{Culprit, LabelChoice, Table};
 use crate::timing::LateService;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
 use codecs::remote_write::{MetricType, WrittenMetadata};
@@ -199,7 +199,7 @@ impl LiveSeries {
     pub fn describe(&self, tenant: TenantId, received: Timestamp, metadata: &[WrittenMetadata<'_>]) {
         if !metadata.is_empty() {
             self.change(&self.table(tenant), |table| {
-                for sent in metadata.iter() {
+                for sent in metadata {
                     table.describe(sent, received);
                 }
             });

@@ -76,9 +76,11 @@ impl HistoryNumbers {
         &mut self,
         named: &SeriesName<'_>,
         step: &SeriesValue,
-        (Interval { start_ms, time_ms }, total_ms): (Interval, i64),
+        interval: Interval,
+        total_ms: i64,
         sink: &mut dyn SeriesSink,
     ) {
+        let Interval { start_ms, time_ms } = interval;
         let mut numbers = self.numbers.iter_mut();
         each_sample(step, &mut |sample| {
             let Some(number) = numbers.next() else { return };
@@ -167,15 +169,17 @@ impl HistoryNumbers {
 
 /// Ends the series of a value that was restored, whose numbers in the history are not known.
 pub(crate) fn record_end(named: &SeriesName<'_>, value: &SeriesValue, time_ms: i64, sink: &mut dyn SeriesSink) {
-    let mut end = |labels: LabelSet| {
-        if let Some(number) = sink.series(&labels) {
-            sink.append(number, time_ms, STALE);
-        }
-    };
     if matches!(value, SeriesValue::Native(_)) {
-        end(named.whole_labels());
+        append_stale(sink, time_ms, &named.whole_labels());
     }
-    each_sample(value, &mut |sample| end(named.labels(&sample)));
+    each_sample(value, &mut |sample| append_stale(sink, time_ms, &named.labels(&sample)));
+}
+
+/// Ends a series with a stale marker.
+fn append_stale(sink: &mut dyn SeriesSink, time_ms: i64, labels: &LabelSet) {
+    if let Some(number) = sink.series(labels) {
+        sink.append(number, time_ms, STALE);
+    }
 }
 
 /// Appends a sample, and asks for the number of its series again if the store does not know it.
@@ -221,8 +225,10 @@ pub(crate) enum PointEffect {
 /// refused a series.
 pub(crate) fn record_point(
     series: &mut Series,
-    (family, source): (&str, &str),
-    (taken, times): (&PointEffect, PointTimes),
+    family: &str,
+    source: &str,
+    taken: &PointEffect,
+    times: PointTimes,
     exemplars: &[PointExemplar],
     sink: &mut dyn SeriesSink,
 ) -> bool {
@@ -251,7 +257,7 @@ pub(crate) fn record_point(
             }
             let total_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
             series.recorded.record(&named, &series.value, total_ms, sink);
-            series.recorded.record_late_delta(&named, step, (times.interval(), total_ms), sink);
+            series.recorded.record_late_delta(&named, step, times.interval(), total_ms, sink);
             (&series.recorded, Some(step))
         }
         PointEffect::Late { value: late, zero_at_ms } => {
@@ -276,7 +282,7 @@ pub(crate) fn record_point(
         Some(SeriesValue::Summary(_)) => return is_stored,
         Some(SeriesValue::Ended) => return true,
     };
-    for exemplar in exemplars.iter() {
+    for exemplar in exemplars {
         recorded.record_exemplar(exemplar, bounds, time_ms, sink);
     }
     is_stored
@@ -299,12 +305,11 @@ impl SeriesName<'_> {
     }
 
     fn labels(&self, sample: &Sample<'_>) -> LabelSet {
-        let text = |text: &str| Arc::from(text);
-        let mut labels = vec![(text(NAME_LABEL), text(&format!("{}{}", self.family, sample.suffix)))];
+        let mut labels = vec![(Arc::from(NAME_LABEL), Arc::from(format!("{}{}", self.family, sample.suffix)))];
         for (name, value) in pairs(self.source).chain(pairs(self.labels)) {
-            labels.push((text(name), text(&unescaped(value))));
+            labels.push((Arc::from(name), Arc::from(&*unescaped(value))));
         }
-        labels.extend(sample.own_label.map(|(name, value)| (text(name), text(value))));
+        labels.extend(sample.own_label.map(|(name, value)| (Arc::from(name), Arc::from(value))));
         LabelSet::new(labels)
     }
 }
@@ -318,12 +323,12 @@ pub(crate) fn value_form(value: &SeriesValue) -> u64 {
         SeriesValue::Number(..) => hash.update(b"number"),
         SeriesValue::Histogram(histogram) => {
             hash.update(if histogram.sum.is_some() { b"with sum" } else { b"no sum" });
-            for bound in histogram.bounds.values.iter() {
+            for bound in &histogram.bounds.values {
                 hash.update(&bound.to_bits().to_le_bytes());
             }
         }
         SeriesValue::Summary(summary) => {
-            for (quantile, _) in summary.quantiles.iter() {
+            for (quantile, _) in &summary.quantiles {
                 hash.update(&quantile.to_bits().to_le_bytes());
             }
         }

@@ -85,12 +85,11 @@ impl Series {
             }
             Temporality::Cumulative if is_late => point.interval.start_ms = self.start_of_late(before, point.interval),
             Temporality::Cumulative => {
-                let began_ms = self.replace_total(&sent, Some(before).filter(|_| !is_first), times);
-                let is_recent = |began_ms: &i64| {
+                let began_ms = self.replace_total(&sent, if is_first { None } else { Some(before) }, times);
+                point.empty_at_ms = began_ms.filter(|began_ms: &i64| {
                     let age = u64::try_from(point.interval.time_ms - began_ms).map(Duration::from_millis);
                     age.is_ok_and(|age| !age.is_zero() && age <= FRESH)
-                };
-                point.empty_at_ms = began_ms.filter(is_recent);
+                });
                 point.interval.start_ms = self.since_ms;
             }
         }
@@ -128,14 +127,15 @@ impl Series {
             // After a gap without values the total may well continue.
             let is_new = point.start_ms != 0 && before.is_none_or(|before| point.start_ms > before.time_ms);
             // A start at the point's own time says that the true one is unknown.
-            (Some(point.start_ms).filter(|_| is_new), is_new && point.start_ms < point.time_ms)
+            (is_new.then_some(point.start_ms), is_new && point.start_ms < point.time_ms)
         };
         if has_begun {
             self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };
         }
         // A restart that is noticed one point late shows by its empty sample. Its start would overlap that point.
-        let is_in_time = |began_ms: &i64| before.is_none_or(|before| *began_ms > before.time_ms);
-        self.since_ms = began_ms.filter(is_in_time).unwrap_or(self.since_ms);
+        self.since_ms = began_ms
+            .filter(|began_ms: &i64| before.is_none_or(|before| *began_ms > before.time_ms))
+            .unwrap_or(self.since_ms);
         began_ms
     }
 
@@ -175,15 +175,14 @@ impl Native {
         let mut new = self.histogram.emptied();
         let mut buckets: Vec<(i32, u32)> = self.pending_buckets().collect();
         buckets.sort_unstable_by_key(|(index, _)| *index);
-        let weight_of = |buckets: &[(i32, u32)]| buckets.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>();
         new.positive.reserve(buckets.len());
         let runs = buckets.chunk_by(|current, next| current.0 == next.0);
-        new.positive.extend(runs.map(|run| Bucket { index: run[0].0, count: weight_of(run) }));
+        new.positive.extend(runs.map(|run| Bucket { index: run[0].0, count: total_weight(run) }));
         for (seconds, weight) in self.pending.drain(..) {
-            new.count = new.count + f64::from(weight);
-            new.sum = new.sum + seconds * f64::from(weight);
+            new.count += f64::from(weight);
+            new.sum += seconds * f64::from(weight);
         }
-        new.zero_count = new.count - weight_of(&buckets);
+        new.zero_count = new.count - total_weight(&buckets);
         if self.histogram.count == 0.0 && self.histogram.bucket_count() == 0 && growth == Growth::Allowed {
             new.positive.retain(|bucket| bucket.count != 0.0);
             self.histogram = new;
@@ -219,9 +218,8 @@ impl Native {
 
     /// Keeps an exemplar, unless a better one of its doubling has not reached the history yet.
     pub(crate) fn keep_exemplar(&mut self, new: KeptExemplar) {
-        let doubling = |kept: &KeptExemplar| kept.exemplar.value.to_bits() >> 52;
         let has_capacity = self.exemplars.len() < EXEMPLARS_MAX;
-        match self.exemplars.iter_mut().find(|kept| doubling(kept) == doubling(&new)) {
+        match self.exemplars.iter_mut().find(|kept| exponent_bits(kept) == exponent_bits(&new)) {
             Some(kept) if kept.is_recorded || new.rank() > kept.rank() => *kept = new,
             None if has_capacity => self.exemplars.push(new),
             Some(_) | None => {}
@@ -256,6 +254,16 @@ impl Native {
         histogram.positive.shrink_to(buckets_max.saturating_sub(histogram.negative.len()));
         histogram.negative.shrink_to(buckets_max.saturating_sub(histogram.positive.capacity()));
     }
+}
+
+/// Returns the sign and exponent of an exemplar's value, which are the same within a doubling.
+fn exponent_bits(kept: &KeptExemplar) -> u64 {
+    kept.exemplar.value.to_bits() >> 52
+}
+
+/// Adds up the weights of pending observations.
+fn total_weight(buckets: &[(i32, u32)]) -> f64 {
+    buckets.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>()
 }
 
 impl KeptExemplar {

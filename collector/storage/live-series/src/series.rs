@@ -142,7 +142,7 @@ impl Series {
         // Only what is counted begins at 0; a gauge had no value before its first.
         let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
         if temporality_from_kind(kind) == Temporality::Delta {
-            return self.take_delta(value, times, Some(before).filter(|_| is_counted), oldest_ms, bounds);
+            return self.take_delta(value, times, is_counted.then_some(before), oldest_ms, bounds);
         }
         self.is_repeated = true;
         if times.time < self.time {
@@ -160,8 +160,10 @@ impl Series {
             let has_fallen = self.has_fallen(&value);
             let restart_ms = self.starts.evaluate(before, times.interval(), has_fallen);
             // Scrapers may have seen the first total of a restart that is noticed one point late.
-            let is_in_time = |restart_ms: i64| (before.time_ms + 1..times.interval().time_ms).contains(&restart_ms);
-            if has_fallen || restart_ms.is_some_and(is_in_time) {
+            if has_fallen
+                || restart_ms
+                    .is_some_and(|restart_ms: i64| (before.time_ms + 1..times.interval().time_ms).contains(&restart_ms))
+            {
                 self.begin(times);
             }
             restart_ms

@@ -70,10 +70,7 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
     }
     let positions: HashMap<u32, usize> =
         sources.iter().enumerate().map(|(index, (number, _))| (*number, index)).collect();
-    let series_of = |family: &Family| -> Vec<&Series> {
-        family.series.iter().filter_map(|index| table.series.get(*index)).collect()
-    };
-    let families = table.families.iter().map(|(_, family)| (family, series_of(family)));
+    let families = table.families.iter().map(|(_, family)| (family, family_series(table, family)));
     let families: Vec<(&Family, Vec<&Series>)> = families.filter(|(_, series)| !series.is_empty()).collect();
     out.count(families.len());
     for (family, series) in families {
@@ -108,6 +105,11 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
     }
 }
 
+/// Looks up the series that belong to a family.
+fn family_series<'a>(table: &'a Table, family: &Family) -> Vec<&'a Series> {
+    family.series.iter().filter_map(|index| table.series.get(*index)).collect()
+}
+
 fn write_series(out: &mut SnapshotWriter, series: &Series) {
     out.text(&series.labels);
     out.u64(series.seen.0.cast_unsigned());
@@ -126,7 +128,7 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
     if let Some(tally) = &series.tally {
         out.0.extend([COUNTED, u8::from(tally.has_begun)]);
         out.u64(tally.since_ms.cast_unsigned());
-        for native in [tally.total(&series.value), tally.moved.settled()].iter() {
+        for native in &[tally.total(&series.value), tally.moved.settled()] {
             write_native(out, native);
         }
         return;
@@ -142,10 +144,10 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
             out.u64(histogram.count);
             out.u64(histogram.sum.map_or(NO_SUM, f64::to_bits));
             out.count(histogram.bounds.values.len());
-            for bound in histogram.bounds.values.iter() {
+            for bound in &histogram.bounds.values {
                 out.u64(bound.to_bits());
             }
-            for count in histogram.counts.iter() {
+            for count in &histogram.counts {
                 out.u64(*count);
             }
         }
@@ -324,7 +326,8 @@ impl<'a> SnapshotReader<'a> {
             let kind = MetricType::from_number(self.byte()?.into());
             table.describe(&WrittenMetadata { name: &name, kind, help: &help, unit: &unit }, self.time()?);
         }
-        (table.counting.recorded, table.counting.received) = (self.time()?, self.time()?);
+        table.counting.recorded = self.time()?;
+        table.counting.received = self.time()?;
         table.recount_shares();
         calls::read(self, &mut table.counted.calls, table.seed, table.counting.received)?;
         if version == UNDIVIDED_VERSION {
@@ -344,16 +347,18 @@ impl<'a> SnapshotReader<'a> {
         let zero_count = self.double()?;
         let count = self.double()?;
         let sum = self.double()?;
-        let mut buckets = || {
-            let read = self.list(|reader| Some(Bucket { index: reader.u32()?.cast_signed(), count: reader.double()? }));
-            read.filter(|buckets| buckets.is_sorted_by(|current, next| current.index < next.index))
-        };
-        let positive = buckets()?;
-        let negative = buckets()?;
+        let positive = self.sorted_buckets()?;
+        let negative = self.sorted_buckets()?;
         let layout = BucketLayout::Exponential { scale, zero_threshold };
         let histogram =
             NativeHistogram { layout, count, sum, zero_count, positive, negative, ..NativeHistogram::default() };
         Some(Native { histogram, ..Native::default() })
+    }
+
+    /// Reads a list of buckets, whose indexes must ascend.
+    fn sorted_buckets(&mut self) -> Option<Vec<Bucket>> {
+        let read = self.list(|reader| Some(Bucket { index: reader.u32()?.cast_signed(), count: reader.double()? }));
+        read.filter(|buckets| buckets.is_sorted_by(|current, next| current.index < next.index))
     }
 
     fn millis(&mut self) -> Option<i64> {
@@ -380,8 +385,10 @@ impl<'a> SnapshotReader<'a> {
         let value = match self.byte()? {
             COUNTED => {
                 let mut read = Tally::default();
-                (read.has_begun, read.since_ms) = (self.byte()? != 0, self.millis()?);
-                (read.unscraped, read.moved) = (self.native()?, self.native()?);
+                read.has_begun = self.byte()? != 0;
+                read.since_ms = self.millis()?;
+                read.unscraped = self.native()?;
+                read.moved = self.native()?;
                 tally = Some(Box::new(read));
                 SeriesValue::Ended
             }

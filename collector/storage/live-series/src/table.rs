@@ -328,7 +328,7 @@ impl Table {
             // An exemplar without a trace leads nowhere.
             own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
             let growth = self.growth();
-            let Some((index, times)) = index.and_then(|index| self.writer(index, (kind, &value), times)) else {
+            let Some((index, times)) = index.and_then(|index| self.writer(index, kind, &value, times)) else {
                 if std::mem::replace(&mut over_limit, self.left_out.over_limit) < self.left_out.over_limit {
                     dropped.push(row);
                 }
@@ -357,8 +357,8 @@ impl Table {
                 // The deltas of native histograms are stored as they are, and add up in a query.
                 let is_total =
                     temporality_from_kind(kind) == Temporality::Delta && !matches!(taken, PointEffect::Native(_));
-                with_label(collector.filter(|_| is_total), sink, &mut |sink| {
-                    if !record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink) {
+                with_label(if is_total { collector } else { None }, sink, &mut |sink| {
+                    if !record_point(series, &family.name, source, &taken, times, &own_exemplars, sink) {
                         dropped.push(row);
                         if let Some(total) = total_before.take() {
                             series.value = total;
@@ -366,7 +366,7 @@ impl Table {
                     }
                 });
             }
-            for exemplar in own_exemplars.iter() {
+            for exemplar in &own_exemplars {
                 series.keep_exemplar(*exemplar);
             }
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
@@ -418,10 +418,10 @@ impl Table {
     /// The slot of the series with these labels. Creates the series if it is new and the limits allow.
     pub(crate) fn series(&mut self, family: Family, source: u32, labels: Box<str>) -> Option<u32> {
         let known = self.sample_names.get(&family.name).copied();
-        let is_other = |number: u32| {
+        let is_other = known.is_some_and(|number| {
             self.families.get(number).is_none_or(|known| known.name != family.name || known.kind != family.kind)
-        };
-        if known.is_some_and(is_other) || (known.is_none() && self.is_any_name_taken(&family)) {
+        });
+        if is_other || (known.is_none() && self.is_any_name_taken(&family)) {
             self.left_out.conflicting += 1;
             self.left_out.conflict = Some(family.name);
             return None;
@@ -581,7 +581,7 @@ impl Table {
             family.series.iter().filter_map(|index| self.series.get(*index)).any(|series| series.tally.is_none())
         });
         let largest = sent.max_by_key(|family| family.series.len());
-        let found = largest.filter(|_| is_at_limit).map(|family| {
+        let found = if is_at_limit && let Some(family) = largest {
             let mut values: BTreeMap<&str, HashSet<&str>> = BTreeMap::new();
             for series in family.series.iter().filter_map(|index| self.series.get(*index)) {
                 let source = self.sources.get(series.source).map_or("", |source| &source.labels);
@@ -591,8 +591,10 @@ impl Table {
             }
             let most = values.into_iter().max_by_key(|(_, values)| values.len());
             let (label, values) = most.map_or(("", 0), |(label, values)| (label, values.len()));
-            Culprit { metric: family.name.clone(), label: label.into(), values: values as u64 }
-        });
+            Some(Culprit { metric: family.name.clone(), label: label.into(), values: values as u64 })
+        } else {
+            None
+        };
         let is_new = found.is_some() && self.culprit.is_none();
         self.culprit = found;
         if is_new { self.culprit.as_ref() } else { None }

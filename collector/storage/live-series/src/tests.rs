@@ -140,7 +140,7 @@ impl Fleet {
     }
 
     /// Gives the sender's resource one more attribute.
-    pub(crate) fn with_resource(mut self, (key, value): (&str, &str)) -> Fleet {
+    pub(crate) fn with_resource(mut self, key: &str, value: &str) -> Fleet {
         self.stream.resource.push((key.into(), Value::Str(value.into())));
         self
     }
@@ -682,11 +682,11 @@ fn as_many_scrapers_as_are_remembered_each_see_what_began() {
         fleet.pass(Duration::from_secs(1));
         fleet.scrape_as(Format::Text, Some(name))
     };
-    for name in names.iter() {
+    for name in &names {
         assert_eq!(visit(name), "");
     }
     fleet.send(&[counter("steps", Temporality::Delta)], vec![point(0, PointValue::Int(3))]);
-    for name in names.iter() {
+    for name in &names {
         assert!(visit(name).contains("steps_total{job=\"shop\"} 0\n"), "{name}");
     }
 }
@@ -732,8 +732,8 @@ fn fleet_snapshot() {
 fn chosen_attributes_of_the_resource_are_labels_unless_the_point_has_its_own() {
     let resource_labels = ["service.name", "deployment.environment.name", "absent"].map(Box::from).into();
     let fleet = Fleet::with(LiveSeriesSettings { resource_labels, ..LiveSeriesSettings::default() })
-        .with_resource(("deployment.environment.name", "live"))
-        .with_resource(("os.type", "linux"));
+        .with_resource("deployment.environment.name", "live")
+        .with_resource("os.type", "linux");
     let labelled = point(0, PointValue::Int(2)).with("deployment_environment.name", "canary");
     fleet.send(&[head("depth", "", MetricKind::Gauge)], vec![point(0, PointValue::Int(1)), labelled]);
     let want = [

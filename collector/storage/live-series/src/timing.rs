@@ -88,13 +88,13 @@ impl Lags {
             let oldest = &mut oldest[*stream as usize];
             *oldest = time_of(row).min(*oldest);
         }
-        for (service, oldest) in services.iter().zip(oldest) {
-            self.note(*service, oldest, received);
+        for (&(service, name), oldest) in services.iter().zip(oldest) {
+            self.note(service, name, oldest, received);
         }
         services.into_iter().map(|(service, _)| self.get(service, received)).collect()
     }
 
-    fn note(&mut self, (service, name): (u64, &str), oldest: Timestamp, received: Timestamp) {
+    fn note(&mut self, service: u64, name: &str, oldest: Timestamp, received: Timestamp) {
         if oldest >= received.saturating_sub(LIVE_AGE) {
             return;
         }

@@ -98,16 +98,18 @@ impl<'a> ClassicView<'a> {
         watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<Box<str>>, SeriesError> {
         let mut values: BTreeSet<Box<str>> = self.stored.label_values(label, selection, watch)?.into_iter().collect();
-        let value_in = |series: &FoundSeries| series.labels.value(label).map(|value| Box::from(&**value));
         if label == NAME_LABEL {
             let names = self.all_classic_names(selection, watch)?.into_iter();
             values.extend(names.filter(|name| is_named(selection, &name.whole)).map(|name| Box::from(&*name.whole)));
         } else if label == BOUND_LABEL && !self.classic_names(selection, watch)?.is_empty() {
-            values.extend(self.find(selection, watch)?.iter().filter_map(value_in));
+            values.extend(self.find(selection, watch)?.iter().filter_map(|series| label_value(label, series)));
         } else {
             for name in self.classic_names(selection, watch)? {
                 values.extend(
-                    self.stored.find_histograms(&name.histograms_in(selection), watch)?.iter().filter_map(value_in),
+                    self.stored
+                        .find_histograms(&name.histograms_in(selection), watch)?
+                        .iter()
+                        .filter_map(|series| label_value(label, series)),
                 );
             }
         }
@@ -171,7 +173,7 @@ impl<'a> ClassicView<'a> {
         let bounds = match name.suffix {
             Suffix::Bucket => {
                 let stored = twins.keys().filter_map(|labels| labels.value(BOUND_LABEL));
-                read_bounds(self.stored, (&of_histograms, &histograms), selection, stored, watch)?
+                read_bounds(self.stored, &of_histograms, &histograms, selection, stored, watch)?
             }
             Suffix::Count | Suffix::Sum => Vec::new(),
         };
@@ -217,8 +219,11 @@ impl<'a> ClassicView<'a> {
     ) -> Result<(), SeriesError> {
         let computed: Vec<ComputedSeries> = {
             let all = self.computed.read();
-            let of = |series: &FoundSeries| all.get(usize::try_from(series.position & !COMPUTED).ok()?).cloned();
-            series.iter().map(|series| of(series).expect("series are read from the view that found them")).collect()
+            let look_up = |series: &FoundSeries| all.get(usize::try_from(series.position & !COMPUTED).ok()?).cloned();
+            series
+                .iter()
+                .map(|series| look_up(series).expect("series are read from the view that found them"))
+                .collect()
         };
         let runs: Vec<&[ComputedSeries]> =
             computed.chunk_by(|current, next| current.histogram.position == next.histogram.position).collect();
@@ -248,6 +253,11 @@ impl<'a> ClassicView<'a> {
             Ok(())
         })
     }
+}
+
+/// Copies the value of a label, if the series has it.
+fn label_value(label: &str, series: &FoundSeries) -> Option<Box<str>> {
+    series.labels.value(label).map(|value| Box::from(&**value))
 }
 
 impl SeriesSource for ClassicView<'_> {
@@ -289,11 +299,13 @@ impl ClassicName {
 
     /// Selects the histograms whose classic series of this name are in a selection.
     fn histograms_in(&self, selection: &SeriesSelection) -> SeriesSelection {
-        let is_replaced =
-            |matcher: &LabelMatcher| is_on_name(matcher) || (self.suffix == Suffix::Bucket && is_on_bound(matcher));
         let test = model::LabelTest::Equal(self.whole[..self.stem].into());
         let name = LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false };
-        let others = selection.matchers.iter().filter(|matcher| !is_replaced(matcher)).cloned();
+        let others = selection
+            .matchers
+            .iter()
+            .filter(|matcher| !(is_on_name(matcher) || (self.suffix == Suffix::Bucket && is_on_bound(matcher))))
+            .cloned();
         SeriesSelection { matchers: others.chain([name]).collect(), ..*selection }
     }
 }

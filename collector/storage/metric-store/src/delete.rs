@@ -70,7 +70,7 @@ impl MetricStore {
         let series = delete.series_in(&mut snapshot, watch)?;
         self.store.check_capacity_to_hide(series.len())?;
         if let Some(external) = &snapshot.external {
-            external.delete(&series, (delete.first_ms, delete.last_ms))?;
+            external.delete(&series, delete.first_ms, delete.last_ms)?;
             // The caller drops the newest values when it is asked for them.
             between_writes(&|_, newest| !newest().is_empty());
         } else {

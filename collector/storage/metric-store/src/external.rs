@@ -46,7 +46,8 @@ pub trait ExternalSeries: Debug + Send + Sync {
     fn distinct(
         &self,
         label: Option<&str>,
-        selected: (&SeriesSelection, RowKinds),
+        selection: &SeriesSelection,
+        kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesFetchError>;
 
@@ -55,12 +56,14 @@ pub trait ExternalSeries: Debug + Send + Sync {
     fn read(
         &self,
         series: &[LabelSet],
-        rows: ((i64, i64), RowKinds),
+        first_ms: i64,
+        last_ms: i64,
+        kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<FetchedSeries>, SeriesFetchError>;
 
     /// Durably hides what these series have in a range from the snapshots of all collectors, within about a second. Later samples stay.
-    fn delete(&self, series: &BTreeSet<LabelSet>, range_ms: (i64, i64)) -> Result<(), ExternalDeleteError>;
+    fn delete(&self, series: &BTreeSet<LabelSet>, first_ms: i64, last_ms: i64) -> Result<(), ExternalDeleteError>;
 
     /// Whether even a successful read may give an incomplete result: the commits were stale, a shard was skipped, or an
     /// earlier read of the same snapshot has failed.
@@ -144,7 +147,7 @@ impl MetricStore {
 
     /// Makes [`MetricStore::write`] drop all samples, while a replay repeats those that the database has.
     pub fn set_muted(&self, is_muted: bool) {
-        for external in self.external.get() {
+        if let Some(external) = self.external.get() {
             external.is_muted.store(is_muted, Ordering::Relaxed);
         }
     }
@@ -221,7 +224,7 @@ impl SampleBatch {
             for (number, slot) in slots.iter().enumerate().skip(first) {
                 let (Some(open), mut wants_more) = (&slot.open, true) else { continue };
                 piece.exemplars = open.exemplars((i64::MIN, i64::MAX)).cloned().collect();
-                let Ok(()) = open.unpack::<Infallible>((i64::MIN, i64::MAX), &mut slice, &mut |samples| {
+                let Ok(()) = open.unpack::<Infallible>(i64::MIN, i64::MAX, &mut slice, &mut |samples| {
                     piece.samples.clear();
                     for sample in samples.iter() {
                         piece.samples.push_sample(sample);

@@ -34,10 +34,15 @@ pub(crate) struct Moment {
 impl Moment {
     /// Excludes series that were added later, and those whose first sample since the last seal came later.
     fn has(self, slot: &Slot) -> bool {
-        // The counters wrap around.
-        let is_before = |count: u32, end: u32| end.wrapping_sub(count).cast_signed() > 0;
         is_before(slot.birth, self.births) && (slot.open.is_none() || is_before(slot.first_write, self.writes))
     }
+}
+
+/// Whether a counter had this value before it reached `end`.
+///
+/// The counters wrap around.
+fn is_before(count: u32, end: u32) -> bool {
+    end.wrapping_sub(count).cast_signed() > 0
 }
 
 /// What a head holds.
@@ -394,8 +399,10 @@ impl Table {
     }
 
     fn find(&self, tenant: TenantId, labels: &LabelSet, hash: u64) -> Option<SeriesNumber> {
-        let is_it = |slot: &Slot| slot.hash == hash && slot.tenant == tenant && slot.labels == *labels;
-        let slot = *self.by_hash.find(placed(tenant, hash), |slot| is_it(&self.slots[*slot as usize]))?;
+        let slot = *self.by_hash.find(placed(tenant, hash), |index| {
+            let slot = &self.slots[*index as usize];
+            slot.hash == hash && slot.tenant == tenant && slot.labels == *labels
+        })?;
         Some(number(slot, self.slots[slot as usize].birth))
     }
 

@@ -28,15 +28,20 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<
         return Ok(None);
     }
     let path = file_path(dir, position);
-    let unusable = |what: &str| MetricStoreError::Newest { path: path.clone(), what: what.to_owned() };
     let mut bytes = match FORMAT.read(disk, &path) {
-        Err(StateError::Damaged { reason, .. }) => return Err(unusable(&reason)),
-        found => found.map_err(StoreError::from)?.ok_or_else(|| unusable("it is missing"))?,
+        Err(StateError::Damaged { reason, .. }) => return Err(unusable_file(&path, &reason)),
+        found => found.map_err(StoreError::from)?.ok_or_else(|| unusable_file(&path, "it is missing"))?,
     };
-    let content =
-        bytes.strip_suffix(&position.to_le_bytes()).ok_or_else(|| unusable("it belongs to another position"))?;
+    let content = bytes
+        .strip_suffix(&position.to_le_bytes())
+        .ok_or_else(|| unusable_file(&path, "it belongs to another position"))?;
     bytes.truncate(content.len());
     Ok(Some(bytes))
+}
+
+/// Builds the error for a file of newest values that cannot be used.
+fn unusable_file(path: &Path, what: &str) -> MetricStoreError {
+    MetricStoreError::Newest { path: path.to_path_buf(), what: what.to_owned() }
 }
 
 /// Removes the files of all positions but one.

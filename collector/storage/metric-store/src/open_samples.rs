@@ -94,8 +94,8 @@ impl OpenSamples {
 
     /// Its memory on the heap.
     pub(crate) fn heap_bytes(&self) -> usize {
-        let extension = |more: &Extension| size_of::<Extension>() + more.bounds_bytes + more.exemplars.heap_bytes;
-        self.bytes.capacity() + self.extension.as_deref().map_or(0, extension)
+        let Some(extension) = &self.extension else { return self.bytes.capacity() };
+        self.bytes.capacity() + size_of::<Extension>() + extension.bounds_bytes + extension.exemplars.heap_bytes
     }
 
     /// The most memory that [`OpenSamples::unpack`] takes to sort histograms, beside the samples that it returns.
@@ -110,8 +110,11 @@ impl OpenSamples {
 
     /// Whether it may hold something of these kinds in a range of time.
     pub(crate) fn meets(&self, kinds: RowKinds, range: (i64, i64)) -> bool {
-        let histogram_times_ms = || self.extension.as_ref()?.histogram_times_ms;
-        let times_ms = if kinds == RowKinds::HISTOGRAMS { histogram_times_ms() } else { Some(self.times_ms) };
+        let times_ms = if kinds == RowKinds::HISTOGRAMS {
+            self.extension.as_ref().and_then(|extension| extension.histogram_times_ms)
+        } else {
+            Some(self.times_ms)
+        };
         let overlaps = |(least_ms, most_ms): (i64, i64)| least_ms.max(range.0) <= most_ms.min(range.1);
         (kinds.meets(RowKinds::SAMPLES) && times_ms.is_some_and(overlaps))
             || (kinds.meets(RowKinds::EXEMPLARS) && self.exemplars(range).next().is_some())
@@ -119,7 +122,7 @@ impl OpenSamples {
 
     /// The exemplars in a range of time, both ends included, oldest first.
     pub(crate) fn exemplars(&self, range: (i64, i64)) -> impl Iterator<Item = &Exemplar> {
-        self.extension.iter().flat_map(move |extension| extension.exemplars.within(range))
+        self.extension.iter().flat_map(move |extension| extension.exemplars.within(range.0, range.1))
     }
 
     /// Adds an exemplar. Returns whether there is one more than before.
@@ -229,7 +232,8 @@ impl OpenSamples {
     /// bounded memory. `slice` is the buffer.
     pub(crate) fn unpack<E>(
         &self,
-        (first_ms, last_ms): (i64, i64),
+        first_ms: i64,
+        last_ms: i64,
         slice: &mut Samples,
         each: &mut dyn FnMut(&Samples) -> Result<(), E>,
     ) -> Result<(), E> {

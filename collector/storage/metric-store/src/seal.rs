@@ -66,7 +66,9 @@ fn write_day(
     for (label_set, open) in of_day {
         labels.clear();
         texts.number(writer.texts(), label_set, &mut labels);
-        open.unpack(range, &mut slice, &mut |samples| writer.push(&labels, samples, 0..samples.times_ms.len()))?;
+        open.unpack(range.0, range.1, &mut slice, &mut |samples| {
+            writer.push(&labels, samples, 0..samples.times_ms.len())
+        })?;
         writer.push_exemplars(&labels, &open.exemplars(range).cloned().collect::<Vec<Exemplar>>())?;
     }
     writer.finish(disk)
@@ -88,25 +90,27 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
     let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
     let mut new: Vec<SortedSeries> =
         new.map(|((position, slot), _)| SortedSeries { position, birth: slot.birth }).collect();
-    let compare = |series: &SortedSeries, right: &SortedSeries| {
-        let left = &slots[series.position as usize];
-        let right = &slots[right.position as usize];
-        left.tenant.cmp(&right.tenant).then_with(|| compare_labels(&left.labels, &right.labels))
-    };
     if new.is_empty() {
         return known;
     }
-    new.sort_unstable_by(compare);
+    new.sort_unstable_by(|left, right| compare_series(slots, left, right));
     let mut all = Vec::with_capacity(known.len() + new.len());
     let mut known = known.into_iter().peekable();
     for new in new {
-        while let Some(earlier) = known.next_if(|known| compare(known, &new) == Ordering::Less) {
+        while let Some(earlier) = known.next_if(|known| compare_series(slots, known, &new) == Ordering::Less) {
             all.push(earlier);
         }
         all.push(new);
     }
     all.extend(known);
     all
+}
+
+/// Orders series by tenant, then by labels.
+fn compare_series(slots: &[Slot], left: &SortedSeries, right: &SortedSeries) -> Ordering {
+    let left = &slots[left.position as usize];
+    let right = &slots[right.position as usize];
+    left.tenant.cmp(&right.tenant).then_with(|| compare_labels(&left.labels, &right.labels))
 }
 
 /// The days that the series have samples or exemplars of.
@@ -147,7 +151,7 @@ struct AddressHasher(u64);
 
 impl Hasher for AddressHasher {
     fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes.iter() {
+        for byte in bytes {
             self.write_u64(u64::from(*byte));
         }
     }

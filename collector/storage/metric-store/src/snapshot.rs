@@ -166,26 +166,24 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
     ) -> Result<impl Iterator<Item = (u32, &LiveSeriesPart)>, SeriesError> {
         let SeriesSelection { first_ms, last_ms, .. } = *selection;
-        let meets = move |entry: &PartEntry| {
-            entry.time_min.as_millis() <= last_ms && entry.time_max.as_millis() >= first_ms && first_ms <= last_ms
-        };
-        for entry in self.quarantined.iter().filter(|entry| meets(entry)) {
+        for entry in self.quarantined.iter().filter(|entry| overlaps_part(first_ms, last_ms, entry)) {
             self.miss(missing(entry, "were damaged and are in quarantine"))?;
         }
         let parts = (0u32..).zip(self.parts.iter().map(|part| &**part));
-        Ok(parts.filter(move |(_, part)| meets(part.entry())))
+        Ok(parts.filter(move |(_, part)| overlaps_part(first_ms, last_ms, part.entry())))
     }
 
     /// Matches the values of a label against a regular expression. That may be slow and the writer waits for the head's lock, so the
     /// values are copied out first.
     fn match_texts(
         &self,
-        (head, tenant, moment): &(Arc<Head>, TenantId, Moment),
+        head_number: usize,
         selection: &SeriesSelection,
         index: usize,
         known: &mut RegexResults,
         watch: &dyn QueryWatch,
     ) -> Result<(), SeriesError> {
+        let (head, tenant, moment) = &self.heads[head_number];
         let matcher = &selection.matchers[index];
         if !matches!(matcher.test, LabelTest::Pattern(_)) {
             return Ok(());
@@ -220,21 +218,23 @@ impl SeriesSnapshot {
     ) -> Result<(), SeriesError> {
         let metric = selection.matchers.iter().find_map(matcher_metric);
         let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
-        for (number, of_head @ (head, tenant, moment)) in self.heads.iter().enumerate() {
+        for (number, (head, tenant, moment)) in self.heads.iter().enumerate() {
             for (index, known) in known.iter_mut().enumerate() {
-                self.match_texts(of_head, selection, index, known, watch)?;
+                self.match_texts(number, selection, index, known, watch)?;
             }
             head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |index, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let range = (selection.first_ms, selection.last_ms);
-                let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
-                    let value = slot.labels.value(&matcher.name);
-                    let cached = value.and_then(|value| known.get(&value.as_ptr().addr()));
-                    cached.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
-                };
-                match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) {
-                    true => each(number, index, slot, open),
-                    false => Ok(()),
+                if open.meets(kinds, range)
+                    && selection
+                        .matchers
+                        .iter()
+                        .zip(&known)
+                        .all(|(matcher, known)| matches_cached(&slot.labels, matcher, known))
+                {
+                    each(number, index, slot, open)
+                } else {
+                    Ok(())
                 }
             })?;
         }
@@ -361,13 +361,14 @@ impl SeriesSnapshot {
     /// Calls `each` with the samples of every series in a range of milliseconds, without corrections applied, and then with the exemplars.
     pub fn each_stored(
         &self,
-        (first_ms, last_ms): (i64, i64),
+        first_ms: i64,
+        last_ms: i64,
         watch: &dyn QueryWatch,
         each: &mut dyn FnMut(&LabelSet, &FetchedSeries) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let selection = SeriesSelection { matchers: Vec::new(), first_ms, last_ms };
         self.read_stored(&selection, &self.collect(&selection, RowKinds::SAMPLES, None, watch)?, watch, each)?;
-        let mut exemplars = self.exemplars(&selection, watch)?.into_iter();
+        let exemplars = self.exemplars(&selection, watch)?.into_iter();
         for (labels, exemplars) in exemplars {
             each(&labels, &FetchedSeries { exemplars, ..FetchedSeries::default() })?;
         }
@@ -388,6 +389,18 @@ impl SeriesSnapshot {
     }
 }
 
+/// Tests a matcher against labels, using the cached result for the value if there is one.
+fn matches_cached(labels: &LabelSet, matcher: &LabelMatcher, known: &RegexResults) -> bool {
+    let value = labels.value(&matcher.name);
+    let cached = value.and_then(|value| known.get(&value.as_ptr().addr()));
+    cached.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
+}
+
+/// Whether a part overlaps an inclusive range of times.
+fn overlaps_part(first_ms: i64, last_ms: i64, entry: &PartEntry) -> bool {
+    entry.time_min.as_millis() <= last_ms && entry.time_max.as_millis() >= first_ms && first_ms <= last_ms
+}
+
 impl SeriesSource for SeriesSnapshot {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, None, watch)?))
@@ -406,11 +419,15 @@ impl SeriesSource for SeriesSnapshot {
 
 /// Orders label sets. Skips the comparison of texts that have one address.
 fn compare(set: &LabelSet, other: &LabelSet) -> Ordering {
-    let text =
-        |left: &Arc<str>, right: &Arc<str>| if Arc::ptr_eq(left, right) { Ordering::Equal } else { left.cmp(right) };
     let pairs = set.iter().zip(other.iter());
-    let mut orders = pairs.map(|(left, right)| text(&left.0, &right.0).then_with(|| text(&left.1, &right.1)));
+    let mut orders =
+        pairs.map(|(left, right)| compare_shared(&left.0, &right.0).then_with(|| compare_shared(&left.1, &right.1)));
     orders.find(|order| order.is_ne()).unwrap_or_else(|| set.len().cmp(&other.len()))
+}
+
+/// Compares texts without reading them if they share their memory.
+fn compare_shared(left: &Arc<str>, right: &Arc<str>) -> Ordering {
+    if Arc::ptr_eq(left, right) { Ordering::Equal } else { left.cmp(right) }
 }
 
 /// The metric that a matcher selects, if it selects exactly one.

@@ -177,7 +177,7 @@ impl MetricStore {
     /// The series of a tenant at this moment, including those in a database.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut snapshot = self.own_snapshot(tenant);
-        for external in self.external.get() {
+        if let Some(external) = self.external.get() {
             external.add_to(&mut snapshot, tenant);
         }
         snapshot
@@ -191,11 +191,13 @@ impl MetricStore {
 
     /// What the store holds in memory.
     pub fn head_stats(&self) -> HeadStats {
-        let local = || {
-            let (frozen, active) = self.store.heads();
-            (active, Vec::from_iter(frozen))
+        let (active, earlier) = match self.external.get() {
+            Some(external) => external.heads(),
+            None => {
+                let (frozen, active) = self.store.heads();
+                (active, Vec::from_iter(frozen))
+            }
         };
-        let (active, earlier) = self.external.get().map_or_else(local, External::heads);
         earlier.iter().map(|head| head.stats()).fold(active.stats(), |all, head| HeadStats {
             samples: all.samples + head.samples,
             buckets: all.buckets + head.buckets,

@@ -258,7 +258,9 @@ pub(crate) fn expected_exemplars(requests: &[Request], tenant: usize) -> Vec<(La
     {
         all.entry(series(*number)).or_default().push(exemplar.clone());
     }
-    all.values_mut().for_each(thin_exemplars);
+    for exemplars in all.values_mut() {
+        thin_exemplars(exemplars);
+    }
     all.into_iter().collect()
 }
 
@@ -376,7 +378,7 @@ proptest! {
         let disk = FaultyDisk::new(7);
         let mut store = open(&disk).unwrap();
         let mut log: Vec<Request> = Vec::new();
-let mut requests: Vec<Request> = Vec::new();
+        let mut requests: Vec<Request> = Vec::new();
         for step in steps {
             match step {
                 Step::Write(request) => {

@@ -67,7 +67,7 @@ impl ResolvedRecords {
     /// Builds batches of a collector that belong to no store. `streams` replace those of the records.
     pub fn into_batches(self, signal: Signal, collector: CollectorId, streams: Vec<Arc<Stream>>) -> Vec<Batch> {
         let layout = crate::layout::layout(signal).taken_in_by(collector);
-        build(signal, &layout, self, (streams, 0), None).into_iter().map(|(batch, _)| batch).collect()
+        build(signal, &layout, self, streams, 0, None).into_iter().map(|(batch, _)| batch).collect()
     }
 }
 
@@ -85,15 +85,16 @@ pub(crate) fn assemble(
     if resolved.records.is_empty() {
         return Vec::new();
     }
-    let streams = intern_streams(table, std::mem::take(&mut resolved.records.streams));
-    build(signal, layout, resolved, streams, reservation)
+    let (streams, new_stream_bytes) = intern_streams(table, std::mem::take(&mut resolved.records.streams));
+    build(signal, layout, resolved, streams, new_stream_bytes, reservation)
 }
 
 fn build(
     signal: Signal,
     layout: &Layout,
     resolved: ResolvedRecords,
-    (streams, new_stream_bytes): (Vec<Arc<Stream>>, u64),
+    streams: Vec<Arc<Stream>>,
+    new_stream_bytes: u64,
     mut reservation: Option<Reservation>,
 ) -> Vec<(Batch, Option<Reservation>)> {
     let ResolvedRecords { time, sequence, observed, severity, records: batch } = resolved;

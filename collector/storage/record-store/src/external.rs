@@ -233,13 +233,7 @@ impl TimeSlots {
 
     /// The widest slots that end wherever steps of any of these widths from `origin` do.
     pub fn dividing(origin: Timestamp, widths: impl IntoIterator<Item = Duration>) -> TimeSlots {
-        let divisor = |mut left: u128, mut right: u128| {
-            while right > 0 {
-                (left, right) = (right, left % right);
-            }
-            left
-        };
-        match widths.into_iter().map(|width| width.as_nanos()).fold(0, divisor) {
+        match widths.into_iter().map(|width| width.as_nanos()).fold(0, greatest_common_divisor) {
             0 => TimeSlots::ONE,
             width => i64::try_from(width)
                 .map_or_else(|_| TimeSlots::At(vec![origin.0]), |width| TimeSlots::Even { origin: origin.0, width }),
@@ -252,6 +246,16 @@ impl TimeSlots {
         let of_zones = steps.iter().any(|step| !step.is_even()).then_some(Duration::from_secs(15 * 60));
         TimeSlots::dividing(Timestamp(0), steps.iter().map(|step| step.width).chain(of_zones))
     }
+}
+
+/// Runs Euclid's algorithm. Zero is the neutral element.
+fn greatest_common_divisor(mut left: u128, mut right: u128) -> u128 {
+    while right > 0 {
+        let remainder = left % right;
+        left = right;
+        right = remainder;
+    }
+    left
 }
 
 impl Counts {
@@ -273,12 +277,23 @@ impl Counts {
 
     /// The memory that it holds.
     pub fn memory_bytes(&self) -> u64 {
-        let of_slot = |slot: &SlotCounts| size_of::<SlotCounts>() + size_of_val(&slot.durations[..]);
-        let of_group = |group: &CountedGroup| {
-            size_of::<CountedGroup>() + group.class.len() + group.slots.iter().map(of_slot).sum::<usize>()
-        };
-        let of_family = |family: &Family| size_of_val(&family.members[..]) + size_of_val(&family.durations[..]);
-        let counts = self.groups().map(|(_, _, group)| of_group(group)).chain(self.families.iter().map(of_family));
+        let counts =
+            self.groups().map(|(_, _, group)| group_bytes(group)).chain(self.families.iter().map(family_bytes));
         counts.sum::<usize>() as u64 + self.batches.iter().map(|batch| batch.records.memory_bytes()).sum::<u64>()
     }
+}
+
+/// Returns the memory of a family's members and durations.
+fn family_bytes(family: &Family) -> usize {
+    size_of_val(&family.members[..]) + size_of_val(&family.durations[..])
+}
+
+/// Returns the memory of a group with its class and slots.
+fn group_bytes(group: &CountedGroup) -> usize {
+    size_of::<CountedGroup>() + group.class.len() + group.slots.iter().map(slot_bytes).sum::<usize>()
+}
+
+/// Returns the memory of a slot with its durations.
+fn slot_bytes(slot: &SlotCounts) -> usize {
+    size_of::<SlotCounts>() + size_of_val(&slot.durations[..])
 }

@@ -58,7 +58,7 @@ impl Rows<'_> {
             Rows::Picked(rows) => {
                 let bytes = rows.iter().map(|row| column.get(*row).len()).sum();
                 let mut builder = StringBuilder::with_capacity(rows.len(), bytes);
-                for row in rows.iter() {
+                for row in rows {
                     builder.append_value(column.get(*row));
                 }
                 Arc::new(builder.finish())

@@ -89,7 +89,7 @@ fn write_entity(entity: &EntityRef, out: &mut String) {
     write_text(&entity.schema_url, out);
     write_text(&entity.entity_type, out);
     for keys in [&entity.id_keys, &entity.description_keys] {
-        for key in keys.iter() {
+        for key in keys {
             write_text(key, out);
         }
         out.push('|');

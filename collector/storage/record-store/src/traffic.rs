@@ -125,7 +125,7 @@ impl SpanSummarizer {
             let class = u32::try_from(self.nameless.len()).expect("classes are limited");
             self.nameless.push(classes.without_name(class));
         }
-        for (_, class) in rows.iter_mut() {
+        for (_, class) in &mut rows {
             *class = self.nameless[*class as usize];
         }
         self.calls.add(columns, &ids, classes, &rows);

@@ -51,10 +51,7 @@ impl StoredError {
 /// Compares a checksum; `bytes` begin at `offset`.
 pub(crate) fn check_sum(what: &'static str, offset: usize, bytes: &[u8], expected: u32) -> Result<(), StoredError> {
     let found = crc32c::crc32c(bytes);
-    match found == expected {
-        true => Ok(()),
-        false => Err(StoredError::Checksum { what, offset, expected, found }),
-    }
+    if found == expected { Ok(()) } else { Err(StoredError::Checksum { what, offset, expected, found }) }
 }
 
 /// The little-endian number at `offset`.

@@ -8,9 +8,10 @@ use unicode_normalization::{IsNormalized, UnicodeNormalization, is_nfc_quick};
 /// The form in which a text is compared: NFC, simple case folding, NFC. Folding a folded text changes nothing.
 pub fn fold(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
-        return match text.bytes().any(|byte| byte.is_ascii_uppercase()) {
-            true => Cow::Owned(text.to_ascii_lowercase()),
-            false => Cow::Borrowed(text),
+        return if text.bytes().any(|byte| byte.is_ascii_uppercase()) {
+            Cow::Owned(text.to_ascii_lowercase())
+        } else {
+            Cow::Borrowed(text)
         };
     }
     let mut out = String::with_capacity(text.len());
@@ -64,8 +65,8 @@ pub(crate) fn collapse_white_space(text: &str) -> Cow<'_, str> {
 
 /// A quick check that all white space of a text is single spaces, as in most texts.
 fn has_single_spaces(text: &str) -> bool {
-    let is_other = |byte: u8| matches!(byte, b'\t'..=b'\r') || !byte.is_ascii();
-    !text.bytes().any(is_other) && memmem::find(text.as_bytes(), b"  ").is_none()
+    !text.bytes().any(|byte: u8| matches!(byte, b'\t'..=b'\r') || !byte.is_ascii())
+        && memmem::find(text.as_bytes(), b"  ").is_none()
 }
 
 #[cfg(test)]

@@ -91,9 +91,10 @@ fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
     for (index, members) in &mut sets {
         // The hash is not keyed, so a sender could make it collide.
         let first = &groups[members[0]].0;
-        let is_alike =
-            |tokens: &Tokens<'_>| tokens[..*index] == first[..*index] && tokens[*index + 1..] == first[*index + 1..];
-        members.retain(|member| is_alike(&groups[*member].0));
+        members.retain(|member| {
+            let tokens = &groups[*member].0;
+            tokens[..*index] == first[..*index] && tokens[*index + 1..] == first[*index + 1..]
+        });
     }
     sets.sort_unstable_by_key(|(index, members)| (std::cmp::Reverse(members.len()), members[0], *index));
     sets
@@ -104,14 +105,16 @@ fn is_separator(character: char) -> bool {
 }
 
 fn is_value(token: &str) -> bool {
-    let is_name = |part: &str| {
-        !part.is_empty() && part.chars().all(|character| character.is_alphanumeric() || "_-".contains(character))
-    };
     let parts: Vec<&str> = if token.contains('.') { token.split('.').collect() } else { Vec::new() };
     token.contains(PLACEHOLDER)
         || token.matches('/').count() >= 2
-        || parts.windows(3).any(|three| !three[0].is_empty() && is_name(three[1]) && !three[2].is_empty())
+        || parts.windows(3).any(|three| !three[0].is_empty() && is_name_part(three[1]) && !three[2].is_empty())
         || VALUE_WORDS.contains(&token)
+}
+
+/// Whether a text could stand between the dots of a host or class name.
+fn is_name_part(part: &str) -> bool {
+    !part.is_empty() && part.chars().all(|character| character.is_alphanumeric() || "_-".contains(character))
 }
 
 /// The tokens of a shape, each with its place in the text.

@@ -38,9 +38,10 @@ impl LetterTrigrams {
 
     /// Adds the trigrams of a text.
     pub fn insert(&mut self, text: &str) {
-        match text.is_ascii() {
-            true => for_each_trigram(text.as_bytes(), &mut |trigram| self.set(trigram)),
-            false => for_each_trigram(fold(text).as_bytes(), &mut |trigram| self.set(trigram)),
+        if text.is_ascii() {
+            for_each_trigram(text.as_bytes(), &mut |trigram| self.set(trigram))
+        } else {
+            for_each_trigram(fold(text).as_bytes(), &mut |trigram| self.set(trigram))
         }
     }
 

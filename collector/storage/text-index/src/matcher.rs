@@ -59,10 +59,9 @@ impl Matcher {
     /// Prepares a needle. An empty one occurs in every text.
     pub fn new(needle: Needle<'_>) -> Matcher {
         let text = collapse_white_space(&fold(needle.text)).into_owned();
-        let is_run = |character: Option<char>| character.is_some_and(is_word_character);
         let borders = Borders {
-            at_start: !needle.is_open_start && is_run(text.chars().next()),
-            at_end: !needle.is_open_end && is_run(text.chars().next_back()),
+            at_start: !needle.is_open_start && text.starts_with(is_word_character),
+            at_end: !needle.is_open_end && text.ends_with(is_word_character),
         };
         Matcher {
             finder: memmem::Finder::new(text.as_bytes()).into_owned(),
@@ -96,10 +95,7 @@ impl Matcher {
     fn is_match_folded(&self, text: &str) -> bool {
         let mut folded = String::with_capacity(text.len());
         fold_into(text, &mut folded);
-        match self.has_white_space {
-            true => self.occurs_in(&collapse_white_space(&folded)),
-            false => self.occurs_in(&folded),
-        }
+        if self.has_white_space { self.occurs_in(&collapse_white_space(&folded)) } else { self.occurs_in(&folded) }
     }
 
     fn occurs_in(&self, folded: &str) -> bool {

@@ -160,7 +160,10 @@ impl NameIndexBuilder {
     /// Writes the segment.
     pub fn finish(mut self) -> Result<NameIndex, NameIndexError> {
         let segments = self.writer.finalize()?.searchable_segments()?;
-        let reader = segments.first().filter(|_| !self.keys.ends.is_empty()).map(SegmentReader::open).transpose()?;
+        let reader = match segments.first() {
+            Some(segment) if !self.keys.ends.is_empty() => Some(SegmentReader::open(segment)?),
+            _ => None,
+        };
         self.keys.text.shrink_to_fit();
         Ok(NameIndex { reader, keys: self.keys, segment_bytes: self.directory.total_mem_usage() })
     }
@@ -183,20 +186,16 @@ impl NameIndex {
         may_continue: &dyn Fn() -> bool,
     ) -> Result<Vec<NameMatch>, NameIndexError> {
         let Some(reader) = &self.reader else { return Ok(Vec::new()) };
-        let matches_of = |costs: Vec<u16>| -> Vec<NameMatch> {
-            let all = costs.into_iter().enumerate().map(|(number, cost)| NameMatch { number, cost });
-            all.filter(|found| found.cost != NO_MATCH && is_wanted(found.number)).collect()
-        };
         let key = NameKey::new(query, NAME_KEY_BYTES_MAX);
         if key.letters.is_empty() {
-            return Ok(matches_of(vec![0; self.keys.ends.len()]));
+            return Ok(collect_matches(is_wanted, vec![0; self.keys.ends.len()]));
         }
-        let mut matches = matches_of(self.costs(reader, &key, may_continue)?);
+        let mut matches = collect_matches(is_wanted, self.costs(reader, &key, may_continue)?);
         if matches.is_empty() && key.letters.len() >= INFIX_LETTERS_MIN {
             // The wrong layout is the one error allowed.
-            matches = matches_of(self.costs(reader, &key.in_other_layout(), may_continue)?);
+            matches = collect_matches(is_wanted, self.costs(reader, &key.in_other_layout(), may_continue)?);
             matches.retain(|found| !found.has_typo());
-            for found in matches.iter_mut() {
+            for found in &mut matches {
                 found.cost += TYPO_COST;
             }
         }
@@ -224,6 +223,12 @@ impl NameIndex {
     }
 }
 
+/// Lists the wanted names that match, given the cost of every name.
+fn collect_matches(is_wanted: &dyn Fn(usize) -> bool, costs: Vec<u16>) -> Vec<NameMatch> {
+    let all = costs.into_iter().enumerate().map(|(number, cost)| NameMatch { number, cost });
+    all.filter(|found| found.cost != NO_MATCH && is_wanted(found.number)).collect()
+}
+
 /// Lowers the cost of each name to that of the cheapest rule by which `text` matches it.
 fn apply(
     rules: &[Rule],
@@ -245,9 +250,10 @@ fn apply(
     let applying = rules.iter().filter(|rule| letters >= rule.letters_min && rule.typos <= typos_max);
     for rule in applying.take_while(|_| may_continue()) {
         let term = Term::from_field_text(rule.field, text);
-        let query = match rule.is_prefix {
-            true => FuzzyTermQuery::new_prefix(term, rule.typos, true),
-            false => FuzzyTermQuery::new(term, rule.typos, true),
+        let query = if rule.is_prefix {
+            FuzzyTermQuery::new_prefix(term, rule.typos, true)
+        } else {
+            FuzzyTermQuery::new(term, rule.typos, true)
         };
         let weight = query.weight(EnableScoring::disabled_from_schema(reader.schema()))?;
         weight.for_each_no_score(reader, &mut |numbers| {

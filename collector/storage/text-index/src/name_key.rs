@@ -82,12 +82,13 @@ impl NameKey {
 
     /// What the same keys give in the other keyboard layout: Hangul for Latin, and Latin for Hangul.
     pub(crate) fn in_other_layout(self) -> NameKey {
-        let swap = |letter: char| match letter.is_ascii_lowercase() {
-            true => letter.to_ascii_uppercase(),
-            false => letter.to_ascii_lowercase(),
-        };
-        NameKey { letters: self.letters.chars().map(swap).collect(), ..self }
+        NameKey { letters: self.letters.chars().map(swap_case).collect(), ..self }
     }
+}
+
+/// Inverts the case of an ASCII letter.
+fn swap_case(letter: char) -> char {
+    if letter.is_ascii_lowercase() { letter.to_ascii_uppercase() } else { letter.to_ascii_lowercase() }
 }
 
 fn starts_word(before: char, character: char, after: Option<char>) -> bool {

@@ -147,10 +147,9 @@ impl PlainText {
     }
 
     fn is_uuid_at(&self, start: usize) -> bool {
-        let is_word = |at: usize| self.padded[at].is_ascii_alphanumeric();
         is_of_uuid(&self.padded[start..][..UUID_BYTES], 0)
-            && !is_word(start + UUID_BYTES)
-            && !start.checked_sub(1).is_some_and(is_word)
+            && !self.padded[start + UUID_BYTES].is_ascii_alphanumeric()
+            && (start == 0 || !self.padded[start - 1].is_ascii_alphanumeric())
     }
 }
 

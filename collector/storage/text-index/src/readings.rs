@@ -109,14 +109,13 @@ fn resolved(text: &str) -> Option<String> {
 
 /// The character that the text after a backslash stands for, and the length of the escape in bytes.
 fn escape(behind: &str) -> Option<(char, usize)> {
-    let single = |character| Some((character, 1));
     match behind.as_bytes().first()? {
-        b'n' => single('\n'),
-        b'r' => single('\r'),
-        b't' => single('\t'),
-        b'b' => single('\u{8}'),
-        b'f' => single('\u{c}'),
-        byte @ (b'"' | b'\'' | b'/' | b'\\') => single(char::from(*byte)),
+        b'n' => Some(('\n', 1)),
+        b'r' => Some(('\r', 1)),
+        b't' => Some(('\t', 1)),
+        b'b' => Some(('\u{8}', 1)),
+        b'f' => Some(('\u{c}', 1)),
+        byte @ (b'"' | b'\'' | b'/' | b'\\') => Some((char::from(*byte), 1)),
         b'u' => by_number(behind).filter(|(character, _)| may_be_written_so(*character)),
         b'x' => {
             let number = hexadecimal(behind.get(1..3)?)?;
@@ -124,7 +123,7 @@ fn escape(behind: &str) -> Option<(char, usize)> {
             let character = char::from_u32(number).filter(char::is_ascii)?;
             may_be_written_so(character).then_some((character, 3))
         }
-        b'e' if behind.as_bytes().get(1) == Some(&b'[') => single(char::from(ESCAPE)),
+        b'e' if behind.as_bytes().get(1) == Some(&b'[') => Some((char::from(ESCAPE), 1)),
         b'0' if behind.starts_with("033[") => Some((char::from(ESCAPE), 3)),
         _ => None,
     }
@@ -203,13 +202,25 @@ fn begins_with_mark(text: &str) -> bool {
 
 /// Appends a piece, with a space before it where a code separated two word characters.
 fn push_apart(out: &mut String, piece: &str, is_behind_code: bool) {
-    let is_word = |character: Option<char>| character.is_some_and(|it| character_kind(it) == CharacterKind::Run);
-    // The marks after a letter may come in any order, so the letter decides.
-    let is_letter = |character: &char| matches!(canonical_combining_class(*character), 0 | IOTA_BELOW);
-    if is_behind_code && is_word(out.chars().rev().find(is_letter)) && is_word(piece.chars().next()) {
+    if is_behind_code
+        && continues_word(out.chars().rev().find(is_base_character))
+        && continues_word(piece.chars().next())
+    {
         out.push(' ');
     }
     out.push_str(piece);
+}
+
+/// Whether a character counts as a letter rather than a combining mark.
+///
+/// The marks after a letter may come in any order, so the letter decides.
+fn is_base_character(character: &char) -> bool {
+    matches!(canonical_combining_class(*character), 0 | IOTA_BELOW)
+}
+
+/// Whether there is a character, and it joins its neighbours into a word.
+fn continues_word(character: Option<char>) -> bool {
+    character.is_some_and(|it| character_kind(it) == CharacterKind::Run)
 }
 
 #[cfg(test)]

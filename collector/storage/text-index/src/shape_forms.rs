@@ -104,8 +104,7 @@ impl ShapeForms {
             plain.push(forms.map_or(COUNT_UNKNOWN, |forms| u8::try_from(forms.len()).expect("a shape has few forms")));
             for form in forms.unwrap_or_default() {
                 plain.extend(form.between().bits().to_le_bytes());
-                let narrow = |length: usize| u8::try_from(length).expect("known bytes and lengths are short");
-                plain.extend([form.shortest(), form.head().len(), form.tail().len()].map(narrow));
+                plain.extend([form.shortest(), form.head().len(), form.tail().len()].map(length_byte));
                 plain.extend(form.head());
                 plain.extend(form.tail());
             }
@@ -131,25 +130,21 @@ impl ShapeForms {
         let count = number_at(WHAT, bytes, 8)?;
         let length = length_at(WHAT, bytes, 12)?;
         let expected = number_at(WHAT, bytes, 16)?;
-        let damaged = |offset| StoredError::Damaged { what: WHAT, offset };
-        let packed = bytes.get(HEADER_BYTES..).ok_or(damaged(HEADER_BYTES))?;
+        let packed = bytes.get(HEADER_BYTES..).ok_or(damaged_at(HEADER_BYTES))?;
         verify_checksum(&bytes[..16], packed, expected)?;
         if count != shapes || length > PLAIN_BYTES_MAX {
-            return Err(damaged(8));
+            return Err(damaged_at(8));
         }
-        let plain = zstd::bulk::decompress(packed, length).map_err(|_| damaged(HEADER_BYTES))?;
+        let plain = zstd::bulk::decompress(packed, length).map_err(|_| damaged_at(HEADER_BYTES))?;
         let mut forms = ShapeForms::default();
         let mut rest = plain.as_slice();
         for shape in 0..count {
-            match take_shape(&mut rest).ok_or(damaged(HEADER_BYTES))? {
+            match take_shape(&mut rest).ok_or(damaged_at(HEADER_BYTES))? {
                 Some(found) => forms.put(shape, found.into_iter()),
                 None => forms.forget(shape),
             }
         }
-        match rest.is_empty() {
-            true => Ok(forms),
-            false => Err(damaged(HEADER_BYTES)),
-        }
+        if rest.is_empty() { Ok(forms) } else { Err(damaged_at(HEADER_BYTES)) }
     }
 
     /// Discards the forms of a shape unless there is one for each of its placeholders.
@@ -196,6 +191,16 @@ impl ShapeForms {
     }
 }
 
+/// Builds the error for damage at an offset of the stored forms.
+fn damaged_at(offset: usize) -> StoredError {
+    StoredError::Damaged { what: WHAT, offset }
+}
+
+/// Converts a length to the single byte that stores it.
+fn length_byte(length: usize) -> u8 {
+    u8::try_from(length).expect("known bytes and lengths are short")
+}
+
 /// Makes the checksum of arbitrary bytes valid, for fuzzing.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn repair_checksum(bytes: &mut [u8]) {
@@ -213,10 +218,7 @@ const _: () = assert!(FORMS_PER_SHAPE_MAX < COUNT_UNKNOWN as usize && FORMS_MAX 
 
 fn verify_checksum(head: &[u8], packed: &[u8], expected: u32) -> Result<(), StoredError> {
     let found = crc32c::crc32c_append(crc32c::crc32c(head), packed);
-    match found == expected {
-        true => Ok(()),
-        false => Err(StoredError::Checksum { what: WHAT, offset: 0, expected, found }),
-    }
+    if found == expected { Ok(()) } else { Err(StoredError::Checksum { what: WHAT, offset: 0, expected, found }) }
 }
 
 /// The forms of a shape, or that they are not known; `None` when the bytes are neither.

@@ -178,23 +178,29 @@ impl ShapeIndex {
 
     /// Calls `each` with the shapes of these numbers, which are ascending and below the count.
     pub fn for_some(&self, numbers: &[u32], each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
-        let index_of = |number: &u32| usize::try_from(*number).unwrap_or(usize::MAX);
         let mut unpacker = Unpacker::new(&self.bytes);
-        for wanted in numbers.chunk_by(|a, b| index_of(a) / SHAPES_PER_BLOCK == index_of(b) / SHAPES_PER_BLOCK) {
+        for wanted in
+            numbers.chunk_by(|a, b| shape_position(a) / SHAPES_PER_BLOCK == shape_position(b) / SHAPES_PER_BLOCK)
+        {
             let Some(block) =
-                wanted.first().and_then(|number| self.layout.blocks.get(index_of(number) / SHAPES_PER_BLOCK))
+                wanted.first().and_then(|number| self.layout.blocks.get(shape_position(number) / SHAPES_PER_BLOCK))
             else {
                 continue;
             };
             let texts = unpack_block(&mut unpacker, block)?;
             for number in wanted {
-                if let Some(text) = texts.get(index_of(number) % SHAPES_PER_BLOCK) {
+                if let Some(text) = texts.get(shape_position(number) % SHAPES_PER_BLOCK) {
                     each(*number, text);
                 }
             }
         }
         Ok(())
     }
+}
+
+/// Converts the number of a shape to an index.
+fn shape_position(number: &u32) -> usize {
+    usize::try_from(*number).unwrap_or(usize::MAX)
 }
 
 fn unpack_block(unpacker: &mut Unpacker<'_>, block: &PackedRange) -> Result<ShapeList, StoredError> {

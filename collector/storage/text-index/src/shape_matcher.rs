@@ -122,9 +122,10 @@ impl ShapeMatcher {
     pub fn escaped_words(&self, may_hold_all: impl Fn(&[u64]) -> bool) -> EscapedWords {
         let words = self.words();
         let is_escaped = |word: &&str| may_hold_all(&[word_key(word), marked_as_escaped(word_key(word))]);
-        match self.readings == Readings::All && (words.is_empty() || words.iter().any(is_escaped)) {
-            true => EscapedWords::Possible,
-            false => EscapedWords::Absent,
+        if self.readings == Readings::All && (words.is_empty() || words.iter().any(is_escaped)) {
+            EscapedWords::Possible
+        } else {
+            EscapedWords::Absent
         }
     }
 
@@ -160,9 +161,10 @@ impl ShapeMatcher {
 
     /// Judges the texts of a shape by its forms alone ([`ShapeMatcher::is_only_in_variables`]).
     pub(crate) fn verdict_of_variables(&self, forms: Option<&[VariableForm]>) -> ShapeVerdict {
-        match self.needles.iter().all(|needle| forms.is_none_or(|forms| needle.may_lie_in_one_of(forms))) {
-            true => ShapeVerdict::Depends(self.needles.iter().fold(0, |set, _| set << 1 | 1)),
-            false => ShapeVerdict::Never,
+        if self.needles.iter().all(|needle| forms.is_none_or(|forms| needle.may_lie_in_one_of(forms))) {
+            ShapeVerdict::Depends(self.needles.iter().fold(0, |set, _| set << 1 | 1))
+        } else {
+            ShapeVerdict::Never
         }
     }
 

@@ -38,10 +38,14 @@ impl<'a> ShapeText<'a> {
     /// Its pieces, in their order. Each text of the shape is made of the same fixed ones, with a value that the form covers
     /// for each variable.
     pub fn pieces(self) -> impl Iterator<Item = ShapePiece<'a>> {
-        let form = move |number: usize| self.forms.and_then(|forms| forms.get(number)).unwrap_or(&VariableForm::ANY);
         self.text.split(PLACEHOLDER).enumerate().flat_map(move |(number, fixed)| {
-            let variable = number.checked_sub(1).map(|before| ShapePiece::Variable(form(before)));
+            let variable = number.checked_sub(1).map(|before| ShapePiece::Variable(self.variable_form(before)));
             variable.into_iter().chain((!fixed.is_empty()).then_some(ShapePiece::Fixed(fixed)))
         })
+    }
+
+    /// Returns the form of a variable. An unknown form allows any value.
+    fn variable_form(self, number: usize) -> &'a VariableForm {
+        self.forms.and_then(|forms| forms.get(number)).unwrap_or(&VariableForm::ANY)
     }
 }

@@ -70,10 +70,7 @@ impl Splitter {
     /// Splits a text. `None` when a variable is bordered by a character that may compose or change places with its
     /// neighbours: such a text is kept without a shape. A text of ASCII always has one.
     pub fn split<'a>(&'a mut self, text: &'a str) -> Option<Split<'a>> {
-        match self.plain.read(text.as_bytes()) {
-            true => Some(self.split_plain(text)),
-            false => self.split_any(text),
-        }
+        if self.plain.read(text.as_bytes()) { Some(self.split_plain(text)) } else { self.split_any(text) }
     }
 
     fn split_any<'a>(&'a mut self, text: &'a str) -> Option<Split<'a>> {
@@ -128,7 +125,7 @@ impl Splitter {
             length = copy_in_steps(self.plain.padded(), copied..variable.start, shape, length);
             shape[length] = PLACEHOLDER_BYTE;
             copied = variable.end;
-            length = length + 1;
+            length += 1;
             self.variables.push(variable);
         });
         length = copy_in_steps(self.plain.padded(), copied..text.len(), shape, length);
@@ -227,10 +224,10 @@ pub(crate) const UUID_GROUP_ENDS: [usize; 5] = [8, 13, 18, 23, UUID_BYTES];
 /// True when `piece` could be part of a UUID from its byte `offset` on.
 pub(crate) fn is_of_uuid(piece: &[u8], offset: usize) -> bool {
     offset + piece.len() <= UUID_BYTES
-        && piece.iter().zip(offset..).all(|(byte, at)| match UUID_GROUP_ENDS.contains(&at) {
-            true => *byte == b'-',
-            false => byte.is_ascii_hexdigit(),
-        })
+        && piece
+            .iter()
+            .zip(offset..)
+            .all(|(byte, at)| if UUID_GROUP_ENDS.contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() })
 }
 
 #[derive(Clone, Copy)]

@@ -138,12 +138,11 @@ impl VariableForm {
         let mut known = [0; 2 * KNOWN_BYTES_MAX];
         known[..head.len()].copy_from_slice(head);
         known[KNOWN_BYTES_MAX..KNOWN_BYTES_MAX + tail.len()].copy_from_slice(tail);
-        let narrow = |length: usize| u8::try_from(length.min(SHORTEST_MAX)).unwrap_or(u8::MAX);
         VariableForm {
             between,
-            shortest: narrow(shortest),
-            head_bytes: narrow(head.len()),
-            tail_bytes: narrow(tail.len()),
+            shortest: capped_length(shortest),
+            head_bytes: capped_length(head.len()),
+            tail_bytes: capped_length(tail.len()),
             known,
         }
     }
@@ -230,9 +229,10 @@ impl VariableForm {
 
     /// The known suffix of all values, without their first `head` bytes.
     fn end_behind(&self, head: usize) -> KnownBytes {
-        match self.between.is_empty() {
-            true => KnownBytes::new(&self.beginning().bytes()[head..], &[]),
-            false => KnownBytes::new(self.tail(), &[]),
+        if self.between.is_empty() {
+            KnownBytes::new(&self.beginning().bytes()[head..], &[])
+        } else {
+            KnownBytes::new(self.tail(), &[])
         }
     }
 
@@ -245,6 +245,11 @@ impl VariableForm {
         let set = self.between.or(CharacterSet::from_bytes(begin)).or(CharacterSet::from_bytes(end));
         (set, begin.len() + self.shortest() + end.len())
     }
+}
+
+/// Converts a length to a byte, capped at [`SHORTEST_MAX`].
+fn capped_length(length: usize) -> u8 {
+    u8::try_from(length.min(SHORTEST_MAX)).unwrap_or(u8::MAX)
 }
 
 /// Bytes that are known, on the stack.

@@ -68,7 +68,7 @@ impl WordCollector {
             }
             return for_each_key_in_variables(split, &mut |key| self.found.add_key(key));
         };
-        for variable in split.ranges.iter() {
+        for variable in split.ranges {
             self.found.add::<true>(split.text(), plain, variable.clone());
         }
         if plain.has_escapes() {
@@ -95,8 +95,9 @@ impl WordCollector {
         scratch.resize(keys.len(), 0);
         order_by_digit(keys, scratch, u64::BITS - 2 * DIGIT_BITS);
         order_by_digit(scratch, keys, u64::BITS - DIGIT_BITS);
-        keys.chunk_by_mut(|left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS)
-            .for_each(<[u64]>::sort_unstable);
+        for run in keys.chunk_by_mut(|left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS) {
+            run.sort_unstable();
+        }
         keys.dedup();
         mem::swap(keys, scratch);
         self.found.forget_keys();
@@ -154,11 +155,11 @@ impl FoundWords {
 /// One pass of a radix sort: a stable sort by the bits from `shift` on.
 fn order_by_digit(keys: &[u64], ordered: &mut [u64], shift: u32) {
     let mut positions = [0_usize; DIGITS];
-    for key in keys.iter() {
+    for key in keys {
         positions[key_digit(*key, shift, DIGITS)] += 1;
     }
     let mut before = 0;
-    for index in positions.iter_mut() {
+    for index in &mut positions {
         before += mem::replace(index, before);
     }
     for key in keys {

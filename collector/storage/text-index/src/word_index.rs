@@ -68,7 +68,7 @@ pub(crate) fn encode(texts: &[&str]) -> Vec<Vec<u8>> {
             return Vec::new();
         }
     }
-    for posting in postings.iter_mut() {
+    for posting in &mut postings {
         posting.finish_run();
     }
     let mut words: Vec<(&str, &[u8])> =

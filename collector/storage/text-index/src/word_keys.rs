@@ -183,17 +183,21 @@ pub(crate) fn for_each_indexed_word(folded: &str, each: &mut dyn FnMut(IndexedWo
 fn for_each_ascii_key(text: &[u8], each: &mut dyn FnMut(u64)) {
     let mut plain = PlainText::default();
     plain.read(text);
-    plain.for_each_word(|word| match word.len() <= LANE_BYTES {
-        true => each(key_of_short_word(plain.short_folded(word))),
-        false => each(key_of_ascii_word(&text[word])),
+    plain.for_each_word(|word| {
+        if word.len() <= LANE_BYTES {
+            each(key_of_short_word(plain.short_folded(word)))
+        } else {
+            each(key_of_ascii_word(&text[word]))
+        }
     });
 }
 
 /// The key of a word of ASCII letters and digits in any case.
 pub(crate) fn key_of_ascii_word(word: &[u8]) -> u64 {
-    match word.iter().fold(false, |has_capital, byte| has_capital | byte.is_ascii_uppercase()) {
-        true => key_of_bytes(&word.to_ascii_lowercase()),
-        false => key_of_bytes(word),
+    if word.iter().fold(false, |has_capital, byte| has_capital | byte.is_ascii_uppercase()) {
+        key_of_bytes(&word.to_ascii_lowercase())
+    } else {
+        key_of_bytes(word)
     }
 }
 

@@ -92,7 +92,7 @@ impl WordSet {
             while value >= range_start {
                 bits.begin_range(range, codes_at)?;
                 last = range_start;
-                range = range + 1;
+                range += 1;
                 range_start += range_values;
             }
             let difference = value - last;
@@ -159,8 +159,8 @@ impl WordSet {
             let mut zeros = 0;
             // Eight bytes hold at least 57 bits from any bit offset on.
             while bits == 0 && at < end {
-                at = at + 57;
-                zeros = zeros + 57;
+                at += 57;
+                zeros += 57;
                 bits = bits_at(codes, at);
             }
             if bits == 0 {

@@ -24,7 +24,8 @@ impl QueryState {
     /// Reads the JSON body of a change that needs `scope`. `what` names it in a message: "a view".
     pub async fn read_change<T: DeserializeOwned>(
         &self,
-        (access, scope): (&Access, Scope),
+        access: &Access,
+        scope: Scope,
         request: Request,
         what: &str,
     ) -> Result<T, ApiError> {
@@ -65,21 +66,17 @@ pub async fn read_delete_params<T: DeserializeOwned>(headers: &HeaderMap, mut re
     let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
     let content_type = content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
     DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
-    let of_status = |status: u16, text: String| {
-        let class = if status == 413 { ErrorClass::TooLarge } else { ErrorClass::Invalid };
-        ApiError::new(class, text)
-    };
     match content_type.as_str() {
         "application/json" => {
             let body = Bytes::from_request(request, &()).await;
-            let body = body.map_err(|error| of_status(error.status().as_u16(), error.body_text()))?;
+            let body = body.map_err(|error| rejection_error(error.status().as_u16(), error.body_text()))?;
             serde_json::from_slice(&body)
                 .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("invalid delete request: {error}")))
         }
         "application/x-www-form-urlencoded" => {
             let Form(params) = Form::from_request(request, &())
                 .await
-                .map_err(|error| of_status(error.status().as_u16(), error.body_text()))?;
+                .map_err(|error| rejection_error(error.status().as_u16(), error.body_text()))?;
             Ok(params)
         }
         _ => {
@@ -87,6 +84,12 @@ pub async fn read_delete_params<T: DeserializeOwned>(headers: &HeaderMap, mut re
             Err(ApiError::new(ErrorClass::Invalid, message))
         }
     }
+}
+
+/// Converts an extractor's rejection, keeping a 413 apart from other client errors.
+fn rejection_error(status: u16, text: String) -> ApiError {
+    let class = if status == 413 { ErrorClass::TooLarge } else { ErrorClass::Invalid };
+    ApiError::new(class, text)
 }
 
 /// Waits until everything that was acknowledged before `target` is in the stores.

@@ -9,9 +9,12 @@ use service::ApiError;
 
 /// Reads the parameter `cursor`.
 pub fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError> {
-    let invalid =
-        || ApiError::parameter("cursor", "a cursor must be the `next` of an earlier response, or the `id` of a record");
-    text.map(|text| RecordPosition::parse(text).ok_or_else(invalid)).transpose()
+    text.map(|text| RecordPosition::parse(text).ok_or_else(invalid_cursor)).transpose()
+}
+
+/// Returns the error that explains where cursors come from.
+fn invalid_cursor() -> ApiError {
+    ApiError::parameter("cursor", "a cursor must be the `next` of an earlier response, or the `id` of a record")
 }
 
 /// Reads and writes places in the order of arrival: the `id` of a live tail's events, `newest_sequence` and `after`.

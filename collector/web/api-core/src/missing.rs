@@ -22,9 +22,7 @@ impl DataGaps {
 
     /// Keeps what matters to a response about the neighbours of these records, such as their trace. Without any, all does.
     pub fn near<'r>(mut self, records: impl IntoIterator<Item = &'r Record>) -> DataGaps {
-        let end_of =
-            |record: &Record| record.position.time.0.saturating_add(record.span.map_or(0, |span| span.duration_nanos));
-        if let Some(end) = records.into_iter().map(end_of).max() {
+        if let Some(end) = records.into_iter().map(end_nanos).max() {
             self.keep_within(TimeRange { start: Timestamp::MIN, end: Timestamp(end) });
         }
         self
@@ -86,4 +84,9 @@ impl DataGaps {
     pub fn after(&self, message: impl Into<String>) -> String {
         message.into() + &self.text().map(|text| format!("; {text}")).unwrap_or_default()
     }
+}
+
+/// Returns the end of a span, or the time of a log record.
+fn end_nanos(record: &Record) -> i64 {
+    record.position.time.0.saturating_add(record.span.map_or(0, |span| span.duration_nanos))
 }

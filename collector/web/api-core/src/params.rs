@@ -82,8 +82,8 @@ impl RangeParams {
 
 /// Takes the parameters, or says what is wrong with them.
 pub fn given<T: JsonSchema>(params: Params<T>) -> Result<T, ApiError> {
-    let invalid = |complaint: String| ApiError::new(ErrorClass::Invalid, error_in(&with_allowed::<T>(complaint)));
-    let Query(params) = params.map_err(|error| invalid(error.body_text()))?;
+    let Query(params) =
+        params.map_err(|error| ApiError::new(ErrorClass::Invalid, error_in(&with_allowed::<T>(error.body_text()))))?;
     Ok(params)
 }
 

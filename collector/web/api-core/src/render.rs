@@ -266,11 +266,11 @@ impl ServiceLabels {
         for stream in streams.values() {
             names.add(&stream.service_id());
         }
-        let label_of = |(address, stream): (*const Stream, &Stream)| {
+        let labels = streams.into_iter().filter_map(|(address, stream)| {
             let id = stream.service_id();
             Some((address, names.label(&id))).filter(|(_, label)| *label != id.name)
-        };
-        ServiceLabels(streams.into_iter().filter_map(label_of).collect())
+        });
+        ServiceLabels(labels.collect())
     }
 
     /// Returns the label of a stream's service, if it differs from the name.
@@ -327,24 +327,22 @@ fn log_record(record: &Record) -> LogRecord<'_> {
 
 fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
     let (attributes, attributes_repeated) = split_repeated(record.sent_attributes());
-    let added =
-        |wanted| record.added_attributes().find(|(added, _)| *added == wanted).map(|(_, value)| AnyValue(value));
     SpanRecord {
         attributes,
         attributes_repeated,
         dropped_attributes_count: record.dropped_attributes,
-        dropped_events_count: added(AddedAttribute::DroppedEvents),
-        dropped_links_count: added(AddedAttribute::DroppedLinks),
+        dropped_events_count: find_added(record, AddedAttribute::DroppedEvents),
+        dropped_links_count: find_added(record, AddedAttribute::DroppedLinks),
         duration: Text(span.duration()),
         duration_nano: span.duration_nanos,
         ends_before_start: span.duration_nanos < 0,
-        events: added(AddedAttribute::Events),
-        failure: added(AddedAttribute::Failure),
+        events: find_added(record, AddedAttribute::Events),
+        failure: find_added(record, AddedAttribute::Failure),
         fields: BTreeMap::new(),
         flags: record.flags,
         id: Text(record.position),
         kind: span.kind.name(),
-        links: added(AddedAttribute::Links),
+        links: find_added(record, AddedAttribute::Links),
         name: AnyValue(&record.body),
         parent_span_id: span.parent_span_id.map(Text),
         origin: Source::default(),
@@ -353,13 +351,18 @@ fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
         source: None,
         span_id: record.span_id.map(Text),
         status: span.status.name(),
-        status_message: added(AddedAttribute::StatusMessage),
+        status_message: find_added(record, AddedAttribute::StatusMessage),
         time: Time::new(record.position.time),
         time_unix_nano: Text(record.position.time.0),
         trace_id: record.trace_id.map(Text),
-        trace_state: added(AddedAttribute::TraceState),
-        uncounted: added(AddedAttribute::Uncounted),
+        trace_state: find_added(record, AddedAttribute::TraceState),
+        uncounted: find_added(record, AddedAttribute::Uncounted),
     }
+}
+
+/// Finds one of the attributes that the collector adds to a span.
+fn find_added(record: &Record, wanted: AddedAttribute) -> Option<AnyValue<'_>> {
+    record.added_attributes().find(|(added, _)| *added == wanted).map(|(_, value)| AnyValue(value))
 }
 
 /// Returns the first value of each key, and all further ones in the order sent.

@@ -125,15 +125,14 @@ impl<'a> ResponseWriter<'a> {
 
 impl io::Write for ResponseWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let free = |chunk: &Chunk| CHUNK_BYTES - chunk.bytes.len();
-        if self.chunks.last().is_none_or(|chunk| free(chunk) == 0)
+        if self.chunks.last().is_none_or(|chunk| free_bytes(chunk) == 0)
             && let Err(stopped) = self.begin_chunk()
         {
             self.stopped = Some(stopped);
             return Err(io::ErrorKind::OutOfMemory.into());
         }
         let Some(chunk) = self.chunks.last_mut() else { return Ok(0) };
-        let count = free(chunk).min(bytes.len());
+        let count = free_bytes(chunk).min(bytes.len());
         chunk.bytes.extend_from_slice(&bytes[..count]);
         Ok(count)
     }
@@ -141,6 +140,11 @@ impl io::Write for ResponseWriter<'_> {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// Returns how much more the chunk can hold.
+fn free_bytes(chunk: &Chunk) -> usize {
+    CHUNK_BYTES - chunk.bytes.len()
 }
 
 impl From<StopReason> for ApiError {

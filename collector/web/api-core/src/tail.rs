@@ -209,7 +209,8 @@ impl Follower {
         let memory = pool.text_memory(&self.slot.tenant);
         let regex_bytes = self.regex_bytes;
         let arrivals = CursorCodec::from_state(&self.state);
-        let work = move |guard: &QueryGuard| {
+        let job_spec = JobSpec { within: TAIL_ROUND_MAX, ..pool.job_spec(&self.slot.tenant) };
+        let job = pool.run(job_spec, move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
             let snapshot = store.snapshot_for(tenant).in_environment(environment.as_ref());
@@ -218,14 +219,9 @@ impl Follower {
             }
             let ctx = TailContext { arrivals, memory: &memory, guard };
             if has_begun { protocol.poll(&snapshot, &after, &ctx) } else { Ok(protocol.begin(snapshot, &ctx)) }
-        };
-        let job_spec = JobSpec { within: TAIL_ROUND_MAX, ..pool.job_spec(&self.slot.tenant) };
+        });
         // If there is no turn now, or the poll fails, the next poll covers these records.
-        pool.run(job_spec, work).await.unwrap_or_else(|_| TailPoll::Arrived {
-            text: None,
-            next: self.after.clone(),
-            has_more: false,
-        })
+        job.await.unwrap_or_else(|_| TailPoll::Arrived { text: None, next: self.after.clone(), has_more: false })
     }
 }
 

@@ -328,8 +328,8 @@ fn bridge_path(kind: Kind, method: &Method, route: &str) -> Option<String> {
 
 /// Tells whether a segment is a valid topic or subscription name, which cannot escape a path.
 fn is_name(segment: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    segment.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric()) && segment.bytes().all(is_allowed)
+    segment.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric())
+        && segment.bytes().all(|byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ fn list(ctx: &QueryContext<'_>, params: ExceptionsParams) -> Result<BufferedResp
     let (listed, rest) = found.groups.split_at(limit.min(found.groups.len()));
     let groups = listed.iter().chain(rest.iter().filter(|group| group.is_new).take(limit)).map(|group| {
         let mut trend = vec![0; bucket_of(Timestamp(range.end.0.saturating_sub(1))) + 1];
-        for (time, _) in group.occurrences.iter() {
+        for (time, _) in &group.occurrences {
             trend[bucket_of(*time)] += 1;
         }
         render_group(group, trend)

@@ -39,17 +39,18 @@ pub(crate) fn declare(routes: &mut Routes) {
 async fn scrape(State(state): State<QueryState>, access: Access, headers: HeaderMap) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
     let metrics = state.metrics.latest.clone();
-    let text_of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("");
-    let format = Format::accepted(text_of(ACCEPT.as_str()));
+    let format = Format::accepted(header_text(&headers, ACCEPT.as_str()));
     let environment = access.environment().cloned();
     // One Prometheus may have a job for each environment.
     let job = environment.as_ref().map(|environment| format!("{} ", environment.0)).unwrap_or_default();
-    let scraper =
-        headers.contains_key(SCRAPER).then(|| format!("{} {job}{}", access.peer().ip(), text_of("user-agent")));
+    let scraper = headers
+        .contains_key(SCRAPER)
+        .then(|| format!("{} {job}{}", access.peer().ip(), header_text(&headers, "user-agent")));
     let tenant = state.ingest.tenants().find(access.tenant());
     let now = state.clock.now();
     let memory = state.pool.text_memory(access.tenant());
-    let write = move |guard: &QueryGuard| {
+    let job_spec = JobSpec { within: SCRAPE_TIMEOUT, ..state.pool.job_spec(access.tenant()) };
+    let job = state.pool.run(job_spec, move |guard: &QueryGuard| {
         let mut text = ResponseWriter::new(memory, guard);
         let mut piece = Vec::new();
         // A tenant that never sent anything has no number, and no series.
@@ -63,8 +64,12 @@ async fn scrape(State(state): State<QueryState>, access: Access, headers: Header
             piece.clear();
         }
         Ok(text.finish(format.content_type(), String::new()))
-    };
-    let job_spec = JobSpec { within: SCRAPE_TIMEOUT, ..state.pool.job_spec(access.tenant()) };
-    let response = state.pool.run(job_spec, write).await?;
+    });
+    let response = job.await?;
     Ok(([(CACHE_CONTROL, "no-store")], response).into_response())
+}
+
+/// Returns a header's value, or an empty string.
+fn header_text<'h>(headers: &'h HeaderMap, name: &str) -> &'h str {
+    headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("")
 }

@@ -79,7 +79,7 @@ async fn close(
     access: Access,
     request: Request,
 ) -> Result<Json<IncidentId>, ApiError> {
-    let IncidentId { id } = state.read_change((&access, Scope::Alerts), request, "an incident id").await?;
+    let IncidentId { id } = state.read_change(&access, Scope::Alerts, request, "an incident id").await?;
     let now = state.clock.now();
     let id = state.change_on_disk(&access, move |tenant| book.incidents.dismiss(tenant, &id, now).map(|()| id)).await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "incident closed");

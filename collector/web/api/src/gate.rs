@@ -158,14 +158,22 @@ fn parse_field(text: Option<&str>) -> Result<Box<str>, ApiError> {
 }
 
 fn parse_time(parameter: &'static str, text: Option<&str>, present: Present) -> Result<Option<Timestamp>, ApiError> {
-    let wrong = |text| ApiError::parameter(parameter, format!("{text:?} is not a time; allowed: RFC 3339, now, -10m"));
-    text.map(|text| time_param::parse(text, present).ok_or_else(|| wrong(text))).transpose()
+    let Some(text) = text else { return Ok(None) };
+    let time = time_param::parse(text, present).ok_or_else(|| {
+        ApiError::parameter(parameter, format!("{text:?} is not a time; allowed: RFC 3339, now, -10m"))
+    })?;
+    Ok(Some(time))
 }
 
 fn parse_duration(parameter: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
-    let parsed = |text: &str| if text == "0" { Some(0) } else { basics::quantity::parse_duration_ms::<u64>(text).ok() };
-    let wrong = |text| ApiError::parameter(parameter, format!("{text:?} is not a duration; examples: 90s, 10m, 1h30m"));
-    text.map(|text| parsed(text).map(Duration::from_millis).ok_or_else(|| wrong(text))).transpose()
+    let Some(text) = text else { return Ok(None) };
+    if text == "0" {
+        return Ok(Some(Duration::ZERO));
+    }
+    let millis = basics::quantity::parse_duration_ms::<u64>(text).map_err(|_| {
+        ApiError::parameter(parameter, format!("{text:?} is not a duration; examples: 90s, 10m, 1h30m"))
+    })?;
+    Ok(Some(Duration::from_millis(millis)))
 }
 
 /// The name of a verdict, its reason, and its words.
@@ -192,7 +200,8 @@ fn verdict_labels(verdict: Verdict) -> (&'static str, Option<&'static str>, &'st
     ("inconclusive", Some(reason), words)
 }
 
-fn summary((request, response): &GateEvaluation) -> String {
+fn summary(evaluation: &GateEvaluation) -> String {
+    let (request, response) = evaluation;
     let version = response.compared.as_ref().map_or(&request.version, |compared| &compared.sides[0].0.version);
     let version = version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
     format!("{}{version} {}", request.service, verdict_labels(response.verdict).2)

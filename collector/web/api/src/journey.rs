@@ -51,10 +51,9 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
     let before = linked_to(&requested.records, trace_id);
     let first = requested.records.first();
     let last = requested.records.last();
-    let moment = |record: Option<&Record>| record.map_or(Timestamp(0), |record| record.position.time);
     let request = TracesRequest {
         filter: linking,
-        range: TimeRange { start: moment(first), end: moment(last).saturating_add(AFTER) },
+        range: TimeRange { start: time_or_epoch(first), end: time_or_epoch(last).saturating_add(AFTER) },
         order: TracesOrder::Newest,
         // The trace itself may be among them.
         limit: LINKED_TRACES_MAX + 2,
@@ -76,6 +75,11 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
     ctx.json(&Journey { has_more, traces: shown })
 }
 
+/// Returns the record's time, or 1970 if there is no record.
+fn time_or_epoch(record: Option<&Record>) -> Timestamp {
+    record.map_or(Timestamp(0), |record| record.position.time)
+}
+
 /// How far past the end of a trace to search for traces that link to it.
 const AFTER: std::time::Duration = std::time::Duration::from_secs(24 * 3_600);
 
@@ -84,14 +88,16 @@ fn linked_to(spans: &[Record], this_trace: TraceId) -> BTreeSet<TraceId> {
     let links =
         spans.iter().flat_map(|span| span.added_attributes()).filter(|(added, _)| *added == AddedAttribute::Links);
     let lists = links.filter_map(|(_, value)| if let Value::Array(links) = value { Some(links) } else { None });
-    let id = |link: &Value| {
-        let Value::Map(link) = link else { return None };
-        match link.iter().find(|(name, _)| &**name == "trace_id") {
-            Some((_, Value::Str(id))) => id.parse().ok(),
-            _ => None,
-        }
-    };
-    lists.flatten().filter_map(id).filter(|id| *id != this_trace).collect()
+    lists.flatten().filter_map(linked_trace_id).filter(|id| *id != this_trace).collect()
+}
+
+/// Reads the ID of the trace that a span link points to.
+fn linked_trace_id(link: &Value) -> Option<TraceId> {
+    let Value::Map(link) = link else { return None };
+    match link.iter().find(|(name, _)| &**name == "trace_id") {
+        Some((_, Value::Str(id))) => id.parse().ok(),
+        _ => None,
+    }
 }
 
 fn one(

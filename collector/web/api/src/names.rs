@@ -201,19 +201,24 @@ fn render_hit(found: &FoundName, only: Option<Telemetry>) -> NameHit {
         NameKind::Field => NameHitKind::Field,
         NameKind::Value => NameHitKind::Value,
     };
-    let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let signals = found.signals.iter().filter(|signal| only.is_none_or(|only| only == **signal));
-    let query = |signal: &Telemetry| {
-        Some(NameQuery { signal: signal.name().to_owned(), q: queries::query_for(name, *signal)? })
-    };
     NameHit {
         kind,
         name: name.text.to_string(),
-        parent: unless_empty(&name.parent),
-        metric_type: unless_empty(name.metric_type),
-        help: unless_empty(&name.help),
+        parent: non_empty(&name.parent),
+        metric_type: non_empty(name.metric_type),
+        help: non_empty(&name.help),
         records: found.records,
         has_typo: found.has_typo,
-        queries: signals.filter_map(query).collect(),
+        queries: signals
+            .filter_map(|signal: &Telemetry| {
+                Some(NameQuery { signal: signal.name().to_owned(), q: queries::query_for(name, *signal)? })
+            })
+            .collect(),
     }
+}
+
+/// Copies a text unless it is empty.
+fn non_empty(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
 }

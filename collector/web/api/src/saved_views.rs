@@ -100,17 +100,19 @@ async fn save(
     access: Access,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let Saved { name, path, replaces } = state.read_change((&access, Scope::Query), request, "a view").await?;
-    let parsed = |parameter, text: &str| {
-        ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
-    };
-    let name = parsed("name", &name)?;
+    let Saved { name, path, replaces } = state.read_change(&access, Scope::Query, request, "a view").await?;
+    let name = parse_name("name", &name)?;
     let path = ViewPath::parse(&path).map_err(|error| ApiError::parameter("path", error.to_string()))?;
-    let replaces = replaces.map(|text| parsed("replaces", &text)).transpose()?;
+    let replaces = replaces.map(|text| parse_name("replaces", &text)).transpose()?;
     change(&state, store, &access, "saved", name.clone(), move |store, tenant| {
         store.save(tenant, store::View { name, path }, replaces.as_ref())
     })
     .await
+}
+
+/// Parses a view's name; an error names the parameter.
+fn parse_name(parameter: &'static str, text: &str) -> Result<ViewName, ApiError> {
+    ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
 }
 
 async fn delete(

@@ -118,11 +118,13 @@ fn series(ctx: &QueryContext<'_>, params: ServiceSeriesParams) -> Result<Buffere
 fn buckets_by_name(
     found: &BTreeMap<Box<str>, Vec<insights::ServiceBucket>>,
 ) -> BTreeMap<Cow<'_, str>, Vec<ServiceBucket>> {
-    let bucket = |bucket: &insights::ServiceBucket| {
-        let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos } = *bucket;
-        ServiceBucket { start: Time::new(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
-    };
-    found.iter().map(|(name, buckets)| (Cow::Borrowed(&**name), buckets.iter().map(bucket).collect())).collect()
+    found.iter().map(|(name, buckets)| (Cow::Borrowed(&**name), buckets.iter().map(render_bucket).collect())).collect()
+}
+
+/// Converts a bucket to its API form.
+fn render_bucket(bucket: &insights::ServiceBucket) -> ServiceBucket {
+    let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos } = *bucket;
+    ServiceBucket { start: Time::new(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
 }
 
 async fn get_operations(
@@ -131,13 +133,11 @@ async fn get_operations(
     Path(service): Path<String>,
     params: Params<ServicesParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    state.run_query(&access, "operations", (service, given(params)?), operations).await
+    let input = (service, given(params)?);
+    state.run_query(&access, "operations", input, |ctx, (service, params)| operations(ctx, service, params)).await
 }
 
-fn operations(
-    ctx: &QueryContext<'_>,
-    (service, params): (String, ServicesParams),
-) -> Result<BufferedResponse, ApiError> {
+fn operations(ctx: &QueryContext<'_>, service: String, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let request = ServicesRequest { filter, range };
     let response = insights::operations(&ctx.snapshot(), &service, &request, ctx.guard)?;

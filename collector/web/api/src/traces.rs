@@ -48,12 +48,12 @@ struct TraceParams {
 
 /// `None` without any.
 pub(crate) fn clock_skews(skews: &[executor::ClockSkew]) -> Option<Vec<ClockSkew>> {
-    let shown = |skew: &executor::ClockSkew| ClockSkew {
-        message: skew.to_string(),
-        offset_nano: skew.offset_nanos,
-        service: skew.service.clone(),
-    };
-    (!skews.is_empty()).then(|| skews.iter().map(shown).collect())
+    (!skews.is_empty()).then(|| skews.iter().map(render_skew).collect())
+}
+
+/// Converts a clock skew to its API form.
+fn render_skew(skew: &executor::ClockSkew) -> ClockSkew {
+    ClockSkew { message: skew.to_string(), offset_nano: skew.offset_nanos, service: skew.service.clone() }
 }
 
 const EXAMPLE: Example =
@@ -153,10 +153,11 @@ async fn one(
     Path(trace_id): Path<String>,
     params: Params<TraceParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    state.run_query(&access, "trace", (trace_id, given(params)?), whole).await
+    let input = (trace_id, given(params)?);
+    state.run_query(&access, "trace", input, |ctx, (trace_id, params)| whole(ctx, trace_id, params)).await
 }
 
-fn whole(ctx: &QueryContext<'_>, (trace_id, params): (String, TraceParams)) -> Result<BufferedResponse, ApiError> {
+fn whole(ctx: &QueryContext<'_>, trace_id: String, params: TraceParams) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
     let guard = ctx.guard;
     let is_compact = flag("compact", params.compact.as_deref())?;
@@ -199,9 +200,12 @@ fn write(
     let begin = format!("{{\"trace\":{},\"spans\":[", json::value_text(&trace.as_ref().map(summary)));
     let mut sources = Sources::default();
     let labels = render::ServiceLabels::from_records(whole.spans.records.iter());
-    let spans = whole.spans.records.iter().map(|span| match is_compact {
-        true => labels.apply(span, render::compact_record(span, sources.index(&span.stream))),
-        false => labels.apply(span, render::record(span)),
+    let spans = whole.spans.records.iter().map(|span| {
+        if is_compact {
+            labels.apply(span, render::compact_record(span, sources.index(&span.stream)))
+        } else {
+            labels.apply(span, render::record(span))
+        }
     });
     put_list(&mut text, &begin, spans)?;
     put_list(&mut text, "],\"logs\":[", whole.logs.records.iter().map(render::record))?;

@@ -80,30 +80,34 @@ struct JaegerDependency<'a> {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let get = |path, summary| Operation::get(path, summary).errors(&[503]);
     let operation =
-        get("/api/services", "Jaeger: the services that have spans").named("jaeger", "list_jaeger_services");
+        get_operation("/api/services", "Jaeger: the services that have spans").named("jaeger", "list_jaeger_services");
     routes.add(operation.json::<Envelope<&str>>(200, "The names."), services);
-    let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service")
+    let operation = get_operation("/api/services/{service}/operations", "Jaeger: the operations of a service")
         .named("jaeger", "list_jaeger_operation_names");
     routes.add(operation.json::<Envelope<&str>>(200, "The names."), operation_names);
-    let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds")
+    let operation = get_operation("/api/operations", "Jaeger: the operations of a service, with their span kinds")
         .named("jaeger", "list_jaeger_operations");
     let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
     add_query(routes, operation, "jaeger operations", operations);
-    let operation = get("/api/traces", "Jaeger: searches traces")
+    let operation = get_operation("/api/traces", "Jaeger: searches traces")
         .named("jaeger", "search_jaeger_traces")
         .json::<Envelope<JaegerTrace>>(200, "The traces.");
     add_query(routes, operation.errors(&[404]), "jaeger traces", found);
-    let operation = get("/api/traces/{trace_id}", "Jaeger: one trace")
+    let operation = get_operation("/api/traces/{trace_id}", "Jaeger: one trace")
         .named("jaeger", "get_jaeger_trace")
         .json::<Envelope<JaegerTrace>>(200, "The trace.");
     routes.add(operation.errors(&[400, 404]), trace);
-    let operation =
-        get("/api/dependencies", "Jaeger: calls between services").named("jaeger", "list_jaeger_dependencies");
+    let operation = get_operation("/api/dependencies", "Jaeger: calls between services")
+        .named("jaeger", "list_jaeger_dependencies");
     let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
     add_query(routes, operation, "jaeger dependencies", calls);
     v3::declare(routes);
+}
+
+/// Declares a GET that may be refused under load.
+fn get_operation(path: &str, summary: &'static str) -> Operation {
+    Operation::get(path, summary).errors(&[503])
 }
 
 /// The parameters of a query string, where any may be repeated. As in Jaeger, the first counts where only one is expected.
@@ -318,8 +322,9 @@ fn found(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedRespons
     if !params.trace_ids.is_empty() {
         return by_ids(ctx, &params.trace_ids, Version::V1);
     }
-    let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
-    match search(ctx, &params, times, Version::V1)? {
+    let start = micros("start", params.start.as_deref())?;
+    let end = micros("end", params.end.as_deref())?;
+    match search(ctx, &params, start, end, Version::V1)? {
         Some(written) => Ok(written),
         None => ctx.json(&envelope(&ctx.lacks(), Vec::<&str>::new(), None)),
     }
@@ -329,7 +334,8 @@ fn found(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedRespons
 fn search(
     ctx: &QueryContext<'_>,
     params: &TracesParams,
-    (start, end): (Option<Timestamp>, Option<Timestamp>),
+    start: Option<Timestamp>,
+    end: Option<Timestamp>,
     version: Version,
 ) -> Result<Option<BufferedResponse>, ApiError> {
     let start = start.unwrap_or_else(|| ctx.state.clock.now().saturating_sub(LOOK_BACK));
@@ -394,12 +400,8 @@ impl<'de> Deserialize<'de> for DependenciesParams {
 
 fn calls(ctx: &QueryContext<'_>, params: DependenciesParams) -> Result<BufferedResponse, ApiError> {
     let DependenciesParams { end, lookback } = params;
-    let millis = |name: &'static str, text: Option<String>| {
-        let parsed = text.map(|text| text.parse::<u64>().map(Duration::from_millis)).transpose();
-        parsed.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of milliseconds")))
-    };
-    let end = millis("endTs", end)?.map_or_else(|| ctx.state.clock.now(), |end| Timestamp(0).saturating_add(end));
-    let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
+    let end = parse_millis("endTs", end)?.map_or_else(|| ctx.state.clock.now(), |end| Timestamp(0).saturating_add(end));
+    let start = end.saturating_sub(parse_millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
     ctx.is_about(request.range);
     let graph = insights::service_graph(&ctx.snapshot(), &request, ctx.guard)?;
@@ -410,6 +412,12 @@ fn calls(ctx: &QueryContext<'_>, params: DependenciesParams) -> Result<BufferedR
         source: "",
     });
     ctx.json(&envelope(&ctx.lacks(), shown.collect(), graph.cut_short))
+}
+
+/// Parses an optional parameter that is given in milliseconds.
+fn parse_millis(name: &'static str, text: Option<String>) -> Result<Option<Duration>, ApiError> {
+    let parsed = text.map(|text| text.parse::<u64>().map(Duration::from_millis)).transpose();
+    parsed.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of milliseconds")))
 }
 
 fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {
@@ -423,15 +431,13 @@ fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, A
 
 fn filter_from_params(params: &TracesParams) -> Result<Filter, ApiError> {
     let mut parts = Vec::new();
-    let equals = |field, value: &str| Filter::Equals { field, value: value.into() };
-    let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
-    parts.extend(given(&params.service).map(|service| equals(Field::Service, &service)));
-    parts.extend(given(&params.operation).map(|name| equals(Field::Record(RecordField::Name), &name)));
+    parts.extend(non_empty(&params.service).map(|service| equals(Field::Service, &service)));
+    parts.extend(non_empty(&params.operation).map(|name| equals(Field::Record(RecordField::Name), &name)));
     for (name, text, comparison) in [
         ("minDuration", &params.min_duration, Comparison::GreaterOrEqual),
         ("maxDuration", &params.max_duration, Comparison::LessOrEqual),
     ] {
-        let Some(text) = given(text) else { continue };
+        let Some(text) = non_empty(text) else { continue };
         let amount = Amount::parse(&text).filter(|amount| amount.kind == AmountKind::Duration);
         let amount = amount
             .ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 100ms or 1.5s")))?;
@@ -454,17 +460,26 @@ fn filter_from_params(params: &TracesParams) -> Result<Filter, ApiError> {
     Ok(Filter::And(parts))
 }
 
+/// Treats an empty parameter as missing.
+fn non_empty(text: &Option<String>) -> Option<String> {
+    text.clone().filter(|text| !text.is_empty())
+}
+
+/// Builds the filter `field = value`.
+fn equals(field: Field, value: &str) -> Filter {
+    Filter::Equals { field, value: value.into() }
+}
+
 /// A condition on a tag: some are fields of a span here.
 fn tag(name: &str, value: &str) -> Filter {
-    let equals = |field| Filter::Equals { field, value: value.into() };
-    let status = |status: &str| Filter::Equals { field: Field::Record(RecordField::Status), value: status.into() };
+    let status = Field::Record(RecordField::Status);
     match name {
-        "error" if value == "true" => status("error"),
-        "error" if value == "false" => Filter::Not(Box::new(status("error"))),
-        "otel.status_code" => with_sent_status(status(&value.to_ascii_lowercase())),
-        "span.kind" => equals(Field::Record(RecordField::Kind)),
-        "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName),
-        _ => equals(Field::Attribute(name.into())),
+        "error" if value == "true" => equals(status, "error"),
+        "error" if value == "false" => Filter::Not(Box::new(equals(status, "error"))),
+        "otel.status_code" => with_sent_status(equals(status, &value.to_ascii_lowercase())),
+        "span.kind" => equals(Field::Record(RecordField::Kind), value),
+        "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName, value),
+        _ => equals(Field::Attribute(name.into()), value),
     }
 }
 

@@ -112,7 +112,8 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// Routes an endpoint for GET, and for POST with a form. `A` is its response.
-fn add<A: JsonSchema>(routes: &mut Routes, (path, id): Route, summary: &'static str, all: &[Parameter], work: Work) {
+fn add<A: JsonSchema>(routes: &mut Routes, route: Route, summary: &'static str, all: &[Parameter], work: Work) {
+    let (path, id) = route;
     for (method, suffix) in [(Method::GET, ""), (Method::POST, "_by_post")] {
         let operation = operation(method, path, summary, all).json::<A>(200, "The result, in Loki's format.");
         add_handler(routes, operation.named("loki", &format!("{id}{suffix}")), path, work);

@@ -68,7 +68,8 @@ pub(crate) fn declare(routes: &mut Routes) {
 /// Fails for a response that ended early and is empty: Grafana would say that nothing matches. Each collector whose data
 /// is missing counts as an unfinished job.
 fn progress(ctx: &QueryContext<'_>, found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
-    match cut_short.filter(|_| found == 0) {
+    let failure = if found == 0 { cut_short } else { None };
+    match failure {
         None => Ok(Progress {
             completed_jobs: cut_short.is_none().into(),
             total_jobs: ctx.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
@@ -87,18 +88,20 @@ fn set(text: Option<&String>) -> Option<&str> {
 }
 
 fn parse_range(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
-    let time = |name: &'static str, text: Option<&String>| {
-        let seconds = set(text).map(str::parse::<u32>).transpose();
-        let seconds =
-            seconds.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of seconds since 1970")))?;
-        Ok::<_, ApiError>(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
-    };
-    let start = time("start", start)?;
-    let end = time("end", end)?;
+    let start = parse_seconds("start", start)?;
+    let end = parse_seconds("end", end)?;
     let start = start.unwrap_or_else(|| end.unwrap_or_else(|| ctx.state.clock.now()).saturating_sub(LOOK_BACK));
     let range = TimeRange { start, end: end.unwrap_or(Timestamp::MAX) };
     ctx.is_about(range);
     Ok(range)
+}
+
+/// Parses an optional parameter that is a Unix time in seconds.
+fn parse_seconds(name: &'static str, text: Option<&String>) -> Result<Option<Timestamp>, ApiError> {
+    let seconds = set(text).map(str::parse::<u32>).transpose();
+    let seconds =
+        seconds.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of seconds since 1970")))?;
+    Ok(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
 }
 
 /// A count that is capped instead of refused.

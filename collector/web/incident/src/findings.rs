@@ -36,23 +36,6 @@ pub(crate) fn parse(response: BufferedResponse) -> Result<Findings, ApiError> {
 
 /// Findings that were saved before there were incidents get one each.
 pub(crate) fn upgraded(mut found: Findings) -> Findings {
-    let incident = |id: &String, service: &String, title: String, since, until| {
-        let severity = "warning".to_owned();
-        let affects = Vec::new();
-        Incident {
-            id: id.clone(),
-            finding: id.clone(),
-            service: service.clone(),
-            environment: None,
-            severity,
-            title,
-            since,
-            until,
-            affects,
-            is_open: false,
-            is_dismissed: false,
-        }
-    };
     for fault in found.faults.iter_mut().filter(|fault| fault.incident.is_empty()) {
         for stats in
             [&mut fault.during, &mut fault.before].into_iter().chain(fault.only.as_mut().map(|only| &mut only.others))
@@ -62,40 +45,58 @@ pub(crate) fn upgraded(mut found: Findings) -> Findings {
         fault.incident = fault.id.clone();
         fault.title = format!("{}: {}", fault.service, fault.kind);
         fault.q_all = query_of_service(&fault.service);
-        let alone = incident(&fault.id, &fault.service, fault.title.clone(), fault.since, fault.until);
+        let alone = single_incident(&fault.id, &fault.service, fault.title.clone(), fault.since, fault.until);
         found.incidents.push(Incident { affects: fault.passed_on_by.clone(), ..alone });
     }
     for (number, pattern) in found.patterns.iter_mut().filter(|pattern| pattern.incident.is_empty()).enumerate() {
         pattern.id = format!("message:{}:{number}", pattern.service);
         pattern.incident.clone_from(&pattern.id);
         let title = format!("{}: {}", pattern.service, pattern.message);
-        found.incidents.push(incident(&pattern.id, &pattern.service, title, pattern.since, pattern.until));
+        found.incidents.push(single_incident(&pattern.id, &pattern.service, title, pattern.since, pattern.until));
     }
     found
 }
 
+/// Builds a closed incident that consists of one finding.
+fn single_incident(id: &str, service: &str, title: String, since: Time, until: Option<Time>) -> Incident {
+    let severity = "warning".to_owned();
+    let affects = Vec::new();
+    Incident {
+        id: id.to_owned(),
+        finding: id.to_owned(),
+        service: service.to_owned(),
+        environment: None,
+        severity,
+        title,
+        since,
+        until,
+        affects,
+        is_open: false,
+        is_dismissed: false,
+    }
+}
+
 pub(crate) fn collect_values(found: &Findings, masker: &mut Masker) {
-    let mut collect = |key: &str, value: &str| masker.collect_text(&json!({ key: value }).to_string());
     for fault in &found.faults {
-        for shared in fault.shared.iter() {
-            collect(&shared.field, &shared.value);
+        for shared in &fault.shared {
+            collect_attribute(masker, &shared.field, &shared.value);
         }
-        for only in fault.only.iter() {
-            collect(&only.field, &only.value);
+        for only in &fault.only {
+            collect_attribute(masker, &only.field, &only.value);
         }
     }
     for shared in found.patterns.iter().flat_map(|pattern| &pattern.shared) {
-        collect(&shared.field, &shared.value);
+        collect_attribute(masker, &shared.field, &shared.value);
     }
+}
+
+/// Shows the masker an attribute, so that it learns the value if it is secret.
+fn collect_attribute(masker: &mut Masker, key: &str, value: &str) {
+    masker.collect_text(&json!({ key: value }).to_string());
 }
 
 /// Masks the findings, and returns the JSON to store.
 pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
-    let mask_attribute = |key: &str, value: &mut String| {
-        if masker.is_secret(key) {
-            *value = MARKER.to_owned();
-        }
-    };
     for fault in &mut found.faults {
         if let Some(only) = &mut fault.only {
             if masker.is_secret(&only.field) || masker.text(&only.value) != only.value {
@@ -109,10 +110,10 @@ pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
                 }
                 fault.id = id;
             }
-            mask_attribute(&only.field, &mut only.value);
+            mask_attribute(masker, &only.field, &mut only.value);
         }
-        for shared in fault.shared.iter_mut() {
-            mask_attribute(&shared.field, &mut shared.value);
+        for shared in &mut fault.shared {
+            mask_attribute(masker, &shared.field, &mut shared.value);
         }
         // A log line is cut off there, and a piece of a secret is not recognised.
         if let Some(lines) = fault.detail.as_mut().filter(|detail| detail.kind == "missing_lines") {
@@ -129,13 +130,20 @@ pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
         for incident in found.incidents.iter_mut().filter(|incident| incident.finding == pattern.id) {
             incident.title.clone_from(&title);
         }
-        for shared in pattern.shared.iter_mut() {
-            mask_attribute(&shared.field, &mut shared.value);
+        for shared in &mut pattern.shared {
+            mask_attribute(masker, &shared.field, &mut shared.value);
         }
     }
     let mut stored = json!(found);
     mask_strings(&mut stored, masker);
     stored
+}
+
+/// Replaces the value if the key is secret.
+fn mask_attribute(masker: &Masker, key: &str, value: &mut String) {
+    if masker.is_secret(key) {
+        *value = MARKER.to_owned();
+    }
 }
 
 /// Works on JSON, so that a new or renamed field is masked by default.
@@ -159,8 +167,6 @@ fn mask_strings(value: &mut Value, masker: &Masker) {
 
 /// A pattern and its query hold pieces of a message. A piece of a secret is not recognised, so they are replaced if there is one.
 fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
-    let message_of =
-        |record: &Value| Some(&record["message"]).filter(|text| text.is_string()).unwrap_or(&record["body"]).clone();
     // The records of an open incident may have expired or been deleted.
     let Some(original) = finding.record.take() else {
         finding.pattern = MARKER.to_owned();
@@ -168,7 +174,7 @@ fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
         finding.q = query_of_service(&finding.service) + WARNINGS;
         return;
     };
-    let before = message_of(&original);
+    let before = record_message(&original);
     let mut record: serde_json::Map<_, _> =
         serde_json::from_str(&masker.text(&original.to_string())).unwrap_or_default();
     record.extend(RECORD_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), original.get(key)?.clone()))));
@@ -176,13 +182,18 @@ fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
     if MESSAGE_KEYS.iter().any(|key| masker.is_secret(key)) {
         record.entry("message").and_modify(|message| *message = MARKER.into());
     }
-    let message = message_of(finding.record.insert(record.into()));
+    let message = record_message(finding.record.insert(record.into()));
     if message != before {
         let message = message.as_str().unwrap_or(MARKER).to_owned();
         finding.pattern = message.clone();
         finding.message = message;
         finding.q = query_of_service(&finding.service) + WARNINGS;
     }
+}
+
+/// Returns a record's message, or else its body.
+fn record_message(record: &Value) -> Value {
+    Some(&record["message"]).filter(|text| text.is_string()).unwrap_or(&record["body"]).clone()
 }
 
 /// Stands in for a query that names a secret.
@@ -198,7 +209,7 @@ impl IncidentFile {
         };
         let mut found = self.findings.clone();
         found.incidents.retain(|incident| overlaps(incident.since, incident.until));
-        for incident in found.incidents.iter_mut() {
+        for incident in &mut found.incidents {
             incident.is_open = false;
         }
         found.faults.retain(|fault| overlaps(fault.since, fault.until));

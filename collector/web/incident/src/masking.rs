@@ -100,8 +100,10 @@ impl Masker {
         let is_collecting = !keeps_secrets || !fields.is_empty();
         let mut masker =
             Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default(), is_collecting };
-        for (preset, name) in PRESETS.into_iter().filter(|_| !keeps_secrets) {
-            masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
+        if !keeps_secrets {
+            for (preset, name) in PRESETS {
+                masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
+            }
         }
         for field in fields {
             // As a label of a metric, `user.email` is `user_email`, and `k8s.user.email` ends in `_user_email`.
@@ -171,15 +173,8 @@ impl Masker {
         // In reverse order a value comes before its prefixes, so the longest one matches.
         let (short, others): (Vec<_>, Vec<_>) =
             self.values.texts.iter().rev().partition(|value| is_short_number(value));
-        // A form in a URL writes a space as `+`.
-        let any_of = |some: &[&String]| {
-            let spellings = some.iter().map(|value| regex::escape(&value.replace('+', " ")).replace(' ', "[ +]"));
-            spellings.collect::<Vec<_>>().join("|")
-        };
-        // A short number counts only as a word. A match uses up the `_` that ends it, so it includes the numbers that follow.
-        let as_word = |some| format!(r"(?-u:\b|_)(?<secret>(?:{})(?:_[0-9]+)*)(?-u:\b|_)", any_of(some));
-        let patterns = others.chunks(VALUES_PER_PATTERN).map(any_of);
-        let patterns: Vec<String> = patterns.chain(short.chunks(VALUES_PER_PATTERN).map(as_word)).collect();
+        let patterns = others.chunks(VALUES_PER_PATTERN).map(alternation);
+        let patterns: Vec<String> = patterns.chain(short.chunks(VALUES_PER_PATTERN).map(word_alternation)).collect();
         let patterns: Vec<&str> = patterns.iter().map(String::as_str).collect();
         self.add("values", "", MaskRule::new(&[], &[], &patterns))
     }
@@ -190,13 +185,17 @@ impl Masker {
 
     /// Masks the address of a page, but not its times.
     pub(crate) fn view(&self, view: &str) -> String {
-        let is_time = |part: &str| {
-            let time = part.strip_prefix("start=").or_else(|| part.strip_prefix("end="));
-            time.is_some_and(|time| Timestamp::parse_rfc3339(&time.replace("%3A", ":").replace("%2B", "+")).is_some())
-        };
-        let masked = |part: &str| if is_time(part) { part.to_owned() } else { self.text(&part.replace('+', "%20")) };
         let Some((path, query)) = view.split_once('?') else { return self.text(view) };
-        format!("{}?{}", self.text(path), query.split('&').map(masked).collect::<Vec<_>>().join("&"))
+        format!(
+            "{}?{}",
+            self.text(path),
+            query.split('&').map(|part| self.mask_parameter(part)).collect::<Vec<_>>().join("&")
+        )
+    }
+
+    /// Masks one query parameter of a view, unless it is a time.
+    fn mask_parameter(&self, part: &str) -> String {
+        if is_time_parameter(part) { part.to_owned() } else { self.text(&part.replace('+', "%20")) }
     }
 
     /// Turns the remembered numbers in OTLP's JSON into strings, because patterns only search text.
@@ -236,6 +235,27 @@ impl Masker {
         }
         Ok(masked.message)
     }
+}
+
+/// Whether a query parameter is a `start` or `end` with a valid time.
+fn is_time_parameter(part: &str) -> bool {
+    let time = part.strip_prefix("start=").or_else(|| part.strip_prefix("end="));
+    time.is_some_and(|time| Timestamp::parse_rfc3339(&time.replace("%3A", ":").replace("%2B", "+")).is_some())
+}
+
+/// Like `alternation`, but matches whole words only.
+///
+/// A short number counts only as a word. A match uses up the `_` that ends it, so it includes the numbers that follow.
+fn word_alternation(values: &[&String]) -> String {
+    format!(r"(?-u:\b|_)(?<secret>(?:{})(?:_[0-9]+)*)(?-u:\b|_)", alternation(values))
+}
+
+/// Builds a regex for any of the values, in which a space and `+` are alike.
+///
+/// A form in a URL writes a space as `+`.
+fn alternation(values: &[&String]) -> String {
+    let spellings = values.iter().map(|value| regex::escape(&value.replace('+', " ")).replace(' ', "[ +]"));
+    spellings.collect::<Vec<_>>().join("|")
 }
 
 /// The secret of an attribute is an encoded `AnyValue`. Its tag must be that of the same string or integer in a text or label.

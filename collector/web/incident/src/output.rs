@@ -23,13 +23,12 @@ pub(crate) struct Output<'g> {
 impl Output<'_> {
     /// Masks a request and adds it. The first pass only collects values from it.
     pub(crate) fn add_request(&mut self, member: Member, request: &[u8]) -> Result<(), ApiError> {
-        let bug = |error: String| ApiError::new(ErrorClass::Internal, format!("the incident cannot be saved: {error}"));
-        let rejected = read::validate(member, request).map_err(|error| bug(error.to_string()))?.rejected();
+        let rejected = read::validate(member, request).map_err(internal_error)?.rejected();
         if self.masker.is_collecting() {
-            return self.masker.collect(member.form(), request, &rejected).map_err(|error| bug(error.to_string()));
+            return self.masker.collect(member.form(), request, &rejected).map_err(internal_error);
         }
-        let masked = self.masker.request(member.form(), request, &rejected).map_err(|error| bug(error.to_string()))?;
-        let validated = read::validate(member, &masked).map_err(|error| bug(error.to_string()))?;
+        let masked = self.masker.request(member.form(), request, &rejected).map_err(internal_error)?;
+        let validated = read::validate(member, &masked).map_err(internal_error)?;
         self.left_out += rejected.len() + validated.rejected().len();
         self.memory_bytes += validated.memory_bytes();
         self.add(member, &masked)
@@ -61,6 +60,11 @@ impl Output<'_> {
         }
         lacks
     }
+}
+
+/// Reports a failure to process data that the collector itself has encoded.
+fn internal_error(error: impl std::fmt::Display) -> ApiError {
+    ApiError::new(ErrorClass::Internal, format!("the incident cannot be saved: {error}"))
 }
 
 /// The refusal for a query that stopped early; `reason` is as in `cut_short`.

@@ -66,13 +66,17 @@ pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -
         }
     };
     archive.finish()?;
-    let time = |text| Timestamp::parse_rfc3339(text).filter(|time| (Timestamp(0)..NEWEST).contains(time));
-    match (time(&summary.start), time(&summary.end), findings) {
+    match (parse_bound(&summary.start), parse_bound(&summary.end), findings) {
         (Some(start), Some(end), Some(findings)) if start < end && is_view(&summary.view) => {
             Ok(IncidentFile { summary, end, findings })
         }
         _ => Err(IncidentError::damaged("its range, view or findings are invalid")),
     }
+}
+
+/// Parses an incident's start or end, refusing implausible times.
+fn parse_bound(text: &str) -> Option<Timestamp> {
+    Timestamp::parse_rfc3339(text).filter(|time| (Timestamp(0)..NEWEST).contains(time))
 }
 
 fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, IncidentError> {

@@ -55,10 +55,12 @@ fn each_of_incident(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, ta
     })?;
     let after = TimeRange { start: end, end: end.saturating_add(INCIDENT_EDGE) };
     let before = TimeRange { start: start.saturating_sub(INCIDENT_EDGE), end: start };
-    for edge in [after, before].into_iter().filter(|_| !at_edges.is_empty()) {
-        each(ctx, signal, edge, &mut |record| {
-            if record.trace_id.is_some_and(|id| at_edges.contains(&id)) { take(record) } else { Ok(()) }
-        })?;
+    if !at_edges.is_empty() {
+        for edge in [after, before] {
+            each(ctx, signal, edge, &mut |record| {
+                if record.trace_id.is_some_and(|id| at_edges.contains(&id)) { take(record) } else { Ok(()) }
+            })?;
+        }
     }
     Ok(())
 }
@@ -98,7 +100,7 @@ impl Request {
         let mut stored = otlp_json::stored_record(record);
         masker.spell_numbers(&mut stored);
         let text = stored.to_string();
-        self.bytes = self.bytes + text.len();
+        self.bytes += text.len();
         self.last_time = Some(record.position.time);
         self.records.entry(stream.clone()).or_default().push(text);
     }

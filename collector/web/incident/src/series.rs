@@ -20,9 +20,8 @@ const SAMPLES_PER_PIECE: usize = 64;
 const CUSTOM_SCHEMA: i64 = -53;
 
 fn selection(range: TimeRange) -> SeriesSelection {
-    let ms = |time: Timestamp| time.as_millis();
-    let first_ms = ms(range.start.saturating_sub(INCIDENT_METRICS_LEAD));
-    SeriesSelection { matchers: Vec::new(), first_ms, last_ms: ms(range.end) }
+    let first_ms = range.start.saturating_sub(INCIDENT_METRICS_LEAD).as_millis();
+    SeriesSelection { matchers: Vec::new(), first_ms, last_ms: range.end.as_millis() }
 }
 
 fn refused(ctx: &QueryContext<'_>, error: &SeriesError) -> ApiError {
@@ -115,7 +114,7 @@ impl Request {
         for piece in items.chunks(SAMPLES_PER_PIECE) {
             self.add(1, out, |series| {
                 labels(series, of);
-                for item in piece.iter() {
+                for item in piece {
                     write(series, item);
                 }
             })?;
@@ -193,8 +192,8 @@ fn histogram(out: &mut MessageWriter<'_>, histogram: &NativeHistogram) {
             doubles(out, 16, bounds.iter().copied());
         }
     }
-    buckets(out, (8, 10), &histogram.negative);
-    buckets(out, (11, 13), &histogram.positive);
+    buckets(out, 8, 10, &histogram.negative);
+    buckets(out, 11, 13, &histogram.positive);
     let hint = match histogram.reset_hint {
         ResetHint::Unknown | ResetHint::Delta => 0,
         ResetHint::Reset => 1,
@@ -204,7 +203,7 @@ fn histogram(out: &mut MessageWriter<'_>, histogram: &NativeHistogram) {
     out.varint(14, hint);
 }
 
-fn buckets(out: &mut MessageWriter<'_>, (spans, counts): (u32, u32), buckets: &[Bucket]) {
+fn buckets(out: &mut MessageWriter<'_>, spans: u32, counts: u32, buckets: &[Bucket]) {
     let mut next = 0;
     for run in buckets.chunk_by(|left, right| left.index + 1 == right.index) {
         nested(out, spans, |span| {

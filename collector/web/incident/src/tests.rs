@@ -10,7 +10,7 @@ fn read_error(file: &[u8]) -> IncidentError {
 
 fn build_file(members: &[(Member, &[u8])]) -> Vec<u8> {
     let mut archive = ArchiveWriter::new(Vec::new()).unwrap();
-    for (member, bytes) in members.iter() {
+    for (member, bytes) in members {
         archive.add(*member, bytes).unwrap();
     }
     archive.finish().unwrap()

@@ -43,14 +43,14 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     common.retain(|name, value| all.iter().all(|series| series["metric"][name] == *value));
     let common_names: Vec<&str> = common.keys().map(String::as_str).collect();
     let mut series: Vec<Value> = all.iter().map(|series| summary(call, series, &common_names)).collect();
-    // If the list is cut, the highest series of every metric remain.
-    let highest = |series: &Value| series["max"].as_f64().or(series["always"].as_f64()).unwrap_or(f64::MIN);
-    series.sort_by(|left, right| highest(right).total_cmp(&highest(left)));
+    series.sort_by(|left, right| highest_value(right).total_cmp(&highest_value(left)));
     let mut ranks: HashMap<String, usize> = HashMap::new();
-    let mut rank_of = |series: &Value| {
-        *ranks.entry(text(&series["labels"]["__name__"]).to_owned()).and_modify(|rank| *rank += 1).or_default()
-    };
-    let mut ranked: Vec<(usize, Value)> = series.into_iter().map(|series| (rank_of(&series), series)).collect();
+    let mut ranked: Vec<(usize, Value)> = Vec::with_capacity(series.len());
+    for series in series {
+        let name = text(&series["labels"]["__name__"]).to_owned();
+        let rank = *ranks.entry(name).and_modify(|rank| *rank += 1).or_default();
+        ranked.push((rank, series));
+    }
     ranked.sort_by_key(|(rank, _)| *rank);
     if all.iter().any(|series| series["histograms"].is_array()) {
         report.leave_out("Native histograms are not shown; use histogram_quantile, histogram_count or histogram_sum.");
@@ -75,6 +75,13 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     report.copy(&data, &["common", "values_from", "values_every_s", "series"]);
     report.copy(&response, &["warnings", "infos"]);
     Ok(report)
+}
+
+/// Returns the peak of a summarized series, for ranking.
+///
+/// If the list is cut, the highest series of every metric remain.
+fn highest_value(series: &Value) -> f64 {
+    series["max"].as_f64().or(series["always"].as_f64()).unwrap_or(f64::MIN)
 }
 
 fn summary(call: &Call, series: &Value, common: &[&str]) -> Value {
@@ -107,10 +114,13 @@ fn summary(call: &Call, series: &Value, common: &[&str]) -> Value {
     }
     shown["last"] = rounded(last.1);
     let times = std::iter::successors(Some(start), |at| Some(at + step)).take_while(|at| *at <= end);
-    let value_at =
-        |at: i64| points.iter().find(|(time, _)| *time == at).map_or(Value::Null, |(_, value)| rounded(*value));
-    shown["values"] = times.step_by(STEPS_PER_VALUE).map(value_at).collect();
+    shown["values"] = times.step_by(STEPS_PER_VALUE).map(|at| value_at(&points, at)).collect();
     shown
+}
+
+/// Returns the rounded value at exactly this time, or null.
+fn value_at(points: &[(i64, f64)], at: i64) -> Value {
+    points.iter().find(|(time, _)| *time == at).map_or(Value::Null, |(_, value)| rounded(*value))
 }
 
 fn time(seconds: i64) -> Value {

@@ -58,9 +58,10 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     // The id of a record is the cursor after it. Pipes that reorder records have no cursor.
     let last = shown.len().checked_sub(1).map(|last| &all[last]);
     let cursor = match &response {
-        QueryResponse::WithoutPipes(search) => last
-            .filter(|_| shown.len() < all.len())
-            .map_or_else(|| json!(search.summary.next), |last| last["id"].clone()),
+        QueryResponse::WithoutPipes(search) => match last {
+            Some(last) if shown.len() < all.len() => last["id"].clone(),
+            _ => json!(search.summary.next),
+        },
         QueryResponse::Table(_) | QueryResponse::Records(_) => Value::Null,
     };
     if cursor.is_string() {

@@ -64,7 +64,7 @@ impl Report {
 
     /// Adds these fields of a route's response, shortened. Fields that are missing are skipped.
     pub(crate) fn copy(&mut self, response: &Value, names: &[&str]) {
-        for name in names.iter() {
+        for name in names {
             self.add(name, &response[*name]);
         }
     }

@@ -128,11 +128,17 @@ fn origin(configured: &str, request: &Parts) -> String {
     if !configured.is_empty() {
         return configured.to_owned();
     }
-    let text = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok());
     let is_https = request.extensions.get::<ConnectionInfo>().is_some_and(|connection| connection.is_tls)
-        || text("x-forwarded-proto").is_some_and(|scheme| scheme.starts_with("https"));
-    let host = text("host").or(request.uri.authority().map(http::uri::Authority::as_str)).unwrap_or("localhost");
+        || header_text(request, "x-forwarded-proto").is_some_and(|scheme| scheme.starts_with("https"));
+    let host = header_text(request, "host")
+        .or(request.uri.authority().map(http::uri::Authority::as_str))
+        .unwrap_or("localhost");
     format!("{}://{host}", if is_https { "https" } else { "http" })
+}
+
+/// Returns a header's value, if it is ASCII.
+fn header_text<'r>(request: &'r Parts, name: &str) -> Option<&'r str> {
+    request.headers.get(name).and_then(|value| value.to_str().ok())
 }
 
 impl ServerHandler for Server {

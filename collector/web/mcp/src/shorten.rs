@@ -119,7 +119,10 @@ impl Shortener {
         let mut available = if self.is_full { TOOL_DATA_BYTES_MAX } else { TOOL_DATA_BYTES_MAX / 3 };
         let mut kept = Vec::new();
         for entry in entries.iter().take(most) {
-            let Some(entry) = each(self, entry).filter(|_| available > 0) else { break };
+            let Some(entry) = each(self, entry) else { break };
+            if available == 0 {
+                break;
+            }
             available = available.saturating_sub(size(&entry));
             kept.push(entry);
         }

@@ -4,7 +4,7 @@ use crate::arguments::{Call, encoded, within};
 use crate::limits::TOOL_DATA_BYTES_MAX;
 use crate::report::{Report, incomplete, text, without};
 use crate::shorten::{milliseconds, size};
-use api_types::journey::{Journey, JourneyTrace};
+use api_types::journey::Journey;
 use api_types::traces::{Trace, TraceSummary, Traces};
 use axum::body::Bytes;
 use basics::Timestamp;
@@ -75,29 +75,17 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
     // A trace whose spans were not sampled may still have log records.
     let times = || logs.iter().map(record_time);
     let start = trace.map_or_else(|| times().min().unwrap_or(call.range.start), |trace| trace.time.timestamp());
-    let shortened = |report: &mut Report, record: &Value, dropped: &[&str]| {
-        let mut shown = without(record, dropped);
-        let source =
-            record["source"].as_u64().and_then(|index| response.sources.as_ref()?.get(usize::try_from(index).ok()?));
-        // Which instance and version matters where something went wrong.
-        if let Some(source) = source
-            && record["status"] == "error"
-        {
-            shown["resource"] = source["resource"].clone();
-        }
-        let mut shown = report.shortener.record(&shown);
-        shown["at_ms"] = milliseconds(record_time(record).0.saturating_sub(start.0) as f64);
-        shown
-    };
     let mut available = TOOL_DATA_BYTES_MAX / 3;
     let mut by_level: Vec<usize> = (0..logs.len()).collect();
     by_level.sort_by_key(|index| Reverse(logs[*index]["severity_number"].as_u64().filter(|level| *level >= WARN)));
-    let shown_logs =
-        chosen(by_level, &mut available, |index| shortened(&mut report, &logs[index], &["time", "trace_id"]));
+    let shown_logs = chosen(by_level, &mut available, |index| {
+        shorten_record(&response, start, &mut report, &logs[index], &["time", "trace_id"])
+    });
     available += TOOL_DATA_BYTES_MAX - TOOL_DATA_BYTES_MAX / 3;
     let tree = Tree::new(spans);
     let mut shown_spans = chosen(tree.by_weight(spans), &mut available, |index| {
-        let mut shown = shortened(&mut report, &spans[index], &["time", "trace_id", "parent_span_id"]);
+        let mut shown =
+            shorten_record(&response, start, &mut report, &spans[index], &["time", "trace_id", "parent_span_id"]);
         shown["depth"] = tree.depths[index].into();
         shown
     });
@@ -133,6 +121,22 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
     Ok(report)
 }
 
+/// Shortens a span or log record, and gives its time relative to `start`.
+fn shorten_record(response: &Trace, start: Timestamp, report: &mut Report, record: &Value, dropped: &[&str]) -> Value {
+    let mut shown = without(record, dropped);
+    let source =
+        record["source"].as_u64().and_then(|index| response.sources.as_ref()?.get(usize::try_from(index).ok()?));
+    // Which instance and version matters where something went wrong.
+    if let Some(source) = source
+        && record["status"] == "error"
+    {
+        shown["resource"] = source["resource"].clone();
+    }
+    let mut shown = report.shortener.record(&shown);
+    shown["at_ms"] = milliseconds(record_time(record).0.saturating_sub(start.0) as f64);
+    shown
+}
+
 /// Takes entries in this order until the room is used up.
 fn chosen(order: Vec<usize>, available: &mut usize, mut shown: impl FnMut(usize) -> Value) -> BTreeMap<usize, Value> {
     let mut kept = BTreeMap::new();
@@ -162,11 +166,11 @@ struct Tree {
 impl Tree {
     fn new(spans: &[Value]) -> Tree {
         let by_id: HashMap<&str, usize> = spans.iter().map(|span| text(&span["span_id"])).zip(0..).collect();
-        let parent_of = |span: &Value| by_id.get(span["parent_span_id"].as_str()?).copied();
         let mut roots = Vec::new();
         let mut children = vec![Vec::new(); spans.len()];
         for (index, span) in spans.iter().enumerate() {
-            parent_of(span).map_or(&mut roots, |parent| &mut children[parent]).push(index);
+            let parent = span["parent_span_id"].as_str().and_then(|id| by_id.get(id)).copied();
+            parent.map_or(&mut roots, |parent| &mut children[parent]).push(index);
         }
         let mut tree = Tree { order: Vec::new(), depths: vec![0; spans.len()], parents: vec![None; spans.len()] };
         let mut is_seen = vec![false; spans.len()];
@@ -221,7 +225,7 @@ pub(crate) fn journey(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     }
     let mut steps = Vec::new();
     for (index, trace) in traces.iter().enumerate() {
-        for reason in trace.cut_short.reason() {
+        if let Some(reason) = trace.cut_short.reason() {
             report.leave_out(incomplete(reason));
         }
         for step in &trace.steps {

@@ -144,8 +144,10 @@ type Refuse<'a> = &'a mut dyn FnMut(&str, String, &str);
 impl OidcConfig {
     /// The provider's name for people.
     pub fn shown_name(&self) -> String {
-        let host = || web_url(&self.issuer).and_then(|uri| uri.host().map(str::to_owned)).unwrap_or_default();
-        if self.name.is_empty() { host() } else { self.name.clone() }
+        if !self.name.is_empty() {
+            return self.name.clone();
+        }
+        web_url(&self.issuer).and_then(|uri| uri.host().map(str::to_owned)).unwrap_or_default()
     }
 
     /// The address that the provider sends people back to.
@@ -172,12 +174,12 @@ impl OidcConfig {
     }
 
     fn check_client(&self, refuse: Refuse<'_>) {
-        let invalid = |url: &str| match url {
-            "" => "the key is missing".to_owned(),
-            url => format!("{url:?} is not a valid address"),
-        };
         if !is_protected(&self.issuer) || self.issuer.contains('?') || self.issuer.len() > CLAIM_BYTES_MAX {
-            refuse("issuer", invalid(&self.issuer), "the provider's https:// address; http:// only for localhost");
+            refuse(
+                "issuer",
+                describe_invalid_url(&self.issuer),
+                "the provider's https:// address; http:// only for localhost",
+            );
         } else if let Some((issuer, _)) = self.issuer.split_once("/.well-known/") {
             refuse("issuer", "this is the URL of the discovery document, not of the issuer".to_owned(), issuer);
         } else if self.ca_file.is_some() && !self.issuer.starts_with("https://") {
@@ -203,7 +205,7 @@ impl OidcConfig {
         if web_url(&self.public_url).is_none_or(|uri| uri.query().is_some() || !is_base_path(uri.path())) {
             let allowed = "the public URL of the collector without /ui, such as https://outrigger.example or \
                            https://tools.example/outrigger";
-            refuse("public_url", invalid(&self.public_url), allowed);
+            refuse("public_url", describe_invalid_url(&self.public_url), allowed);
         }
     }
 
@@ -259,6 +261,14 @@ impl OidcConfig {
                 }
             }
         }
+    }
+}
+
+/// Says whether a refused URL is missing or malformed.
+fn describe_invalid_url(url: &str) -> String {
+    match url {
+        "" => "the key is missing".to_owned(),
+        url => format!("{url:?} is not a valid address"),
     }
 }
 

@@ -90,12 +90,11 @@ pub(crate) struct Jar<'a> {
 impl<'a> Jar<'a> {
     /// `public_origin` is where the configuration says that browsers reach us.
     pub(crate) fn new(request: &'a Parts, public_origin: Option<&str>) -> Jar<'a> {
-        let text = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         // These headers need no trust: a false claim only makes the rules stricter for its own sender.
         let is_https = request.extensions.get::<ConnectionInfo>().is_some_and(|connection| connection.is_tls)
-            || text("origin").starts_with("https://")
-            || text("x-forwarded-proto").starts_with("https")
-            || text("forwarded").contains("proto=https")
+            || header_text(request, "origin").starts_with("https://")
+            || header_text(request, "x-forwarded-proto").starts_with("https")
+            || header_text(request, "forwarded").contains("proto=https")
             || public_origin.is_some_and(|origin| origin.starts_with("https://") && is_same_origin(origin, request));
         let port = authority(request).and_then(|authority| authority.rsplit_once(':')?.1.parse().ok());
         Jar { cookies: request.extensions.get(), port, is_https }
@@ -104,13 +103,20 @@ impl<'a> Jar<'a> {
     /// The value of a cookie. Over https only the `__Host-` name counts, which no sibling subdomain can set. Two cookies
     /// of one name count as none, because one of them was planted.
     pub(crate) fn get(&self, cookie: Cookie<'_>) -> Option<String> {
-        let only = |name: String| {
-            let mut values = self.cookies?.values(&name);
-            values.next().filter(|_| values.next().is_none()).map(str::to_owned)
-        };
         let name = self.name(cookie);
         // A proxy may not say that it speaks https, and a GET has no `Origin` that would.
-        only(format!("__Host-{name}")).or_else(|| if self.is_https { None } else { only(name) })
+        self.unique_value(&format!("__Host-{name}"))
+            .or_else(|| if self.is_https { None } else { self.unique_value(&name) })
+    }
+
+    /// Returns a cookie's value if the request has exactly one with this name.
+    fn unique_value(&self, name: &str) -> Option<String> {
+        let mut values = self.cookies?.values(name);
+        let value = values.next()?;
+        if values.next().is_some() {
+            return None;
+        }
+        Some(value.to_owned())
     }
 
     /// The `set-cookie` header for a value in base64url.
@@ -145,6 +151,11 @@ impl<'a> Jar<'a> {
             Cookie::Failure => format!("outrigger{port}-failure"),
         }
     }
+}
+
+/// Returns a header's value, or an empty string.
+fn header_text<'r>(request: &'r Parts, name: &str) -> &'r str {
+    request.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
 /// Tells whether our own page made a request, or a person typed its address. The origins in `allowed_origins` are foreign

@@ -54,26 +54,35 @@ pub(crate) struct ExpectedClaims<'a> {
 
 /// Returns the claims of a token that one key of `key_set` has signed.
 pub(crate) fn verify(token: &str, key_set: &Value, expected: ExpectedClaims<'_>) -> Result<Value, IdTokenError> {
-    let json = |part: &str| serde_json::from_slice::<Value>(&decoded(part)?).ok().filter(Value::is_object);
-    let parts = || {
-        let (signed, signature) = token.rsplit_once('.')?;
-        let (header, claims) = signed.split_once('.')?;
-        Some((signed, decoded(signature)?, json(header)?, json(claims)?))
-    };
-    let (signed, signature, header, claims) = parts().ok_or(IdTokenError::Malformed)?;
+    let (signed, signature, header, claims) = split_token(token).ok_or(IdTokenError::Malformed)?;
     // No extension is understood, so a token that insists on one is refused.
     let algorithm = header["alg"].as_str().filter(|name| ALGORITHMS.contains(name) && header["crit"].is_null());
     let algorithm = algorithm.ok_or(IdTokenError::Algorithm)?;
-    let is_candidate = |key: &&Value| {
-        (header["kid"].is_null() || key["kid"] == header["kid"])
-            && (key["use"].is_null() || key["use"] == "sig")
-            && (key["alg"].is_null() || key["alg"] == algorithm)
-    };
-    let mut keys = key_set["keys"].as_array().into_iter().flatten().filter(is_candidate);
+    let mut keys =
+        key_set["keys"].as_array().into_iter().flatten().filter(|key| is_candidate_key(&header, algorithm, key));
     if !keys.any(|key| check_signature(key, algorithm, signed.as_bytes(), &signature).is_some()) {
         return Err(IdTokenError::Signature);
     }
     check_claims(&claims, expected).map(|()| claims)
+}
+
+/// Whether a key's ID, use and algorithm allow it to have signed the token.
+fn is_candidate_key(header: &Value, algorithm: &str, key: &Value) -> bool {
+    (header["kid"].is_null() || key["kid"] == header["kid"])
+        && (key["use"].is_null() || key["use"] == "sig")
+        && (key["alg"].is_null() || key["alg"] == algorithm)
+}
+
+/// Returns the signed text, signature, header and claims, none of them verified.
+fn split_token(token: &str) -> Option<(&str, Vec<u8>, Value, Value)> {
+    let (signed, signature) = token.rsplit_once('.')?;
+    let (header, claims) = signed.split_once('.')?;
+    Some((signed, decoded(signature)?, decode_object(header)?, decode_object(claims)?))
+}
+
+/// Decodes the header or claims of a token, which must be a JSON object.
+fn decode_object(part: &str) -> Option<Value> {
+    serde_json::from_slice::<Value>(&decoded(part)?).ok().filter(Value::is_object)
 }
 
 fn decoded(text: &str) -> Option<Vec<u8>> {
@@ -82,30 +91,40 @@ fn decoded(text: &str) -> Option<Vec<u8>> {
 
 /// `Some` if this key made the signature.
 fn check_signature(key: &Value, algorithm: &str, message: &[u8], signed: &[u8]) -> Option<()> {
-    let number = |name: &str| decoded(key[name].as_str()?);
-    let rsa = |parameters: &RsaParameters| {
-        let modulus = number("n")?;
-        let exponent = number("e")?;
-        // Some providers write the modulus with a sign byte, which ring refuses.
-        let n = modulus.strip_prefix(&[0]).unwrap_or(&modulus);
-        RsaPublicKeyComponents { n, e: &exponent[..] }.verify(parameters, message, signed).ok()
-    };
     let curve = |algorithm: &'static dyn VerificationAlgorithm, point: Vec<u8>| {
         UnparsedPublicKey::new(algorithm, point).verify(message, signed).ok()
     };
-    let uncompressed = || Some([vec![4], number("x")?, number("y")?].concat());
     match (algorithm, key["kty"].as_str()?, key["crv"].as_str()) {
-        ("RS256", "RSA", _) => rsa(&signature::RSA_PKCS1_2048_8192_SHA256),
-        ("RS384", "RSA", _) => rsa(&signature::RSA_PKCS1_2048_8192_SHA384),
-        ("RS512", "RSA", _) => rsa(&signature::RSA_PKCS1_2048_8192_SHA512),
-        ("PS256", "RSA", _) => rsa(&signature::RSA_PSS_2048_8192_SHA256),
-        ("PS384", "RSA", _) => rsa(&signature::RSA_PSS_2048_8192_SHA384),
-        ("PS512", "RSA", _) => rsa(&signature::RSA_PSS_2048_8192_SHA512),
-        ("ES256", "EC", Some("P-256")) => curve(&signature::ECDSA_P256_SHA256_FIXED, uncompressed()?),
-        ("ES384", "EC", Some("P-384")) => curve(&signature::ECDSA_P384_SHA384_FIXED, uncompressed()?),
-        ("EdDSA" | "Ed25519", "OKP", Some("Ed25519")) => curve(&signature::ED25519, number("x")?),
+        ("RS256", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PKCS1_2048_8192_SHA256),
+        ("RS384", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PKCS1_2048_8192_SHA384),
+        ("RS512", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PKCS1_2048_8192_SHA512),
+        ("PS256", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PSS_2048_8192_SHA256),
+        ("PS384", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PSS_2048_8192_SHA384),
+        ("PS512", "RSA", _) => verify_rsa(key, message, signed, &signature::RSA_PSS_2048_8192_SHA512),
+        ("ES256", "EC", Some("P-256")) => curve(&signature::ECDSA_P256_SHA256_FIXED, uncompressed_point(key)?),
+        ("ES384", "EC", Some("P-384")) => curve(&signature::ECDSA_P384_SHA384_FIXED, uncompressed_point(key)?),
+        ("EdDSA" | "Ed25519", "OKP", Some("Ed25519")) => curve(&signature::ED25519, key_parameter(key, "x")?),
         _ => None,
     }
+}
+
+/// Encodes an elliptic-curve key in the uncompressed form of SEC 1.
+fn uncompressed_point(key: &Value) -> Option<Vec<u8>> {
+    Some([vec![4], key_parameter(key, "x")?, key_parameter(key, "y")?].concat())
+}
+
+/// Checks the signature `signed` with an RSA key.
+fn verify_rsa(key: &Value, message: &[u8], signed: &[u8], parameters: &RsaParameters) -> Option<()> {
+    let modulus = key_parameter(key, "n")?;
+    let exponent = key_parameter(key, "e")?;
+    // Some providers write the modulus with a sign byte, which ring refuses.
+    let n = modulus.strip_prefix(&[0]).unwrap_or(&modulus);
+    RsaPublicKeyComponents { n, e: &exponent[..] }.verify(parameters, message, signed).ok()
+}
+
+/// Decodes a binary parameter of a JSON Web Key.
+fn key_parameter(key: &Value, name: &str) -> Option<Vec<u8>> {
+    decoded(key[name].as_str()?)
 }
 
 fn check_claims(claims: &Value, expected: ExpectedClaims<'_>) -> Result<(), IdTokenError> {
@@ -141,18 +160,17 @@ pub(crate) fn claim_at<'a>(claims: &'a Value, name: &str) -> &'a Value {
 /// Reads an identity from the claims of an ID token and of userinfo; the first source that has a claim counts.
 /// `None` without a subject.
 pub(crate) fn resolve_identity(sources: &[Value], config: &OidcConfig) -> Option<Identity> {
-    let source_of = |name: &str| sources.iter().find(|claims| !claim_at(claims, name).is_null());
-    let claim = |name: &str| source_of(name).map_or(&Value::Null, |claims| claim_at(claims, name));
-    let usable = |value: &Value| {
-        value.as_str().filter(|text| !text.is_empty() && text.len() <= CLAIM_BYTES_MAX).map(str::to_owned)
-    };
-    let subject = usable(claim("sub"))?;
+    let subject = claim_text(find_claim(sources, "sub"))?;
     // The mark must come from the same source as the address. Some providers write it as a text.
     let marked = sources.iter().find(|claims| !claims["email"].is_null() && !claims["email_verified"].is_null());
     let verified = marked.filter(|claims| claims["email_verified"] == true || claims["email_verified"] == "true");
-    let email = verified.and_then(|claims| usable(&claims["email"]));
-    let name = email.clone().or_else(|| usable(claim("preferred_username"))).unwrap_or_else(|| subject.clone());
-    let mut groups: Vec<String> = one_or_many(claim(&config.groups_claim)).iter().filter_map(usable).collect();
+    let email = verified.and_then(|claims| claim_text(&claims["email"]));
+    let name = email
+        .clone()
+        .or_else(|| claim_text(find_claim(sources, "preferred_username")))
+        .unwrap_or_else(|| subject.clone());
+    let mut groups: Vec<String> =
+        one_or_many(find_claim(sources, &config.groups_claim)).iter().filter_map(claim_text).collect();
     groups.sort_by_cached_key(|group| !config.roles.iter().any(|role| role.groups.contains(group)));
     let mut bytes = 0;
     groups.retain(|group| {
@@ -160,6 +178,21 @@ pub(crate) fn resolve_identity(sources: &[Value], config: &OidcConfig) -> Option
         bytes <= GROUPS_BYTES_MAX
     });
     Some(Identity { subject, name: name.replace(char::is_control, " "), email: email.unwrap_or_default(), groups })
+}
+
+/// Returns a claim from the first source that has it, or null.
+fn find_claim<'s>(sources: &'s [Value], name: &str) -> &'s Value {
+    find_source(sources, name).map_or(&Value::Null, |claims| claim_at(claims, name))
+}
+
+/// Returns a claim if it is a non-empty string within the size limit.
+fn claim_text(value: &Value) -> Option<String> {
+    value.as_str().filter(|text| !text.is_empty() && text.len() <= CLAIM_BYTES_MAX).map(str::to_owned)
+}
+
+/// Finds the first set of claims that has this claim.
+fn find_source<'s>(sources: &'s [Value], name: &str) -> Option<&'s Value> {
+    sources.iter().find(|claims| !claim_at(claims, name).is_null())
 }
 
 #[cfg(test)]

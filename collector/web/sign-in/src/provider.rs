@@ -83,15 +83,20 @@ pub async fn probe(config: &OidcConfig) -> Result<ProviderReport, ProviderError>
     let provider = Provider::new(config.clone(), Arc::new(SystemClock::new()))?;
     let description = provider.description().await?;
     let keys = provider.fetch(endpoint(&description, "jwks_uri")?).await?;
-    let lacks = |list: &str, wanted: &str| description[list].is_array() && !lists(&description, list, wanted);
-    let scopes = config.request_scopes.iter().filter(|scope| lacks("scopes_supported", scope));
+    let scopes = config.request_scopes.iter().filter(|scope| lacks(&description, "scopes_supported", scope));
     let mut missing: Vec<String> = scopes.map(|scope| format!("the scope {scope}")).collect();
-    missing.extend(lacks("grant_types_supported", "refresh_token").then(|| "refresh tokens".to_owned()));
-    missing.extend(lacks("code_challenge_methods_supported", "S256").then(|| "PKCE with S256".to_owned()));
-    if ALGORITHMS.iter().all(|name| lacks("id_token_signing_alg_values_supported", name)) {
+    missing.extend(lacks(&description, "grant_types_supported", "refresh_token").then(|| "refresh tokens".to_owned()));
+    missing
+        .extend(lacks(&description, "code_challenge_methods_supported", "S256").then(|| "PKCE with S256".to_owned()));
+    if ALGORITHMS.iter().all(|name| lacks(&description, "id_token_signing_alg_values_supported", name)) {
         missing.push("ID tokens signed with RS256, PS256, ES256 or EdDSA".to_owned());
     }
     Ok(ProviderReport { key_count: keys["keys"].as_array().map_or(0, Vec::len), missing })
+}
+
+/// Whether the provider publishes this list, and `wanted` is not in it.
+fn lacks(description: &Value, list: &str, wanted: &str) -> bool {
+    description[list].is_array() && !lists(description, list, wanted)
 }
 
 /// The configured provider. It is first asked when someone signs in, so the collector starts without it.

@@ -70,11 +70,14 @@ impl Rights {
 }
 
 fn applies(role: &RoleConfig, identity: &Identity) -> bool {
+    role.groups.iter().any(|group| identity.groups.contains(group))
+        || role.emails.iter().any(|listed| matches_email(identity, listed))
+}
+
+/// Whether `listed` is the user's address or its `@domain`.
+fn matches_email(identity: &Identity, listed: &str) -> bool {
     let domain = identity.email.rfind('@').map(|at| &identity.email[at..]);
-    let is_theirs = |listed: &String| {
-        domain.is_some_and(|domain| listed.eq_ignore_ascii_case(domain) || listed.eq_ignore_ascii_case(&identity.email))
-    };
-    role.groups.iter().any(|group| identity.groups.contains(group)) || role.emails.iter().any(is_theirs)
+    domain.is_some_and(|domain| listed.eq_ignore_ascii_case(domain) || listed.eq_ignore_ascii_case(&identity.email))
 }
 
 #[cfg(test)]

@@ -73,12 +73,9 @@ impl SignIn {
     }
 
     async fn route(&self, request: &Parts, body: Body) -> Result<HttpResponse, RouteError> {
-        let foreign = || {
-            RouteError::new(StatusCode::FORBIDDEN, "sign-in and sign-out are only allowed from this collector's web UI")
-        };
-        let peer = request.extensions.get::<Caller>().ok_or_else(foreign)?.peer.ip();
+        let peer = request.extensions.get::<Caller>().ok_or_else(foreign_origin_error)?.peer.ip();
         if !request.method.is_safe() && !is_from_own_page(request) {
-            return Err(foreign());
+            return Err(foreign_origin_error());
         }
         match (request.method.as_str(), request.uri.path()) {
             ("GET", SESSION_PATH) => Ok(self.state(request, peer).await),
@@ -102,7 +99,7 @@ impl SignIn {
     async fn state(&self, request: &Parts, peer: IpAddr) -> HttpResponse {
         let jar = self.jar(request);
         let current = self.current(request, peer).await;
-        let failure = jar.get(Cookie::Failure).filter(|_| is_from_own_page(request));
+        let failure = if is_from_own_page(request) { jar.get(Cookie::Failure) } else { None };
         let state = SessionState {
             takes_tokens: self.0.auth.has_tokens(),
             provider: self.0.provider.as_ref().map(|provider| provider.config.shown_name()),
@@ -230,6 +227,11 @@ impl SignIn {
     }
 }
 
+/// Returns the error for a request from another site.
+fn foreign_origin_error() -> RouteError {
+    RouteError::new(StatusCode::FORBIDDEN, "sign-in and sign-out are only allowed from this collector's web UI")
+}
+
 /// The address if it lies inside the web UI, else the web UI's start. Parameters that do not fit into a cookie are left out.
 fn inside_page(address: &str) -> &str {
     let path = address.split(['?', '#']).next().unwrap_or_default();
@@ -242,9 +244,13 @@ fn inside_page(address: &str) -> &str {
 
 /// The query parameters as a JSON object.
 fn request_query(request: &Parts) -> Value {
-    let decode = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
     let pairs = request.uri.query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
-    pairs.map(|(name, value)| (decode(name), decode(value))).collect()
+    pairs.map(|(name, value)| (decode_component(name), decode_component(value))).collect()
+}
+
+/// Decodes a name or value of a query string, in which `+` is a space.
+fn decode_component(text: &str) -> String {
+    percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
 fn logged(error: &ProviderError) -> String {

@@ -115,8 +115,11 @@ impl SignIn {
         if !is_possible || !is_from_own_page(request) {
             return None;
         }
-        let open = |key| Some(OpenSession { sign_in: self.clone(), session: self.0.store.find(&key)?, key });
-        Some(BrowserKey::parse(&cookie).and_then(open).ok_or(Ending::Unknown))
+        Some(
+            BrowserKey::parse(&cookie)
+                .and_then(|key| Some(OpenSession { sign_in: self.clone(), session: self.0.store.find(&key)?, key }))
+                .ok_or(Ending::Unknown),
+        )
     }
 
     /// The rights of a request's session, after a recheck if one is due. Unknown cookies are throttled like wrong tokens.

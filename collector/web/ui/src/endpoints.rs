@@ -36,19 +36,21 @@ impl Endpoints {
     /// request's `Host` header.
     fn shown(&self, authority: Option<&str>) -> EndpointUrls {
         let host = authority.and_then(plain_host);
-        let url = |address: SocketAddr| {
-            let scheme = if self.has_tls { "https" } else { "http" };
-            match host {
-                Some(host) if address.ip().is_unspecified() => format!("{scheme}://{host}:{}", address.port()),
-                Some(_) | None => format!("{scheme}://{address}"),
-            }
-        };
         EndpointUrls {
-            otlp_grpc: url(self.otlp_grpc),
-            otlp_http: url(self.otlp_http),
-            web: url(self.web),
-            queue: self.queue.map(url),
+            otlp_grpc: self.listener_url(host, self.otlp_grpc),
+            otlp_http: self.listener_url(host, self.otlp_http),
+            web: self.listener_url(host, self.web),
+            queue: self.queue.map(|address| self.listener_url(host, address)),
             has_credentials: self.has_credentials,
+        }
+    }
+
+    /// Formats a listener's URL, with the request's host in place of an unspecified address.
+    fn listener_url(&self, host: Option<&str>, address: SocketAddr) -> String {
+        let scheme = if self.has_tls { "https" } else { "http" };
+        match host {
+            Some(host) if address.ip().is_unspecified() => format!("{scheme}://{host}:{}", address.port()),
+            Some(_) | None => format!("{scheme}://{address}"),
         }
     }
 }

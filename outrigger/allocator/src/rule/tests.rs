@@ -10,7 +10,7 @@ fn collections(rule: &mut PurgeRule, used: u64, mut free: u64) -> usize {
         let step = rule.decide((used + free) * MIB);
         if step.collects {
             free = 0;
-            count = count + 1;
+            count += 1;
             rule.note_collected(used * MIB);
         }
         passed += step.pause;

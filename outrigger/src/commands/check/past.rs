@@ -59,8 +59,7 @@ impl PastArgs {
             "files": files, "since": self.since, "start": self.start, "end": self.end, "step": self.step,
             "interval": format!("{}ms", interval.as_millis()),
         });
-        let text_only = |text: &str| if self.json { Ok(()) } else { crate::terminal::print(text) };
-        text_only(&checked.text)?;
+        self.print_text(&checked.text)?;
         let mut totals = [0; 4];
         let mut took_ms = 0.0;
         let range = loop {
@@ -93,7 +92,7 @@ impl PastArgs {
         let [rules, evaluations, fired, failed] = totals;
         let start = time(Some(range.start));
         let end = time(Some(range.end));
-        text_only(&format!(
+        self.print_text(&format!(
             "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
         ))?;
         if failed > 0 {
@@ -103,6 +102,11 @@ impl PastArgs {
             )));
         }
         Ok(())
+    }
+
+    /// Prints text for a human reader, which `--json` suppresses.
+    fn print_text(&self, text: &str) -> Result<(), Failure> {
+        if self.json { Ok(()) } else { crate::terminal::print(text) }
     }
 }
 

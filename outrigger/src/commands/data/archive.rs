@@ -37,26 +37,25 @@ pub(super) fn write(entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
 /// # Errors
 /// [`io::ErrorKind::InvalidData`] when it is not the whole archive that [`write`] wrote. The caller removes the directory.
 pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
-    let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidData, reason);
     // The library's message would quote the raw bytes of the header.
-    let unreadable = |_| invalid("it is truncated, damaged or compressed (decompress it first)".to_owned());
     let mut archive = Archive::new(input);
     let mut manifest = FORMAT.to_owned();
     let mut folders = vec![to.to_owned()];
     for entry in archive.entries()? {
-        let mut entry = entry.map_err(unreadable)?;
+        let mut entry = entry
+            .map_err(|_| invalid_archive("it is truncated, damaged or compressed (decompress it first)".to_owned()))?;
         let name = entry.path()?.into_owned();
         let kind = entry.header().entry_type();
         if name == Path::new(MANIFEST) {
             let mut stated = Vec::new();
             entry.take(manifest.len() as u64 + 1).read_to_end(&mut stated)?;
             if stated != manifest.as_bytes() {
-                return Err(invalid("its files differ from its manifest".to_owned()));
+                return Err(invalid_archive("its files differ from its manifest".to_owned()));
             }
             return folders.iter().try_for_each(|folder| files::sync(folder));
         }
         if !files::is_inside(&name) || !(kind.is_dir() || kind.is_file()) {
-            return Err(invalid(format!("{} does not belong in a data directory", name.display())));
+            return Err(invalid_archive(format!("{} does not belong in a data directory", name.display())));
         }
         let target = to.join(&name);
         let mut contents = Crc32cReader::new(&mut entry);
@@ -71,7 +70,12 @@ pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
         }
         manifest += &line(&name, bytes, contents.crc32c());
     }
-    Err(invalid("it ends before its manifest".to_owned()))
+    Err(invalid_archive("it ends before its manifest".to_owned()))
+}
+
+/// Reports why the input is not a complete backup.
+fn invalid_archive(reason: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason)
 }
 
 /// The header of a file of this size, or of a folder.

@@ -62,9 +62,8 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     }
     let contents = files::describe(&entries);
     if is_archive {
-        let write =
-            || archive::write(&entries, &mut BufWriter::new(File::from(io::stdout().as_fd().try_clone_to_owned()?)));
-        write().map_err(|error| Failure::unavailable(format!("cannot write the archive: {error}")))?;
+        write_to_stdout(&entries)
+            .map_err(|error| Failure::unavailable(format!("cannot write the archive: {error}")))?;
         warn_of_evicted(snapshots[0].dir(), "on a restored copy");
         eprintln!("backed up {}: {contents}; restore with `outrigger data restore -`", data_dir.display());
         return Ok(());
@@ -76,6 +75,11 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     crate::terminal::print(&format!(
         "backed up {from} to {to}: {contents}; to use the backup, run `outrigger --data-dir {to}`\n"
     ))
+}
+
+/// Writes the archive to standard output, bypassing its line buffering.
+fn write_to_stdout(entries: &[files::Entry]) -> io::Result<()> {
+    archive::write(entries, &mut BufWriter::new(File::from(io::stdout().as_fd().try_clone_to_owned()?)))
 }
 
 fn cannot(to: &Path, error: &io::Error) -> Failure {
@@ -135,15 +139,17 @@ fn refuse_used(to: &Path) -> Result<(), Failure> {
 
 /// A partial copy is removed on failure.
 fn write_directory(entries: &[files::Entry], to: &Path) -> Result<(), Failure> {
-    let write = || {
-        files::create_dir(to)?;
-        files::while_unfinished(to, || files::copy_all(entries, to))?;
-        files::sync(&to.join(".."))
-    };
-    write().map_err(|error| {
+    copy_and_sync(entries, to).map_err(|error| {
         basics::ignore_error(fs::remove_dir_all(to), "the error is reported, and names the directory");
         cannot(to, &error)
     })
+}
+
+/// Copies the entries into a new directory, which is marked as unfinished meanwhile.
+fn copy_and_sync(entries: &[files::Entry], to: &Path) -> io::Result<()> {
+    files::create_dir(to)?;
+    files::while_unfinished(to, || files::copy_all(entries, to))?;
+    files::sync(&to.join(".."))
 }
 
 #[cfg(test)]

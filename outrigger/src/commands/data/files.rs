@@ -38,8 +38,10 @@ pub(super) fn list(dir: &Path, folder: &Path, except: &[&str]) -> io::Result<Vec
     if folder != Path::new("") {
         entries.push(Entry { source: dir.to_owned(), name: folder.to_owned(), bytes: None, may_link: false });
     }
-    let is_left_out = |name: &str| except.contains(&name) || name.starts_with(SESSIONS);
-    for name in data_names(dir)?.into_iter().filter(|name| !is_left_out(name)) {
+    for name in data_names(dir)? {
+        if except.contains(&name.as_str()) || name.starts_with(SESSIONS) {
+            continue;
+        }
         add(dir.join(&name), folder.join(&name), &mut entries)?;
     }
     Ok(entries)
@@ -53,7 +55,7 @@ fn add(source: PathBuf, name: PathBuf, entries: &mut Vec<Entry>) -> io::Result<(
         entries.push(Entry { source, name, bytes: Some(metadata.len()), may_link });
     } else if metadata.is_dir() {
         entries.push(Entry { source: source.clone(), name: name.clone(), bytes: None, may_link });
-        for inner in names(&source)?.iter() {
+        for inner in &names(&source)? {
             add(source.join(inner), name.join(inner), entries)?;
         }
     }
@@ -62,8 +64,12 @@ fn add(source: PathBuf, name: PathBuf, entries: &mut Vec<Entry>) -> io::Result<(
 
 /// The names in a service's directory that hold data. A YAML file there is the operator's: a configuration or tokens.
 pub(super) fn data_names(dir: &Path) -> io::Result<Vec<String>> {
-    let is_yaml = |name: &str| name.ends_with(".yaml") || name.ends_with(".yml");
     Ok(names(dir)?.into_iter().filter(|name| !NOT_DATA.contains(&name.as_str()) && !is_yaml(name)).collect())
+}
+
+/// Recognizes config files by their extension.
+fn is_yaml(name: &str) -> bool {
+    name.ends_with(".yaml") || name.ends_with(".yml")
 }
 
 /// The names in a directory, sorted.

@@ -26,8 +26,10 @@ pub(crate) fn move_to_clickhouse(args: &CheckDataArgs) -> Result<(), Failure> {
     let bar = ProgressBar::new(0).with_style(style.expect("the template is valid"));
     let moved = RefCell::new(Vec::new());
     let outcome = collector::move_to_clickhouse(
-        (&config, clickhouse),
-        (&disk, &dir),
+        &config,
+        clickhouse,
+        &disk,
+        &dir,
         runtime.handle(),
         &|MoveProgress { signal, done, all }| {
             bar.set_message(signal.name());

@@ -49,13 +49,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let locks =
         [&dir].into_iter().chain(bridges.iter().filter(|bridge| bridge.is_dir())).map(|dir| DataLock::take(dir));
     let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| Failure::new(error.class(), &error))?;
-    let failed = |error: io::Error| match error.kind() {
-        io::ErrorKind::InvalidData => {
-            Failure::corrupt(format!("the archive is not a complete backup: {error}; nothing was restored"))
-        }
-        _ => Failure::unavailable(format!("cannot restore into {}: {error}", dir.display())),
-    };
-    if !args.replace && !data_names(&dir).map_err(failed)?.is_empty() {
+    if !args.replace && !data_names(&dir).map_err(|error| restore_failure(&dir, error))?.is_empty() {
         let message = format!(
             "{} already contains data; add --replace to move it aside, or choose another directory with --data-dir",
             dir.display()
@@ -65,9 +59,19 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let unpacked = dir.join(BACKUPS).join("restoring");
     let restored = unpack(&mut *input, &unpacked).and_then(|contents| Ok((contents, install(&unpacked, &dir)?)));
     basics::ignore_error(fs::remove_dir_all(&unpacked), "the next restore empties it");
-    let (contents, replaced) = restored.map_err(failed)?;
+    let (contents, replaced) = restored.map_err(|error| restore_failure(&dir, error))?;
     let replaced = replaced.map(|path| format!("; the previous data is in {}", path.display())).unwrap_or_default();
     crate::terminal::print(&format!("restored into {}: {contents}{replaced}\n", dir.display()))
+}
+
+/// Distinguishes a damaged archive from a failure of the disk.
+fn restore_failure(dir: &Path, error: io::Error) -> Failure {
+    match error.kind() {
+        io::ErrorKind::InvalidData => {
+            Failure::corrupt(format!("the archive is not a complete backup: {error}; nothing was restored"))
+        }
+        _ => Failure::unavailable(format!("cannot restore into {}: {error}", dir.display())),
+    }
 }
 
 fn open(from: &Path) -> Result<Box<dyn Read>, Failure> {
@@ -99,27 +103,31 @@ fn unpack(input: &mut dyn Read, to: &Path) -> io::Result<String> {
 
 /// Moves unpacked data into the data directory. Returns where the earlier data of the same services went, if there was any.
 fn install(unpacked: &Path, dir: &Path) -> io::Result<Option<PathBuf>> {
-    let service_of = |name: &String| BRIDGE_FOLDERS.iter().position(|folder| folder == name);
     let new = data_names(unpacked)?;
     let mut old = data_names(dir)?;
     // After an interrupted restore, the data of any service may be incomplete.
     if refuse_unfinished(dir).is_ok() {
-        old.retain(|old| new.iter().any(|new| service_of(new) == service_of(old)));
+        old.retain(|old| new.iter().any(|new| bridge_index(new) == bridge_index(old)));
     }
     let replaced = dir.join(BACKUPS).join(format!("replaced-{}", SystemClock::new().now().0 / 1_000_000));
     files::while_unfinished(dir, || {
         if !old.is_empty() {
             files::create_dir(&replaced)?;
-            for name in old.iter() {
+            for name in &old {
                 fs::rename(dir.join(name), replaced.join(name))?;
             }
             files::sync(&replaced)?;
             files::sync(&dir.join(BACKUPS))?;
         }
-        for name in new.iter() {
+        for name in &new {
             fs::rename(unpacked.join(name), dir.join(name))?;
         }
         files::sync(dir)
     })?;
     Ok((!old.is_empty()).then_some(replaced))
+}
+
+/// Identifies the bridge that owns a folder; `None` stands for the collector.
+fn bridge_index(name: &str) -> Option<usize> {
+    BRIDGE_FOLDERS.iter().position(|folder| *folder == name)
 }

@@ -46,16 +46,15 @@ pub(super) fn metrics(readings: &[Reading], opened: Timestamp) -> (Value, usize)
             by_resource.entry((&reading.instance, reason)).or_default().entry(metric).or_default().push(sample);
             count += 1;
         };
-        let whole = |number: i64| json!({ "asInt": number.to_string() });
         add(
             (reading.restarts > 0).then_some("OOMKilled"),
             ("k8s.container.restarts", "{restart}"),
-            whole(reading.restarts),
+            integer_sample(reading.restarts),
         );
-        add(None, ("k8s.container.memory_limit", "By"), whole(MEMORY_LIMIT_BYTES));
+        add(None, ("k8s.container.memory_limit", "By"), integer_sample(MEMORY_LIMIT_BYTES));
         let Some(process) = reading.process else { continue };
         let seconds = |nanos: i64| nanos as f64 / 1e9;
-        add(None, ("process.memory.usage", "By"), whole(process.memory_bytes));
+        add(None, ("process.memory.usage", "By"), integer_sample(process.memory_bytes));
         add(None, ("process.uptime", "s"), json!({ "asDouble": seconds(reading.time - process.started) }));
         let used =
             json!({ "asDouble": seconds(process.cpu_nanos), "startTimeUnixNano": time(process.started, opened) });
@@ -74,6 +73,11 @@ pub(super) fn metrics(readings: &[Reading], opened: Timestamp) -> (Value, usize)
         json!({ "resource": instance_resource(instance, reason), "scopeMetrics": scopes })
     });
     (json!({ "resourceMetrics": resources.collect::<Vec<Value>>() }), count)
+}
+
+/// Builds an integer sample, which OTLP's JSON writes as a string.
+fn integer_sample(number: i64) -> Value {
+    json!({ "asInt": number.to_string() })
 }
 
 fn scope() -> Value {

@@ -109,8 +109,10 @@ impl Shop {
 
     fn read_instances(&mut self, until: i64, emitted: &mut Emitted) {
         while self.next_reading <= until {
-            let runs = |service: &Service| *service != Service::Thumbs || self.incidents.has(Incident::MemoryLeak);
-            for service in Service::ALL.into_iter().filter(runs) {
+            for service in Service::ALL {
+                if service == Service::Thumbs && !self.incidents.has(Incident::MemoryLeak) {
+                    continue;
+                }
                 emitted
                     .readings
                     .extend([0, 1].map(|host| Reading::at(self.next_reading, service, host, self.incidents)));

@@ -72,12 +72,11 @@ impl Tour<'_> {
         for incident in incidents.iter() {
             let TourStop { title, spans, records } = stop_at(incident);
             let times = incident.times();
-            let at = |since_opened: i64| Timestamp(self.opened.0.saturating_add(since_opened) / MINUTE * MINUTE);
-            let start = at(times.start).saturating_sub(BEFORE);
+            let start = self.minute_at(times.start).saturating_sub(BEFORE);
             let mut page = format!("start={}", encoded(&start.to_string()));
             let mut options = format!("--start {start}");
             if !incident.lasts() {
-                let end = at(times.end + MINUTE);
+                let end = self.minute_at(times.end + MINUTE);
                 page.push_str(&format!("&end={}", encoded(&end.to_string())));
                 options.push_str(&format!(" --end {end}"));
             }
@@ -91,6 +90,11 @@ impl Tour<'_> {
             ));
         }
         text
+    }
+
+    /// Converts nanoseconds since the shop opened to the start of that minute.
+    fn minute_at(&self, since_opened: i64) -> Timestamp {
+        Timestamp(self.opened.0.saturating_add(since_opened) / MINUTE * MINUTE)
     }
 }
 

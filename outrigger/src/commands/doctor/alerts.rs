@@ -32,8 +32,8 @@ fn text(value: &Value) -> String {
 }
 
 fn check_rules(data: &Value) -> Vec<Finding> {
-    let rules = || list(data, "groups").iter().flat_map(|group| list(group, "rules"));
-    let failing: Vec<&Value> = rules().filter(|rule| rule["health"] == "err").collect();
+    let rules = list(data, "groups").iter().flat_map(|group| list(group, "rules"));
+    let failing: Vec<&Value> = rules.clone().filter(|rule| rule["health"] == "err").collect();
     let advice = "see /api/v1/rules for all errors, and validate rule files with `outrigger check`";
     let mut found: Vec<Finding> = failing
         .iter()
@@ -43,7 +43,7 @@ fn check_rules(data: &Value) -> Vec<Finding> {
         })
         .collect();
     let more = failing.len() - found.len();
-    let working = rules().count() - failing.len();
+    let working = rules.count() - failing.len();
     found.extend((more > 0).then(|| Finding::fail(format!("other failing rules: {more}"), advice)));
     found.extend((working > 0).then(|| Finding::ok(format!("healthy rules: {working}"))));
     found

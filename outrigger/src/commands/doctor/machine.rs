@@ -83,24 +83,26 @@ fn disk(data_dir: &Path) -> Vec<Finding> {
 /// The median time of several syncs of one page each.
 fn sync_time(dir: &Path) -> io::Result<Duration> {
     let path = dir.join(format!(".outrigger-doctor-{}", std::process::id()));
-    let timed = || {
-        let file = OsDisk.open(&path, OpenMode::CreateNew)?;
-        let mut times = Vec::with_capacity(SYNCS);
-        for round in 0..SYNCS {
-            let begun = Instant::now();
-            file.write_all_at(&mut [IoSlice::new(&[7; 4_096])], 4_096 * round as u64)?;
-            file.sync_data()?;
-            times.push(begun.elapsed());
-        }
-        times.sort_unstable();
-        Ok(times[SYNCS / 2])
-    };
-    let time = timed();
+    let time = median_sync_time(&path);
     basics::ignore_error(
         OsDisk.remove_file(&path),
         "it is only a few kilobytes, and its name shows where it came from",
     );
     time
+}
+
+/// Creates a file and times several synced writes. The caller removes the file.
+fn median_sync_time(path: &Path) -> io::Result<Duration> {
+    let file = OsDisk.open(path, OpenMode::CreateNew)?;
+    let mut times = Vec::with_capacity(SYNCS);
+    for round in 0..SYNCS {
+        let begun = Instant::now();
+        file.write_all_at(&mut [IoSlice::new(&[7; 4_096])], 4_096 * round as u64)?;
+        file.sync_data()?;
+        times.push(begun.elapsed());
+    }
+    times.sort_unstable();
+    Ok(times[SYNCS / 2])
 }
 
 fn millis(time: Duration) -> String {

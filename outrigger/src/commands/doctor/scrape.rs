@@ -12,21 +12,20 @@ const TARGETS_SHOWN: usize = 10;
 
 pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let Ok(response) = get(connection, "/api/v1/targets", &[], "").await else { return Vec::new() };
-    let text = |value: &Value| escaped(value.as_str().unwrap_or(""));
     let mut found: Vec<Finding> = list(&response["data"], "configErrors")
         .iter()
-        .map(|error| Finding::warn(text(error), "correct the file; its last valid contents are in use"))
+        .map(|error| Finding::warn(printable(error), "correct the file; its last valid contents are in use"))
         .collect();
     let targets = list(&response["data"], "activeTargets");
     let failing: Vec<&Value> = targets.iter().filter(|target| target["lastError"] != "").collect();
     found.extend(failing.iter().take(TARGETS_SHOWN).map(|target| {
         let what = format!(
             "{} of job {} is {}",
-            text(&target["scrapeUrl"]),
-            text(&target["scrapePool"]),
-            text(&target["health"])
+            printable(&target["scrapeUrl"]),
+            printable(&target["scrapePool"]),
+            printable(&target["health"])
         );
-        Finding::warn(what, text(&target["lastError"]))
+        Finding::warn(what, printable(&target["lastError"]))
     }));
     if failing.len() > TARGETS_SHOWN {
         found.push(Finding::warn(
@@ -39,4 +38,9 @@ pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
         found.push(Finding::ok(format!("{up} of {} up", counted(targets.len(), "target"))));
     }
     found
+}
+
+/// Makes a JSON string safe to print; other values become empty.
+fn printable(value: &Value) -> String {
+    escaped(value.as_str().unwrap_or(""))
 }

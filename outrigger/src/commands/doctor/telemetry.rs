@@ -7,7 +7,7 @@ use crate::client::queries::{get, list};
 use crate::plural::counted;
 use crate::terminal::text::escaped;
 use api_types::completeness::MISSING;
-use api_types::ingestion::{Account, Advice, AdviceList, IngestPage, RefusedRequest, RefusedRequests};
+use api_types::ingestion::{Account, AdviceList, IngestPage, RefusedRequests};
 use api_types::search::QueryTable;
 use basics::Clock;
 use serde_json::{Value, json};
@@ -69,8 +69,12 @@ async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTre
     let client = ApiClient::from_connection(connection, path).map_err(|failure| failure.message)?;
     let response = client.post(&json!({ "q": query, "since": since }), query).await;
     let table: QueryTable = response.and_then(decode).map_err(|failure| failure.message)?;
-    let row = |row: &Vec<Value>| Some((row.first()?.as_str().unwrap_or("").to_owned(), row.get(1)?.as_u64()?));
-    Ok(table.rows.iter().filter_map(row).collect())
+    Ok(table.rows.iter().filter_map(|cells| read_service_count(cells)).collect())
+}
+
+/// Reads a row of a count by service. A missing service has an empty name.
+fn read_service_count(row: &[Value]) -> Option<(String, u64)> {
+    Some((row.first()?.as_str().unwrap_or("").to_owned(), row.get(1)?.as_u64()?))
 }
 
 /// What the collector has to say about its senders.

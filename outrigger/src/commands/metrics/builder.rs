@@ -54,9 +54,7 @@ async fn metric_type(connection: &Connection, name: &str) -> Result<String, Fail
 
 fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String {
     let filter = if matchers.is_empty() { String::new() } else { format!("{{{}}}", matchers.join(", ")) };
-    let grouping =
-        |labels: &[String]| if labels.is_empty() { String::new() } else { format!(" by ({}) ", labels.join(", ")) };
-    let rate = |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[5m]))", grouping(labels));
+    let rate = |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[5m]))", by_clause(labels));
     match kind {
         "histogram" => format!("histogram_quantile(0.95, {})", rate("_bucket", &[by, &["le".to_owned()]].concat())),
         "summary" => format!("{} / {}", rate("_sum", by), rate("_count", by)),
@@ -65,9 +63,14 @@ fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String
             rate("", by)
         }
         _ if by.is_empty() => format!("{name}{filter}"),
-        _ if AVERAGED.iter().any(|word| name.contains(word)) => format!("avg{}({name}{filter})", grouping(by)),
-        _ => format!("sum{}({name}{filter})", grouping(by)),
+        _ if AVERAGED.iter().any(|word| name.contains(word)) => format!("avg{}({name}{filter})", by_clause(by)),
+        _ => format!("sum{}({name}{filter})", by_clause(by)),
     }
+}
+
+/// Writes the `by` clause of an aggregation, or nothing without labels.
+fn by_clause(labels: &[String]) -> String {
+    if labels.is_empty() { String::new() } else { format!(" by ({}) ", labels.join(", ")) }
 }
 
 #[cfg(test)]

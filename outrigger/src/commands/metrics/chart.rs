@@ -33,19 +33,15 @@ pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
 
 /// Draws all lines on one scale; nothing if they have no samples.
 pub(super) fn curves(lines: &[Line], columns: usize) -> String {
-    let all = || lines.iter().flat_map(|line| &line.samples);
-    let fold = |of: fn(&(f64, f64)) -> f64| {
-        all().map(of).fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), value| (low.min(value), high.max(value)))
-    };
-    let (first, last) = fold(|sample| sample.0);
-    let (least, most) = fold(|sample| sample.1);
+    let (first, last) = extent(lines, |sample| sample.0);
+    let (least, most) = extent(lines, |sample| sample.1);
     let mut text = String::new();
     if first.is_finite() {
         let low = if least >= 0.0 && least < most * 0.7 || least == most { least.min(0.0) } else { least };
         let high = if most == low { low + 1.0 } else { most };
         let scale = Scale::over(low, high);
         let wide = columns.saturating_sub(SCALE + 1).max(10);
-        let picture = dots(lines, (first, last), (scale.at(0), scale.at(scale.steps)), wide);
+        let picture = dots(lines, first, last, scale.at(0), scale.at(scale.steps), wide);
         for (row, characters) in picture.chunks(wide).enumerate() {
             let rows = (ROWS - 1) / scale.steps;
             let scale = if row % rows == 0 { scale.statistic(scale.steps - row / rows) } else { String::new() };
@@ -60,6 +56,15 @@ pub(super) fn curves(lines: &[Line], columns: usize) -> String {
     text
 }
 
+/// Returns the lowest and highest value of one coordinate of the samples.
+fn extent(lines: &[Line], coordinate: fn(&(f64, f64)) -> f64) -> (f64, f64) {
+    lines
+        .iter()
+        .flat_map(|line| &line.samples)
+        .map(coordinate)
+        .fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), value| (low.min(value), high.max(value)))
+}
+
 /// A line for each name, with its figures.
 pub(super) fn table<const N: usize>(
     title: &str,
@@ -67,9 +72,13 @@ pub(super) fn table<const N: usize>(
     rows: impl Iterator<Item = (String, [Option<f64>; N])>,
     columns: usize,
 ) -> String {
-    let cell = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), statistic);
-    let rows = rows.map(|(name, values)| once(name).chain(values.map(cell)));
+    let rows = rows.map(|(name, values)| once(name).chain(values.map(format_cell)));
     Table::new(rows).header(once(title).chain(heads)).align_right(1..=N).fit(Some(columns)).to_string()
+}
+
+/// Formats a statistic, or a dash if it is missing.
+fn format_cell(value: Option<f64>) -> String {
+    value.map_or_else(|| "-".to_owned(), statistic)
 }
 
 /// A scale of round numbers.
@@ -84,17 +93,8 @@ struct Scale {
 impl Scale {
     /// The scale that leaves the least space above and below.
     fn over(low: f64, high: f64) -> Scale {
-        let fitting = |steps: usize| {
-            let power = ((high - low) / steps as f64).log10().floor();
-            // A scale starts at a whole step, so it may need a larger step than the range alone does.
-            let sizes = [1.0, 2.0, 3.0, 4.0, 5.0, 10.0, 20.0].map(|size| size * 10f64.powf(power));
-            let scales = sizes.map(|step| Scale { from: (low / step + 1e-6).floor(), step, steps });
-            // A value just beyond the end is drawn at the end.
-            scales.into_iter().find(|scale| scale.at(steps) >= high - scale.step * 1e-6)
-        };
-        let length = |scale: &Scale| scale.step * scale.steps as f64;
-        let all = STEPS.into_iter().filter_map(fitting);
-        let nearest = all.min_by(|left, right| length(left).total_cmp(&length(right)));
+        let all = STEPS.into_iter().filter_map(|steps| fit_scale(low, high, steps));
+        let nearest = all.min_by(|left, right| scale_length(left).total_cmp(&scale_length(right)));
         // Values near the limits of a double have no round numbers around them.
         nearest.unwrap_or(Scale { from: 0.0, step: high, steps: 2 })
     }
@@ -120,12 +120,24 @@ impl Scale {
     }
 }
 
+/// Returns the distance between the ends of a scale.
+fn scale_length(scale: &Scale) -> f64 {
+    scale.step * scale.steps as f64
+}
+
+/// Finds the smallest round scale that covers the range in this number of steps.
+fn fit_scale(low: f64, high: f64, steps: usize) -> Option<Scale> {
+    let power = ((high - low) / steps as f64).log10().floor();
+    // A scale starts at a whole step, so it may need a larger step than the range alone does.
+    let sizes = [1.0, 2.0, 3.0, 4.0, 5.0, 10.0, 20.0].map(|size| size * 10f64.powf(power));
+    let scales = sizes.map(|step| Scale { from: (low / step + 1e-6).floor(), step, steps });
+    // A value just beyond the end is drawn at the end.
+    scales.into_iter().find(|scale| scale.at(steps) >= high - scale.step * 1e-6)
+}
+
 /// The dots of each character, row by row.
-// Each position is a fraction between 0 and 1 of a small number, so the casts are safe.
-#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide: usize) -> Vec<u32> {
+fn dots(lines: &[Line], first: f64, last: f64, low: f64, high: f64, wide: usize) -> Vec<u32> {
     let mut picture = vec![0u32; wide * ROWS];
-    let index = |part: f64, most: usize| (part.clamp(0.0, 1.0) * (most - 1) as f64).round() as usize;
     let mut put = |x: usize, y: usize| picture[y / 4 * wide + x / 2] |= DOTS[x % 2][y % 4];
     for line in lines {
         let steps = line.samples.windows(2).map(|pair| pair[1].0 - pair[0].0);
@@ -134,8 +146,8 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
         let mut before: Option<(f64, usize, usize)> = None;
         for (time, value) in &line.samples {
             let part = if last > first { (time - first) / (last - first) } else { 0.0 };
-            let x = index(part, wide * 2);
-            let y = index((high - value) / (high - low), ROWS * 4);
+            let x = dot_index(part, wide * 2);
+            let y = dot_index((high - value) / (high - low), ROWS * 4);
             let (old_x, old_y) = before.filter(|(old, ..)| time - old <= joined).map_or((x, y), |(_, x, y)| (x, y));
             // One dot for each column and row between the two points.
             let dots = x.abs_diff(old_x).max(y.abs_diff(old_y)).max(1);
@@ -147,6 +159,13 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
         }
     }
     picture
+}
+
+/// Maps a fraction of an axis to one of its `count` dots.
+// Each position is a fraction between 0 and 1 of a small number, so the casts are safe.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+fn dot_index(fraction: f64, count: usize) -> usize {
+    (fraction.clamp(0.0, 1.0) * (count - 1) as f64).round() as usize
 }
 
 /// Three significant digits, with a suffix for thousands.

@@ -89,14 +89,13 @@ pub(super) fn check(sources: &[Source]) -> Result<(), Failure> {
 
 /// Follows all paths until the stop.
 pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
-    let positions = |followers: &[Follower]| followers.iter().map(Follower::position).collect();
     while !out.is_stopped() {
         let mut has_read = false;
         // Each path gets one chunk per round, so a busy file cannot starve the others.
         for index in 0..followers.len() {
             has_read |= followers[index].poll(out);
             if out.is_due() {
-                out.hand_over(positions(&followers));
+                out.hand_over(followers.iter().map(Follower::position).collect());
             }
         }
         if !has_read {
@@ -111,7 +110,7 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
         lines.flush(&mut out.records);
         out.counts.add(lines.take_counts());
     }
-    out.hand_over(positions(&followers));
+    out.hand_over(followers.iter().map(Follower::position).collect());
 }
 
 impl Follower {
@@ -181,7 +180,11 @@ impl Follower {
             // ended yet, the time of the empty one is recorded, so that the search for newer rotated files has a
             // starting point.
             if opened.head.is_empty() {
-                self.ended.extend(opened.position(0).ok().filter(|_| self.ended.is_empty()));
+                if let Ok(position) = opened.position(0)
+                    && self.ended.is_empty()
+                {
+                    self.ended.push_back(position);
+                }
                 return Ok(false);
             }
             // Dates without a year take it from a rotated file's modification time, and from the clock in a live file.
@@ -237,9 +240,13 @@ impl Follower {
             // A worker that reopens late still writes to the renamed file, so that file stays open until the next one
             // ends. An archive gets no more lines, and a truncated file is opened again from its start.
             let is_renamed = opened.unpacked.is_none() && !opened.is_at(&self.source.path);
-            if let Some((_, mut lines)) =
-                std::mem::replace(&mut self.previous, self.current.take().filter(|_| is_renamed))
-            {
+            let retired = self.previous.take();
+            if is_renamed {
+                self.previous = self.current.take();
+            } else {
+                self.current = None;
+            }
+            if let Some((_, mut lines)) = retired {
                 lines.finish(&mut out.records);
                 out.counts.add(lines.take_counts());
             }
@@ -361,7 +368,7 @@ impl OpenFile {
             self.head.extend(chunk.iter().skip(known.unwrap_or(length)).take(HEAD_BYTES - self.head.len()));
             self.tail.extend_from_slice(&chunk[length.saturating_sub(TAIL_BYTES)..]);
             self.tail.drain(..self.tail.len().saturating_sub(TAIL_BYTES));
-            self.offset = self.offset + length as u64;
+            self.offset += length as u64;
             self.last_read = Instant::now();
         }
         Ok(Some(chunk))
@@ -393,20 +400,11 @@ impl OpenFile {
         // The modification time lets old rotated files end without a wait. If that time is in the future, the time
         // since the last read is used.
         let unwritten = file.modified()?.elapsed().unwrap_or_else(|_| self.last_read.elapsed());
-        let is_later = |later: &std::fs::Metadata| {
-            later.len() > 0 && later.ino() != file.ino() && modified(later) >= modified(&file)
-        };
-        // The file at the path may be empty because it was rotated again.
-        let has_successor = || {
-            path.metadata().is_ok_and(|successor| successor.len() > 0)
-                || rotated_files(path).iter().any(|rotated| rotated.metadata().is_ok_and(|later| is_later(&later)))
-        };
-        Ok(!self.is_at(path) && unwritten >= ROTATION_GRACE && has_successor())
+        Ok(!self.is_at(path) && unwritten >= ROTATION_GRACE && has_successor(path, &file))
     }
 
     fn is_at(&self, path: &Path) -> bool {
-        let identity = |file: std::fs::Metadata| (file.dev(), file.ino());
-        path.metadata().map(identity).ok() == self.file.metadata().map(identity).ok()
+        path.metadata().map(file_identity).ok() == self.file.metadata().map(file_identity).ok()
     }
 
     fn begins_like(&self, position: &Position) -> bool {
@@ -429,4 +427,22 @@ impl OpenFile {
             modified: modified(&file).0,
         })
     }
+}
+
+/// Returns the device and inode, which a rename does not change.
+fn file_identity(file: std::fs::Metadata) -> (u64, u64) {
+    (file.dev(), file.ino())
+}
+
+/// Whether the file at `path`, or one rotated after `file`, has data.
+///
+/// The file at the path may be empty because it was rotated again.
+fn has_successor(path: &Path, file: &std::fs::Metadata) -> bool {
+    path.metadata().is_ok_and(|successor| successor.len() > 0)
+        || rotated_files(path).iter().any(|rotated| rotated.metadata().is_ok_and(|later| is_later_file(file, &later)))
+}
+
+/// Whether `later` is another file that has data and is not older than `file`.
+fn is_later_file(file: &std::fs::Metadata, later: &std::fs::Metadata) -> bool {
+    later.len() > 0 && later.ino() != file.ino() && modified(later) >= modified(file)
 }

@@ -38,25 +38,23 @@ impl PositionFile {
         let hash = xxh3_64(format!("{destination}\n{}", followed.display()).as_bytes());
         let name: String = followed.file_name().unwrap_or_default().to_string_lossy().chars().take(40).collect();
         let path = folder.join(format!("{name}-{hash:016x}.json"));
-        let cannot = |error: io::Error| {
-            Failure::usage(format!("cannot use {}: {error}; choose another --state-dir", path.display()))
-        };
         // The lock has a file of its own, because each save replaces the position file.
-        let lock =
-            fs::create_dir_all(&folder).and_then(|()| File::create(path.with_extension("lock"))).map_err(cannot)?;
+        let lock = fs::create_dir_all(&folder)
+            .and_then(|()| File::create(path.with_extension("lock")))
+            .map_err(|error| unusable_file(&path, error))?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => {
                 Failure::usage(format!("another `outrigger send` is following {}", followed.display()))
             }
-            TryLockError::Error(error) => cannot(error),
+            TryLockError::Error(error) => unusable_file(&path, error),
         })?;
         // Starting over would silently send the whole file again, so the user decides.
-        let damaged =
-            |_| Failure::corrupt(format!("{} is damaged; delete it to send the file from its start", path.display()));
         let saved = match fs::read(&path) {
-            Ok(text) => Some(serde_json::from_slice(&text).map_err(damaged)?),
+            Ok(text) => Some(serde_json::from_slice(&text).map_err(|_| {
+                Failure::corrupt(format!("{} is damaged; delete it to send the file from its start", path.display()))
+            })?),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => return Err(cannot(error)),
+            Err(error) => return Err(unusable_file(&path, error)),
         };
         Ok(PositionFile { path, saved, _lock: lock })
     }
@@ -82,7 +80,20 @@ impl PositionFile {
     }
 }
 
+/// Reports a position file that cannot be created, locked or read.
+fn unusable_file(path: &Path, error: io::Error) -> Failure {
+    Failure::usage(format!("cannot use {}: {error}; choose another --state-dir", path.display()))
+}
+
 fn default_folder() -> Option<PathBuf> {
-    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    Some(variable("XDG_STATE_HOME").or_else(|| Some(variable("HOME")?.join(".local/state")))?.join("outrigger/send"))
+    Some(
+        path_from_env("XDG_STATE_HOME")
+            .or_else(|| Some(path_from_env("HOME")?.join(".local/state")))?
+            .join("outrigger/send"),
+    )
+}
+
+/// Reads a path from an environment variable; an empty one counts as unset.
+fn path_from_env(name: &str) -> Option<PathBuf> {
+    std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from)
 }

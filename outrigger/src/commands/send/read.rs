@@ -152,10 +152,8 @@ impl Source {
     }
 
     fn read_into(&self, lines: &mut LogFile, out: &mut Batcher) -> io::Result<()> {
-        let raw: Box<dyn Read + Send> = match self.path.as_os_str().is_empty() {
-            true => Box::new(io::stdin()),
-            false => Box::new(File::open(&self.path)?),
-        };
+        let raw: Box<dyn Read + Send> =
+            if self.path.as_os_str().is_empty() { Box::new(io::stdin()) } else { Box::new(File::open(&self.path)?) };
         let chunks = read_chunks(out.progress.wrap_read(raw))?;
         let mut stopped_at = None;
         let mut flushed_at = Instant::now();

@@ -30,7 +30,7 @@ impl Summary {
 
     pub(super) fn note_errors(&mut self, errors: Vec<String>) {
         self.errors += errors.len();
-        for error in errors.iter() {
+        for error in &errors {
             self.warn(error);
         }
     }

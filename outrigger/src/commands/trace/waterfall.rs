@@ -154,8 +154,10 @@ impl<'a> Drawing<'a> {
                 out.push_str(&format!("{}  {refusal}\n", " ".repeat(indent)));
             }
             let id = read_id(span, "span_id");
-            self.view.logs(self.logs.get(id).filter(|_| !id.is_empty()).map_or(&[], Vec::as_slice), indent + 2, out);
-            let children = self.children.get(id).filter(|_| !id.is_empty()).into_iter().flatten();
+            let logs = if id.is_empty() { None } else { self.logs.get(id) };
+            self.view.logs(logs.map_or(&[], Vec::as_slice), indent + 2, out);
+            let children = if id.is_empty() { None } else { self.children.get(id) };
+            let children = children.into_iter().flatten();
             let mut children: Vec<(usize, usize)> = children.map(|child| (*child, level + 1)).collect();
             children.reverse();
             waiting.append(&mut children);
@@ -164,16 +166,18 @@ impl<'a> Drawing<'a> {
 
     /// The bar that shows when a span ran within the trace. A span too short to see gets one mark.
     fn bar(&self, start: i64, length: i64) -> String {
-        let columns = i128::try_from(self.bar_columns).unwrap_or(i128::MAX);
-        let scaled = |nanos: i64| {
-            let index = i128::from(nanos) * columns / i128::from(self.length);
-            usize::try_from(index.clamp(0, columns)).unwrap_or(0)
-        };
-        let before = scaled(start.saturating_sub(self.start)).min(self.bar_columns.saturating_sub(1));
-        let behind = scaled(start.saturating_sub(self.start).saturating_add(length));
+        let before = self.column_at(start.saturating_sub(self.start)).min(self.bar_columns.saturating_sub(1));
+        let behind = self.column_at(start.saturating_sub(self.start).saturating_add(length));
         let width = behind.saturating_sub(before);
         let bar = if width == 0 { "▏".to_owned() } else { "█".repeat(width) };
         format!("{}{bar}", " ".repeat(before))
+    }
+
+    /// Maps a time since the start of the trace to a column of the bar.
+    fn column_at(&self, nanos: i64) -> usize {
+        let columns = i128::try_from(self.bar_columns).unwrap_or(i128::MAX);
+        let index = i128::from(nanos) * columns / i128::from(self.length);
+        usize::try_from(index.clamp(0, columns)).unwrap_or(0)
     }
 }
 

@@ -69,9 +69,10 @@ impl Counts {
         }
         let retries = &mut self.queues.entry(queue.name.clone()).or_default().retries;
         *retries = retries.split_off(&(now.0 / RETRY_BUCKET_NANOS));
-        let is_retry = |republish: &&Republish| matches!(republish.destination, Destination::Queue(_));
-        for due in
-            republishes.filter(is_retry).filter_map(|republish| republish.envelope.deliver_at).filter(|due| *due > now)
+        for due in republishes
+            .filter(|republish: &&Republish| matches!(republish.destination, Destination::Queue(_)))
+            .filter_map(|republish| republish.envelope.deliver_at)
+            .filter(|due| *due > now)
         {
             *retries.entry(due.0 / RETRY_BUCKET_NANOS).or_default() += 1;
         }
@@ -139,7 +140,8 @@ impl BrokerBackend {
         let name = names::topic(&topic.tenant, &topic.name);
         let messages = self.broker.topic_size(&name).await?;
         self.counts.lock().for_topic(&name).messages = messages;
-        let (all, mut views) = (self.catalogue.read().subscriptions(&name).cloned().collect::<Vec<_>>(), Vec::new());
+        let all: Vec<_> = self.catalogue.read().subscriptions(&name).cloned().collect();
+        let mut views = Vec::new();
         for subscription in all {
             views.push(if self.owns(&subscription.queue.name) {
                 self.count(&subscription).await?
@@ -179,7 +181,8 @@ impl BrokerBackend {
                     ignore_error(counted, "the earlier counts stay, and the outage is logged elsewhere");
                 }
             }
-            let (steps, mut delayed) = (self.catalogue.read().steps.clone(), 0);
+            let steps = self.catalogue.read().steps.clone();
+            let mut delayed = 0;
             for session in steps.into_iter().filter_map(|step| self.session(&step.queue().name)) {
                 let at_broker = self.broker.counts(session.queue()).await.unwrap_or_default();
                 delayed += at_broker.waiting + session.held_count() as u64;

@@ -48,8 +48,6 @@ impl BrokerBackend {
         let mut count = 0;
         let mut bytes = 0;
         let mut next = None;
-        let bytes_of =
-            |letters: &[DeadLetter]| letters.iter().map(|letter| letter.message.stored_len() as u64).sum::<u64>();
         while read_count < DEAD_LISTED_MAX {
             let batch = scan.next_batch().await?;
             if batch.is_empty() {
@@ -61,15 +59,15 @@ impl BrokerBackend {
                 if sequence < from || next.is_some_and(|next| sequence >= next) {
                     continue;
                 }
-                count = count + 1;
-                bytes = bytes + letter.message.stored_len() as u64;
+                count += 1;
+                bytes += letter.message.stored_len() as u64;
                 page.entry(sequence).or_default().push(letter);
                 while (count > most.messages || bytes > most.bytes)
                     && page.len() > 1
                     && let Some((last, letters)) = page.pop_last()
                 {
-                    count = count - letters.len();
-                    bytes = bytes - bytes_of(&letters);
+                    count -= letters.len();
+                    bytes -= stored_bytes(&letters);
                     next = Some(last);
                 }
             }
@@ -104,7 +102,7 @@ impl BrokerBackend {
     /// Two replicas can give one sequence to different messages. Deleting those takes the sequence once for each.
     async fn check_unambiguous(&self, scan: &mut dyn DeadLetterScan, sequences: &[u64]) -> Result<(), BackendError> {
         let mut selected: HashMap<u64, (usize, HashSet<String>)> = HashMap::new();
-        for sequence in sequences.iter() {
+        for sequence in sequences {
             selected.entry(*sequence).or_default().0 += 1;
         }
         loop {
@@ -187,4 +185,9 @@ impl BrokerBackend {
             envelope,
         )
     }
+}
+
+/// Sums the stored sizes of the messages.
+fn stored_bytes(letters: &[DeadLetter]) -> u64 {
+    letters.iter().map(|letter| letter.message.stored_len() as u64).sum::<u64>()
 }

@@ -85,8 +85,6 @@ impl BrokerBackend {
         }
         let mut outcomes = self.send(sending).await;
         let stored_count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
-        let is_retryable =
-            |outcome: &Result<(), BackendError>| outcome.as_ref().is_err_and(|error| error.class().is_retryable());
         if stored_count == 0 && outcomes.iter().all(is_retryable) && !outcomes.is_empty() {
             // A 503 promises that nothing was stored. An unconfirmed message may have been, so its error comes first.
             let worst = outcomes.iter().position(|outcome| matches!(outcome, Err(BackendError::Unconfirmed { .. })));
@@ -179,6 +177,11 @@ impl BrokerBackend {
             },
         }
     }
+}
+
+/// Whether a publish failed and may succeed if it is repeated.
+fn is_retryable(outcome: &Result<(), BackendError>) -> bool {
+    outcome.as_ref().is_err_and(|error| error.class().is_retryable())
 }
 
 fn lacks_topic(outcome: &Result<(), BackendError>) -> bool {

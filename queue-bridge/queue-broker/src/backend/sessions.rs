@@ -74,7 +74,10 @@ impl BrokerBackend {
         // A closing session may still have ready messages, and would wake the pull in a busy loop. The pull gets a
         // notifier that never fires instead, and tries again after the interval.
         let ready = if is_open { session.ready.clone() } else { Arc::default() };
-        let next_due = next_timer.filter(|_| is_open).map_or(SUPERVISE_INTERVAL, |time| time.min(SUPERVISE_INTERVAL));
+        let next_due = match next_timer {
+            Some(time) if is_open => time.min(SUPERVISE_INTERVAL),
+            _ => SUPERVISE_INTERVAL,
+        };
         Ok(PullOutcome::Nothing { ready, next_due: Some(next_due) })
     }
 
@@ -118,7 +121,10 @@ impl BrokerBackend {
     }
 
     fn open_session(&self, queue: &Queue, settings: &SubscriptionSettings) -> Result<Arc<Session>, BackendError> {
-        let this = self.this.upgrade().filter(|_| self.owns(&queue.name)).ok_or(BackendError::NotOwner)?;
+        let this = self.this.upgrade().ok_or(BackendError::NotOwner)?;
+        if !self.owns(&queue.name) {
+            return Err(BackendError::NotOwner);
+        }
         let mut sessions = self.sessions.lock();
         // The check is made under the lock. A shutdown then either finds the new session and closes it, or prevents it
         // from opening.
@@ -227,17 +233,14 @@ impl BrokerBackend {
 
     /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
     async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
-        let exists = |republish: &Republish| {
-            !self.catalogue.read().is_deleted(&republish.destination, republish.envelope.generation)
-        };
-        let mut is_wanted: Vec<bool> = republishes.iter().map(exists).collect();
+        let mut is_wanted: Vec<bool> = republishes.iter().map(|republish| self.has_destination(republish)).collect();
         // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
         // back a marker proves that the catalogue is current.
         if is_wanted.contains(&false) {
             if let Err(error) = self.write("marker", Change::Marker).await {
                 return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect();
             }
-            is_wanted = republishes.iter().map(exists).collect();
+            is_wanted = republishes.iter().map(|republish| self.has_destination(republish)).collect();
         }
         let wanted = republishes.iter().zip(&is_wanted).filter(|(_, is_wanted)| **is_wanted);
         let messages: Vec<(NewMessage, &Republish)> =
@@ -250,6 +253,11 @@ impl BrokerBackend {
             .into_iter()
             .map(|is_wanted| if is_wanted { outcomes.next().unwrap_or(Err(BackendError::Internal)) } else { Ok(()) })
             .collect()
+    }
+
+    /// Whether the message's destination has not been deleted.
+    fn has_destination(&self, republish: &Republish) -> bool {
+        !self.catalogue.read().is_deleted(&republish.destination, republish.envelope.generation)
     }
 
     pub(super) async fn supervise_sessions(self: Arc<Self>) {

@@ -8,7 +8,7 @@ fn announcement(id: u64, claims: &[(&str, i64)]) -> Announcement {
 /// The replica `id`, which has heard all of `all`.
 fn view(id: u64, all: &[Announcement]) -> Replicas {
     let mut replicas = Replicas::new(id);
-    for member in all.iter() {
+    for member in all {
         replicas.hear(member.clone(), Duration::ZERO);
     }
     replicas

@@ -54,7 +54,8 @@ impl Selection<'_> {
         let Ok(subscription) = self.view() else { return };
         let mut chunk = subscription.deferred(cause).chunk(message.sequence());
         chunk.insert(message.sequence());
-        chunk.due.include(message.not_before().filter(|_| cause == Cause::Delayed));
+        let due = if cause == Cause::Delayed { message.not_before() } else { None };
+        chunk.due.include(due);
         chunk.expires.include(message.expires_rounded());
         self.changes.put_chunk(cause, chunk);
     }

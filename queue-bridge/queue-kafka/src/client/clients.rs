@@ -143,11 +143,11 @@ impl Clients {
         let mut config = self.config(&PRODUCER_DEFAULTS);
         config.set("acks", "all").set("enable.idempotence", "true");
         let watching = Reporter { is_down: Some(is_down.clone()), ..self.reporter.clone() };
-        let create = |reporter: Reporter| -> Result<Producer, String> {
-            let first = config.create_with_context(reporter.clone()).map_err(|error| error.to_string())?;
-            Ok(Producer { config: config.clone(), current: Mutex::new(first), reporter })
-        };
-        Ok(Producers { messages: create(self.reporter.clone())?, control: create(watching)?, is_down })
+        Ok(Producers {
+            messages: create_producer(&config, self.reporter.clone())?,
+            control: create_producer(&config, watching)?,
+            is_down,
+        })
     }
 
     pub(super) fn admin(&self) -> Result<OffLoop<AdminClient<Reporter>>, BackendError> {
@@ -226,6 +226,12 @@ impl Clients {
             _ => KIND.unconfirmed(self.explained(error)),
         }
     }
+}
+
+/// Creates a producer that keeps its config, so that it can be replaced.
+fn create_producer(config: &ClientConfig, reporter: Reporter) -> Result<Producer, String> {
+    let first = config.create_with_context(reporter.clone()).map_err(|error| error.to_string())?;
+    Ok(Producer { config: config.clone(), current: Mutex::new(first), reporter })
 }
 
 /// A client that is destroyed on a blocking thread, because that waits for its threads and for the broker.

@@ -1,7 +1,7 @@
 //! The committed offsets of a group: reading them, counting what lies beyond them, and moving them.
 
 use super::clients::{Clients, KIND};
-use super::topics::{KafkaPartition, POLL_INTERVAL};
+use super::topics::{KafkaPartition, POLL_INTERVAL, Watermarks};
 use super::{Kafka, read_topics};
 use crate::progress::Progress;
 use queue_backend::{BackendError, Capability};
@@ -53,22 +53,27 @@ pub(super) async fn committed<C: ConsumerContext + 'static>(
         return Ok(Positions::new());
     }
     let consumer = consumer.clone();
-    let read = move || {
-        let wanted = partition_list(partitions.iter().map(|partition| (partition, Offset::Invalid)))?;
-        let found = consumer.committed_offsets(wanted, BROKER_DEADLINE / 2)?;
-        let mut positions = Positions::new();
-        for element in found.elements() {
-            element.error()?;
-            let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
-            // The library panics at metadata that is not UTF-8, which another client may have written.
-            let metadata = basics::contain_panic(|| element.metadata()).unwrap_or_default();
-            positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
-        }
-        // The consumer finds a record's partition by binary search.
-        positions.sort_by(|left, right| left.0.cmp(&right.0));
-        Ok(positions)
-    };
-    clients.blocking(move || patiently(&read)).await
+    clients.blocking(move || patiently(|| read_committed(&consumer, &partitions))).await
+}
+
+/// Asks the broker for the committed offsets, blocking the thread.
+fn read_committed<C: ConsumerContext + 'static>(
+    consumer: &StreamConsumer<C>,
+    partitions: &[KafkaPartition],
+) -> KafkaResult<Positions> {
+    let wanted = partition_list(partitions.iter().map(|partition| (partition, Offset::Invalid)))?;
+    let found = consumer.committed_offsets(wanted, BROKER_DEADLINE / 2)?;
+    let mut positions = Positions::new();
+    for element in found.elements() {
+        element.error()?;
+        let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+        // The library panics at metadata that is not UTF-8, which another client may have written.
+        let metadata = basics::contain_panic(|| element.metadata()).unwrap_or_default();
+        positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
+    }
+    // The consumer finds a record's partition by binary search.
+    positions.sort_by(|left, right| left.0.cmp(&right.0));
+    Ok(positions)
 }
 
 /// The offsets to commit; empty if nothing has been fetched.
@@ -86,18 +91,26 @@ pub(super) fn to_commit(positions: &Positions) -> KafkaResult<TopicPartitionList
 /// Counts the messages of a queue that no session has fetched.
 pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, BackendError> {
     let watermarks = kafka.topics.watermarks(read_topics(queue)).await?;
-    let count = |positions: &Positions| {
-        positions.iter().filter_map(|(partition, progress)| Some(progress.waiting(*watermarks.get(partition)?))).sum()
-    };
     let running = kafka.running.lock().get(&queue.name).and_then(Weak::upgrade);
     // A session that shares its group with native consumers knows only some partitions.
     if let Some(positions) =
         running.as_ref().map(|positions| positions.lock()).filter(|all| all.len() == watermarks.len())
     {
-        return Ok(count(&positions));
+        return Ok(count_waiting(&watermarks, &positions));
     }
     let consumer = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
-    Ok(count(&committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?))
+    Ok(count_waiting(&watermarks, &committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?))
+}
+
+/// Sums the waiting messages of the partitions whose watermarks are known.
+fn count_waiting(watermarks: &Watermarks, positions: &Positions) -> u64 {
+    let mut total = 0;
+    for (partition, progress) in positions {
+        if let Some(&(low, high)) = watermarks.get(partition) {
+            total += progress.waiting(low, high);
+        }
+    }
+    total
 }
 
 /// Commits a new position for a group without members. Retries that are due are dropped.
@@ -109,34 +122,42 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
     let topic = queue.topic.clone();
     let owned = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
     let consumer = Arc::clone(&owned);
-    let seek = move || {
-        let is_published = |partition: &KafkaPartition| Some(&partition.0) == topic.as_ref();
-        let mut at_time = TopicPartitionList::new();
-        if let TopicPosition::Time(at) = to {
-            let millis = Offset::Offset((at.0 / 1_000_000).max(0));
-            let times = partition_list(watermarks.keys().filter(|key| is_published(key)).map(|key| (key, millis)))?;
-            at_time = consumer.offsets_for_times(times, BROKER_DEADLINE / 2)?;
-            for element in at_time.elements().iter() {
-                element.error()?;
-            }
+    if kafka.clients.blocking(move || commit_position(&consumer, &watermarks, topic.as_deref(), to)).await? {
+        Ok(())
+    } else {
+        Err(KIND.unavailable("the subscription's group has other members; stop them to seek"))
+    }
+}
+
+/// Commits the offsets at `to`, blocking the thread. Returns `false` if the group has members.
+fn commit_position<C: ConsumerContext + 'static>(
+    consumer: &StreamConsumer<C>,
+    watermarks: &Watermarks,
+    topic: Option<&str>,
+    to: TopicPosition,
+) -> KafkaResult<bool> {
+    let is_published = |partition: &KafkaPartition| Some(partition.0.as_str()) == topic;
+    let mut at_time = TopicPartitionList::new();
+    if let TopicPosition::Time(at) = to {
+        let millis = Offset::Offset((at.0 / 1_000_000).max(0));
+        let times = partition_list(watermarks.keys().filter(|key| is_published(key)).map(|key| (key, millis)))?;
+        at_time = consumer.offsets_for_times(times, BROKER_DEADLINE / 2)?;
+        for element in &at_time.elements() {
+            element.error()?;
         }
-        // A partition without a record at or after the time moves to its end. The retry topic always does, since a seek
-        // refers only to the published topic.
-        let offsets = partition_list(watermarks.iter().map(|(partition, (low, high))| {
-            match at_time.find_partition(&partition.0, partition.1).map(|element| element.offset()) {
-                Some(found @ Offset::Offset(_)) => (partition, found),
-                _ if to == TopicPosition::Earliest && is_published(partition) => (partition, Offset::Offset(*low)),
-                _ => (partition, Offset::Offset(*high)),
-            }
-        }))?;
-        match patiently(|| consumer.commit(&offsets, CommitMode::Sync)) {
-            // This client has not joined the group, and Kafka accepts such a commit only while the group is empty.
-            Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::UnknownMemberId)) => Ok(false),
-            committed => committed.map(|()| true),
+    }
+    // A partition without a record at or after the time moves to its end. The retry topic always does, since a seek
+    // refers only to the published topic.
+    let offsets = partition_list(watermarks.iter().map(|(partition, (low, high))| {
+        match at_time.find_partition(&partition.0, partition.1).map(|element| element.offset()) {
+            Some(found @ Offset::Offset(_)) => (partition, found),
+            _ if to == TopicPosition::Earliest && is_published(partition) => (partition, Offset::Offset(*low)),
+            _ => (partition, Offset::Offset(*high)),
         }
-    };
-    match kafka.clients.blocking(seek).await? {
-        true => Ok(()),
-        false => Err(KIND.unavailable("the subscription's group has other members; stop them to seek")),
+    }))?;
+    match patiently(|| consumer.commit(&offsets, CommitMode::Sync)) {
+        // This client has not joined the group, and Kafka accepts such a commit only while the group is empty.
+        Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::UnknownMemberId)) => Ok(false),
+        committed => committed.map(|()| true),
     }
 }

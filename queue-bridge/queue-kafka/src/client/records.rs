@@ -78,33 +78,27 @@ fn send(
     outgoing: &OutgoingMessage<'_>,
 ) -> KafkaResult<DeliveryFuture> {
     let OutgoingMessage { message, envelope } = outgoing;
-    let with = |headers: OwnedHeaders, key: &str, value: &[u8]| headers.insert(Header { key, value: Some(value) });
     let mut headers = OwnedHeaders::new_with_capacity(4 + message.headers.len());
     let is_event = message.headers.iter().any(|(name, _)| name == "ce-type");
-    headers = with(headers, if is_event { "ce_id" } else { ID }, message.id.as_bytes());
+    headers = with_header(headers, if is_event { "ce_id" } else { ID }, message.id.as_bytes());
     if !message.content_type.is_empty() {
-        headers = with(headers, CONTENT_TYPE, message.content_type.as_bytes());
+        headers = with_header(headers, CONTENT_TYPE, message.content_type.as_bytes());
         if message.content_type != SPRING_DEFAULT_TYPE
             && message.headers.iter().all(|(name, _)| name != SPRING_CONTENT_TYPE)
         {
-            headers = with(headers, SPRING_CONTENT_TYPE, message.content_type.as_bytes());
+            headers = with_header(headers, SPRING_CONTENT_TYPE, message.content_type.as_bytes());
         }
     }
-    headers = envelope.headers().fold(headers, |headers, (name, text)| with(headers, name, text.as_bytes()));
-    let is_own = |name: &str| {
-        Envelope::is_own_header(name)
-            || [ID, ORDERING_KEY, CONTENT_TYPE].contains(&name)
-            || (is_event && name == "ce-id")
-    };
-    for (name, value) in message.headers.iter().filter(|(name, _)| !is_own(name)) {
+    headers = envelope.headers().fold(headers, |headers, (name, text)| with_header(headers, name, text.as_bytes()));
+    for (name, value) in message.headers.iter().filter(|(name, _)| !is_reserved_header(is_event, name)) {
         let name = name
             .strip_prefix(EVENT_PREFIX)
             .map_or(Cow::from(name), |rest| format!("{KAFKA_EVENT_PREFIX}{rest}").into());
-        headers = with(headers, &name, value.bytes());
+        headers = with_header(headers, &name, value.bytes());
     }
     let mut key = message.ordering_key.as_deref().filter(|key| !key.is_empty()).map(Cow::from);
     if purpose == Purpose::Kept {
-        headers = key.iter().fold(headers, |headers, key| with(headers, ORDERING_KEY, key.as_bytes()));
+        headers = key.iter().fold(headers, |headers, key| with_header(headers, ORDERING_KEY, key.as_bytes()));
         key = Some(format!("{:x}-{:x}", envelope.sequence, random_u64()).into());
     }
     let record = FutureRecord {
@@ -112,6 +106,16 @@ fn send(
         ..FutureRecord::<str, [u8]>::to(topic).payload(&message.payload).headers(headers)
     };
     producer.send_result(record).map_err(|(error, _)| error)
+}
+
+/// Whether the bridge writes this header itself, in place of the publisher's.
+fn is_reserved_header(is_event: bool, name: &str) -> bool {
+    Envelope::is_own_header(name) || [ID, ORDERING_KEY, CONTENT_TYPE].contains(&name) || (is_event && name == "ce-id")
+}
+
+/// Appends a header whose value is not null.
+fn with_header(headers: OwnedHeaders, key: &str, value: &[u8]) -> OwnedHeaders {
+    headers.insert(Header { key, value: Some(value) })
 }
 
 /// Converts a record. One of a native client without an id gets its place as the id, which stays the same in a redelivery.
@@ -128,17 +132,15 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
             headers.push((name, value.map_or_else(|error| HeaderValue::Bytes(error.into_bytes()), HeaderValue::Text)));
         }
     }
-    let mut take = |wanted: &str| {
-        let index = headers.iter().position(|(name, value)| name == wanted && value.text().is_some())?;
-        headers.remove(index).1.text().map(str::to_owned)
-    };
-    let id = take(ID).or_else(|| take("ce-id")).filter(|id| !id.is_empty());
-    let content_type = take(CONTENT_TYPE).or_else(|| Some(take(SPRING_CONTENT_TYPE)?.trim_matches('"').to_owned()));
-    let of_record = record
-        .key()
-        .filter(|_| purpose != Purpose::Kept)
-        .map(|key| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned));
-    let ordering_key = take(ORDERING_KEY).or(of_record);
+    let id = take_text_header(&mut headers, ID)
+        .or_else(|| take_text_header(&mut headers, "ce-id"))
+        .filter(|id| !id.is_empty());
+    let content_type = take_text_header(&mut headers, CONTENT_TYPE)
+        .or_else(|| Some(take_text_header(&mut headers, SPRING_CONTENT_TYPE)?.trim_matches('"').to_owned()));
+    let record_key = if purpose == Purpose::Kept { None } else { record.key() };
+    let record_key =
+        record_key.map(|key| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned));
+    let ordering_key = take_text_header(&mut headers, ORDERING_KEY).or(record_key);
     headers.retain(|(name, value)| {
         name != SPRING_CONTENT_TYPE || value.text().is_none_or(|text| Some(text) != content_type.as_deref())
     });
@@ -153,4 +155,10 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
         expires_at: None,
     };
     ReceivedMessage { tag, message, published_at: record.timestamp().to_millis().map(Timestamp::from_millis) }
+}
+
+/// Removes the first text header with this name and returns its value.
+fn take_text_header(headers: &mut Vec<(String, HeaderValue)>, wanted: &str) -> Option<String> {
+    let index = headers.iter().position(|(name, value)| name == wanted && value.text().is_some())?;
+    headers.remove(index).1.text().map(str::to_owned)
 }

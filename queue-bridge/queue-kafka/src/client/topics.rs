@@ -130,8 +130,7 @@ impl Topics {
         let mut created = self.create(&missing, settings.replication_factor.map_or(REPLICAS, usize::from)).await?;
         // Kafka refuses three replicas only if fewer brokers have ever joined. The URL tells whether more are expected.
         let replicas = broker_count.max(settings.addresses().len());
-        let is_refused = |result: &TopicResult| matches!(result, Err((_, RDKafkaErrorCode::InvalidReplicationFactor)));
-        if settings.replication_factor.is_none() && replicas < REPLICAS && created.iter().any(is_refused) {
+        if settings.replication_factor.is_none() && replicas < REPLICAS && created.iter().any(is_replication_refused) {
             self.small_warning
                 .call_once(|| tracing::warn!(replicas, "the cluster is too small for three replicas of each topic"));
             created = self.create(&missing, replicas).await?;
@@ -249,4 +248,9 @@ impl Topics {
         self.limits.lock().insert(topic.to_owned(), (Instant::now(), limit));
         Ok(limit)
     }
+}
+
+/// Whether the broker refused a topic's replication factor.
+fn is_replication_refused(result: &TopicResult) -> bool {
+    matches!(result, Err((_, RDKafkaErrorCode::InvalidReplicationFactor)))
 }

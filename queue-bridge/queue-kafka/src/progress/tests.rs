@@ -21,7 +21,7 @@ fn the_next_owner_delivers_exactly_what_is_not_settled_even_after_a_second_failo
         progress.settle(offset);
     }
     let (mut second, from) = after_failover(&progress);
-    assert_eq!((from, second.waiting((0, 22))), (11, 7));
+    assert_eq!((from, second.waiting(0, 22)), (11, 7));
     assert_eq!(fetch(&mut second, from..13), [11]);
     let (mut third, from) = after_failover(&second);
     assert_eq!(fetch(&mut third, from..22), [11, 14, 15, 16, 18, 20, 21]);

@@ -92,7 +92,7 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
         match outcome {
             Ok(Some(next)) => {
                 prefetch = next;
-                tag_base = tag_base + feed.highest_tag;
+                tag_base += feed.highest_tag;
             }
             Ok(None) => return Ok(()),
             Err(error) => {
@@ -115,7 +115,7 @@ impl Feed<'_> {
     async fn run(&mut self, connection: &Connection) -> Result<Option<u16>, RabbitError> {
         let session = self.session;
         let queue = self.session.queue();
-        let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
+        let backlog = if queue.takes_backlog { queue.topic.as_deref().map(layout::unrouted) } else { None };
         let open = async {
             // A quorum queue that another program declared may drop messages after a number of deliveries, and each
             // idle close would use up one of them.
@@ -260,8 +260,12 @@ impl Feed<'_> {
         // One cumulative frame acknowledges all tags below the oldest unsettled one. Each tag above it needs its own
         // frame.
         let below = tags.partition_point(|tag| self.unacknowledged.first().is_none_or(|open| tag < open));
-        let ack = |(index, tag): (usize, &u64)| channel.basic_ack(*tag, BasicAckOptions { multiple: index < below });
-        let acks: Vec<_> = tags.iter().enumerate().skip(below.saturating_sub(1)).map(ack).collect();
+        let acks: Vec<_> = tags
+            .iter()
+            .enumerate()
+            .skip(below.saturating_sub(1))
+            .map(|(index, tag): (usize, &u64)| channel.basic_ack(*tag, BasicAckOptions { multiple: index < below }))
+            .collect();
         let sent = async {
             for ack in queued(acks.into_iter()).await {
                 ack.await?;

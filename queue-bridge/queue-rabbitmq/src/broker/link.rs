@@ -23,12 +23,11 @@ impl Link {
     }
 
     pub(super) async fn connection(&self) -> Result<Arc<Connection>, BackendError> {
-        let open = || self.current.lock().clone().filter(|connection| connection.status().connected());
-        if let Some(connection) = open() {
+        if let Some(connection) = self.live_connection() {
             return Ok(connection);
         }
         let mut failure = self.connecting.lock().await;
-        if let Some(connection) = open() {
+        if let Some(connection) = self.live_connection() {
             return Ok(connection);
         }
         if let Some((_, reason)) = failure.as_ref().filter(|(at, _)| at.elapsed() < RETRY_PAUSE) {
@@ -38,6 +37,11 @@ impl Link {
         let connection = Arc::new(connected.inspect_err(|error| *failure = Some((Instant::now(), error.to_string())))?);
         *self.current.lock() = Some(connection.clone());
         Ok(connection)
+    }
+
+    /// Returns the current connection, unless it has been lost.
+    fn live_connection(&self) -> Option<Arc<Connection>> {
+        self.current.lock().clone().filter(|connection| connection.status().connected())
     }
 
     pub(super) fn is_blocked(&self) -> bool {

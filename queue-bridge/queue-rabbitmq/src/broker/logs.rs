@@ -63,16 +63,23 @@ impl Reader {
 }
 
 async fn consume_stream(channel: &Channel, name: &str) -> Result<Consumer, RabbitError> {
-    let text = |name: &str, text: &str| {
-        let mut table = FieldTable::default();
-        table.insert(name.into(), AMQPValue::LongString(text.into()));
-        table
-    };
     let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
-    within("declare the stream", channel.queue_declare(name.into(), durable, text("x-queue-type", "stream"))).await?;
+    within(
+        "declare the stream",
+        channel.queue_declare(name.into(), durable, single_argument("x-queue-type", "stream")),
+    )
+    .await?;
     within("set the prefetch count", channel.basic_qos(BATCH_MESSAGES, BasicQosOptions::default())).await?;
-    let consume = channel.basic_consume(name.into(), "".into(), BasicConsumeOptions::default(), text(OFFSET, "first"));
+    let consume =
+        channel.basic_consume(name.into(), "".into(), BasicConsumeOptions::default(), single_argument(OFFSET, "first"));
     within("start the consumer", consume).await
+}
+
+/// Builds a table of arguments with one string in it.
+fn single_argument(name: &str, text: &str) -> FieldTable {
+    let mut table = FieldTable::default();
+    table.insert(name.into(), AMQPValue::LongString(text.into()));
+    table
 }
 
 async fn consume_fanout(connection: &Connection, channel: &Channel, exchange: &str) -> Result<Consumer, RabbitError> {

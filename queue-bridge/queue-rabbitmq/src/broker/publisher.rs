@@ -143,12 +143,12 @@ async fn confirm_all(channel: &Channel, frames: Vec<Frame<'_>>) -> Result<Vec<Fa
         is_stored.push(confirmation.is_ack());
         returned.extend(confirmation.take_message().map(|message| read_sequence(&message.delivery.properties)));
     }
-    let fate = |(sequence, is_stored)| match is_stored {
+    let fates = sequences.into_iter().zip(is_stored).map(|(sequence, is_stored)| match is_stored {
         _ if returned.contains(&sequence) => Fate::Unrouted,
         true => Fate::Stored,
         false => Fate::Failed(KIND.unavailable("a queue did not take the message; it may be full")),
-    };
-    Ok(sequences.into_iter().zip(is_stored).map(fate).collect())
+    });
+    Ok(fates.collect())
 }
 
 impl RabbitMq {
@@ -249,8 +249,7 @@ enum Target<'t> {
 }
 
 fn frame<'f>(target: Target<'f>, OutgoingMessage { message, envelope }: &'f OutgoingMessage<'_>) -> Frame<'f> {
-    let is_passed_on = |name: &str| !Envelope::is_own_header(name) && name != ORDERING_KEY && !COPIES.contains(&name);
-    let mut headers: Vec<_> = message.headers.iter().filter(|(name, _)| is_passed_on(name)).cloned().collect();
+    let mut headers: Vec<_> = message.headers.iter().filter(|(name, _)| is_forwarded_header(name)).cloned().collect();
     let internal = envelope.headers().chain(message.ordering_key.clone().map(|key| (ORDERING_KEY, key)));
     headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
     let (exchange, routing_key, expires_at) = match target {
@@ -270,4 +269,9 @@ fn frame<'f>(target: Target<'f>, OutgoingMessage { message, envelope }: &'f Outg
         keeps_routing_key: exchange.is_empty(),
     });
     Frame { exchange, routing_key, properties, payload: &message.payload }
+}
+
+/// Whether a publisher's header is sent to the broker.
+fn is_forwarded_header(name: &str) -> bool {
+    !Envelope::is_own_header(name) && name != ORDERING_KEY && !COPIES.contains(&name)
 }

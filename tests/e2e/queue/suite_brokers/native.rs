@@ -213,7 +213,7 @@ fn aborted_records_are_neither_delivered_nor_left_in_the_depth(client: &Client) 
 fn a_binary_key_orders_its_records(client: &Client) {
     client.subscribe(&json!({}));
     let mut messages = numbered(0..3);
-    for message in messages.iter_mut() {
+    for message in &mut messages {
         message["ordering_key"] = json!({ "base64": BINARY });
     }
     Program::Python.run(client, &json!({ "publish": messages }));

@@ -77,7 +77,7 @@ fn check_tenants(backend: &Value) {
         config["queue"]["backend"]["replicas"] = json!({ "listen": listen.to_string(), "advertise": "localhost" });
         Replica::start_at(reserve_address().unwrap(), config)
     });
-    for replica in replicas.iter() {
+    for replica in &replicas {
         replica.wait_until_ready();
     }
     let clients = tokens.each_ref().map(|token| {

@@ -36,7 +36,7 @@ fn listening_inodes(table: &str, port: u16) -> Vec<u64> {
             let state = columns.get(3)?;
             let inode = columns.get(9)?;
             let is_ours = local.ends_with(&port_hex) && *state == LISTENING;
-            is_ours.then(|| inode.parse().ok()).flatten()
+            if is_ours { inode.parse().ok() } else { None }
         })
         .collect()
 }

@@ -12,7 +12,7 @@ fn counters_gauges_and_histograms_keep_their_meaning() {
     registry.counter(&REQUESTS, &["200"]).add(4);
     registry.gauge(&USED, &[]).set(2.5);
     let wait = registry.histogram(&WAIT, &["read"]);
-    for seconds in [0.05, 0.5, 0.6, 7.0].iter() {
+    for seconds in &[0.05, 0.5, 0.6, 7.0] {
         wait.observe(*seconds);
     }
     let started = UNIX_EPOCH + Duration::from_secs(100);

@@ -85,7 +85,7 @@ impl Claim {
 
 fn write_ids(reply: &mut Reply<'_>, ids: &[Id]) {
     reply.array(ids.len());
-    for id in ids.iter() {
+    for id in ids {
         write_id(reply, *id);
     }
 }
@@ -148,7 +148,7 @@ pub(crate) fn xautoclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             index += 2;
         } else if call.is_word(index, "justid") {
             claim.wants_only_ids = true;
-            index = index + 1;
+            index += 1;
         } else {
             return Err(CommandError::Syntax.into());
         }
@@ -200,12 +200,14 @@ pub(crate) fn xnack(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             positions = Some(index + 2..index + 2 + length);
             index = index + 2 + length;
         } else if has_value && call.is_word(index, "retrycount") {
-            let negative = |_| CommandError::other("ERR Invalid RETRYCOUNT value, must be >= 0");
-            count = Some(u64::try_from(call.integer(index + 1)?).map_err(negative)?);
-            index = index + 2;
+            count = Some(
+                u64::try_from(call.integer(index + 1)?)
+                    .map_err(|_| CommandError::other("ERR Invalid RETRYCOUNT value, must be >= 0"))?,
+            );
+            index += 2;
         } else if call.is_word(index, "force") {
             is_forced = true;
-            index = index + 1;
+            index += 1;
         } else {
             return Err(CommandError::other(format!("ERR Unrecognized XNACK option '{}'", quoted(word))).into());
         }

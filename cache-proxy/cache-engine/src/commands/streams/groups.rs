@@ -113,14 +113,14 @@ fn group_options(call: &Call<'_, '_, '_>, subcommand: &str) -> Result<(bool, Opt
     while index < call.request.len() {
         if subcommand == "create" && call.is_word(index, "mkstream") {
             may_create = true;
-            index = index + 1;
+            index += 1;
         } else if call.is_word(index, "entriesread") && index + 1 < call.request.len() {
             let count = call.integer(index + 1)?;
             if count < -1 {
                 return Err(CommandError::other("ERR value for ENTRIESREAD must be positive or -1"));
             }
             read = u64::try_from(count).ok();
-            index = index + 2;
+            index += 2;
         } else {
             return Err(call.subcommand_error());
         }
@@ -212,16 +212,9 @@ pub(crate) fn xpending(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let end = call.range_end(index + 1)?;
     let now = call.ctx.now_ms;
     let (_, _, group) = find_group(call.db.read::<Stream>(call.ctx, request.arg(1))?, &request)?;
+    let idle_min = u64::try_from(idle_min).unwrap_or(0);
     let found = || {
-        let all: Box<dyn Iterator<Item = (&Id, &Delivery)>> = match request.get(index + 3) {
-            None => Box::new(group.pending.range(start..)),
-            Some(name) => {
-                let ids = group.consumers.get(name).into_iter().flat_map(|consumer| consumer.pending.range(start..));
-                Box::new(ids.filter_map(|id| group.pending.get_key_value(id)))
-            }
-        };
-        let idle_min = u64::try_from(idle_min).unwrap_or(0);
-        let all = all.take_while(|(id, _)| **id <= end);
+        let all = pending_from(group, request.get(index + 3), start).take_while(|(id, _)| **id <= end);
         all.filter(move |(_, delivery)| now.saturating_sub(delivery.at_ms) >= idle_min).take(count)
     };
     call.reply.array(found().count());
@@ -236,6 +229,17 @@ pub(crate) fn xpending(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         write_number(call.reply, delivery.count);
     }
     Ok(())
+}
+
+/// Lists the pending entries from `start` on, of one consumer or of the whole group.
+fn pending_from<'g>(
+    group: &'g Group,
+    consumer: Option<&[u8]>,
+    start: Id,
+) -> Box<dyn Iterator<Item = (&'g Id, &'g Delivery)> + 'g> {
+    let Some(name) = consumer else { return Box::new(group.pending.range(start..)) };
+    let ids = group.consumers.get(name).into_iter().flat_map(move |consumer| consumer.pending.range(start..));
+    Box::new(ids.filter_map(move |id| group.pending.get_key_value(id)))
 }
 
 fn write_summary(reply: &mut Reply<'_>, group: &Group) {

@@ -66,11 +66,6 @@ impl<'r> Read<'r> {
             let following = request.len() - index - 1;
             let is = |name: &str, values: usize| following >= values && word.eq_ignore_ascii_case(name.as_bytes());
             let number = |refusal: CommandError| parse_integer(request.arg(index + 1)).ok_or(refusal);
-            let for_groups = |name: &str| {
-                let text =
-                    || format!("ERR The {name} option is only supported by XREADGROUP. You called XREAD instead.");
-                if is_grouped { Ok(()) } else { Err(CommandError::other(text())) }
-            };
             index += if is("streams", 1) {
                 break;
             } else if is("count", 1) {
@@ -84,18 +79,20 @@ impl<'r> Read<'r> {
                 wait = Some((ms > 0).then(|| Duration::from_millis(ms)));
                 2
             } else if is("group", 2) {
-                for_groups("GROUP")?;
+                check_group_option(command, "GROUP")?;
                 names = Some((request.arg(index + 1), request.arg(index + 2)));
                 3
             } else if is("noack", 0) {
-                for_groups("NOACK")?;
+                check_group_option(command, "NOACK")?;
                 needs_ack = false;
                 1
             } else if is("claim", 1) {
-                for_groups("CLAIM")?;
+                check_group_option(command, "CLAIM")?;
                 let ms = number(CommandError::other("ERR min-idle-time is not an integer or out of range"))?;
-                let negative = |_| CommandError::other("ERR min-idle-time must be a positive integer");
-                claims_after_ms = Some(u64::try_from(ms).map_err(negative)?);
+                claims_after_ms = Some(
+                    u64::try_from(ms)
+                        .map_err(|_| CommandError::other("ERR min-idle-time must be a positive integer"))?,
+                );
                 2
             } else {
                 return Err(CommandError::Syntax);
@@ -155,7 +152,7 @@ impl<'r> Read<'r> {
     }
 
     fn cost_of_one(&self, stream: &Stream, id: &[u8], now_ms: u64, most: usize) -> Cost {
-        let group = stream.groups().get(self.group).filter(|_| self.is_grouped);
+        let group = if self.is_grouped { stream.groups().get(self.group) } else { None };
         let entries = stream.entries();
         let mut cost = Cost::default();
         let mut left = self.count;
@@ -217,6 +214,15 @@ impl<'r> Read<'r> {
         reply.null_array();
         Ok(())
     }
+}
+
+/// Refuses an option of `XREADGROUP` in any other command.
+fn check_group_option(command: Command, name: &str) -> Result<(), CommandError> {
+    if command == Command::Xreadgroup {
+        return Ok(());
+    }
+    let text = format!("ERR The {name} option is only supported by XREADGROUP. You called XREAD instead.");
+    Err(CommandError::other(text))
 }
 
 fn stream_at<'d>(database: &'d Database, key: &[u8]) -> Option<&'d Stream> {

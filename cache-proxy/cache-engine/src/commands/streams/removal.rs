@@ -89,13 +89,9 @@ impl Trim {
             self.references = Some(references);
             return Ok(Some(index + 1));
         }
-        let count = |index: usize, refusal: &'static str| {
-            usize::try_from(parse_integer(request.arg(index)).ok_or(CommandError::NotInteger)?)
-                .map_err(|_| CommandError::other(refusal))
-        };
         let following = request.len() - index - 1;
         if following > 0 && is_word(request, index, "limit") {
-            self.limit = Some(count(index + 1, "ERR The LIMIT argument must be >= 0.")?);
+            self.limit = Some(parse_count(request, index + 1, "ERR The LIMIT argument must be >= 0.")?);
             return Ok(Some(index + 2));
         }
         let is_length = is_word(request, index, "maxlen");
@@ -110,7 +106,7 @@ impl Trim {
         self.is_approximate = has_sign && request.arg(index + 1) == b"~";
         let index = index + 1 + usize::from(has_sign);
         self.threshold = Some(match is_length {
-            true => Threshold::Length(count(index, "ERR The MAXLEN argument must be >= 0.")?),
+            true => Threshold::Length(parse_count(request, index, "ERR The MAXLEN argument must be >= 0.")?),
             false => Threshold::Id(Id::parse(request.arg(index), 0).ok_or(INVALID_ID)?),
         });
         Ok(Some(index + 1))
@@ -147,7 +143,7 @@ impl Trim {
                 break;
             }
             if count + block.len <= most && is_old(block.last) {
-                count = count + block.len;
+                count += block.len;
                 last = Some(block.last);
                 continue;
             }
@@ -170,6 +166,12 @@ impl Trim {
         stream.change(StreamChange::Trim(last));
         before - stream.len()
     }
+}
+
+/// Parses an argument as a count; `refusal` is the error for a negative one.
+fn parse_count(request: &Request<'_>, index: usize, refusal: &'static str) -> Result<usize, CommandError> {
+    usize::try_from(parse_integer(request.arg(index)).ok_or(CommandError::NotInteger)?)
+        .map_err(|_| CommandError::other(refusal))
 }
 
 fn is_word(request: &Request<'_>, index: usize, word: &str) -> bool {
@@ -290,7 +292,7 @@ fn deletion(call: &Call<'_, '_, '_>, mut index: usize) -> Result<(References, st
     while index < call.request.len() {
         if let (None, Some(found)) = (references, References::at(&call.request, index)) {
             references = Some(found);
-            index = index + 1;
+            index += 1;
         } else if call.is_word(index, "ids") && index + 1 < call.request.len() {
             let count = parse_integer(call.arg(index + 1)).map(at_least_zero).filter(|count| *count > 0);
             let count = count.ok_or(CommandError::other("ERR Number of IDs must be a positive integer"))?;

@@ -31,19 +31,19 @@ impl Engine {
             return woken;
         };
         let each = entry_steps(stream);
-        let counted = |first: usize| {
-            let mut pairs = request.from(first).zip(request.from(first + 1));
-            pairs.rfind(|(word, _)| word.eq_ignore_ascii_case(b"count")).and_then(|(_, n)| parse_integer(n))
-        };
         let command_effort = match command {
             Command::Xlen | Command::Xsetid => 0,
             Command::Xack => request.len() * LOOKUP_STEPS,
             Command::Xadd | Command::Xtrim => self.trimmed(stream, command, request),
             Command::Xrange | Command::Xrevrange => {
-                counted(4).map_or(usize::MAX, count).min(ranged(stream, request)) * each
+                count_option(request, 4).map_or(usize::MAX, count).min(ranged(stream, request)) * each
             }
             Command::Xautoclaim => {
-                counted(6).map_or(100, count).saturating_mul(STREAM_CLAIM_ATTEMPTS).min(stream.group_elements()) * each
+                count_option(request, 6)
+                    .map_or(100, count)
+                    .saturating_mul(STREAM_CLAIM_ATTEMPTS)
+                    .min(stream.group_elements())
+                    * each
             }
             Command::Xinfo if request.len() > 4 => stream.group_elements() + stream.len() * each,
             Command::Xpending | Command::Xgroup | Command::Xinfo => stream.group_elements() + 10 * each,
@@ -120,6 +120,12 @@ impl Engine {
     }
 }
 
+/// Reads the last `COUNT` option among the arguments from `first` on.
+fn count_option(request: &Request<'_>, first: usize) -> Option<i64> {
+    let mut pairs = request.from(first).zip(request.from(first + 1));
+    pairs.rfind(|(word, _)| word.eq_ignore_ascii_case(b"count")).and_then(|(_, n)| parse_integer(n))
+}
+
 /// The steps to find and copy an entry, at worst: a request may name the longest one again and again.
 fn entry_steps(stream: &Stream) -> usize {
     LOOKUP_STEPS + stream.groups().len() + stream.entries().longest() / BYTES_PER_STEP
@@ -127,13 +133,15 @@ fn entry_steps(stream: &Stream) -> usize {
 
 /// The most entries between the two IDs of a range, whichever comes first.
 fn ranged(stream: &Stream, request: &Request<'_>) -> usize {
-    let block = |text: &[u8]| {
-        let id = Id::parse(text.strip_prefix(b"(").unwrap_or(text), 0);
-        let ms = id.map_or(if text == b"-" { 0 } else { u64::MAX }, |id| id.ms);
-        let before = |id: Id| stream.entries().blocks().partition_point(|block| block.last < id);
-        [before(Id { ms, sequence: 0 }), before(Id { ms, sequence: u64::MAX })]
-    };
-    let [first, second] = block(request.arg(2));
-    let [third, fourth] = block(request.arg(3));
+    let [first, second] = find_blocks(stream, request.arg(2));
+    let [third, fourth] = find_blocks(stream, request.arg(3));
     stream.len().min((second.max(fourth) - first.min(third) + 1) * STREAM_BLOCK_ENTRIES)
+}
+
+/// Finds the first and last block that may hold the millisecond of a range bound.
+fn find_blocks(stream: &Stream, text: &[u8]) -> [usize; 2] {
+    let id = Id::parse(text.strip_prefix(b"(").unwrap_or(text), 0);
+    let ms = id.map_or(if text == b"-" { 0 } else { u64::MAX }, |id| id.ms);
+    let blocks = stream.entries().blocks();
+    [0, u64::MAX].map(|sequence| blocks.partition_point(|block| block.last < Id { ms, sequence }))
 }

@@ -194,7 +194,7 @@ fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
                 (3..12, Some(begin)) if table.engine.rewrite(1 + rng.usize(..100)) => {
                     log.drain(..begin);
                     rewritten_from = None;
-                    trims = trims + 1;
+                    trims += 1;
                 }
                 _ => run_any(&mut table, &mut rng),
             }
@@ -402,7 +402,7 @@ fn the_window_of_a_rate_limiter_does_not_turn_cached_hashes_into_jobs() {
         table.say(1, first);
         for lines in [&["lpush window 1", "expire window 60"][..], &["lpush window 2"]] {
             table.engine.begin();
-            for line in lines.iter() {
+            for line in lines {
                 drop(table.say(1, line));
             }
             table.engine.commit();

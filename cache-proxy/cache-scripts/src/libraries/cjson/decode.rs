@@ -141,7 +141,8 @@ impl Decoder<'_> {
             [b'0', b'0'..=b'9' | b'x' | b'X', ..] => false,
             unsigned => matches!(unsigned, [b'0'..=b'9' | b'.', ..]),
         };
-        match (rest.first(), parse_prefix(rest).filter(|_| is_json || !is_strict)) {
+        let parsed = if is_json || !is_strict { parse_prefix(rest) } else { None };
+        match (rest.first(), parsed) {
             (Some(b'.'), _) => (Token::Invalid("invalid token"), 0),
             (_, Some((number, length))) => (Token::Scalar(Value::Number(number)), length),
             (Some(b'-' | b'0'..=b'9'), None) => (Token::Invalid("invalid number"), 0),
@@ -186,10 +187,12 @@ impl Decoder<'_> {
 
 /// Reads `\uXXXX`, or a surrogate pair of them, and returns the character with the length of its escape.
 fn unicode_escape(text: &[u8]) -> Option<(char, usize)> {
-    let unit = |escape: &[u8]| {
-        let digits = escape.strip_prefix(b"\\u")?.iter().map(|digit| char::from(*digit).to_digit(16));
-        u16::try_from(digits.into_iter().try_fold(0, |unit, digit| Some(unit << 4 | digit?))?).ok()
-    };
-    let sign = char::decode_utf16(text.chunks_exact(6).map_while(unit)).next()?.ok()?;
+    let sign = char::decode_utf16(text.chunks_exact(6).map_while(parse_code_unit)).next()?.ok()?;
     Some((sign, sign.len_utf16() * 6))
+}
+
+/// Parses one `\uXXXX` escape.
+fn parse_code_unit(escape: &[u8]) -> Option<u16> {
+    let digits = escape.strip_prefix(b"\\u")?.iter().map(|digit| char::from(*digit).to_digit(16));
+    u16::try_from(digits.into_iter().try_fold(0, |unit, digit| Some(unit << 4 | digit?))?).ok()
 }

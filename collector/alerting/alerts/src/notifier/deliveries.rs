@@ -45,39 +45,41 @@ impl AlertReceivers {
 
     /// Returns the state of one alert at each of its receivers. Reasons for failures are included only with `has_reasons`.
     pub fn deliveries(&self, labels: &LabelSet, has_reasons: bool) -> Vec<Delivery> {
-        let of = |receiver: &Receiver| {
-            let unsent = receiver.unsent();
-            let sent = unsent.delivered.get(labels);
-            let is_waiting = unsent.alerts.contains_key(labels);
-            let (state, reason) = match unsent.refused.reason(labels) {
-                Some(reason) => ("refused", Some(reason)),
-                None if is_waiting && unsent.is_unreachable => {
-                    ("failing", unsent.last_failure.as_ref().map(|last| &*last.1))
-                }
-                None if sent.is_some() => ("sent", None),
-                None if is_waiting => ("waiting", None),
-                None => ("unsent", None),
-            };
-            Delivery {
-                receiver: receiver.name.clone(),
-                state,
-                sent_seconds_ago: sent.map(|at| at.elapsed().as_secs_f64()),
-                reason: reason.filter(|_| has_reasons).map(str::to_owned),
-            }
-        };
-        self.taking(labels).map(of).collect()
+        self.taking(labels).map(|receiver| delivery_status(labels, has_reasons, receiver)).collect()
     }
 
     /// Returns the health of each receiver. Reasons for failures are included only with `has_reasons`.
     pub fn health(&self, has_reasons: bool) -> Vec<ReceiverHealth> {
-        let of = |receiver: &Receiver| {
-            let unsent = receiver.unsent();
-            let failure = unsent.last_failure.as_ref().filter(|_| unsent.is_unreachable).map(|(_, reason)| reason);
-            let reason = failure.or(unsent.silence_problem.as_ref());
-            let name = receiver.name.clone();
-            let failing = reason.is_some();
-            ReceiverHealth { name, failing, reason: reason.filter(|_| has_reasons).cloned() }
-        };
-        self.0.iter().map(|receiver| of(receiver)).collect()
+        self.0.iter().map(|receiver| receiver_health(has_reasons, receiver)).collect()
+    }
+}
+
+/// Reports whether a receiver is failing to take alerts or silences.
+fn receiver_health(has_reasons: bool, receiver: &Receiver) -> ReceiverHealth {
+    let unsent = receiver.unsent();
+    let failure = if unsent.is_unreachable { unsent.last_failure.as_ref().map(|(_, reason)| reason) } else { None };
+    let reason = failure.or(unsent.silence_problem.as_ref());
+    let name = receiver.name.clone();
+    let failing = reason.is_some();
+    ReceiverHealth { name, failing, reason: if has_reasons { reason.cloned() } else { None } }
+}
+
+/// Reports how far an alert has got on its way to one receiver.
+fn delivery_status(labels: &LabelSet, has_reasons: bool, receiver: &Receiver) -> Delivery {
+    let unsent = receiver.unsent();
+    let sent = unsent.delivered.get(labels);
+    let is_waiting = unsent.alerts.contains_key(labels);
+    let (state, reason) = match unsent.refused.reason(labels) {
+        Some(reason) => ("refused", Some(reason)),
+        None if is_waiting && unsent.is_unreachable => ("failing", unsent.last_failure.as_ref().map(|last| &*last.1)),
+        None if sent.is_some() => ("sent", None),
+        None if is_waiting => ("waiting", None),
+        None => ("unsent", None),
+    };
+    Delivery {
+        receiver: receiver.name.clone(),
+        state,
+        sent_seconds_ago: sent.map(|at| at.elapsed().as_secs_f64()),
+        reason: if has_reasons { reason.map(str::to_owned) } else { None },
     }
 }

@@ -59,24 +59,28 @@ impl ChatFormat {
     /// The message about alerts of one name.
     pub(super) fn body(self, alerts: &[Alert], external_url: &str, chat_id: &str) -> Value {
         let lines = self.lines(alerts, external_url);
-        let text = |lines: &[Line]| lines.iter().map(|line| self.linked(line)).collect::<Vec<_>>().join("\n");
         match self {
-            ChatFormat::Slack => json!({ "text": text(&lines), "unfurl_links": false }),
+            ChatFormat::Slack => json!({ "text": self.join_lines(&lines), "unfurl_links": false }),
             ChatFormat::Mattermost
             | ChatFormat::RocketChat
             | ChatFormat::GoogleChat
             | ChatFormat::KakaoWork
-            | ChatFormat::Swit => json!({ "text": text(&lines) }),
-            ChatFormat::Discord => json!({ "content": text(&lines), "allowed_mentions": { "parse": [] } }),
+            | ChatFormat::Swit => json!({ "text": self.join_lines(&lines) }),
+            ChatFormat::Discord => json!({ "content": self.join_lines(&lines), "allowed_mentions": { "parse": [] } }),
             ChatFormat::Telegram => json!({
-                "chat_id": chat_id, "text": text(&lines), "parse_mode": "HTML",
+                "chat_id": chat_id, "text": self.join_lines(&lines), "parse_mode": "HTML",
                 "link_preview_options": { "is_disabled": true },
             }),
-            ChatFormat::NaverWorks => json!({ "body": { "text": text(&lines) } }),
-            ChatFormat::Jandi => json!({ "body": text(&lines) }),
-            ChatFormat::Dooray => json!({ "botName": "Outrigger", "text": text(&lines) }),
+            ChatFormat::NaverWorks => json!({ "body": { "text": self.join_lines(&lines) } }),
+            ChatFormat::Jandi => json!({ "body": self.join_lines(&lines) }),
+            ChatFormat::Dooray => json!({ "botName": "Outrigger", "text": self.join_lines(&lines) }),
             ChatFormat::Teams => build_card(&lines),
         }
+    }
+
+    /// Joins the lines of a message, each with its link.
+    fn join_lines(self, lines: &[Line]) -> String {
+        lines.iter().map(|line| self.linked(line)).collect::<Vec<_>>().join("\n")
     }
 
     /// The length of a message's text. It is counted in bytes, which is never less than the chat counts. Where no limit is
@@ -191,17 +195,20 @@ impl ChatFormat {
 
 /// An Adaptive Card. A `TextRun` has no markup, unlike a `TextBlock`.
 fn build_card(lines: &[Line]) -> Value {
-    let block = |Line { text, url }: &Line| {
-        let action = json!({ "type": "Action.OpenUrl", "url": url });
-        let link = json!({ "type": "TextRun", "text": " open", "color": "Accent", "selectAction": action });
-        let runs = [json!({ "type": "TextRun", "text": text })].into_iter().chain((!url.is_empty()).then_some(link));
-        json!({ "type": "RichTextBlock", "inlines": runs.collect::<Vec<_>>() })
-    };
-    let card = json!({ "type": "AdaptiveCard", "version": "1.2", "body": lines.iter().map(block).collect::<Vec<_>>() });
+    let card = json!({ "type": "AdaptiveCard", "version": "1.2", "body": lines.iter().map(build_text_block).collect::<Vec<_>>() });
     json!({
         "type": "message",
         "attachments": [{ "contentType": "application/vnd.microsoft.card.adaptive", "content": card }],
     })
+}
+
+/// Renders a line of an Adaptive Card, with its link if it has one.
+fn build_text_block(line: &Line) -> Value {
+    let Line { text, url } = line;
+    let action = json!({ "type": "Action.OpenUrl", "url": url });
+    let link = json!({ "type": "TextRun", "text": " open", "color": "Accent", "selectAction": action });
+    let runs = [json!({ "type": "TextRun", "text": text })].into_iter().chain((!url.is_empty()).then_some(link));
+    json!({ "type": "RichTextBlock", "inlines": runs.collect::<Vec<_>>() })
 }
 
 /// To four significant digits, or to a whole number if that has more.

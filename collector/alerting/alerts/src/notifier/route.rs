@@ -62,9 +62,12 @@ impl Route {
 
     /// The labels of an alert's group.
     pub(super) fn group(&self, labels: &LabelSet) -> LabelSet {
-        let is_kept =
-            |name: &str| name == TENANT_LABEL || self.group_by.iter().any(|by| by == name || by == ALL_LABELS);
-        LabelSet::new(labels.iter().filter(|(name, _)| is_kept(name)).cloned().collect())
+        LabelSet::new(labels.iter().filter(|(name, _)| self.groups_by(name)).cloned().collect())
+    }
+
+    /// Whether the label is part of a group's key. The tenant always is.
+    fn groups_by(&self, name: &str) -> bool {
+        name == TENANT_LABEL || self.group_by.iter().any(|by| by == name || by == ALL_LABELS)
     }
 }
 
@@ -133,8 +136,7 @@ pub(super) struct QueueChanges {
 impl Router {
     /// `delivered` is what the receiver was told before a restart.
     pub(super) fn new(route: Route, delivered: Vec<(AlertKey, Notice)>) -> Router {
-        let known = |notice| NoticeState { queued: Some(notice), delivered: Some(notice), forget_ms: None };
-        let alerts = delivered.into_iter().map(|(key, notice)| (key, known(notice))).collect();
+        let alerts = delivered.into_iter().map(|(key, notice)| (key, delivered_state(notice))).collect();
         Router { route, alerts, groups: BTreeMap::new(), next_reminder: None }
     }
 
@@ -289,6 +291,11 @@ impl Router {
     pub(super) fn delivered(&self) -> Vec<(AlertKey, Notice)> {
         self.alerts.iter().filter_map(|(key, known)| Some((*key, known.delivered?))).collect()
     }
+}
+
+/// Returns the state of a notice that needs no further delivery.
+fn delivered_state(notice: Notice) -> NoticeState {
+    NoticeState { queued: Some(notice), delivered: Some(notice), forget_ms: None }
 }
 
 fn alert_key(alert: &Alert) -> AlertKey {

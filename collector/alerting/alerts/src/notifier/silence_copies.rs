@@ -115,10 +115,9 @@ impl ListedSilence {
     /// A copy that is edited in the Alertmanager keeps its comment, but may silence other alerts or end at another time.
     fn is_copy_of(&self, tenant: &TenantName, silence: &Silence) -> bool {
         let wanted = matchers_of_copy(tenant, silence);
-        let includes = |all: &[Matcher], some: &[Matcher]| some.iter().all(|matcher| all.contains(matcher));
         self.ends_ms() == Some(silence.ends_ms)
-            && includes(&wanted, &self.matchers)
-            && includes(&self.matchers, &wanted)
+            && self.matchers.iter().all(|matcher| wanted.contains(matcher))
+            && wanted.iter().all(|matcher| self.matchers.contains(matcher))
     }
 
     /// `None` if a time or a regular expression cannot be read.

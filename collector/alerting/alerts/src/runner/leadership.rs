@@ -128,9 +128,10 @@ impl Leadership {
 
     /// Whether a changed state should be published.
     pub(super) fn is_publishing_due(&self) -> bool {
-        let is_due =
-            |leased: &LeasedRunner| leased.is_unpublished && leased.resources.clock.monotonic() >= leased.publish_at;
-        self.is_evaluating() && self.0.as_ref().is_some_and(is_due)
+        self.is_evaluating()
+            && self.0.as_ref().is_some_and(|leased: &LeasedRunner| {
+                leased.is_unpublished && leased.resources.clock.monotonic() >= leased.publish_at
+            })
     }
 
     pub(super) fn is_shared(&self) -> bool {
@@ -166,14 +167,18 @@ impl LeasedRunner {
     }
 
     fn need(&self, has_work: Option<bool>) -> Need {
-        let LeadershipResources { missing, clock, rank, .. } = &*self.resources;
-        let is_behind = || missing.within(TimeRange::ALL).iter().any(|missing| missing.since.is_none());
+        let LeadershipResources { clock, rank, .. } = &*self.resources;
         match (*rank, has_work) {
             (_, None) => Need::NotYet,
             (_, Some(false)) => Need::None,
-            _ if clock.monotonic() < self.catch_up_until && is_behind() => Need::NotYet,
+            _ if clock.monotonic() < self.catch_up_until && self.is_behind() => Need::NotYet,
             (rank, Some(true)) => Need::Rank(rank),
         }
+    }
+
+    /// Whether data of some collector is missing, with no known start of the gap.
+    fn is_behind(&self) -> bool {
+        self.resources.missing.within(TimeRange::ALL).iter().any(|missing| missing.since.is_none())
     }
 
     fn change_role(&mut self, role: Role) {
@@ -193,14 +198,18 @@ impl HandOver {
     /// The ends of the alerts that only this process raised while it was cut off. The other collector would never send them.
     pub(super) fn ends(&self, current: &RuleSet, other: &RuleSet, now_ms: i64) -> Vec<Alert> {
         let Some(cut_off_ms) = self.cut_off_ms else { return Vec::new() };
-        let alerts =
-            |rules: &RuleSet| rules.views().into_iter().flat_map(|group| group.rules).flat_map(|rule| rule.alerts);
-        let known: std::collections::BTreeSet<_> = alerts(other).map(|alert| alert.labels).collect();
-        let lone = alerts(current).filter(|alert| alert.fired_ms >= Some(cut_off_ms) && !known.contains(&alert.labels));
+        let known: std::collections::BTreeSet<_> = active_alerts(other).map(|alert| alert.labels).collect();
+        let lone =
+            active_alerts(current).filter(|alert| alert.fired_ms >= Some(cut_off_ms) && !known.contains(&alert.labels));
         let mut ends: Vec<Alert> = lone.collect();
-        for alert in ends.iter_mut() {
+        for alert in &mut ends {
             alert.state = AlertState::Resolved { at_ms: now_ms };
         }
         ends
     }
+}
+
+/// Lists the active alerts of every rule.
+fn active_alerts(rules: &RuleSet) -> impl Iterator<Item = Alert> {
+    rules.views().into_iter().flat_map(|group| group.rules).flat_map(|rule| rule.alerts)
 }

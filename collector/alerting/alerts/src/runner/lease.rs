@@ -168,7 +168,7 @@ impl Lease {
     pub fn publish(&self, state: Bytes) {
         self.wish.send_if_modified(|wish| {
             wish.state = state;
-            wish.edition = wish.edition + 1;
+            wish.edition += 1;
             false
         });
     }
@@ -177,8 +177,14 @@ impl Lease {
     pub fn confirm(&mut self) -> bool {
         self.wish.send_modify(|wish| wish.urgent = wish.edition);
         let edition = self.wish.borrow().edition;
-        let is_decided = |status: &Status| status.role != Role::Holder || status.published >= edition;
-        let decided = async { timeout(WAIT_MAX, self.status.wait_for(is_decided)).await.map(drop) };
+        let decided = async {
+            timeout(
+                WAIT_MAX,
+                self.status.wait_for(|status: &Status| status.role != Role::Holder || status.published >= edition),
+            )
+            .await
+            .map(drop)
+        };
         basics::ignore_error(self.runtime.block_on(decided), "a slow database must not hold up the job");
         self.status.borrow().role != Role::Follower
     }

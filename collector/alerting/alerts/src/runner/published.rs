@@ -53,7 +53,7 @@ pub(super) fn encode(interval: Duration, files: &[FileText], tenants: &[(&Tenant
             out.extend(group.evaluated_ms.to_le_bytes());
             put_duration(&mut out, group.took);
             put_count(&mut out, group.rules.len());
-            for rule in group.rules.iter() {
+            for rule in &group.rules {
                 put_bytes(&mut out, rule.error.as_deref().unwrap_or("").as_bytes());
             }
         }

@@ -188,7 +188,7 @@ impl SavedRulesRunner {
         }
         tenant.due[index] = now + tenant.rules.groups()[index].interval;
         self.leadership.prepare(&mut tenant.rules, index);
-        let (batch, is_changed) = evaluator.evaluate(&mut tenant.rules, index, (name, id), stop)?;
+        let (batch, is_changed) = evaluator.evaluate(&mut tenant.rules, index, name, id, stop)?;
         evaluator.book.set_saved(name, tenant.rules.views());
         let next = tenant.due.iter().copied().min();
         self.file.is_unsaved |= is_changed;

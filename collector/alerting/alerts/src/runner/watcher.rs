@@ -95,17 +95,15 @@ impl IncidentWatcher {
                     .unwrap_or_else(|| WatchedTenant { check_at: now + check_interval, ..WatchedTenant::default() });
                 // During the replay, missing data would look like a silence.
                 if now >= watched.check_at && !self.evaluator.ingest.is_replaying() && !stop.is_set() {
-                    let cpu_time =
-                        || service::telemetry::thread_cpu_time().unwrap_or_else(|| self.evaluator.clock.monotonic());
-                    let begun = cpu_time();
-                    if catch_unwind(AssertUnwindSafe(|| self.check((&name, id), &mut watched, stop))).is_err() {
+                    let begun = self.cpu_time();
+                    if catch_unwind(AssertUnwindSafe(|| self.check(&name, id, &mut watched, stop))).is_err() {
                         tracing::error!(tenant = %name, "a look for findings has panicked; incidents may be missed");
                     }
                     let waited = self
                         .lease
                         .as_ref()
                         .map(|_| self.evaluator.clock.monotonic().saturating_sub(now) / WAIT_DIVISOR);
-                    watched.cost = cpu_time().saturating_sub(begun).max(waited.unwrap_or_default());
+                    watched.cost = self.cpu_time().saturating_sub(begun).max(waited.unwrap_or_default());
                     let others = self.tenants.values().filter(|other| other.cost > CHEAP_CHECK).count();
                     let factor = if watched.watcher.is_pending() { PENDING_REST_FACTOR } else { REST_FACTOR };
                     let share = watched.cost.saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
@@ -123,6 +121,11 @@ impl IncidentWatcher {
         }
     }
 
+    /// Returns this thread's CPU time, or else the monotonic time.
+    fn cpu_time(&self) -> Duration {
+        service::telemetry::thread_cpu_time().unwrap_or_else(|| self.evaluator.clock.monotonic())
+    }
+
     fn stored(&self, tenant: &TenantName, watched: &WatchedTenant) -> Arc<Vec<StoredIncident>> {
         watched
             .unsaved
@@ -130,7 +133,7 @@ impl IncidentWatcher {
             .unwrap_or_else(|| self.evaluator.book.incidents.0.for_tenant(tenant).unwrap_or_default())
     }
 
-    fn check(&self, (name, id): (&TenantName, TenantId), watched: &mut WatchedTenant, stop: &StopFlag) {
+    fn check(&self, name: &TenantName, id: TenantId, watched: &mut WatchedTenant, stop: &StopFlag) {
         let Evaluator { logs, spans, history, clock, memory, book, .. } = &self.evaluator;
         let saved = book.incidents.0.for_tenant(name).unwrap_or_default();
         let stored = self.stored(name, watched);
@@ -171,11 +174,10 @@ impl IncidentWatcher {
                 Some(_) | None => StoredIncident { incident, sender: this_collector, renewed: now },
             })
             .collect();
-        let is_stale = |old: &StoredIncident| {
-            old.sender == this_collector && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
-        };
         if watched.unsaved.is_none()
-            && !stored.iter().any(is_stale)
+            && !stored.iter().any(|old: &StoredIncident| {
+                old.sender == this_collector && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
+            })
             && next.iter().map(outline).eq(stored.iter().map(outline))
         {
             return;
@@ -199,14 +201,17 @@ impl IncidentWatcher {
         let Evaluator { book, clock, external, receivers, logs, .. } = &self.evaluator;
         let stored = self.stored(tenant, watched);
         let now = clock.now();
-        let is_due = |incident: &&StoredIncident| {
-            incident.sender == logs.collector()
-                && incident
-                    .incident
-                    .closed
-                    .is_none_or(|closed| now.since(closed) < END_RESENT || receivers.is_any_unreachable())
-        };
-        let due: Vec<&TrackedIncident> = stored.iter().filter(is_due).map(|entry| &entry.incident).collect();
+        let due: Vec<&TrackedIncident> = stored
+            .iter()
+            .filter(|incident: &&StoredIncident| {
+                incident.sender == logs.collector()
+                    && incident
+                        .incident
+                        .closed
+                        .is_none_or(|closed| now.since(closed) < END_RESENT || receivers.is_any_unreachable())
+            })
+            .map(|entry| &entry.incident)
+            .collect();
         let state: Vec<_> =
             due.iter().map(|incident| (incident.id.clone(), incident.severity, incident.closed)).collect();
         if state == watched.sent && clock.monotonic() < watched.resend_at {

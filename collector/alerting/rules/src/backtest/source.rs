@@ -63,10 +63,7 @@ impl<'a> BacktestSource<'a> {
             RuleQuery::Logs(metric) => {
                 let series =
                     self.archive.records().map_or(Ok(Vec::new()), |records| records.log_metric(metric, steps))?;
-                let bytes = |series: &Series| {
-                    series.labels.iter().count() * LABEL_BYTES + series.samples.times_ms.len() * SAMPLE_BYTES
-                };
-                return self.hold(series.iter().map(bytes).sum()).map(|()| series);
+                return self.hold(series.iter().map(series_bytes).sum()).map(|()| series);
             }
             RuleQuery::Metrics(query) => query,
         };
@@ -87,34 +84,47 @@ impl<'a> BacktestSource<'a> {
     fn rows(&self, search: &Search, steps: Steps) -> Result<Vec<Series>, RuleError> {
         let Some(records) = self.archive.records() else { return Ok(Vec::new()) };
         let mut series = BTreeMap::<LabelSet, Samples>::new();
-        let mut add = |table: &Table, time_ms: i64| {
-            let points = search.points(table, time_ms)?;
-            let mut bytes = 0;
-            for point in points.iter().filter(|point| !series.contains_key(&point.labels)) {
-                bytes += point.labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>();
-            }
-            self.hold(bytes + points.len() * SAMPLE_BYTES)?;
-            for point in points {
-                series.entry(point.labels).or_default().push(time_ms, point.value);
-            }
-            Ok::<(), RuleError>(())
-        };
         let mut times = step_times(steps);
         if let Some(first) = search.sliding_request(steps.first_ms) {
             let count = u32::try_from((steps.last_ms - steps.first_ms) / steps.step_ms + 1).unwrap_or(u32::MAX);
             let mut added = Ok(());
             records.slide(&first, Duration::from_millis(steps.step_ms.unsigned_abs()), count, &mut |table| {
-                added = times.next().map_or(Ok(()), |time_ms| add(table, time_ms));
+                added = times.next().map_or(Ok(()), |time_ms| self.add_table(search, &mut series, table, time_ms));
                 added.is_ok()
             })?;
             added?;
         } else {
             let mut groups = KnownGroups::default();
             for time_ms in times {
-                add(&groups.search(search.request(time_ms)?, None, std::iter::empty(), records)?, time_ms)?;
+                self.add_table(
+                    search,
+                    &mut series,
+                    &groups.search(search.request(time_ms)?, None, std::iter::empty(), records)?,
+                    time_ms,
+                )?;
             }
         }
         Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
+    }
+
+    /// Appends the rows of one evaluation to their series and accounts for the memory.
+    fn add_table(
+        &self,
+        search: &Search,
+        series: &mut BTreeMap<LabelSet, Samples>,
+        table: &Table,
+        time_ms: i64,
+    ) -> Result<(), RuleError> {
+        let points = search.points(table, time_ms)?;
+        let mut bytes = 0;
+        for point in points.iter().filter(|point| !series.contains_key(&point.labels)) {
+            bytes += point.labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>();
+        }
+        self.hold(bytes + points.len() * SAMPLE_BYTES)?;
+        for point in points {
+            series.entry(point.labels).or_default().push(time_ms, point.value);
+        }
+        Ok(())
     }
 
     fn hold(&self, bytes: usize) -> Result<(), RuleError> {
@@ -168,6 +178,11 @@ impl<'a> BacktestSource<'a> {
     fn computed(&self) -> MutexGuard<'_, Vec<Arc<Samples>>> {
         self.computed.lock()
     }
+}
+
+/// Estimates the memory that a series holds.
+fn series_bytes(series: &Series) -> usize {
+    series.labels.iter().count() * LABEL_BYTES + series.samples.times_ms.len() * SAMPLE_BYTES
 }
 
 /// The samples of one series, from lists that each have a step. Like a live rule, it marks the series as stale where it ends.

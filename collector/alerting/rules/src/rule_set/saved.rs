@@ -30,10 +30,9 @@ impl RuleSet {
         let all = self.groups.iter().flat_map(|group| &group.rules);
         let names: BTreeSet<&str> =
             all.filter(|state| state.history.has_state()).map(|state| state.rule.name()).collect();
-        let is_saved = |rule: &Rule| names.contains(rule.name());
         let mut out = Vec::new();
         for group in &self.groups {
-            for state in group.rules.iter().filter(|state| is_saved(&state.rule)) {
+            for state in group.rules.iter().filter(|state| names.contains(state.rule.name())) {
                 for text in [&group.file, &group.name, state.rule.name(), state.rule.query_text()] {
                     put_text(&mut out, text);
                 }

@@ -40,16 +40,29 @@ impl Search {
         let times_ms: Vec<i64> = (0..=span_ms / step_ms).rev().map(|back| last_ms - back * step_ms).collect();
         let mut lines = BTreeMap::new();
         let mut index = 0;
-        let mut add = |table: &Table| {
+        self.for_each_table(&times_ms, step_ms, records, |table| {
             for point in self.points(table, 0)?.into_iter().filter(|point| is_wanted(&point.labels)) {
                 if lines.len() < lines_max || lines.contains_key(&point.labels) {
-                    let empty = || vec![self.is_count().then_some(0.0); times_ms.len()];
-                    lines.entry(point.labels).or_insert_with(empty)[index] = Some(point.value);
+                    let line = lines
+                        .entry(point.labels)
+                        .or_insert_with(|| vec![self.is_count().then_some(0.0); times_ms.len()]);
+                    line[index] = Some(point.value);
                 }
             }
             index += 1;
-            Ok::<(), RuleError>(())
-        };
+            Ok(())
+        })?;
+        Ok(Curves { times_ms, lines })
+    }
+
+    /// Runs the search for each of `times_ms` in order, in a single scan if its window can slide.
+    fn for_each_table(
+        &self,
+        times_ms: &[i64],
+        step_ms: i64,
+        records: &dyn Records,
+        mut add: impl FnMut(&Table) -> Result<(), RuleError>,
+    ) -> Result<(), RuleError> {
         if let Some(first) = times_ms.first().and_then(|first_ms| self.sliding_request(*first_ms)) {
             let count = u32::try_from(times_ms.len()).unwrap_or(u32::MAX);
             let mut added = Ok(());
@@ -59,10 +72,10 @@ impl Search {
             })?;
             added?;
         } else {
-            for time_ms in times_ms.iter() {
+            for time_ms in times_ms {
                 add(&records.search(&self.request(*time_ms)?)?)?;
             }
         }
-        Ok(Curves { times_ms, lines })
+        Ok(())
     }
 }

@@ -80,8 +80,12 @@ impl LateAlerts {
         for point in points.iter() {
             missing.remove(&point.labels);
         }
-        let point = |(labels, late): (_, LateAlert)| Point { labels, time_ms, value: late.value, histogram: None };
-        points.extend(missing.into_iter().map(point));
+        points.extend(missing.into_iter().map(|(labels, late): (_, LateAlert)| Point {
+            labels,
+            time_ms,
+            value: late.value,
+            histogram: None,
+        }));
     }
 
     /// Evaluates the windows of the records that arrived after these sequences and are late for the `current` request.
@@ -90,12 +94,15 @@ impl LateAlerts {
     /// Why some of those windows were not evaluated.
     pub(crate) fn update(
         &mut self,
-        (search, current): (&Search, &SearchRequest),
+        search: &Search,
+        current: &SearchRequest,
         after: Sequences,
         schedule: Schedule,
         querier: &dyn Querier,
     ) -> Result<(), RuleError> {
-        let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(()) };
+        let records = querier.records();
+        let begun = querier.monotonic();
+        let Some(records) = records else { return Ok(()) };
         let now_ms = current.range.end.as_millis();
         // Every exporter is some seconds behind, which must not cost further scans.
         let tolerated = schedule.interval + search.window / LATE_SHARE_OF_WINDOW;
@@ -129,7 +136,7 @@ impl LateAlerts {
             let first_ms = last_ms - (count - 1) * step_ms;
             let windows = Windows { first_ms, step_ms, count: u32::try_from(count).unwrap_or(u32::MAX) };
             let firing =
-                |arrivals| streaks(search, SearchRequest { arrivals, ..current.clone() }, windows, (records, &is_over));
+                |arrivals| streaks(search, SearchRequest { arrivals, ..current.clone() }, windows, records, &is_over);
             let lasts = |streak: &Streak| streak.last_ms - streak.first_ms >= millis(schedule.hold);
             let mut with_late = firing(Arrivals::All)?;
             with_late.retain(|labels, streaks| {
@@ -199,17 +206,15 @@ fn periods(
 fn streaks(
     search: &Search,
     request: SearchRequest,
-    Windows { first_ms, step_ms, count }: Windows,
-    (records, is_over): (&dyn Records, &dyn Fn() -> bool),
+    windows: Windows,
+    records: &dyn Records,
+    is_over: &dyn Fn() -> bool,
 ) -> Result<BTreeMap<LabelSet, Vec<Streak>>, RuleError> {
-    let ending = |end_ms| {
-        let end = Timestamp::from_millis(end_ms);
-        SearchRequest { range: TimeRange { start: end.saturating_sub(search.window), end }, ..request.clone() }
-    };
+    let Windows { first_ms, step_ms, .. } = windows;
     let mut all = BTreeMap::<LabelSet, Vec<Streak>>::new();
     let mut streak_count = 0;
     let mut end_ms = first_ms;
-    let mut add = |table: &Table| {
+    for_each_window(search, &request, windows, records, |table| {
         if is_over() {
             return Err(RuleError::Limit("they took too long".to_owned()));
         }
@@ -232,18 +237,41 @@ fn streaks(
         } else {
             Ok(())
         }
-    };
+    })?;
+    Ok(all)
+}
+
+/// Runs the request for each window in order, in a single scan if it can slide.
+fn for_each_window(
+    search: &Search,
+    request: &SearchRequest,
+    windows: Windows,
+    records: &dyn Records,
+    mut add: impl FnMut(&Table) -> Result<(), RuleError>,
+) -> Result<(), RuleError> {
+    let Windows { first_ms, step_ms, count } = windows;
     if request.can_slide() {
         let mut added = Ok(());
-        records.slide(&ending(first_ms), Duration::from_millis(step_ms.unsigned_abs()), count, &mut |table| {
-            added = add(table);
-            added.is_ok()
-        })?;
+        records.slide(
+            &window_request(search, request, first_ms),
+            Duration::from_millis(step_ms.unsigned_abs()),
+            count,
+            &mut |table| {
+                added = add(table);
+                added.is_ok()
+            },
+        )?;
         added?;
     } else {
         for index in 0..i64::from(count) {
-            add(&records.search(&ending(first_ms + index * step_ms))?)?;
+            add(&records.search(&window_request(search, request, first_ms + index * step_ms))?)?;
         }
     }
-    Ok(all)
+    Ok(())
+}
+
+/// Copies the request for the window that ends at `end_ms`.
+fn window_request(search: &Search, request: &SearchRequest, end_ms: i64) -> SearchRequest {
+    let end = Timestamp::from_millis(end_ms);
+    SearchRequest { range: TimeRange { start: end.saturating_sub(search.window), end }, ..request.clone() }
 }

@@ -45,7 +45,6 @@ impl ZeroVerdict {
 
 /// Whether a row without records passes a filter. `None` if that depends on its group.
 fn verdict(filter: &Filter, columns: &[(String, Role)], tests_count: &mut bool) -> Option<bool> {
-    let is_zero = |text: &str| text.parse() == Ok(0.0);
     let (field, holds): (&Field, bool) = match filter {
         Filter::And(parts) | Filter::Or(parts) => {
             let decisive = matches!(filter, Filter::Or(_));
@@ -82,6 +81,11 @@ fn verdict(filter: &Filter, columns: &[(String, Role)], tests_count: &mut bool) 
         Role::Statistic => Some(false),
         Role::Label(_) | Role::TimeBucket | Role::Example => None,
     }
+}
+
+/// Whether the text is any spelling of the number zero.
+fn is_zero(text: &str) -> bool {
+    text.parse() == Ok(0.0)
 }
 
 impl Search {

@@ -303,8 +303,10 @@ fn late_records_are_tried_again_after_a_failure() {
 fn the_alert_of_a_sender_that_stays_behind_lasts_as_long_as_its_errors() {
     let mut collector = over_ten("for: 1m");
     let values = (101..=106).flat_map(|minute| {
-        for number in (0..12).filter(|_| minute < 106) {
-            collector.arrives((minute - 20) * MINUTE + number * 5_000);
+        if minute < 106 {
+            for number in 0..12 {
+                collector.arrives((minute - 20) * MINUTE + number * 5_000);
+            }
         }
         collector.values(minute..=minute)
     });

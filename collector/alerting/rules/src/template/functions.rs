@@ -126,7 +126,10 @@ fn sample(labels: &LabelSet, value: f64) -> Value {
 }
 
 fn sample_field(sample: &Value, name: &str) -> Result<Value, RunError> {
-    sample.field(name).filter(|_| sample.type_name() == SAMPLE_TYPE).ok_or_else(|| sample.wrong_type(SAMPLE_TYPE))
+    match sample.field(name) {
+        Some(value) if sample.type_name() == SAMPLE_TYPE => Ok(value),
+        _ => Err(sample.wrong_type(SAMPLE_TYPE)),
+    }
 }
 
 fn sample_label(sample: &Value, name: &str) -> Result<Arc<str>, RunError> {
@@ -161,9 +164,11 @@ fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Res
     let pattern = pattern.as_text()?;
     if !expander.regexes.contains_key(pattern) {
         expander.check_deadline()?;
-        let compiled = (model::regex_cost(pattern) <= REGEX_COST_MAX)
-            .then(|| RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok())
-            .flatten();
+        let compiled = if model::regex_cost(pattern) <= REGEX_COST_MAX {
+            RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok()
+        } else {
+            None
+        };
         let compiled = compiled.ok_or_else(|| {
             RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"))
         })?;

@@ -16,7 +16,7 @@ pub(super) fn decimal(number: f64) -> String {
     let mut prefix = "";
     for next in ["m", "u", "n", "p", "f", "a", "z", "y"] {
         if scaled.abs() < 1.0 {
-            scaled = scaled * 1_000.0;
+            scaled *= 1_000.0;
             prefix = next;
         }
     }
@@ -32,7 +32,7 @@ fn scaled_down(number: f64, step: f64, prefixes: [&str; 8]) -> String {
     let mut prefix = "";
     for next in prefixes {
         if scaled.is_finite() && scaled.abs() >= step {
-            scaled = scaled / step;
+            scaled /= step;
             prefix = next;
         }
     }

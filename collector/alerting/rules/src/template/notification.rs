@@ -59,35 +59,12 @@ impl Notification<'_> {
     }
 
     fn data(&self) -> Value {
-        let annotations = |alert: &Alert| {
-            LabelSet::new(alert.annotations.iter().map(|(name, text)| ((**name).into(), (**text).into())).collect())
-        };
-        let time = |time_ms| Value::Time(Timestamp::from_millis(time_ms).0);
-        let render = |alert: &Alert| {
-            let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
-            map([
-                ("Annotations", labels_value(&annotations(alert))),
-                ("EndsAt", time(ended_ms.unwrap_or(0))),
-                ("Fingerprint", Value::text(&format!("{:016x}", alert.fingerprint()))),
-                ("GeneratorURL", Value::text(&alert.url(self.external_url))),
-                ("Labels", labels_value(&alert.labels)),
-                ("StartsAt", time(alert.fired_ms.unwrap_or(alert.active_ms))),
-                ("Status", status(ended_ms.is_none())),
-                ("Value", Value::Float(alert.value)),
-            ])
-        };
-        let common = |pairs_of: &dyn Fn(&Alert) -> LabelSet| {
-            let shared = self.alerts.iter().map(pairs_of).reduce(|shared, pairs| {
-                LabelSet::new(shared.iter().filter(|(name, value)| pairs.value(name) == Some(value)).cloned().collect())
-            });
-            labels_value(&shared.unwrap_or_default())
-        };
         let name = self.alerts.first().map_or("", |alert| alert.labels.get("alertname"));
         let left_out = self.alerts.len().saturating_sub(self.shown);
         map([
-            ("Alerts", Value::List(self.alerts.iter().take(self.shown).map(render).collect())),
-            ("CommonAnnotations", common(&annotations)),
-            ("CommonLabels", common(&|alert| alert.labels.clone())),
+            ("Alerts", Value::List(self.alerts.iter().take(self.shown).map(|alert| self.alert_value(alert)).collect())),
+            ("CommonAnnotations", self.common_pairs(&annotation_set)),
+            ("CommonLabels", self.common_pairs(&|alert| alert.labels.clone())),
             ("ExternalURL", Value::text(self.external_url)),
             ("GroupLabels", labels_value(&LabelSet::new(vec![("alertname".into(), name.into())]))),
             ("Receiver", Value::text("outrigger")),
@@ -95,6 +72,39 @@ impl Notification<'_> {
             ("TruncatedAlerts", Value::Int(i64::try_from(left_out).unwrap_or(i64::MAX))),
         ])
     }
+
+    /// Returns the pairs that all alerts share.
+    fn common_pairs(&self, pairs_of: &dyn Fn(&Alert) -> LabelSet) -> Value {
+        let shared = self.alerts.iter().map(pairs_of).reduce(|shared, pairs| {
+            LabelSet::new(shared.iter().filter(|(name, value)| pairs.value(name) == Some(value)).cloned().collect())
+        });
+        labels_value(&shared.unwrap_or_default())
+    }
+
+    /// Builds one element of `.Alerts`.
+    fn alert_value(&self, alert: &Alert) -> Value {
+        let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
+        map([
+            ("Annotations", labels_value(&annotation_set(alert))),
+            ("EndsAt", time_value(ended_ms.unwrap_or(0))),
+            ("Fingerprint", Value::text(&format!("{:016x}", alert.fingerprint()))),
+            ("GeneratorURL", Value::text(&alert.url(self.external_url))),
+            ("Labels", labels_value(&alert.labels)),
+            ("StartsAt", time_value(alert.fired_ms.unwrap_or(alert.active_ms))),
+            ("Status", status(ended_ms.is_none())),
+            ("Value", Value::Float(alert.value)),
+        ])
+    }
+}
+
+/// Converts Unix milliseconds to a template time.
+fn time_value(time_ms: i64) -> Value {
+    Value::Time(Timestamp::from_millis(time_ms).0)
+}
+
+/// Copies an alert's annotations into a label set.
+fn annotation_set(alert: &Alert) -> LabelSet {
+    LabelSet::new(alert.annotations.iter().map(|(name, text)| ((**name).into(), (**text).into())).collect())
 }
 
 fn status(is_firing: bool) -> Value {
@@ -108,21 +118,26 @@ fn map<const COUNT: usize>(entries: [(&str, Value); COUNT]) -> Value {
 
 /// The methods that Alertmanager gives to lists of alerts and to labels.
 pub(super) fn method(of: &Value, name: &str) -> Option<Value> {
-    let text = |text: &Arc<str>| Value::Text(text.clone());
     let items: Arc<[Value]> = match (of, name) {
         (Value::Labels(_), _) if of.field(name) != Some(Value::text("")) => return None,
         (Value::List(alerts), "Firing" | "Resolved") => {
             let wanted = Some(status(name == "Firing"));
             alerts.iter().filter(|alert| alert.field("Status") == wanted).cloned().collect()
         }
-        (Value::Labels(labels), "Names") => labels.iter().map(|(name, _)| text(name)).collect(),
-        (Value::Labels(labels), "Values") => labels.iter().map(|(_, value)| text(value)).collect(),
-        (Value::Labels(labels), "SortedPairs") => {
-            labels.iter().map(|(name, value)| map([("Name", text(name)), ("Value", text(value))])).collect()
-        }
+        (Value::Labels(labels), "Names") => labels.iter().map(|(name, _)| shared_text(name)).collect(),
+        (Value::Labels(labels), "Values") => labels.iter().map(|(_, value)| shared_text(value)).collect(),
+        (Value::Labels(labels), "SortedPairs") => labels
+            .iter()
+            .map(|(name, value)| map([("Name", shared_text(name)), ("Value", shared_text(value))]))
+            .collect(),
         _ => return None,
     };
     Some(Value::List(items))
+}
+
+/// Wraps a shared string without copying it.
+fn shared_text(text: &Arc<str>) -> Value {
+    Value::Text(text.clone())
 }
 
 /// A text on one line, in which no chat finds a mention, a tag, a disguised link or code.

@@ -95,9 +95,10 @@ impl SeriesSink for TestSeries {
 
 impl SeriesSource for TestSeries {
     fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let fits =
-            |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
-        let found = self.positions.iter().filter(|(labels, _)| fits(labels));
+        let found = self
+            .positions
+            .iter()
+            .filter(|(labels, _)| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name))));
         Ok(found.map(|(labels, index)| FoundSeries { labels: labels.clone(), position: *index }).collect())
     }
 

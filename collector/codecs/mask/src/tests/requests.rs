@@ -190,7 +190,7 @@ fn series(all: &[(&str, &[u32])]) -> Vec<u8> {
             out.end_short(label);
         }
         // The time is field 2 of a sample and field 15 of a histogram.
-        for field in fields.iter() {
+        for field in *fields {
             out.bytes(*field, &[if *field == 4 { 120 } else { 16 }, 1]);
         }
         out.end_short(series);
@@ -295,7 +295,7 @@ fn a_metric_may_name_a_kubernetes_secret() {
         let mut labels = Vec::new();
         let mut request = Vec::new();
         codecs::remote_write::write::push_labels([(name, value)], &mut labels);
-        codecs::remote_write::write::push_sample(&labels, (1, 1.0), None, &mut request);
+        codecs::remote_write::write::push_sample(&labels, 1, 1.0, None, &mut request);
         masked(RequestForm::RemoteWrite, &request, &[]).counts == [0]
     };
     assert!(!is_kept("secret", "hunter2"));

@@ -80,15 +80,19 @@ impl KeyTable {
 /// The cache slot of a key. Mixes its length, its first and its last eight bytes, which tells real keys apart.
 #[inline]
 pub(super) fn key_location(key: &[u8]) -> usize {
-    let word = |bytes: Option<&[u8; 8]>| bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes));
     let (first, last) = if key.len() >= 8 {
-        (word(key.first_chunk()), word(key.last_chunk()))
+        (read_word(key.first_chunk()), read_word(key.last_chunk()))
     } else {
         (key.iter().fold(0u64, |word, byte| word << 8 | u64::from(*byte)), 0)
     };
     let mixed = (first ^ last.rotate_left(23) ^ key.len() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let [high, low, ..] = mixed.to_be_bytes();
     usize::from(u16::from_be_bytes([high, low])) % KEYS_REMEMBERED
+}
+
+/// Reads a little-endian word, or zero if there is none.
+fn read_word(bytes: Option<&[u8; 8]>) -> u64 {
+    bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes))
 }
 
 /// Compares two keys. Those of usual lengths are compared inline, by two pieces that may overlap.

@@ -62,7 +62,7 @@ impl Transcoder<'_, '_> {
             b"bucketCounts" => this.message(histogram_point::BUCKET_COUNTS, |this| {
                 this.array(|this| {
                     let count = this.read(JsonReader::u64)?;
-                    for count in count {
+                    if let Some(count) = count {
                         this.out.packed_fixed64(count);
                     }
                     Ok(())
@@ -71,7 +71,7 @@ impl Transcoder<'_, '_> {
             b"explicitBounds" => this.message(histogram_point::EXPLICIT_BOUNDS, |this| {
                 this.array(|this| {
                     let bound = this.read(JsonReader::double)?;
-                    for bound in bound {
+                    if let Some(bound) = bound {
                         this.out.packed_fixed64(bound.to_bits());
                     }
                     Ok(())
@@ -108,7 +108,7 @@ impl Transcoder<'_, '_> {
             b"bucketCounts" => this.message(exponential_buckets::BUCKET_COUNTS, |this| {
                 this.array(|this| {
                     let count = this.read(JsonReader::u64)?;
-                    for count in count {
+                    if let Some(count) = count {
                         this.out.packed_varint(count);
                     }
                     Ok(())

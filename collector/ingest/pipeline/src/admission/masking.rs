@@ -155,7 +155,7 @@ impl TenantRules<'_> {
         self.ingest.grow(reservation, held + masked_validation.decoding_bytes)?;
 
         let mut rejected = BTreeMap::new();
-        for rejection in validation.rejected.iter() {
+        for rejection in &validation.rejected {
             *rejected.entry(rejection.reason).or_default() += 1;
         }
         let left_out = OmittedRecords { rejected, dropped: dropped.iter().sum() };

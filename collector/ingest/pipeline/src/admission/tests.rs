@@ -189,7 +189,7 @@ fn positions_follow_the_order_of_admission_and_ordinals_count_what_is_rejected()
     ];
     shop.sync();
     shop.feed();
-    for reply in replies.iter() {
+    for reply in &replies {
         drop(reply.receipt());
     }
     let want = [(1 << 20, "a"), (1 << 20 | 2, "b"), (2 << 20, "c"), (3 << 20 | 1, "d")];
@@ -447,7 +447,7 @@ fn the_tenants_do_not_pay_for_each_other_and_our_own_telemetry_pays_nothing() {
     shop.feed();
     assert_eq!(loud.iter().filter(|reply| reply.take().is_ok()).count(), 1);
     quiet.receipt();
-    for reply in self_sends.iter() {
+    for reply in &self_sends {
         drop(reply.receipt());
     }
     assert_eq!(shop.account().refused["quota"].requests, 4);

@@ -111,8 +111,8 @@ proptest! {
         fuzz_entry(&bytes);
         for version in [VERSION, MASKED_VERSION] {
             for first in bytes.iter_mut().take(1) {
-*first = version;
-}
+                *first = version;
+            }
             fuzz_entry(&bytes);
         }
     }

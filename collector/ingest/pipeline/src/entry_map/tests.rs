@@ -8,9 +8,9 @@ proptest! {
         forgotten in 0u64..700,
     ) {
         let mut map = EntryMap::default();
-        for position in positions.iter() {
-map.add(*position, 10);
-}
+        for position in &positions {
+            map.add(*position, 10);
+        }
         map.forget_before(forgotten);
         prop_assert_eq!(map.entries(), positions.len() as u64);
         for wanted in forgotten..770 {

@@ -25,7 +25,7 @@ impl Store {
     fn wait(&mut self, now: Duration) -> Option<Duration> {
         if self.written_at.is_some_and(|written| written <= now) {
             self.written_at = None;
-            self.sealed = self.sealed + 1;
+            self.sealed += 1;
         }
         if self.head_mib >= HEAD_MIB && self.written_at.is_none() {
             self.written_at = Some(now + self.write);
@@ -94,8 +94,7 @@ fn the_wait_for_the_disk_is_shared_out_among_all_senders() {
 #[test]
 fn a_tenant_that_sends_little_does_not_wait_behind_one_that_floods() {
     let pacer = Pacer::default();
-    let exempts =
-        |tenant, bytes, second| pacer.exempts((TenantId(tenant), bytes), 512_000, Duration::from_secs(second));
+    let exempts = |tenant, bytes, second| pacer.exempts(TenantId(tenant), bytes, 512_000, Duration::from_secs(second));
     assert!(!exempts(16, 1_001, 0), "a large request");
     assert_eq!((0..1_000).filter(|_| exempts(16, 100, 0)).count(), 40, "a flood of small ones");
     assert!(exempts(17, 1_000, 0), "another tenant");

@@ -47,10 +47,9 @@ impl RetriesFile {
 }
 
 fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
-    let count = |length: usize| u32::try_from(length).expect("requests are limited").to_le_bytes();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + requests.len() * REQUEST_BYTES + repeats.len() * 8);
-    bytes.extend_from_slice(&count(requests.len()));
-    bytes.extend_from_slice(&count(repeats.len()));
+    bytes.extend_from_slice(&encode_count(requests.len()));
+    bytes.extend_from_slice(&encode_count(repeats.len()));
     for (key, known) in requests {
         let Receipt { received, rejected, message, written } = &known.receipt;
         bytes.extend_from_slice(&known.masked_key.as_deref().unwrap_or(key).hash().to_le_bytes());
@@ -63,10 +62,15 @@ fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
         bytes.extend_from_slice(&u16::try_from(message.len()).expect("messages are limited").to_le_bytes());
         bytes.extend_from_slice(message.as_bytes());
     }
-    for position in repeats.iter() {
+    for position in repeats {
         bytes.extend_from_slice(&position.to_le_bytes());
     }
     bytes
+}
+
+/// Encodes the length of a list in little-endian order.
+fn encode_count(length: usize) -> [u8; 4] {
+    u32::try_from(length).expect("requests are limited").to_le_bytes()
 }
 
 type Content = (Vec<(RequestKey, KnownRequest)>, Vec<u64>);

@@ -380,11 +380,11 @@ fn a_reader_gets_the_requests_of_its_signal_and_counts_exactly_those_that_it_mis
         loop {
             let read = reader.read(3, usize::MAX).unwrap();
             assert!(read.requests.iter().all(|request| request.body.starts_with(b"{\"resourceSpans\"")));
-            for request in read.requests.iter() {
+            for request in &read.requests {
                 reader.advance(request);
             }
-            returned = returned + read.requests.len() as u64;
-            skipped = skipped + read.skipped;
+            returned += read.requests.len() as u64;
+            skipped += read.skipped;
             if read.requests.is_empty() {
                 assert_eq!((reader.lag(), reader.position()), (0, pipeline.log.kept().end));
                 reader.release().unwrap();
@@ -447,7 +447,7 @@ fn after_a_power_cut_at_any_call_every_acknowledged_request_of_every_signal_is_t
         let found = pipeline.counts();
         assert!(found.iter().zip(acknowledged).all(|(found, yes)| *found >= yes), "call {call}: {found:?}");
         // Senders repeat what they are unsure of, which adds only what was missing.
-        for (signal, number) in sent.iter() {
+        for (signal, number) in &sent {
             pipeline.deliver(*signal, *number).unwrap();
         }
         let wanted = Telemetry::ALL.map(|signal| sent.iter().filter(|(of, _)| *of == signal).count() as u64);

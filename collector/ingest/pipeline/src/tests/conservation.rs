@@ -72,8 +72,8 @@ proptest! {
         let mut shop = Shop::open(setup);
         let mut replies = Vec::new();
         let mut sent = 0u64;
-let mut acknowledged = 0u64;
-let mut stored_before = 0u64;
+        let mut acknowledged = 0u64;
+        let mut stored_before = 0u64;
         for event in events {
             match event {
                 Event::Request { good, bad, coding } => {
@@ -108,7 +108,7 @@ let mut stored_before = 0u64;
                     let stored = shop.account().stored;
                     prop_assert!(stored >= acknowledged, "{} acknowledged, {} found", acknowledged, stored);
                     acknowledged = stored;
-stored_before = stored;
+                    stored_before = stored;
                 }
             }
             shop.account();
@@ -120,7 +120,7 @@ stored_before = stored;
         let account = shop.account();
         prop_assert_eq!(account.in_flight, 0);
         let mut taken = 0u64;
-let mut good_records = 0u64;
+        let mut good_records = 0u64;
         for (reply, good) in replies {
             if let Ok(receipt) = reply.take() {
                 taken += 1;

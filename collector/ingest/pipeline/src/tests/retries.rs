@@ -56,7 +56,7 @@ fn a_retry_during_the_sync_waits_for_the_first_response() {
     let replies = [(); 3].map(|()| again(&shop, &body));
     assert!(replies.iter().all(Reply::is_open));
     finish(&mut shop);
-    for reply in replies.iter() {
+    for reply in &replies {
         assert_eq!(reply.receipt().received, 1);
     }
     assert_eq!(shop.bodies(), ["once"]);
@@ -83,7 +83,7 @@ fn a_record_without_a_time_is_never_taken_for_a_retry() {
     let body = encoded(vec![record("timed"), LogRecord { time_unix_nano: 0, ..record("untimed") }]);
     let replies = [(); 2].map(|()| again(&shop, &body));
     finish(&mut shop);
-    for reply in replies.iter() {
+    for reply in &replies {
         drop(reply.receipt());
     }
     let hello = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"hello"}}]}]}]}"#;
@@ -101,7 +101,7 @@ fn a_record_without_a_time_is_never_taken_for_a_retry() {
     let body = encoded(vec![observed]);
     let replies = [(); 2].map(|()| again(&shop, &body));
     finish(&mut shop);
-    for reply in replies.iter() {
+    for reply in &replies {
         drop(reply.receipt());
     }
     assert_eq!(shop.bodies(), ["seen"]);
@@ -112,7 +112,7 @@ fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_
     let mut shop = Shop::open(Setup::default());
     let bodies = ["a", "b"].map(|text| encoded(vec![record(text), bad_record()]));
     // The responses are lost with the process.
-    for body in bodies.iter() {
+    for body in &bodies {
         drop(again(&shop, body));
     }
     finish(&mut shop);

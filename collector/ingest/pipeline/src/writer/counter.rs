@@ -25,9 +25,10 @@ impl RecordCounter {
     pub(super) fn reach(&self, position: u64) {
         let Some(stored) = self.history.stored_at_start() else { return };
         // Recording the totals also takes late counts out of them. The earlier run has done so here, and it must not happen again.
-        let is_due =
-            |(at, _): &(u64, _)| (self.history.sealed()..=position).contains(at) && self.fleet.last_totals().is_none();
-        if let Some((_, time)) = stored.totals.filter(is_due) {
+        if let Some((at, time)) = stored.totals
+            && (self.history.sealed()..=position).contains(&at)
+            && self.fleet.last_totals().is_none()
+        {
             self.history.set_muted(true);
             self.fleet.record_own(time, |tenant, write| self.history.write(tenant, |sink| write(sink)));
         }

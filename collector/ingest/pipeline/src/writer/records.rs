@@ -125,11 +125,10 @@ impl RecordReader {
         };
         grow(header.head_bytes)?;
         let plain = decompress_request(&header, request, &mut grow)?;
-        let hash = plain
-            .as_deref()
-            .ok()
-            .filter(|_| !header.has_untimed)
-            .map(|plain| RequestKey::from_entry(&header, signal, plain).hash());
+        let hash = match plain.as_deref() {
+            Ok(plain) if !header.has_untimed => Some(RequestKey::from_entry(&header, signal, plain).hash()),
+            _ => None,
+        };
         let message: Result<_, DecodeError> = match plain {
             Ok(plain) => unpack_message(&header, signal, plain, &mut grow)?,
             Err(error) => Err(error),
@@ -139,7 +138,7 @@ impl RecordReader {
             Ok(Cow::Owned(message)) => message.into(),
             Err(_) => return Ok(None),
         };
-        let mut pending = pending_request(&header, (signal, position), message);
+        let mut pending = pending_request(&header, signal, position, message);
         pending.reservation = Some(memory);
         let batch = decode_new_records(&self.ingest, self.signal, &mut pending, self.copies.as_ref());
         Ok(batch.ok().map(|batch| ReadRequest { records: new_records(pending, batch), hash }))

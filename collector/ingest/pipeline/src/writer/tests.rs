@@ -50,7 +50,7 @@ fn a_restart_finds_the_same_records_with_the_same_sequences() {
     }
     shop.sync();
     shop.feed();
-    for reply in replies.iter() {
+    for reply in &replies {
         drop(reply.receipt());
     }
     let stored = shop.stored();
@@ -334,7 +334,7 @@ fn the_writer_ends_when_everything_taken_is_stored() {
     shop.wal.close();
     shop.ingest.log().close_queue();
     shop.log_writer.run();
-    for reply in replies.iter() {
+    for reply in &replies {
         drop(reply.receipt());
     }
     assert_eq!(shop.account().stored, 20);

@@ -88,7 +88,8 @@ pub(super) fn unpack_message<'a, E>(
 /// The request of an entry with its stored verdict, without memory.
 pub(super) fn pending_request(
     header: &IngestEntry,
-    (signal, position): (Telemetry, u64),
+    signal: Telemetry,
+    position: u64,
     message: Bytes,
 ) -> PendingRequest {
     PendingRequest {

@@ -246,7 +246,7 @@ impl Batcher<'_> {
 
     async fn admit(&mut self) {
         if let Some(batch) = self.batch.take() {
-            self.context.admit(batch.close(), (&self.caller, self.tenant)).await;
+            self.context.admit(batch.close(), &self.caller, self.tenant).await;
         }
     }
 }

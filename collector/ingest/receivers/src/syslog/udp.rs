@@ -18,7 +18,7 @@ pub(super) async fn serve(socket: UdpSocket, context: &Context) {
     let (tx, mut rx) = mpsc::channel(UDP_BATCHES_MAX);
     let admit = async {
         while let Some(batch) = rx.recv().await {
-            context.admit(batch, (&caller, tenant)).await;
+            context.admit(batch, &caller, tenant).await;
         }
     };
     tokio::join!(Reader { context, tenant, batch: None, tx }.read(socket), admit);

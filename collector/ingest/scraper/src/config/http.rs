@@ -76,15 +76,16 @@ impl fmt::Debug for Credential {
 
 impl HttpSettings {
     pub(super) fn parse(job: &Node, folder: &Path) -> Result<HttpSettings, LocatedError> {
-        let or_empty =
-            |node: &Node, key| Ok(Credential::parse(node, key, folder)?.unwrap_or(Credential::Text(String::new())));
         let basic = job.get("basic_auth").map(|node| {
             node.allow_keys(&["username", "username_file", "password", "password_file"])?;
-            Ok((or_empty(node, "username")?, or_empty(node, "password")?))
+            Ok((credential_or_empty(folder, node, "username")?, credential_or_empty(folder, node, "password")?))
         });
         let authorization = job.get("authorization").map(|node| {
             node.allow_keys(&["type", "credentials", "credentials_file"])?;
-            Ok((node.get("type").map_or(Ok("Bearer"), Node::text)?.to_owned(), or_empty(node, "credentials")?))
+            Ok((
+                node.get("type").map_or(Ok("Bearer"), Node::text)?.to_owned(),
+                credential_or_empty(folder, node, "credentials")?,
+            ))
         });
         let bearer = Credential::parse(job, "bearer_token", folder)?.map(|token| ("Bearer".to_owned(), token));
         if [basic.is_some(), authorization.is_some(), bearer.is_some()].iter().filter(|is_set| **is_set).count() > 1 {
@@ -100,6 +101,11 @@ impl HttpSettings {
             uses_proxy: flag(job, "proxy_from_environment", false)?,
         })
     }
+}
+
+/// Reads a credential that may be left out.
+fn credential_or_empty(folder: &Path, node: &Node, key: &str) -> Result<Credential, LocatedError> {
+    Ok(Credential::parse(node, key, folder)?.unwrap_or(Credential::Text(String::new())))
 }
 
 fn headers(job: &Node, folder: &Path) -> Result<Vec<(HeaderName, Credential)>, LocatedError> {

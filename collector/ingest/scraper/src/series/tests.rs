@@ -30,7 +30,7 @@ impl Exporter {
     fn scrape(&mut self, page: &str) -> Vec<String> {
         let mut out = ScrapeResult::default();
         let target = Labels::from([("job".to_owned(), "J".to_owned())]);
-        let read = self.cache.read((page.as_bytes(), Syntax::Text), self.now_ms, (&self.job, &target), &mut out);
+        let read = self.cache.read(page.as_bytes(), Syntax::Text, self.now_ms, &self.job, &target, &mut out);
         self.cache.end_round(self.now_ms, &out.samples);
         for series in 0..self.cache.len() {
             let marker = |time_ms| Sample { series, time_ms, value: STALE, exemplar: None, has_own_time: false };

@@ -160,25 +160,38 @@ fn finish(
     }
     for (labels, (mut cells, mut samples)) in joined {
         let mut values = Vec::new();
-        let mut add = |window, statistic: WindowStats| -> Result<(), Stop> {
-            guard.spend(WORK_PER_LINE)?;
-            held.take(2 * size_of::<(u32, f64)>() as u64)?;
-            values.push((window, statistic.value(request.function, request.windows.length)));
-            Ok(())
-        };
         if let RangeFunction::OfEach(statistic) = request.function {
             slide_samples(&mut samples, request.windows, |window, samples| {
                 guard.spend(WORK_PER_LINE * samples.len())?;
-                add(
+                push_value(
+                    &mut values,
+                    request,
+                    held,
+                    guard,
                     window,
                     WindowStats::from_value(compute_statistic(statistic, samples, request.windows.bounds(window))),
                 )
             })?;
         } else {
-            slide(&mut cells, add)?;
+            slide(&mut cells, |window, statistic| push_value(&mut values, request, held, guard, window, statistic))?;
         }
         result.series.push((labels, values));
     }
+    Ok(())
+}
+
+/// Appends a window's value and accounts for its work and memory.
+fn push_value(
+    values: &mut Vec<(u32, f64)>,
+    request: &CountRequest<'_>,
+    held: &mut HeldMemory<'_>,
+    guard: &QueryGuard,
+    window: u32,
+    statistic: WindowStats,
+) -> Result<(), Stop> {
+    guard.spend(WORK_PER_LINE)?;
+    held.take(2 * size_of::<(u32, f64)>() as u64)?;
+    values.push((window, statistic.value(request.function, request.windows.length)));
     Ok(())
 }
 
@@ -281,7 +294,7 @@ impl<'a> Counter<'a> {
             }
         }
         let needs_lines = matches!(request.function, RangeFunction::Bytes | RangeFunction::BytesRate);
-        let columns = label_columns(request.plan, Some(request.grouping).filter(|_| !needs_lines))?;
+        let columns = label_columns(request.plan, (!needs_lines).then_some(request.grouping))?;
         Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, table: Table::default() })
     }
 
@@ -303,7 +316,7 @@ impl<'a> Counter<'a> {
         let of_streams = (*self.request.grouping == Grouping::Streams).then_some(Field::ScopeName);
         let fields =
             Vec::from_iter(self.fields.iter().cloned().chain([Field::Service, Field::Level]).chain(of_streams));
-        rollups::take(scan, &fields, (&slots, |times| windows.only_cell(times).is_some()), guard)
+        rollups::take(scan, &fields, &slots, |times| windows.only_cell(times).is_some(), guard)
     }
 
     /// Adds the matches of a rollup, and returns how many records it covers.

@@ -144,11 +144,13 @@ impl LabelColumns {
             .iter()
             .map(|&row| {
                 let key = keys[row - selected.first_row];
-                match key.mark().and_then(|mark| selected.values[mark.column].as_ref()).filter(|_| is_number) {
-                    Some(AttributeColumn::Int(_)) => return Some(key.bits.cast_signed() as f64),
-                    Some(AttributeColumn::Double(_)) => return Some(f64::from_bits(key.bits)),
-                    Some(AttributeColumn::Str(texts)) => return self.steps.sample(texts.value(row)),
-                    Some(AttributeColumn::Bool(_)) | None => {}
+                if is_number {
+                    match key.mark().and_then(|mark| selected.values[mark.column].as_ref()) {
+                        Some(AttributeColumn::Int(_)) => return Some(key.bits.cast_signed() as f64),
+                        Some(AttributeColumn::Double(_)) => return Some(f64::from_bits(key.bits)),
+                        Some(AttributeColumn::Str(texts)) => return self.steps.sample(texts.value(row)),
+                        Some(AttributeColumn::Bool(_)) | None => {}
+                    }
                 }
                 selected.put_texts(row, &self.keys, &[label], &self.streams, &mut self.texts);
                 self.steps.sample(as_text(&self.texts[label]))
@@ -218,11 +220,13 @@ impl LabelColumns {
             for &row in &selected.passed {
                 let row_key = (streams[row], severities[row]);
                 if last.0 != Some(row_key) {
-                    let labels = || {
-                        self.steps
-                            .for_stream(&columns.batch().streams()[row_key.0 as usize], Severity(row_key.1).level())
-                    };
-                    last = (Some(row_key), self.streams.number(row_key, labels));
+                    last = (
+                        Some(row_key),
+                        self.streams.number(row_key, || {
+                            self.steps
+                                .for_stream(&columns.batch().streams()[row_key.0 as usize], Severity(row_key.1).level())
+                        }),
+                    );
                 }
                 if let StreamLabel::Fixed(text) = &self.streams.labels[last.1][label] {
                     keys[row - first] =
@@ -259,7 +263,7 @@ struct KeyColumn<'k> {
 impl KeyColumn<'_> {
     #[inline]
     fn fill(&mut self, key: impl Fn(usize) -> Key) {
-        for row in self.rows.iter() {
+        for row in self.rows {
             self.keys[row - self.first] = key(*row);
         }
     }
@@ -279,8 +283,10 @@ impl KeyColumn<'_> {
             }
             AttributeColumn::Str(texts) => {
                 let ends = texts.texts().value_offsets();
-                let of_code = |code: usize| if ends[code] == ends[code + 1] { EMPTY } else { key(code as u64) };
-                self.fill(|row| of_code(texts.code(row)));
+                self.fill(|row| {
+                    let code = texts.code(row);
+                    if ends[code] == ends[code + 1] { EMPTY } else { key(code as u64) }
+                });
             }
             AttributeColumn::Bool(flags) => self.fill(|row| key(flags.value(row).into())),
             AttributeColumn::Int(numbers) => self.fill(|row| key(numbers.values()[row].cast_unsigned())),
@@ -319,13 +325,14 @@ impl<'a> SelectedMatches<'a> {
         let all = matches.slice.rows();
         let mask_of =
             |rows: &Option<BooleanBuffer>| rows.as_ref().map(|rows| matches.slice.mask(rows).and(matches.mask));
-        let list = |mask: RowBitmap| match mask.count() == all.len() {
-            true => all.clone().collect(),
-            false => mask.rows().map(|row| all.start + row).collect(),
-        };
         let undecided = mask_of(&sources.undecided).unwrap_or(RowBitmap::EMPTY);
-        let passed = list(mask_of(&sources.possible).unwrap_or(matches.mask).and_not(undecided));
-        SelectedMatches { passed, undecided: list(undecided), first_row: all.start, values: vec![None; column_count] }
+        let passed = list_rows(&all, mask_of(&sources.possible).unwrap_or(matches.mask).and_not(undecided));
+        SelectedMatches {
+            passed,
+            undecided: list_rows(&all, undecided),
+            first_row: all.start,
+            values: vec![None; column_count],
+        }
     }
 
     /// Sets the texts of some labels to those of a record.
@@ -348,6 +355,11 @@ impl<'a> SelectedMatches<'a> {
             }
         }
     }
+}
+
+/// Lists the row numbers that a mask selects from `all`.
+fn list_rows(all: &std::ops::Range<usize>, mask: RowBitmap) -> Vec<usize> {
+    if mask.count() == all.len() { all.clone().collect() } else { mask.rows().map(|row| all.start + row).collect() }
 }
 
 fn as_text(bytes: &[u8]) -> &str {
@@ -390,13 +402,11 @@ impl<T: Copy + Default> Recent<T> {
     ) -> Result<Vec<T>, Stop> {
         self.results.resize(RECENT_SLOTS, (u64::MAX, T::default()));
         self.keys.resize(RECENT_SLOTS * columns.len(), EMPTY);
-        let mix = |hash: u64, key: Key| {
-            (hash.rotate_left(26) ^ key.bits ^ u64::from(key.source) << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15)
-        };
         let mut results = vec![T::default(); selected.passed.len()];
         for (result, row) in results.iter_mut().zip(&selected.passed) {
             let row_labels = || columns.iter().map(|keys| keys[row - selected.first_row]);
-            let slot = usize::try_from(row_labels().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
+            let slot =
+                usize::try_from(row_labels().fold(0, mix_key) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
             let known = &mut self.keys[slot * columns.len()..][..columns.len()];
             if self.results[slot].0 != generation || row_labels().zip(&*known).any(|(key, known)| key != *known) {
                 self.results[slot] = (generation, evaluate(*row)?);
@@ -408,4 +418,9 @@ impl<T: Copy + Default> Recent<T> {
         }
         Ok(results)
     }
+}
+
+/// Folds a key into a multiplicative hash.
+fn mix_key(hash: u64, key: Key) -> u64 {
+    (hash.rotate_left(26) ^ key.bits ^ u64::from(key.source) << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }

@@ -64,7 +64,7 @@ impl SourceFinder {
             let label = labels.iter().copied().find(|label| *steps.labels[*label] == *name)?;
             Some(RequiredValue { label, value: value.into(), word_keys: filter::variable_keys(value) })
         });
-        SourceFinder { required: required.filter(|_| steps.reads_only_fields()), ..SourceFinder::default() }
+        SourceFinder { required: if steps.reads_only_fields() { required } else { None }, ..SourceFinder::default() }
     }
 
     /// `None` when all records of the batch need entries.
@@ -124,9 +124,10 @@ impl SourceFinder {
         }
         let marks = compute_marks(steps, lines, format, guard)?;
         self.known_bytes += format.len() + MARKS_BYTES;
-        match self.known_bytes <= KNOWN_BYTES_MAX {
-            true => drop(self.known.insert(format.into(), marks.clone())),
-            false => (self.known, self.known_bytes) = Default::default(),
+        if self.known_bytes <= KNOWN_BYTES_MAX {
+            drop(self.known.insert(format.into(), marks.clone()));
+        } else {
+            (self.known, self.known_bytes) = Default::default();
         }
         Ok(marks)
     }

@@ -273,7 +273,7 @@ proptest! {
         }).collect();
         let snapshot = build_snapshot(&records);
         let step = Duration::from_nanos(step);
-let length = Duration::from_nanos(length);
+        let length = Duration::from_nanos(length);
         let windows = Windows { first_end: Timestamp(first_end), step, count, length };
         let got = |query, function| counted(&snapshot, query, &[], function, windows);
         prop_assert_eq!(got("{}", RangeFunction::Count), expected(&records, &[], windows, |sum, _| sum + 1.0));

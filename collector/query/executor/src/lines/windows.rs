@@ -64,17 +64,22 @@ impl Windows {
 
     /// `None` for a time that is in no window.
     pub(super) fn cell(&self, time: i64) -> Option<Cell> {
-        let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
-        let step = nanos(self.step).max(1);
-        let length = nanos(self.length);
+        let step = saturating_nanos(self.step).max(1);
+        let length = saturating_nanos(self.length);
         let distance = time.abs_diff(self.first_end.0);
-        let (first, reach) = match time > self.first_end.0 {
-            true => (distance.div_ceil(step), distance.saturating_add(length)),
-            false => (0, length.saturating_sub(distance)),
+        let (first, reach) = if time > self.first_end.0 {
+            (distance.div_ceil(step), distance.saturating_add(length))
+        } else {
+            (0, length.saturating_sub(distance))
         };
         let last = u32::try_from(reach.checked_sub(1)? / step).unwrap_or(u32::MAX).min(self.count.checked_sub(1)?);
         Some((u32::try_from(first).ok().filter(|first| *first <= last)?, last))
     }
+}
+
+/// Converts to nanoseconds, up to `u64::MAX`.
+fn saturating_nanos(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
 
 /// What is known of some values.
@@ -142,7 +147,7 @@ pub(super) fn slide<E>(
         window = window.max(*first);
         while let Some((_, statistic)) = cells.get(back).filter(|((first, _), _)| *first <= window) {
             newer = newer.and(*statistic);
-            back = back + 1;
+            back += 1;
         }
         if front >= middle {
             for index in (front + 1..back).rev() {
@@ -198,7 +203,7 @@ pub(super) fn compute_statistic(statistic: Statistic, samples: &[Sample], window
             let mut values: Vec<f64> = values.collect();
             let rank = share * (count - 1.0);
             let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
-            let upper = above.iter().copied().min_by(f64::total_cmp).filter(|_| rank.fract() > 0.0);
+            let upper = if rank.fract() > 0.0 { above.iter().copied().min_by(f64::total_cmp) } else { None };
             upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
         }
     }

@@ -88,8 +88,8 @@ pub(super) fn count(
         let groups = counts.iter().flat_map(|(counts, _)| counts.groups());
         let counted = &HashMap::from_iter(groups.filter_map(|(_, _, group)| Some((group.newest?, &group.slots[..]))));
         let unread = counts.as_ref().map_or(0, |(counts, _)| counts.records() - counted.len() as u64);
-        progress.scanned = progress.scanned + unread;
-        progress.matched = progress.matched + unread;
+        progress.scanned += unread;
+        progress.matched += unread;
         let (tallies, mut read) = scan.in_any_order(guard, || {
             Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new(), counted })
         })?;
@@ -108,13 +108,15 @@ pub(super) fn count(
 
 /// True when the filter uses only fields that the rows of a summary have.
 fn is_answered_by_rows(filter: &Filter) -> bool {
-    let is_in_rows = |field: &Field| {
-        matches!(
-            field,
-            Field::Service | Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText)
-        )
-    };
     all_fields_of_filter(filter).is_some_and(|fields| fields.iter().all(is_in_rows))
+}
+
+/// Whether the rows of a summary hold this field.
+fn is_in_rows(field: &Field) -> bool {
+    matches!(
+        field,
+        Field::Service | Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText)
+    )
 }
 
 /// Adds the matches of a piece, and returns how many there are; `None`, with nothing counted, when it must be read.
@@ -131,8 +133,13 @@ fn add_piece(
     };
     let Some(summary) = PatternSummary::decode(&piece.summary, &table.bytes) else { return Ok(None) };
     let cell_of = tally.grouping.cell_of;
-    let one_cell = |times: TimeRange| cell_of(times.start.0).filter(|cell| cell_of(times.end.0 - 1) == Some(*cell));
-    let Some(cells) = summary.slots().map(one_cell).collect::<Option<Vec<usize>>>() else { return Ok(None) };
+    let Some(cells) = summary
+        .slots()
+        .map(|times: TimeRange| cell_of(times.start.0).filter(|cell| cell_of(times.end.0 - 1) == Some(*cell)))
+        .collect::<Option<Vec<usize>>>()
+    else {
+        return Ok(None);
+    };
     let is_match = matching_rows(summary.rows(), compiled, guard)?;
     let Some(found) = summary.patterns((0..is_match.len()).filter(|row| is_match[*row])) else { return Ok(None) };
     guard.spend(table.bytes.len())?;

@@ -71,8 +71,13 @@ pub(crate) fn group_shapes(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedSha
     let memory =
         guard.reserve((shapes[..count].iter().map(|shape| shape.len()).sum::<usize>() * JOINING_BYTES_PER_BYTE) as u64);
     let count = if memory.is_ok() { count } else { 0 };
-    let alone = |index: usize| JoinedShapes { pattern: shapes[index].to_owned(), shapes: vec![index] };
-    join_shapes(&shapes[..count]).into_iter().chain((count..shapes.len()).map(alone)).collect()
+    join_shapes(&shapes[..count])
+        .into_iter()
+        .chain(
+            (count..shapes.len())
+                .map(|index: usize| JoinedShapes { pattern: shapes[index].to_owned(), shapes: vec![index] }),
+        )
+        .collect()
 }
 
 impl CountedPattern {

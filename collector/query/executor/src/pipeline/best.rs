@@ -22,7 +22,10 @@ impl<F: Fn(&[Cell], &[Cell]) -> Ordering> Best<F> {
 
     /// A row that sorts after this one is ruled out.
     pub(super) fn last(&self) -> Option<&[Cell]> {
-        self.rows.get(self.count.checked_sub(1)?).filter(|_| self.is_cut).map(Vec::as_slice)
+        if !self.is_cut {
+            return None;
+        }
+        self.rows.get(self.count.checked_sub(1)?).map(Vec::as_slice)
     }
 
     /// Empties `row`, and keeps its cells unless it is ruled out. Returns whether they were kept.

@@ -114,7 +114,10 @@ impl<'a> CellRef<'a> {
             }
             _ => return self,
         };
-        id.ok().filter(|_| !text.bytes().any(|byte| byte.is_ascii_uppercase())).unwrap_or(self)
+        match id {
+            Ok(id) if !text.bytes().any(|byte| byte.is_ascii_uppercase()) => id,
+            _ => self,
+        }
     }
 
     pub(super) fn to_cell(self) -> Cell {

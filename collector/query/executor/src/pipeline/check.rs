@@ -19,18 +19,17 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
         if let Some(columns) = &columns {
             check_names(pipe, columns)?;
         }
-        let names = |fields: &[Arc<Field>]| Some(fields.iter().map(|field| field.column_name()).collect());
         match pipe {
             Pipe::Stats { columns: stats, groups } => {
-                columns = names(Stats::new(stats, groups, None)?.columns());
+                columns = Some(column_names(Stats::new(stats, groups, None)?.columns()));
             }
-            Pipe::Top { field, .. } => columns = names(top::Top::new(field, 0)?.columns()),
-            Pipe::Patterns { .. } => columns = names(&patterns::columns()),
+            Pipe::Top { field, .. } => columns = Some(column_names(top::Top::new(field, 0)?.columns())),
+            Pipe::Patterns { .. } => columns = Some(column_names(&patterns::columns())),
             Pipe::Where(_) | Pipe::Parse { .. } | Pipe::Fields(_) => {
                 let step = RowStep::new(pipe)?;
                 if let Some(RowStep::Fields(choice)) = &step {
                     match choice.columns() {
-                        Some(chosen) => columns = names(chosen),
+                        Some(chosen) => columns = Some(column_names(chosen)),
                         None => {
                             let is_left_out =
                                 |name: &String| choice.left_out().iter().any(|field| field.column_name() == *name);
@@ -50,6 +49,11 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
             matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. } | Pipe::Sort(_) | Pipe::Limit(_) | Pipe::Context { .. });
     }
     Ok(())
+}
+
+/// Returns the names by which later pipes refer to these fields.
+fn column_names(fields: &[Arc<Field>]) -> Vec<String> {
+    fields.iter().map(|field| field.column_name()).collect()
 }
 
 /// Refuses a pipe that asks a table for a column that it lacks, which would silently yield nothing.

@@ -97,7 +97,7 @@ impl<'a> Chunk<'a> {
         let unread = pick(&self.rows, &unread);
         self.rows = pick(&self.rows, &read);
         self.weights.truncate(read.len());
-        for (_, column) in self.columns.iter_mut() {
+        for (_, column) in &mut self.columns {
             column.indexes = pick(&column.indexes, &read);
         }
         unread
@@ -167,10 +167,9 @@ impl<'a> ChunkReader<'a> {
             if let Field::BodyPath(path) = field {
                 guard.spend(columns.batch().body_field(path.as_str()).work())?;
             }
-            let stored = |rows: &[usize]| Column::stored(columns, field, rows);
             let column = match parsed.iter().find(|(made, _)| provides(made, field)) {
-                Some((_, column)) => column.clone().or(rows, stored),
-                None => stored(rows),
+                Some((_, column)) => column.clone().or(rows, |rows| Column::stored(columns, field, rows)),
+                None => Column::stored(columns, field, rows),
             };
             guard.spend(rows.len() * WORK_PER_VALUE + column.cells().map(CellRef::bytes).sum::<usize>())?;
             chunk.columns.push((field, column));
@@ -193,7 +192,7 @@ fn parsed_attributes<'a>(
         let Some((_, made)) = parsed.iter().find(|(made, _)| *made == field) else { return Ok(None) };
         let column = made.clone().or(&chunk.rows, |rows| {
             let mut stored = Column::stored(columns, field, rows);
-            for value in stored.values.iter_mut() {
+            for value in &mut stored.values {
                 *value = value.filter(|cell| matches!(cell, CellRef::Missing));
             }
             stored

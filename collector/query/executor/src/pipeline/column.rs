@@ -105,7 +105,6 @@ impl<'a> Column<'a> {
 
     /// Fills in the missing values. `read` gets those of `rows` that lack one, and is not called if there are none.
     pub(super) fn or(mut self, rows: &[usize], read: impl FnOnce(&[usize]) -> Column<'a>) -> Column<'a> {
-        let is_missing = |value: &Option<CellRef<'_>>| matches!(value, Some(CellRef::Missing));
         if self.values.iter().all(is_missing) {
             return read(rows);
         }
@@ -147,6 +146,11 @@ impl<'a> Column<'a> {
     pub(super) fn value(&self, index: usize) -> &CellRef<'a> {
         self.values[index].as_ref().unwrap_or(&CellRef::Missing)
     }
+}
+
+/// Whether the value is known to be absent.
+fn is_missing(value: &Option<CellRef<'_>>) -> bool {
+    matches!(value, Some(CellRef::Missing))
 }
 
 /// The smallest range that holds these rows, which descend.

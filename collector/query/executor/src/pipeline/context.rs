@@ -98,20 +98,22 @@ impl ContextCollector {
         found.sort_unstable_by_key(|found| Reverse(found.position));
         found.dedup();
         let is_hit = Arc::new(Field::Attribute("is_hit".into()));
-        let mark = |rows: &mut Vec<Row>, flag: bool| {
-            for row in rows {
-                let mut view = View { made: std::mem::take(&mut row.made), ..View::nothing() };
-                view.make(is_hit.clone(), Cell::Value(Value::Bool(flag)));
-                row.made = view.made;
-            }
-        };
         let mut rows = make_rows(&scan.sources, &[], &found, held, guard)?;
-        mark(&mut rows, false);
+        set_flag(&is_hit, &mut rows, false);
         let mut hits = self.hits;
-        mark(&mut hits, true);
+        set_flag(&is_hit, &mut hits, true);
         rows.append(&mut hits);
         rows.sort_by_key(|row| Reverse(row.position));
         Ok(rows)
+    }
+}
+
+/// Sets a boolean field in every row.
+fn set_flag(field: &Arc<Field>, rows: &mut [Row], flag: bool) {
+    for row in rows {
+        let mut view = View { made: std::mem::take(&mut row.made), ..View::nothing() };
+        view.make(field.clone(), Cell::Value(Value::Bool(flag)));
+        row.made = view.made;
     }
 }
 
@@ -144,8 +146,12 @@ fn timeline_index(timelines: &[Timeline], stream: &Arc<Stream>) -> Option<usize>
 
 /// A stream that holds NaN is not equal to itself; its text is.
 fn is_same(left: &Stream, right: &Stream) -> bool {
-    let is_equal = |left: &Stream, right: &Stream| left == right;
     is_equal(left, right) || !is_equal(left, left) && format!("{left:?}") == format!("{right:?}")
+}
+
+/// Compares two streams. A stream with a NaN attribute does not equal itself.
+fn is_equal(left: &Stream, right: &Stream) -> bool {
+    left == right
 }
 
 impl Timeline {

@@ -145,7 +145,7 @@ impl First {
         })?;
         let behind = self.found.drain(self.wanted.min(self.found.len())..);
         held.give_back(behind.map(|(cells, _)| cell_bytes::<FoundRecord>(&cells)).sum());
-        self.last = self.found.last().filter(|_| self.found.len() == self.wanted).cloned();
+        self.last = if self.found.len() == self.wanted { self.found.last().cloned() } else { None };
         Ok(())
     }
 
@@ -175,7 +175,7 @@ fn not_after(key: &SortKey, column: &Column<'_>, bound: &CellRef<'_>) -> Vec<boo
             .map(|cell| if let CellRef::Duration(value) = cell { value.cmp(&bound) != after } else { by_rank(cell) })
             .collect(),
         _ => {
-            let bound = cell_number(bound).filter(|_| key.field != Field::Level);
+            let bound = if key.field == Field::Level { None } else { cell_number(bound) };
             let order = |cell| bound?.compare(cell_number(cell)?).map(Ordering::reverse);
             cells.map(|cell| order(cell) != Some(after) && by_rank(cell)).collect()
         }
@@ -193,6 +193,8 @@ fn cell_number(cell: &CellRef<'_>) -> Option<Number> {
 }
 
 /// Equal records sort newest first.
-fn compare(keys: &[SortKey], (left, left_found): &RankedRecord, (right, right_found): &RankedRecord) -> Ordering {
+fn compare(keys: &[SortKey], left: &RankedRecord, right: &RankedRecord) -> Ordering {
+    let (left, left_found) = left;
+    let (right, right_found) = right;
     by_keys(keys, left, right).then_with(|| Reverse(left_found.position).cmp(&Reverse(right_found.position)))
 }

@@ -124,8 +124,7 @@ struct TargetTemplate<'a> {
 
 impl TargetTemplate<'_> {
     fn target(&self) -> Result<Target, QueryError> {
-        let newest = |count| Target::Newest(Newest::new(count));
-        let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest(self.rows_max)) };
+        let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest_target(self.rows_max)) };
         if let Some(groups) = groups_for_pipe(pipe, self.rate_range)? {
             return Ok(Target::Groups(groups.counting_in(&self.tables)));
         }
@@ -136,17 +135,22 @@ impl TargetTemplate<'_> {
             },
             Pipe::Limit(count) => {
                 let count = usize::try_from(*count).unwrap_or(usize::MAX);
-                newest(if behind.is_empty() { count.min(self.rows_max) } else { count })
+                newest_target(if behind.is_empty() { count.min(self.rows_max) } else { count })
             }
-            Pipe::Context { .. } => newest(CONTEXT_HITS_MAX),
+            Pipe::Context { .. } => newest_target(CONTEXT_HITS_MAX),
             Pipe::Stats { .. }
             | Pipe::Top { .. }
             | Pipe::Patterns { .. }
             | Pipe::Where(_)
             | Pipe::Parse { .. }
-            | Pipe::Fields(_) => newest(self.rows_max),
+            | Pipe::Fields(_) => newest_target(self.rows_max),
         })
     }
+}
+
+/// Builds a target that keeps the newest `count` records.
+fn newest_target(count: usize) -> Target {
+    Target::Newest(Newest::new(count))
 }
 
 /// Passes matches through the steps into a target.
@@ -163,24 +167,28 @@ struct Feed {
 
 impl Feed {
     fn new(steps: Vec<RowStep>, target: Target) -> Feed {
-        let reads_with = |fields| {
-            let mut reads = Reads::default();
-            for step in steps.iter() {
-                step.reads(&mut reads);
-            }
-            reads.add(fields);
-            reads.add_position();
-            reads
-        };
         let (fields, reads) = match &target {
-            Target::Groups(Groups::Patterns(_)) => (Vec::new(), reads_with(vec![Field::Record(RecordField::Message)])),
-            Target::Sort(sorter) => (Vec::new(), reads_with(sorter.fields())),
-            Target::Newest(_) => (Vec::new(), reads_with(Vec::new())),
+            Target::Groups(Groups::Patterns(_)) => {
+                (Vec::new(), required_reads(&steps, vec![Field::Record(RecordField::Message)]))
+            }
+            Target::Sort(sorter) => (Vec::new(), required_reads(&steps, sorter.fields())),
+            Target::Newest(_) => (Vec::new(), required_reads(&steps, Vec::new())),
             Target::Groups(groups) => (groups.fields(), Reads::default()),
             Target::First(first) => (first.fields(), Reads::default()),
         };
         Feed { steps, fields, reads, target, matched: 0 }
     }
+}
+
+/// Collects what must be read for the steps, `fields` and each record's position.
+fn required_reads(steps: &[RowStep], fields: Vec<Field>) -> Reads {
+    let mut reads = Reads::default();
+    for step in steps {
+        step.reads(&mut reads);
+    }
+    reads.add(fields);
+    reads.add_position();
+    reads
 }
 
 impl ParallelAccumulator for Feed {
@@ -195,30 +203,19 @@ impl Accumulator for Feed {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = self.reads.load(matches)?;
         let Feed { steps, fields, target, matched, .. } = self;
-        // `add` returns whether to continue with the slice.
-        let mut each_row = |add: &mut dyn FnMut(View<'_>, usize) -> Result<bool, Stop>| {
-            for row in matches.rows_backwards() {
-                let mut view = View::stored(columns, row);
-                if run_all(steps, &mut view, guard)? {
-                    let wants_more = add(view, row)?;
-                    columns.check()?;
-                    *matched += 1;
-                    if !wants_more {
-                        break;
-                    }
-                }
-            }
-            Ok(())
-        };
         match target {
             Target::Groups(Groups::Patterns(patterns)) => {
-                each_row(&mut |view, _| patterns.add(&view, guard, held).map(|()| true))
+                for_each_passing_row(matches, columns, steps, matched, guard, &mut |view, _| {
+                    patterns.add(&view, guard, held).map(|()| true)
+                })
             }
             Target::Newest(newest) => {
                 let positions = matches.positions()?;
-                each_row(&mut |_, row| Ok(newest.offer(positions.found(row), guard)? || !columns.batch().is_sorted()))
+                for_each_passing_row(matches, columns, steps, matched, guard, &mut |_, row| {
+                    Ok(newest.offer(positions.found(row), guard)? || !columns.batch().is_sorted())
+                })
             }
-            Target::Sort(sorter) => each_row(&mut |view, _| {
+            Target::Sort(sorter) => for_each_passing_row(matches, columns, steps, matched, guard, &mut |view, _| {
                 sorter.add(view, guard, held)?;
                 // The sorter keeps the whole record, which reads more columns than its keys.
                 columns.check().inspect_err(|_| sorter.take_back())?;
@@ -267,6 +264,31 @@ impl Accumulator for Feed {
         }
         Ok(())
     }
+}
+
+/// Hands each row that passes the steps to `add`, last row first, until `add` returns false.
+///
+/// `add` returns whether to continue with the slice.
+fn for_each_passing_row(
+    matches: &Matches<'_>,
+    columns: RecordColumns<'_>,
+    steps: &[RowStep],
+    matched: &mut u64,
+    guard: &QueryGuard,
+    add: &mut dyn FnMut(View<'_>, usize) -> Result<bool, Stop>,
+) -> Result<(), Stop> {
+    for row in matches.rows_backwards() {
+        let mut view = View::stored(columns, row);
+        if run_all(steps, &mut view, guard)? {
+            let wants_more = add(view, row)?;
+            columns.check()?;
+            *matched += 1;
+            if !wants_more {
+                break;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Like [`make_rows`], for an order that jumps between row groups: each of them is read once.

@@ -46,11 +46,8 @@ impl Groups {
     pub(crate) fn add_rollups(&mut self, scan: &mut Scan, guard: &QueryGuard) -> Progress {
         let mut progress = Progress::default();
         let Some((fields, steps)) = self.counted_by() else { return progress };
-        let is_one = |times: TimeRange| {
-            let last = times.end.saturating_sub(Duration::from_nanos(1));
-            steps.iter().all(|step| step.start(times.start) == step.start(last))
-        };
-        let parts = rollups::take(scan, &fields, (&TimeSlots::from_steps(&steps), is_one), guard);
+        let parts =
+            rollups::take(scan, &fields, &TimeSlots::from_steps(&steps), |times| fits_one_bucket(&steps, times), guard);
         if parts.is_empty() {
             return progress;
         }
@@ -179,4 +176,10 @@ impl Groups {
             Groups::Patterns(patterns) => patterns.finish(guard, held),
         }
     }
+}
+
+/// Whether the range lies within one bucket of every step.
+fn fits_one_bucket(steps: &[model::TimeStep], times: TimeRange) -> bool {
+    let last = times.end.saturating_sub(Duration::from_nanos(1));
+    steps.iter().all(|step| step.start(times.start) == step.start(last))
 }

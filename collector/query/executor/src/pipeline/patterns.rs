@@ -100,13 +100,8 @@ impl Patterns {
 
     pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<super::PipeOutput, Stop> {
         let found = &mut self.found;
-        let sort = |shapes: &mut [(Box<str>, usize)], found: &[Pattern]| {
-            shapes.sort_unstable_by(|left, right| {
-                found[right.1].count.cmp(&found[left.1].count).then_with(|| left.0.cmp(&right.0))
-            });
-        };
         let mut shapes: Vec<(Box<str>, usize)> = self.positions.into_iter().collect();
-        sort(&mut shapes, found);
+        sort_by_count(&mut shapes, found);
         let groups = group_shapes(&shapes.iter().map(|(shape, _)| &**shape).collect::<Vec<_>>(), guard);
         // The shape with the newest message stands for its pattern.
         let joined = groups.into_iter().filter_map(|group| {
@@ -116,7 +111,7 @@ impl Patterns {
             Some((group.pattern.into(), newest))
         });
         let mut shapes: Vec<(Box<str>, usize)> = joined.collect();
-        sort(&mut shapes, found);
+        sort_by_count(&mut shapes, found);
         shapes.truncate(self.count);
         held.give_back(found.len() as u64 * ENTRY_BYTES);
         held.take((shapes.len() * (size_of::<Row>() + 3 * size_of::<MadeField>())) as u64)?;
@@ -134,6 +129,13 @@ impl Patterns {
         let rows = rows.collect();
         Ok(super::PipeOutput { rows, columns: columns() })
     }
+}
+
+/// Sorts the most frequent shapes first, and ties by text.
+fn sort_by_count(shapes: &mut [(Box<str>, usize)], found: &[Pattern]) {
+    shapes.sort_unstable_by(|left, right| {
+        found[right.1].count.cmp(&found[left.1].count).then_with(|| left.0.cmp(&right.0))
+    });
 }
 
 /// What the columns are called.

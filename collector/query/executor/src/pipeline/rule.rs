@@ -52,10 +52,12 @@ pub struct RuleResult {
 /// Runs the search of a rule. Limits apply as in [`super::pipeline`].
 pub fn rule_pipeline(snapshot: &Snapshot, request: &RuleRequest, guard: &QueryGuard) -> Result<RuleResult, QueryError> {
     let mut groups = Vec::new();
+    let (arrived, stop) = request.arrivals.conditions(snapshot, guard);
     let pipeline = run(
         snapshot,
         &request.pipeline,
-        request.arrivals.conditions(snapshot, guard),
+        arrived,
+        stop,
         &mut |stats, guard, held| {
             stats.merge_by_text(guard, held)?;
             groups = stats.group_texts(request.groups_max, held)?;

@@ -11,7 +11,7 @@ use super::rule::Arrivals;
 use super::stats::Buckets;
 use super::step::RowStep;
 use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, state_rows};
-use crate::scan::{HeldMemory, Scan, Window};
+use crate::scan::{HeldMemory, Scan, Sources, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{GroupColumn, Pipe, StatGroup, TimeRange, TimeStep};
@@ -44,16 +44,13 @@ pub fn sliding(
     each: &mut dyn FnMut(&PipelineRows) -> bool,
 ) -> Result<Option<CutShort>, QueryError> {
     let SlidingRequest { first, step, count, arrivals, group_retention } = request;
-    let window_at = |number: u32| {
-        let shift = step.saturating_mul(number);
-        TimeRange { start: first.range.start.saturating_add(shift), end: first.range.end.saturating_add(shift) }
-    };
     let behind = Plan::new(first)?.rest;
     let mut whole = first.clone();
     whole.range.start = first.range.start.saturating_sub(*group_retention);
-    whole.range.end = window_at(count.saturating_sub(1)).end;
+    whole.range.end = nth_window(first.range, *step, count.saturating_sub(1)).end;
     whole.pipes.truncate(first.pipes.len() + 1 - behind.len());
-    let Some(Pipe::Stats { groups, .. }) = whole.pipes.last_mut().filter(|_| !behind.is_empty()) else {
+    assert!(!behind.is_empty(), "the caller checks that the pipes have a `stats`");
+    let Some(Pipe::Stats { groups, .. }) = whole.pipes.last_mut() else {
         panic!("the caller checks that the pipes have a `stats`");
     };
     // No query can name this column.
@@ -75,29 +72,20 @@ pub fn sliding(
     // Mostly a `where` follows and leaves no rows. It is compiled once instead of once per window.
     let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
     let sources = &scan.sources;
-    let result = |range: TimeRange, expected: &[usize]| -> Result<PipelineRows, Stop> {
-        guard.check()?;
-        let mut state = PipelineState::default();
-        let mut held = HeldMemory::new(sources, guard)?;
-        state.become_table(buckets.table(range, expected, guard, &mut held)?);
-        for step in &steps {
-            for mut row in std::mem::take(&mut state.rows) {
-                state.rows.extend(step.run_on_row(&mut row, guard, &mut held)?.then_some(row));
-            }
-            choose(&mut state.columns, step);
-        }
-        let rate_range = Some(range);
-        let mut run = Run { snapshot, sources, plan: &plan, rate_range, flaw: None, work: Work::default() };
-        run.rest(&behind[steps.len()..], &mut state, &mut held, guard)?;
-        state.rows.truncate(first.rows_max.saturating_add(1));
-        state.settle_columns(&mut held, guard)?;
-        Ok(state_rows(state))
+    let pipeline = WindowPipeline {
+        snapshot,
+        sources,
+        plan: &plan,
+        buckets: &buckets,
+        steps: &steps,
+        rest: &behind[steps.len()..],
+        rows_max: first.rows_max,
     };
     // The start of the last bucket of each recent group, among the buckets before `noted`.
     let mut last = None;
     let mut recent = BTreeMap::new();
     let mut noted = 0;
-    for range in (0..*count).map(window_at) {
+    for range in (0..*count).map(|number| nth_window(first.range, *step, number)) {
         let positions = buckets.within(range);
         if !group_retention.is_zero() {
             recent.extend(buckets.groups(noted..positions.start).map(|(start, group)| (group, start)));
@@ -107,7 +95,7 @@ pub fn sliding(
         let positions = (positions, recent.keys().copied().take(first.rows_max / 2).collect::<Vec<_>>());
         let rows = match last.take().filter(|(known, _)| *known == positions) {
             Some((_, rows)) => rows,
-            None => match result(range, &positions.1) {
+            None => match pipeline.run(range, &positions.1, guard) {
                 Ok(rows) => rows,
                 Err(stop) => return stop.cut_short().map(Some),
             },
@@ -120,13 +108,56 @@ pub fn sliding(
     Ok(None)
 }
 
+/// Shifts the first window by `number` steps.
+fn nth_window(first: TimeRange, step: Duration, number: u32) -> TimeRange {
+    let shift = step.saturating_mul(number);
+    TimeRange { start: first.start.saturating_add(shift), end: first.end.saturating_add(shift) }
+}
+
+/// The part of a pipeline that runs once per window, on the buckets of the shared scan.
+struct WindowPipeline<'a> {
+    snapshot: &'a Snapshot,
+    sources: &'a Sources,
+    plan: &'a Plan,
+    buckets: &'a Buckets,
+    steps: &'a [RowStep],
+    rest: &'a [Pipe],
+    rows_max: usize,
+}
+
+impl WindowPipeline<'_> {
+    /// Computes the rows of one window.
+    fn run(&self, range: TimeRange, expected: &[usize], guard: &QueryGuard) -> Result<PipelineRows, Stop> {
+        let WindowPipeline { snapshot, sources, plan, buckets, steps, rest, rows_max } = *self;
+        guard.check()?;
+        let mut state = PipelineState::default();
+        let mut held = HeldMemory::new(sources, guard)?;
+        state.become_table(buckets.table(range, expected, guard, &mut held)?);
+        for step in steps {
+            for mut row in std::mem::take(&mut state.rows) {
+                if step.run_on_row(&mut row, guard, &mut held)? {
+                    state.rows.push(row);
+                }
+            }
+            choose(&mut state.columns, step);
+        }
+        let mut run = Run { snapshot, sources, plan, rate_range: Some(range), flaw: None, work: Work::default() };
+        run.rest(rest, &mut state, &mut held, guard)?;
+        state.rows.truncate(rows_max.saturating_add(1));
+        state.settle_columns(&mut held, guard)?;
+        Ok(state_rows(state))
+    }
+}
+
 /// The widest buckets whose borders include those of all windows.
 fn time_step(first: TimeRange, step: Duration) -> TimeStep {
     // Buckets that divide a day are counted from 1970.
     let mut width = Duration::from_secs(86_400).as_nanos();
     for mut other in [step.as_nanos(), first.start.0.unsigned_abs().into(), first.end.0.unsigned_abs().into()] {
         while other != 0 {
-            (width, other) = (other, width % other);
+            let remainder = width % other;
+            width = other;
+            other = remainder;
         }
     }
     TimeStep::utc(Duration::from_nanos_u128(width))

@@ -141,7 +141,7 @@ impl Stats {
         if let Some((_, first_refused)) = classes.firsts.get(by_class.len()) {
             groups.truncate(*first_refused);
         }
-        for class in groups.iter_mut() {
+        for class in &mut groups {
             *class = by_class[*class];
         }
         for (aggregate, function) in self.aggregates.iter_mut().zip(&self.functions) {
@@ -161,7 +161,7 @@ impl Stats {
         let group = self.keys.len();
         held.take((self.group_bytes + key.len()) as u64)?;
         self.keys.insert_new(key, group, held)?;
-        for aggregate in self.aggregates.iter_mut() {
+        for aggregate in &mut self.aggregates {
             aggregate.resize(group + 1);
         }
         Ok(group)
@@ -172,7 +172,7 @@ impl Stats {
         for (from, key) in by_number(&other.keys) {
             let group = self.group(key, guard, held)?;
             for (aggregate, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
-                aggregate.absorb(group, (other, from), held)?;
+                aggregate.absorb(group, other, from, held)?;
             }
         }
         Ok(())
@@ -256,8 +256,9 @@ impl Buckets {
 
     /// The places of the buckets that start in a range.
     pub(super) fn within(&self, range: TimeRange) -> Range<usize> {
-        let index = |time| self.counted.partition_point(|(start, ..)| *start < time);
-        index(range.start)..index(range.end)
+        let first = self.counted.partition_point(|(start, ..)| *start < range.start);
+        let end = self.counted.partition_point(|(start, ..)| *start < range.end);
+        first..end
     }
 
     /// The start of each of these buckets, and the number of its group.
@@ -278,7 +279,7 @@ impl Buckets {
         let expected = if self.columns.len() == self.functions.len() { &[0] } else { expected };
         guard.spend(expected.len() * WORK_PER_VALUE)?;
         let mut numbers: BTreeMap<usize, usize> = expected.iter().copied().zip(0..).collect();
-        for sum in sums.iter_mut() {
+        for sum in &mut sums {
             sum.resize(numbers.len());
         }
         for (_, group, stats) in &self.counted[self.within(range)] {
@@ -287,7 +288,7 @@ impl Buckets {
             for (sum, aggregate) in sums.iter_mut().zip(&self.aggregates) {
                 guard.spend(WORK_PER_VALUE + sum.group_bytes())?;
                 sum.resize(numbers.len());
-                sum.absorb(number, (aggregate, *stats), held)?;
+                sum.absorb(number, aggregate, *stats, held)?;
             }
         }
         let seconds = bucket_seconds(Some(range), None);

@@ -69,7 +69,7 @@ impl RowStep {
         if let RowStep::Fields(choice) = self
             && let Some(record) = &mut row.record
         {
-            for field in choice.left_out().iter() {
+            for field in choice.left_out() {
                 leave_out(record, field);
             }
         }

@@ -181,7 +181,7 @@ impl Tally {
     pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let settled = self.settle_waiting(guard, held);
         // Nothing is left to be released where all went well.
-        for waiting in self.waiting.iter_mut() {
+        for waiting in &mut self.waiting {
             waiting.release(held);
         }
         settled.and(self.settle_table(guard, held))

@@ -57,7 +57,7 @@ pub(crate) fn matching(dataset: &Dataset, filter: &Filter) -> Vec<Record> {
 
 /// The value of a field, by building all of it.
 pub(crate) fn value(record: &Record, field: &Field) -> Option<Value> {
-    let some = |text: &str| Some(Value::Str(text.into())).filter(|_| !text.is_empty());
+    let some = |text: &str| (!text.is_empty()).then(|| Value::Str(text.into()));
     match field {
         Field::Time => Some(Value::Str(format!("@{}", record.position.time.0).into())),
         Field::Body => Some(record.body.clone()).filter(|body| *body != Value::Empty),
@@ -275,7 +275,7 @@ proptest! {
         let mut want = matching(&dataset, &Filter::All);
         want.sort_by(|left, right| {
             let left = rank(left);
-let right = rank(right);
+            let right = rank(right);
             let is_last = |cell: &Cell| matches!(cell, Cell::Missing | Cell::Value(Value::Empty));
             let ordering = if is_descending { right.compare(&left) } else { left.compare(&right) };
             match (is_last(&left), is_last(&right)) {
@@ -526,7 +526,7 @@ mod suite_properties {
         let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
         let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
         let mut want: BTreeMap<String, i64> = BTreeMap::new();
-        for value in values.iter() {
+        for value in &values {
             *want.entry(format!("{value:?}")).or_default() += 1;
         }
         let (filter, pipes) = search_lang::parse_pipeline("| top 5000 by id", NOW).unwrap();

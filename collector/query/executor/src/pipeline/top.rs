@@ -105,24 +105,29 @@ impl Top {
         let mut best =
             Best::new(self.count, |left, right| right[1].compare(&left[1]).then_with(|| left[0].compare(&right[0])));
         let mut row = Vec::with_capacity(2);
-        // Returns the lowest count that can still be among the best. Most values are rarer, and are never built.
-        let mut offer = |value: Cell, count: u64| -> Result<u64, Stop> {
-            let bytes = CANDIDATE_BYTES + value.bytes();
-            row.extend([value, Cell::from_count(count)]);
-            if best.offer(&mut row, guard)? {
-                held.take(bytes)?;
-            }
-            Ok(if let Some([_, Cell::Value(Value::Int(least))]) = best.last() { least.cast_unsigned() } else { 0 })
-        };
         let mut least = 0;
         for (key, &count) in self.others.iter() {
             if count >= least {
-                least = offer(decode(key).next().expect("the key has one value"), count)?;
+                least = offer_value(
+                    &mut best,
+                    &mut row,
+                    guard,
+                    held,
+                    decode(key).next().expect("the key has one value"),
+                    count,
+                )?;
             }
         }
         self.strings.show_all(|stored, count| {
             if count >= least {
-                least = offer(CellRef::Str(stored.text(&mut TextBuffer::default())).to_cell(), count)?;
+                least = offer_value(
+                    &mut best,
+                    &mut row,
+                    guard,
+                    held,
+                    CellRef::Str(stored.text(&mut TextBuffer::default())).to_cell(),
+                    count,
+                )?;
             }
             Ok(least)
         })?;
@@ -130,4 +135,23 @@ impl Top {
         held.take((rows.len() * (size_of::<Row>() + 2 * size_of::<MadeField>())) as u64)?;
         Ok(super::PipeOutput { rows, columns: self.columns })
     }
+}
+
+/// Offers a value to `best`, and returns the count below which no value can enter.
+///
+/// Returns the lowest count that can still be among the best. Most values are rarer, and are never built.
+fn offer_value(
+    best: &mut Best<impl Fn(&[Cell], &[Cell]) -> std::cmp::Ordering>,
+    row: &mut Vec<Cell>,
+    guard: &QueryGuard,
+    held: &mut HeldMemory<'_>,
+    value: Cell,
+    count: u64,
+) -> Result<u64, Stop> {
+    let bytes = CANDIDATE_BYTES + value.bytes();
+    row.extend([value, Cell::from_count(count)]);
+    if best.offer(row, guard)? {
+        held.take(bytes)?;
+    }
+    Ok(if let Some([_, Cell::Value(Value::Int(least))]) = best.last() { least.cast_unsigned() } else { 0 })
 }

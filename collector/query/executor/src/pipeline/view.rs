@@ -150,7 +150,7 @@ impl<'a> View<'a> {
             Base::Record(record) => Some(record.clone()),
         };
         if let Some(record) = &mut record {
-            for field in self.hidden.iter() {
+            for field in &self.hidden {
                 super::fields::leave_out(record, field);
             }
         }
@@ -201,7 +201,7 @@ impl<'a> View<'a> {
             Base::Nothing => Vec::new(),
             Base::Stored(columns, row) => match field {
                 Field::Attribute(key) => stored_attribute(columns, row, key, guard)?,
-                Field::Scoped(scope, key) => stored_in_scope(columns, row, (*scope, key), guard)?,
+                Field::Scoped(scope, key) => stored_in_scope(columns, row, *scope, key, guard)?,
                 Field::BodyPath(path) => stored_body_values(columns, row, path, guard)?,
                 Field::Record(RecordField::Message) => {
                     guard.spend(columns.message_work(row))?;
@@ -222,7 +222,8 @@ pub(super) fn provides(made: &Field, field: &Field) -> bool {
 }
 
 /// The memory of a computed field.
-pub(crate) fn bytes_of_made((_, cell): &DerivedField) -> u64 {
+pub(crate) fn bytes_of_made(field: &DerivedField) -> u64 {
+    let (_, cell) = field;
     size_of::<DerivedField>() as u64 + cell.bytes()
 }
 
@@ -400,7 +401,8 @@ fn own_values(batch: &engine::Batch, row: usize, key: &str) -> Vec<Value> {
 fn stored_in_scope(
     columns: RecordColumns<'_>,
     row: usize,
-    (scope, key): (model::AttributeScope, &str),
+    scope: model::AttributeScope,
+    key: &str,
     guard: &QueryGuard,
 ) -> Result<Vec<Value>, Stop> {
     match (scope, columns.batch().key_location(key)) {
@@ -473,23 +475,31 @@ impl<'a> RemainingFields<'a> {
 }
 
 fn own_value(field: RecordField, remaining: &RemainingFields<'_>) -> Option<Value> {
-    let sent_text = |found: &str| (!found.is_empty()).then(|| text(found));
-    let count = |count: u32| (count > 0).then(|| Value::Int(i64::from(count)));
     match field {
-        RecordField::SeverityNumber => count(u32::from(remaining.severity)),
-        RecordField::SeverityText => sent_text(remaining.severity_text),
-        RecordField::ObservedTime => sent_text(&remaining.observed.to_string()),
-        RecordField::Flags => count(remaining.flags),
-        RecordField::DroppedAttributes => count(remaining.dropped_attributes),
-        RecordField::ScopeVersion => sent_text(remaining.scope_version),
-        RecordField::Sequence => sent_text(&remaining.sequence.to_string()),
+        RecordField::SeverityNumber => non_zero(u32::from(remaining.severity)),
+        RecordField::SeverityText => non_empty(remaining.severity_text),
+        RecordField::ObservedTime => non_empty(&remaining.observed.to_string()),
+        RecordField::Flags => non_zero(remaining.flags),
+        RecordField::DroppedAttributes => non_zero(remaining.dropped_attributes),
+        RecordField::ScopeVersion => non_empty(remaining.scope_version),
+        RecordField::Sequence => non_empty(&remaining.sequence.to_string()),
         // Read like a body.
         RecordField::Name | RecordField::Message => None,
-        RecordField::Duration => remaining.span.and_then(|span| sent_text(&span.duration().to_string())),
-        RecordField::Kind => remaining.span.and_then(|span| sent_text(span.kind.name())),
-        RecordField::Status => remaining.span.and_then(|span| sent_text(span.status.name())),
-        RecordField::ParentSpanId => remaining.span.and_then(|span| sent_text(&span.parent_span_id?.to_string())),
+        RecordField::Duration => remaining.span.and_then(|span| non_empty(&span.duration().to_string())),
+        RecordField::Kind => remaining.span.and_then(|span| non_empty(span.kind.name())),
+        RecordField::Status => remaining.span.and_then(|span| non_empty(span.status.name())),
+        RecordField::ParentSpanId => remaining.span.and_then(|span| non_empty(&span.parent_span_id?.to_string())),
     }
+}
+
+/// Treats zero as absent.
+fn non_zero(count: u32) -> Option<Value> {
+    (count > 0).then(|| Value::Int(i64::from(count)))
+}
+
+/// Treats an empty string as absent.
+fn non_empty(found: &str) -> Option<Value> {
+    (!found.is_empty()).then(|| text(found))
 }
 
 fn record_values(record: &Record, field: &Field) -> Vec<Value> {
@@ -605,9 +615,8 @@ pub(crate) fn load_field(columns: RecordColumns<'_>, field: &Field) {
             batch.rest();
             batch.stream_indexes();
             // A path needs the enclosing attributes, and the first one with a key may be in a column.
-            let begins = |first: &str| batch.attribute_columns(first).for_each(drop);
             for (first, _) in path::halves(key) {
-                begins(first);
+                batch.attribute_columns(first).for_each(drop);
             }
         }
     }
@@ -631,12 +640,15 @@ pub(crate) fn position_in(batch: &Batch, key: &str) -> KeyLocation {
         let entry_key = rest.key(entry);
         entry_key == key || path::halves(key).any(|(first, _)| first == entry_key)
     };
-    let has_it =
-        || batch.streams().iter().any(|stream| stream.attribute(key).is_some() || !stream.values_at(key).is_empty());
     match batch.attribute_columns(key).count() {
         _ if (0..rest.len()).any(is_elsewhere) => KeyLocation::Anywhere,
         0 => KeyLocation::Streams,
-        1 if !has_it() => KeyLocation::Column(0),
+        1 if !is_in_streams(batch, key) => KeyLocation::Column(0),
         _ => KeyLocation::Anywhere,
     }
+}
+
+/// Whether any stream of the batch has a value for the key.
+fn is_in_streams(batch: &Batch, key: &str) -> bool {
+    batch.streams().iter().any(|stream| stream.attribute(key).is_some() || !stream.values_at(key).is_empty())
 }

@@ -396,7 +396,10 @@ impl<'s> ReadPlan<'s> {
         let Some(mut unread) = self.unread.pop() else { return };
         debug_assert_eq!(unread.source, slice.source, "slices are read one by one");
         unread.end = slice.start;
-        let Some(last) = unread.end.checked_sub(1).filter(|_| unread.end > unread.start) else { return };
+        if unread.end <= unread.start {
+            return;
+        }
+        let last = unread.end - 1;
         debug_assert!(slice.batch.is_sorted(), "a slice of a row group is read as one");
         unread.newest = slice.batch.position(last);
         if floor.is_some_and(|floor| unread.newest <= floor) {

@@ -176,10 +176,14 @@ impl Sources {
         let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
         let mut list =
             SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
-        let is_inside = |batch: &&Arc<Batch>| {
-            may_hold(batch.collector(), batch.sequence_range(), batch.time_range(), batch.extent())
-        };
-        list.head_records = snapshot.batches().iter().filter(is_inside).map(|batch| batch.len()).sum();
+        list.head_records = snapshot
+            .batches()
+            .iter()
+            .filter(|batch: &&Arc<Batch>| {
+                may_hold(batch.collector(), batch.sequence_range(), batch.time_range(), batch.extent())
+            })
+            .map(|batch| batch.len())
+            .sum();
         // Created first, so that it counts the index bytes read below.
         let empty = Sources::default();
         let parts = snapshot.parts().len() as u64;
@@ -227,7 +231,7 @@ impl Sources {
 
     /// Notes that the scan ends after about this many matches, so that a database is not asked for many more.
     pub(crate) fn expect(&self, matches: usize) {
-        for fetched in self.list.fetched.iter() {
+        for fetched in &self.list.fetched {
             fetched.expect(matches);
         }
     }
@@ -370,7 +374,8 @@ impl Sources {
         let mut all = Counts::default();
         let mut memory = guard.reserve(0).map_err(|_| FetchError::TooLarge)?;
         let bytes_max = guard.free_bytes() / 2;
-        self.pass_counts(grouping, guard, &mut |counts| {
+        let (fields, slots, spans) = grouping;
+        self.pass_counts(fields, slots, spans, guard, &mut |counts| {
             memory.absorb(guard.reserve(counts.memory_bytes()).map_err(|_| FetchError::TooLarge)?);
             all.batches.extend(counts.batches);
             all.families.extend(counts.families);
@@ -382,7 +387,9 @@ impl Sources {
     /// Has the database count the matches that it can, and leaves only its other records to the scan. Call it before the scan.
     pub(crate) fn pass_counts(
         &mut self,
-        (fields, slots, spans): (&[Field], &TimeSlots, SpanCounts),
+        fields: &[Field],
+        slots: &TimeSlots,
+        spans: SpanCounts,
         guard: &QueryGuard,
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError> {
@@ -442,7 +449,9 @@ impl Sources {
 
     /// Closes the row groups and pages that are open.
     pub(crate) fn close_all(&self) {
-        for fetched in self.list.fetched.iter().filter(|_| self.fetches()) {
+        if self.fetches()
+            && let Some(fetched) = &self.list.fetched
+        {
             fetched.close(None);
         }
         for opened in self.opened.borrow_mut().drain(..) {
@@ -453,7 +462,9 @@ impl Sources {
     /// Closes all open row groups and pages except that of this source.
     pub(crate) fn close_all_but(&self, source: usize) {
         let kept = self.list.fetched(source).map(|(_, number)| number);
-        for fetched in self.list.fetched.iter().filter(|_| self.fetches()) {
+        if self.fetches()
+            && let Some(fetched) = &self.list.fetched
+        {
             fetched.close(kept);
         }
         let mut opened = self.opened.borrow_mut();
@@ -486,13 +497,16 @@ impl Sources {
         for opened in self.opened.borrow().iter() {
             self.note_texts(opened);
         }
-        let count =
-            |is_so: fn(&StoredSource) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
         Work {
-            groups_opened: count(|stored| stored.was_opened.load(Relaxed)),
-            groups_with_texts: count(|stored| stored.had_texts.load(Relaxed)),
+            groups_opened: self.count_stored(|stored| stored.was_opened.load(Relaxed)),
+            groups_with_texts: self.count_stored(|stored| stored.had_texts.load(Relaxed)),
             ..self.own_work()
         }
+    }
+
+    /// Counts the stored sources that pass a test.
+    fn count_stored(&self, test: fn(&StoredSource) -> bool) -> u64 {
+        self.list.stored.iter().filter(|stored| test(stored)).count() as u64
     }
 
     /// The work without the figures that workers record in the shared list.

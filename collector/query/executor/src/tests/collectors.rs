@@ -252,7 +252,10 @@ fn without_ids(result: &impl std::fmt::Debug) -> String {
     let text = exact(result);
     let pieces = text.split("sequence: ").enumerate();
     pieces
-        .map(|(number, piece)| piece.split_once(" }").filter(|_| number > 0).map_or(piece, |(_, rest)| rest))
+        .map(|(number, piece)| match piece.split_once(" }") {
+            Some((_, rest)) if number > 0 => rest,
+            _ => piece,
+        })
         .collect()
 }
 
@@ -299,7 +302,7 @@ proptest! {
         range in range(), limit in 1..7usize, marks in [0..6u64, 0..6u64, 0..6u64],
     ) {
         let snapshot = fleet.snapshot();
-let want = fleet.matching(&filter, range);
+        let want = fleet.matching(&filter, range);
         let request = SearchRequest { range, limit, ..search_request(filter.clone()) };
         prop_assert_eq!(exact(&all_pages(&snapshot, request.clone())), exact(&want));
 
@@ -354,9 +357,9 @@ let want = fleet.matching(&filter, range);
     fn figures_of_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Logs, plain_log())) {
         let results = |snapshot: &Snapshot| {
             let guard = unlimited_guard();
-let filter = Filter::All;
+            let filter = Filter::All;
             let range = TimeRange { start: Timestamp(0), end: Timestamp(4) };
-let bucket = TimeStep::utc(Duration::from_nanos(4));
+            let bucket = TimeStep::utc(Duration::from_nanos(4));
             let piped = [
                 "| stats count(), sum(took), count_distinct(took) by service",
                 "| stats count() by level",
@@ -389,7 +392,7 @@ let bucket = TimeStep::utc(Duration::from_nanos(4));
     fn traces_over_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Spans, any_span())) {
         let results = |snapshot: &Snapshot| {
             let guard = unlimited_guard();
-let range = TimeRange::ALL;
+            let range = TimeRange::ALL;
             let present = model::Present { signal: Signal::Spans, ..NOW.into() };
             let filter = search_lang::parse("service:pay", present).unwrap();
             let listed = [TracesOrder::Newest, TracesOrder::Slowest].map(|order| {

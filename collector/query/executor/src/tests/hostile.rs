@@ -50,7 +50,7 @@ fn records() -> Vec<Record> {
             record_with(&[
                 ("long", text(&long)),
                 ("json", text(&json)),
-                ("n", model::Value::Int(i64::try_from(number).unwrap())),
+                ("n", model::Value::Int(i64::from(number))),
                 (&name, text(&long[..40])),
             ])
         })

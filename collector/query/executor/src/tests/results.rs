@@ -9,7 +9,7 @@ use query_testkit::{Dataset, build_guard, build_snapshot, dataset, exact, range,
 use testkit::generate;
 
 /// A place at a record or beside it: where the ends of a query's range are told apart.
-fn position_near(dataset: &Dataset, (index, shift): (Index, u64)) -> RecordPosition {
+fn position_near(dataset: &Dataset, index: Index, shift: u64) -> RecordPosition {
     let Some(last) = dataset.records.len().checked_sub(1) else {
         return RecordPosition { time: Timestamp(5), sequence: 1 << 20, collector: model::CollectorId(0) };
     };
@@ -27,9 +27,10 @@ fn dataset_and_request() -> impl Strategy<Value = (Dataset, SearchRequest)> {
     let before = proptest::option::weighted(0.3, (any::<Index>(), 0..4u64));
     let after = proptest::option::weighted(0.3, (any::<Index>(), 0..3u64));
     (dataset(), filter, range(), 1..9usize, before, after).prop_map(|(dataset, filter, range, limit, before, after)| {
-        let before = before.map(|near| position_near(&dataset, near));
-        let after_sequence = after
-            .map(|near| crate::ArrivalCursor::after(model::CollectorId(0), position_near(&dataset, near).sequence));
+        let before = before.map(|(index, shift)| position_near(&dataset, index, shift));
+        let after_sequence = after.map(|(index, shift)| {
+            crate::ArrivalCursor::after(model::CollectorId(0), position_near(&dataset, index, shift).sequence)
+        });
         (dataset, SearchRequest { filter, range, limit, before, after_sequence })
     })
 }

@@ -207,9 +207,12 @@ fn describe_result(snapshot: &Snapshot, compiled: &str) -> String {
         let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None, "{compiled}");
         // All of each record once; then what tells records apart.
-        let line = |record: &Record| match compiled.is_empty() {
-            true => whole(record),
-            false => format!("{} {} {}\n", record.position.time.0, record.position.sequence, record.body),
+        let line = |record: &Record| {
+            if compiled.is_empty() {
+                whole(record)
+            } else {
+                format!("{} {} {}\n", record.position.time.0, record.position.sequence, record.body)
+            }
         };
         return result.records.iter().map(line).collect();
     }
@@ -261,7 +264,7 @@ fn a_store_of_each_version_answers_as_it_did_and_is_gone_on_with() {
     if std::env::var_os("UPDATE_EXPECT").is_some() && !folder(latest).exists() {
         store(&make(), &folder(latest));
     }
-    for (sample, _) in SAMPLES.iter() {
+    for (sample, _) in &SAMPLES {
         answers_as_it_did(sample);
     }
 }
@@ -339,7 +342,7 @@ fn a_merge_that_meets_an_index_of_an_earlier_version_leaves_the_part_in_use() {
 /// The sample stays what it is for: each file says the version that it is of, and nothing in it is damaged.
 #[test]
 fn the_samples_are_sound_and_small() {
-    for (sample, version) in SAMPLES.iter() {
+    for (sample, version) in &SAMPLES {
         is_sound_and_small(&load_from(sample), *version);
     }
 }

@@ -94,12 +94,13 @@ fn body_filter() -> impl Strategy<Value = Filter> {
     let field = prop_oneof![4 => path, 1 => Just(Field::Record(RecordField::Message)), 2 => Just(Field::Body)];
     let known = (select(VALUES), any::<bool>()).prop_map(|(value, is_whole)| {
         let text: Box<str> = model::json::unescaped(value.trim_matches('"')).into();
-        match is_whole || text.is_empty() {
-            true => Filter::Equals { field: Field::Body, value: text },
-            false => Filter::Text {
+        if is_whole || text.is_empty() {
+            Filter::Equals { field: Field::Body, value: text }
+        } else {
+            Filter::Text {
                 target: TextTarget::Anywhere,
                 term: model::Term { text, is_open_start: false, is_open_end: false },
-            },
+            }
         }
     });
     (prop_oneof![generate::simple_filter(), known], field).prop_map(|(mut filter, new)| {

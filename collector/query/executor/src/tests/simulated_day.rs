@@ -148,7 +148,7 @@ impl Day {
         for tenant in &self.tenants {
             let snapshot = self.store.snapshot(tenant.borrow().id);
             let mut days: BTreeMap<i32, usize> = BTreeMap::new();
-            for part in snapshot.parts().iter() {
+            for part in snapshot.parts() {
                 *days.entry(part.entry().day).or_default() += 1;
             }
             for (day, parts) in days {

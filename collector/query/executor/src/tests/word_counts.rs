@@ -52,7 +52,7 @@ proptest! {
         requests in vec(vec(stored_record(), 1..40), 1..4), queries in vec((query(), range()), 16),
     ) {
         let store = store_with_parts();
-let mut kept = Vec::new();
+        let mut kept = Vec::new();
         for (position, request) in (1u64..).zip(requests) {
             let (records, are_deleted): (Vec<Record>, Vec<bool>) = request.into_iter().unzip();
             store.append(vec![new_logs(position, &records, None)]);
@@ -60,10 +60,7 @@ let mut kept = Vec::new();
             store.seal().unwrap();
             for ((ordinal, record), is_deleted) in (0..).zip(records).zip(are_deleted) {
                 let time = record.position.time;
-                match is_deleted {
-                    true => prop_assert_eq!(store.hide(TENANT, vec![position << 20 | ordinal], (time, time), NOW).unwrap(), 1),
-                    false => kept.push(record),
-                }
+                if is_deleted { prop_assert_eq!(store.hide(TENANT, vec![position << 20 | ordinal], (time, time), NOW).unwrap(), 1); } else { kept.push(record); }
             }
         }
         for (compiled, range) in queries {

@@ -61,15 +61,14 @@ pub(super) fn each_candidate(
         found.chosen.retain(|chosen| seen.insert(chosen.trace_id));
         let batch = read(snapshot, &found.chosen, candidates.leaves, guard)?;
         walked.cut_short = [walked.cut_short, found.cut_short, batch.cut_short].into_iter().flatten().min();
-        let is_stopped = |reason| matches!(reason, Some(CutShort::Deadline | CutShort::Memory));
-        if is_stopped(batch.cut_short) {
+        if is_exhausted(batch.cut_short) {
             return Ok(walked);
         }
         let bytes_per_trace =
             batch.memory.iter().map(Reservation::bytes).sum::<u64>() / found.chosen.len().max(1) as u64;
         let passed = batch.pass(&found.chosen, candidates.leaves, each);
         match passed.and_then(|wants_more| Ok((wants_more, guard.reserve(found.chosen.len() as u64 * SEEN_BYTES)?))) {
-            Ok((true, more)) if !is_last && !is_stopped(found.cut_short) => memory.push(more),
+            Ok((true, more)) if !is_last && !is_exhausted(found.cut_short) => memory.push(more),
             Ok(_) => return Ok(walked),
             Err(stop) => return Ok(WalkResult { cut_short: Some(stop.cut_short()?), ..walked }),
         }
@@ -80,6 +79,11 @@ pub(super) fn each_candidate(
         found = newest(snapshot, &request, found.oldest, guard)?;
         walked.scanned += found.scanned;
     }
+}
+
+/// Whether the query ran out of time or memory.
+fn is_exhausted(reason: Option<CutShort>) -> bool {
+    matches!(reason, Some(CutShort::Deadline | CutShort::Memory))
 }
 
 /// The filter that is expected to find the fewest candidates, with its first batch.
@@ -156,10 +160,9 @@ fn needed(query: &Spanset) -> Vec<RequiredFilter> {
 
 /// Like [`needed`]. Unless the condition is about the root, the span for which it holds meets them all.
 pub(super) fn needed_for(condition: &SpanExpr) -> Vec<RequiredFilter> {
-    let of_result = |filter| vec![RequiredFilter { filter, is_of_result: true }];
     match condition {
         SpanExpr::Matches(Filter::All) => Vec::new(),
-        SpanExpr::Matches(filter) => of_result(filter.clone()),
+        SpanExpr::Matches(filter) => require_of_result(filter.clone()),
         SpanExpr::RootMatches(filter) => {
             let has_parent = Filter::Exists(Field::Record(RecordField::ParentSpanId));
             let filter = Filter::And(vec![Filter::Not(Box::new(has_parent)), filter.clone()]);
@@ -169,18 +172,24 @@ pub(super) fn needed_for(condition: &SpanExpr) -> Vec<RequiredFilter> {
         SpanExpr::Binary(left, BinaryOperator::And, right) => both(needed_for(left), needed_for(right)),
         // A comparison is false, and a calculation missing, if an attribute in it is missing.
         SpanExpr::Binary(left, _, right) => {
-            let is_operand = |side: &&SpanExpr| match side {
+            let operands = [&**left, &**right].into_iter().filter(|side: &&SpanExpr| match side {
                 SpanExpr::Binary(_, operator, _) => operator.is_arithmetic(),
                 other => matches!(other, SpanExpr::Field(_)),
-            };
-            let operands = [&**left, &**right].into_iter().filter(is_operand);
+            });
             let all: Vec<Filter> = operands.flat_map(needed_for).map(|needed| needed.filter).collect();
-            if all.is_empty() { Vec::new() } else { of_result(Filter::And(all)) }
+            if all.is_empty() { Vec::new() } else { require_of_result(Filter::And(all)) }
         }
-        SpanExpr::Field(field @ (Field::Attribute(_) | Field::Scoped(..))) => of_result(Filter::Exists(field.clone())),
+        SpanExpr::Field(field @ (Field::Attribute(_) | Field::Scoped(..))) => {
+            require_of_result(Filter::Exists(field.clone()))
+        }
         SpanExpr::Constant(_) | SpanExpr::Field(_) | SpanExpr::RootField(_) | SpanExpr::Not(_) => Vec::new(),
         SpanExpr::TraceDuration | SpanExpr::ChildCount | SpanExpr::Aggregate(..) => Vec::new(),
     }
+}
+
+/// Requires the spans of the result to match a filter.
+fn require_of_result(filter: Filter) -> Vec<RequiredFilter> {
+    vec![RequiredFilter { filter, is_of_result: true }]
 }
 
 fn both(mut left: Vec<RequiredFilter>, right: Vec<RequiredFilter>) -> Vec<RequiredFilter> {
@@ -223,7 +232,7 @@ fn read(
     let mut all = Batch { cut_short: scan.cut_short, memory: scan.memory, ..Batch::default() };
     for Batch { mut spans, facts, .. } in scan.outputs {
         let before = u32::try_from(all.facts.len()).unwrap_or(u32::MAX);
-        for (_, span) in spans.iter_mut() {
+        for (_, span) in &mut spans {
             span.position += before;
         }
         all.spans.append(&mut spans);
@@ -288,7 +297,7 @@ impl Accumulator for Gatherer<'_> {
         let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
         held.take(rows.count() as u64 * SPAN_BYTES)?;
         let positions = u32::try_from(self.batch.facts.len()).map_err(|_| Stop::OUT_OF_MEMORY)?..;
-        let bytes = self.reader.read((matches, rows), &mut self.batch.facts, guard)?;
+        let bytes = self.reader.read(matches, rows, &mut self.batch.facts, guard)?;
         let outline = |(row, position)| Outline { position, ..outlines.outline(first + row) };
         self.batch.spans.extend(rows.rows().filter_map(trace_of).zip(rows.rows().zip(positions).map(outline)));
         held.take(bytes)

@@ -85,14 +85,22 @@ impl Clocks {
                 }
             }
         }
-        let offset_of = |process| estimates.get(process).map_or(0, |estimate| estimate.offset);
-        Clocks { offsets: processes.iter().map(offset_of).collect(), skewed }
+        Clocks {
+            offsets: processes
+                .iter()
+                .map(|process| estimates.get(process).map_or(0, |estimate| estimate.offset))
+                .collect(),
+            skewed,
+        }
     }
 
     /// One for each service, with the greatest offset among its instances, by label.
     pub(super) fn skews(&self, names: &ServiceNames) -> Vec<ClockSkew> {
-        let skew = |(id, offset): &(ServiceId, i64)| ClockSkew { service: names.label(id), offset_nanos: *offset };
-        let mut skews: Vec<ClockSkew> = self.skewed.iter().map(skew).collect();
+        let mut skews: Vec<ClockSkew> = self
+            .skewed
+            .iter()
+            .map(|(id, offset): &(ServiceId, i64)| ClockSkew { service: names.label(id), offset_nanos: *offset })
+            .collect();
         skews.sort_by_cached_key(|skew| (skew.service.clone(), -skew.offset_nanos.saturating_abs()));
         skews.dedup_by(|next, first| next.service == first.service);
         skews

@@ -53,26 +53,27 @@ impl<'q> Leaves<'q> {
         more: impl Iterator<Item = &'q SpanExpr>,
     ) -> Result<Leaves<'q>, QueryError> {
         let mut leaves = Leaves::default();
-        let mut add = |expr: &'q SpanExpr| {
-            use SpanExpr::{Aggregate, ChildCount, RootField, RootMatches, TraceDuration};
-            leaves.needs_trace |=
-                matches!(expr, RootMatches(_) | RootField(_) | TraceDuration | ChildCount | Aggregate(..));
-            match expr {
-                SpanExpr::Matches(filter) | RootMatches(filter) => leaves.filters.push(filter),
-                SpanExpr::Field(field) | RootField(field) => leaves.fields.push(field),
-                SpanExpr::Constant(_)
-                | SpanExpr::Not(_)
-                | SpanExpr::Binary(..)
-                | TraceDuration
-                | ChildCount
-                | Aggregate(..) => {}
-            }
-        };
-        spanset.visit(&mut add);
+        spanset.visit(&mut |expr| leaves.add_expression(expr));
         for expr in more {
-            expr.visit(&mut add);
+            expr.visit(&mut |expr| leaves.add_expression(expr));
         }
         if leaves.filters.len() > SPANSETS_MAX { Err(QueryError::FilterTooLarge) } else { Ok(leaves) }
+    }
+
+    /// Notes the filter or field that an expression reads, and whether it needs the whole trace.
+    fn add_expression(&mut self, expr: &'q SpanExpr) {
+        use SpanExpr::{Aggregate, ChildCount, RootField, RootMatches, TraceDuration};
+        self.needs_trace |= matches!(expr, RootMatches(_) | RootField(_) | TraceDuration | ChildCount | Aggregate(..));
+        match expr {
+            SpanExpr::Matches(filter) | RootMatches(filter) => self.filters.push(filter),
+            SpanExpr::Field(field) | RootField(field) => self.fields.push(field),
+            SpanExpr::Constant(_)
+            | SpanExpr::Not(_)
+            | SpanExpr::Binary(..)
+            | TraceDuration
+            | ChildCount
+            | Aggregate(..) => {}
+        }
     }
 
     pub(super) fn reader(&'q self) -> Result<LeafReader<'q>, QueryError> {
@@ -85,7 +86,8 @@ impl LeafReader<'_> {
     /// Adds the facts of some rows of a slice, and returns their bytes.
     pub(super) fn read(
         &self,
-        (matches, rows): (&Matches<'_>, RowBitmap),
+        matches: &Matches<'_>,
+        rows: RowBitmap,
         facts: &mut SpanFacts,
         guard: &QueryGuard,
     ) -> Result<u64, Stop> {
@@ -192,9 +194,8 @@ impl<'a> Trace<'a> {
         match query {
             Spanset::Select(condition) => set.spans.retain(|span| self.holds(condition, *span, &[])),
             Spanset::And(left, right) | Spanset::Or(left, right) | Spanset::Related(left, _, right) => {
-                let side = |side| self.apply(side, vec![set.clone()], guard).map(joined);
-                let left = side(left)?;
-                let right = side(right)?;
+                let left = joined(self.apply(left, vec![set.clone()], guard)?);
+                let right = joined(self.apply(right, vec![set.clone()], guard)?);
                 set.spans = match query {
                     Spanset::And(..) if left.is_empty() || right.is_empty() => Vec::new(),
                     Spanset::Related(_, relation, _)
@@ -218,10 +219,12 @@ impl<'a> Trace<'a> {
                     let mut key = String::new();
                     value.plain_text(&mut key);
                     guard.spend(key.len())?;
-                    let attributes = || set.attributes.iter().cloned().chain([(name.clone(), value)]).collect();
                     groups
                         .entry(key)
-                        .or_insert_with(|| Set { spans: Vec::new(), attributes: attributes() })
+                        .or_insert_with(|| Set {
+                            spans: Vec::new(),
+                            attributes: set.attributes.iter().cloned().chain([(name.clone(), value)]).collect(),
+                        })
                         .spans
                         .push(span);
                 }
@@ -295,7 +298,6 @@ impl<'a> Trace<'a> {
 
     /// The value by which a span is grouped. Of several events or links, the first counts.
     pub(super) fn group(&self, expr: &SpanExpr, span: usize) -> Value {
-        let is_repeated = |key: &str| key.starts_with("events.") || key.starts_with("links.");
         match (expr, self.value(expr, span, &[])) {
             (SpanExpr::Field(Field::Attribute(key)), Value::Array(all)) if is_repeated(key) => {
                 all.into_iter().next().unwrap_or(Value::Empty)
@@ -326,13 +328,17 @@ impl<'a> Trace<'a> {
     }
 }
 
+/// Whether the attribute has one value per event or link.
+fn is_repeated(key: &str) -> bool {
+    key.starts_with("events.") || key.starts_with("links.")
+}
+
 /// By the clock of the root, as in a summary.
 fn total_duration(spans: &[Outline]) -> i64 {
     let offsets = Clocks::from_spans(spans).offsets;
-    let times = |time: fn(&Outline) -> i64| {
-        spans.iter().zip(&offsets).map(move |(span, offset)| time(span).saturating_sub(*offset))
-    };
-    times(Outline::end).max().unwrap_or(0).saturating_sub(times(|span| span.start).min().unwrap_or(0))
+    let start = spans.iter().zip(&offsets).map(|(span, offset)| span.start.saturating_sub(*offset)).min();
+    let end = spans.iter().zip(&offsets).map(|(span, offset)| span.end().saturating_sub(*offset)).max();
+    end.unwrap_or(0).saturating_sub(start.unwrap_or(0))
 }
 
 /// The spans of some sets, ascending.
@@ -350,47 +356,52 @@ pub(super) fn elements(value: &Value) -> &[Value] {
 
 /// The elements that have an order among each other, sorted: texts, texts as numbers, numbers, and booleans.
 fn sorted_kinds(all: &[Value]) -> [Vec<&Value>; 4] {
-    let of_kind = |is_text: bool, is_number: bool| {
-        let is_own = |value: &&Value| {
-            matches!(value, Value::Str(_)) == is_text
-                && if is_number {
-                    value.as_number().is_some_and(|number| !number.is_nan())
-                } else {
-                    matches!(value, Value::Str(_) | Value::Bool(_))
-                }
+    [sort_kind(all, true, false), sort_kind(all, true, true), sort_kind(all, false, true), sort_kind(all, false, false)]
+}
+
+/// Selects and sorts the values of one mutually comparable kind.
+fn sort_kind(all: &[Value], is_text: bool, is_number: bool) -> Vec<&Value> {
+    let mut comparable = Vec::new();
+    for value in all.iter().filter(|value| matches!(value, Value::Str(_)) == is_text) {
+        let is_comparable = if is_number {
+            value.as_number().is_some_and(|number| !number.is_nan())
+        } else {
+            matches!(value, Value::Str(_) | Value::Bool(_))
         };
-        let mut comparable: Vec<&Value> = all.iter().filter(is_own).collect();
-        comparable.sort_by(|left, right| match left.as_number().zip(right.as_number()).filter(|_| is_number) {
-            Some((left, right)) => left.total_cmp(&right),
-            None => order(left, right).unwrap_or(Ordering::Equal),
-        });
-        comparable
-    };
-    [of_kind(true, false), of_kind(true, true), of_kind(false, true), of_kind(false, false)]
+        if is_comparable {
+            comparable.push(value);
+        }
+    }
+    comparable.sort_by(|left, right| match (left.as_number(), right.as_number()) {
+        (Some(left), Some(right)) if is_number => left.total_cmp(&right),
+        _ => order(left, right).unwrap_or(Ordering::Equal),
+    });
+    comparable
 }
 
 /// `!=` needs all elements of a list to differ. Any other comparison needs one element.
 fn compares(left: &Value, operator: BinaryOperator, right: &Value) -> bool {
-    let any = |operator: BinaryOperator| {
-        let holds = |left: &Value, right: &Value| order(left, right).is_some_and(|order| operator.holds(order));
-        match (elements(left), elements(right)) {
-            ([left], right) => right.iter().any(|right| holds(left, right)),
-            (left, [right]) => left.iter().any(|left| holds(left, right)),
-            // Trying each pair would take too long. Only the least, the greatest and an equal element can decide.
-            (left, right) => sorted_kinds(right).iter().any(|sorted| {
-                left.iter().any(|left| {
-                    let equal = sorted.partition_point(|right| order(left, right) == Some(Ordering::Greater));
-                    [sorted.first(), sorted.last(), sorted.get(equal)]
-                        .into_iter()
-                        .flatten()
-                        .any(|right| holds(left, right))
-                })
-            }),
-        }
-    };
     match operator {
-        BinaryOperator::NotEqual => *left != Value::Empty && *right != Value::Empty && !any(BinaryOperator::Equal),
-        _ => any(operator),
+        BinaryOperator::NotEqual => {
+            *left != Value::Empty && *right != Value::Empty && !holds_for_any(left, right, BinaryOperator::Equal)
+        }
+        _ => holds_for_any(left, right, operator),
+    }
+}
+
+/// Whether the operator holds between some element of `left` and some element of `right`.
+fn holds_for_any(left: &Value, right: &Value, operator: BinaryOperator) -> bool {
+    let holds = |left: &Value, right: &Value| order(left, right).is_some_and(|order| operator.holds(order));
+    match (elements(left), elements(right)) {
+        ([left], right) => right.iter().any(|right| holds(left, right)),
+        (left, [right]) => left.iter().any(|left| holds(left, right)),
+        // Trying each pair would take too long. Only the least, the greatest and an equal element can decide.
+        (left, right) => sorted_kinds(right).iter().any(|sorted| {
+            left.iter().any(|left| {
+                let equal = sorted.partition_point(|right| order(left, right) == Some(Ordering::Greater));
+                [sorted.first(), sorted.last(), sorted.get(equal)].into_iter().flatten().any(|right| holds(left, right))
+            })
+        }),
     }
 }
 

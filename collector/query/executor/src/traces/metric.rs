@@ -122,10 +122,14 @@ impl Table {
     fn add(&mut self, request: TraceMetricRequest<'_>, trace: &Trace<'_>, span: usize) -> u64 {
         let TraceMetricRequest { metric, windows, .. } = request;
         let Some(step) = windows.holding(Timestamp(trace.spans[span].start)) else { return 0 };
-        let labels = || metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
         let value = trace.value(&metric.of, span, &[]);
         let numbers = super::evaluate::elements(&value).iter().filter_map(Value::as_number);
-        numbers.map(|number| self.add_number(metric, labels(), step, number)).sum()
+        let mut total = 0;
+        for number in numbers {
+            let labels = metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
+            total += self.add_number(metric, labels, step, number);
+        }
+        total
     }
 
     fn add_number(&mut self, metric: &TraceMetric, mut labels: Vec<Value>, step: u32, number: f64) -> u64 {
@@ -259,7 +263,7 @@ impl Accumulator for Counter<'_> {
         }
         let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
         let mut facts = SpanFacts::default();
-        let bytes = self.reader.read((matches, matches.mask), &mut facts, guard)?;
+        let bytes = self.reader.read(matches, matches.mask, &mut facts, guard)?;
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX) + matches.count() * size_of::<Outline>())?;
         let spans: Vec<_> =
             matches.rows().zip(0..).map(|(row, position)| Outline { position, ..outlines.outline(row) }).collect();

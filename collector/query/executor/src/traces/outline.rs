@@ -118,15 +118,16 @@ impl Outline {
 pub(super) fn collect_processes(spans: &[Outline]) -> Vec<usize> {
     let mut by_stream = HashMap::new();
     let mut numbers = HashMap::new();
-    let mut number_of = |stream: &Stream| {
-        let instance = INSTANCE_KEYS.iter().find_map(|key| stream.resource_text(key)).map(str::to_owned);
-        let next = numbers.len();
-        *numbers.entry((stream.service_id(), instance)).or_insert(next)
-    };
-    spans
-        .iter()
-        .map(|span| *by_stream.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| number_of(&span.stream)))
-        .collect()
+    let mut processes = Vec::with_capacity(spans.len());
+    for Outline { stream, .. } in spans {
+        let process = by_stream.entry(Arc::as_ptr(stream)).or_insert_with(|| {
+            let instance = INSTANCE_KEYS.iter().find_map(|key| stream.resource_text(key)).map(str::to_owned);
+            let next = numbers.len();
+            *numbers.entry((stream.service_id(), instance)).or_insert(next)
+        });
+        processes.push(*process);
+    }
+    processes
 }
 
 /// Leaves one copy of each span, ordered by time, and gives each an id of its own.
@@ -194,14 +195,22 @@ impl Sharers {
     fn parent(&self, process: usize, start: i64) -> Option<SpanId> {
         let after = self.others.partition_point(|(other, began, _)| (*other, *began) <= (process, start));
         let near = self.others[after.saturating_sub(1)..].iter().take(2).find(|(other, ..)| *other == process);
-        near.or(self.others.first().filter(|_| self.caller != Some(process)))?.2
+        match near {
+            Some((_, _, id)) => *id,
+            None if self.caller == Some(process) => None,
+            None => self.others.first()?.2,
+        }
     }
 }
 
 /// Depends on the span alone, so that it is the same in every result.
 fn new_id(id: SpanId, span: &Outline) -> SpanId {
-    let mix = |bits: u64| (bits ^ bits >> 31).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let bits =
         mix(mix(mix(u64::from_be_bytes(*id.bytes())) ^ span.start.cast_unsigned()) ^ u64::from(span.kind.number()));
     SpanId::new(bits.max(1).to_be_bytes()).expect("it is not zero")
+}
+
+/// Scrambles the bits with one shift and one multiplication.
+fn mix(bits: u64) -> u64 {
+    (bits ^ bits >> 31).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }

@@ -20,8 +20,10 @@ impl Tree {
         by_id.sort_unstable();
         let position_of =
             |id: SpanId| by_id.binary_search_by_key(&id, |(known, _)| *known).ok().map(|found| by_id[found].1);
-        let parents: Vec<_> =
-            spans.iter().map(|span| span.parent.filter(|_| span.parent != span.id).and_then(position_of)).collect();
+        let parents: Vec<_> = spans
+            .iter()
+            .map(|span| if span.parent == span.id { None } else { span.parent.and_then(position_of) })
+            .collect();
         let mut child_counts = vec![0; spans.len()];
         for parent in parents.iter().flatten() {
             child_counts[*parent] += 1;
@@ -62,7 +64,7 @@ impl Tree {
     fn relatives(&self, of: &[usize], kind: RelationKind) -> Vec<bool> {
         let mut is_given = vec![false; self.parents.len()];
         let mut found = vec![false; self.parents.len()];
-        for span in of.iter() {
+        for span in of {
             is_given[*span] = true;
         }
         let edges = self.upwards.iter().filter_map(|span| Some((*span, self.parents[*span]?)));

@@ -125,8 +125,8 @@ impl SpansetsResult {
         let spans = || sets.iter().flat_map(|set| &set.spans);
         let values = spans().map(|span| span.arrival.0.to_string().into()).collect();
         let wanted = Filter::OneOf { field: Field::Record(RecordField::Sequence), values };
-        let starts = || spans().map(|span| span.start);
-        let (start, last) = starts().min().zip(starts().max()).unwrap_or((0, -1));
+        let starts = spans().map(|span| span.start);
+        let (start, last) = starts.clone().min().zip(starts.max()).unwrap_or((0, -1));
         let request = SearchRequest {
             filter: Filter::And(vec![trace_id_filter(summary.trace_id), wanted]),
             range: TimeRange { start: Timestamp(start), end: Timestamp(last.saturating_add(1)) },
@@ -138,20 +138,22 @@ impl SpansetsResult {
         let mut found = search(snapshot, &request, guard)?;
         self.memory.extend(found.take_memory());
         self.cut_short = self.cut_short.into_iter().chain(found.cut_short).min();
-        let record = |span: &Outline| {
-            found
-                .records
-                .iter()
-                .find(|record| span.is_of(record))
-                .map(|record| Record { span_id: span.id, ..record.clone() })
-        };
-        let with_records = |MatchedSet { spans, matched, attributes }: MatchedSet<Outline>| MatchedSet {
-            spans: spans.iter().filter_map(record).collect(),
-            matched,
-            attributes,
-        };
         let matched = sets.iter().map(|set| set.matched).sum();
-        self.traces.push((TraceSummary { matched, ..summary }, sets.into_iter().map(with_records).collect()));
+        self.traces.push((
+            TraceSummary { matched, ..summary },
+            sets.into_iter()
+                .map(|MatchedSet { spans, matched, attributes }: MatchedSet<Outline>| MatchedSet {
+                    spans: spans.iter().filter_map(|span| find_record(&found.records, span)).collect(),
+                    matched,
+                    attributes,
+                })
+                .collect(),
+        ));
         Ok(())
     }
+}
+
+/// Copies a span's record, with the id that its outline has.
+fn find_record(records: &[Record], span: &Outline) -> Option<Record> {
+    records.iter().find(|record| span.is_of(record)).map(|record| Record { span_id: span.id, ..record.clone() })
 }

@@ -184,13 +184,15 @@ impl Draft {
         for (service, counts) in &self.services {
             by_label.entry(names.label(service)).or_default().absorb(*counts);
         }
-        let share = |(service, ShareCounts { spans, errors, sent_errors })| ServiceShare {
-            service,
-            spans,
-            errors,
-            sent_errors,
-        };
-        let mut services: Vec<ServiceShare> = by_label.into_iter().map(share).collect();
+        let mut services: Vec<ServiceShare> = by_label
+            .into_iter()
+            .map(|(service, ShareCounts { spans, errors, sent_errors })| ServiceShare {
+                service,
+                spans,
+                errors,
+                sent_errors,
+            })
+            .collect();
         services.sort_by_key(|share| Reverse(share.spans));
         let (rank, service, span) = self.named_by?;
         let span = Some(RootSpan { service: names.label(&service), ..span });

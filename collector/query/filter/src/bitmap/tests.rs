@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 fn mask_from_rows(rows: &BTreeSet<usize>) -> RowBitmap {
     let mut mask = RowBitmap::EMPTY;
-    for row in rows.iter() {
+    for row in rows {
         mask.set(*row);
     }
     mask
@@ -21,7 +21,7 @@ proptest! {
     #[test]
     fn a_range_adds_its_records(before in rows(), start in 0..SLICE_RECORDS, length in 1..200usize) {
         let mut mask = mask_from_rows(&before);
-let range = start..SLICE_RECORDS.min(start + length);
+        let range = start..SLICE_RECORDS.min(start + length);
         mask.set_range(range.clone());
         prop_assert_eq!(mask, mask_from_rows(&before.into_iter().chain(range).collect()));
     }
@@ -29,7 +29,7 @@ let range = start..SLICE_RECORDS.min(start + length);
     #[test]
     fn a_mask_is_a_set(left in rows(), right in rows()) {
         let mask = mask_from_rows(&left);
-let other = mask_from_rows(&right);
+        let other = mask_from_rows(&right);
         prop_assert_eq!(mask.rows().collect::<Vec<_>>(), left.iter().copied().collect::<Vec<_>>());
         prop_assert_eq!(mask.rows_backwards().collect::<Vec<_>>(), left.iter().rev().copied().collect::<Vec<_>>());
         prop_assert_eq!(mask.count(), left.len());

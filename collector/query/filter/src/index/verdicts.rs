@@ -128,7 +128,12 @@ fn verdict_bits(verdicts: &[Verdict; u64::BITS as usize], test: impl Fn(Verdict)
     for (flag, verdict) in flags.iter_mut().zip(verdicts) {
         *flag = u8::from(test(*verdict));
     }
-    // The product has the lowest bit of each of the eight bytes in its highest byte.
-    let packed = |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
-    flags.as_chunks::<8>().0.iter().rev().fold(0, |bits, eight| bits << 8 | packed(eight))
+    flags.as_chunks::<8>().0.iter().rev().fold(0, |bits, eight| bits << 8 | pack_flags(eight))
+}
+
+/// Packs eight bytes that are 0 or 1 into eight bits.
+///
+/// The product has the lowest bit of each of the eight bytes in its highest byte.
+fn pack_flags(eight: &[u8; 8]) -> u64 {
+    u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56
 }

@@ -181,7 +181,7 @@ impl Paths<'_> {
                 break;
             }
             *state = reached;
-            count = count + 1;
+            count += 1;
         }
         self.memory.steps_left = self.memory.steps_left.checked_sub(count).ok_or(Unclear)?;
         Ok(&bytes[count..])
@@ -223,7 +223,7 @@ impl Paths<'_> {
     }
 
     fn step_by_each(&mut self, state: LazyStateID, bytes: &[u8]) -> Result<(), Unclear> {
-        for byte in bytes.iter() {
+        for byte in bytes {
             self.step(state, *byte)?;
         }
         Ok(())
@@ -253,9 +253,10 @@ impl Paths<'_> {
         for state in std::mem::take(&mut self.states) {
             let reached = self.dfa.next_eoi_state(&mut self.memory.cache, state);
             let reached = reached.map_err(|_| self.memory.fill())?;
-            match reached.is_match() {
-                true => self.some_match = true,
-                false => self.some_fail = true,
+            if reached.is_match() {
+                self.some_match = true;
+            } else {
+                self.some_fail = true;
             }
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! Pieces of text that every match of a regular expression contains, for the prefilter and the index.
 
-use regex_syntax::hir::{Look, Class, Hir, HirKind};
+use regex_syntax::hir::{Class, Hir, HirKind, Look};
 use text_index::Needle;
 
 /// What is known of an expression.
@@ -78,12 +78,11 @@ fn collect(hir: &Hir, is_ascii_behind: bool, pieces: &mut Vec<LiteralPiece>) {
 }
 
 fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<LiteralPiece>) {
-    let is_good = |byte: &u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\\');
     let mut end = 0;
-    for run in bytes.chunk_by(|left, right| is_good(left) == is_good(right)) {
+    for run in bytes.chunk_by(|left, right| is_unescaped(*left) == is_unescaped(*right)) {
         let start = end;
         end += run.len();
-        if !is_good(&run[0]) {
+        if !is_unescaped(run[0]) {
             continue;
         }
         // An ASCII character that ends a run is not a word character.
@@ -96,6 +95,11 @@ fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<LiteralPie
             is_settled: behind.map_or(is_ascii_behind, u8::is_ascii),
         });
     }
+}
+
+/// Whether the byte is visible ASCII that needs no escape in a quoted string.
+fn is_unescaped(byte: u8) -> bool {
+    byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\\')
 }
 
 /// True if every match begins with an ASCII character, or is at the end of the text.

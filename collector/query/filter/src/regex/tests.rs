@@ -199,7 +199,7 @@ proptest! {
     ) {
         let records: Vec<Record> = messages.iter().map(|said| record(&said.concat())).collect();
         let head = build_snapshot(&records);
-let part = build_sealed_snapshot(&records);
+        let part = build_sealed_snapshot(&records);
         for regex in regexes.iter().map(|pieces| pieces.concat()) {
             let Ok(compiled) = compile(&regex) else { continue };
             let want = records.iter().filter(|record| match &record.body {

@@ -138,8 +138,16 @@ fn log_statement_id(beginning: &str, source_line: Option<Value>) -> u64 {
 fn is_source_location(word: &str) -> bool {
     let word = word.trim_end_matches([':', ']', ')']);
     let index = word.trim_end_matches(|character: char| character.is_ascii_digit());
-    let is_class = |name: &str| name.contains('.') && name.ends_with(|last: char| last.is_ascii_alphabetic());
-    let is_file = |name: &str| SOURCE_ENDINGS.iter().any(|ending| name.ends_with(ending));
     index.len() < word.len()
-        && (index.strip_suffix('#').is_some_and(is_class) || index.strip_suffix(':').is_some_and(is_file))
+        && (index.strip_suffix('#').is_some_and(is_class_name) || index.strip_suffix(':').is_some_and(is_source_file))
+}
+
+/// Whether the name has the extension of a programming language.
+fn is_source_file(name: &str) -> bool {
+    SOURCE_ENDINGS.iter().any(|ending| name.ends_with(ending))
+}
+
+/// Whether the name looks like a class with its package.
+fn is_class_name(name: &str) -> bool {
+    name.contains('.') && name.ends_with(|last: char| last.is_ascii_alphabetic())
 }

@@ -93,10 +93,11 @@ pub(super) struct Attributes<'a> {
 impl<'a> Attributes<'a> {
     /// Reads the columns.
     pub(super) fn new(batch: &'a Batch, keys: &'static [&'static str]) -> Attributes<'a> {
-        let columns = |(number, key): (usize, &&'static str)| {
-            batch.attribute_columns(key).map(move |attribute_column| (number, attribute_column))
-        };
-        Attributes { rest: batch.rest(), keys, columns: keys.iter().enumerate().flat_map(columns).collect() }
+        let mut columns = Vec::new();
+        for (number, key) in keys.iter().enumerate() {
+            columns.extend(batch.attribute_columns(key).map(|column| (number, column)));
+        }
+        Attributes { rest: batch.rest(), keys, columns }
     }
 
     /// The values of a record, each with the index of its key.
@@ -156,10 +157,17 @@ impl Accumulator for Reader {
             let of = &classes[class];
             let trace_id = &trace_ids[row];
             let is_consumer = of.kind == SpanKind::Consumer;
-            let exception = events.as_ref().filter(|_| of.is_error).and_then(|events| {
-                events.text(row).and_then(exception_in).or_else(|| error_types.values(row).find_map(error_type))
-            });
-            let links = links.as_ref().filter(|_| is_consumer).and_then(|links| links.text(row));
+            let exception = if of.is_error
+                && let Some(events) = &events
+            {
+                events
+                    .text(row)
+                    .and_then(exception_in)
+                    .or_else(|| error_types.values(row).find_map(|(_, value)| error_type(value)))
+            } else {
+                None
+            };
+            let links = if is_consumer { links.as_ref().and_then(|links| links.text(row)) } else { None };
             // Only the status of a request or of a failed call is looked at.
             let has_status = of.kind == SpanKind::Server || of.is_error;
             self.spans.push(SampledSpan {
@@ -170,14 +178,14 @@ impl Accumulator for Reader {
                 start: times[row],
                 nanos: durations[row].max(0),
                 class,
-                status: has_status
-                    .then(|| {
-                        statuses
-                            .values(row)
-                            .filter_map(status_from_attribute)
-                            .max_by_key(|status| status.is_client_error())
-                    })
-                    .flatten(),
+                status: if has_status {
+                    statuses
+                        .values(row)
+                        .filter_map(|(key, value)| status_from_attribute(key, value))
+                        .max_by_key(|status| status.is_client_error())
+                } else {
+                    None
+                },
                 exception: exception.map(|exception| exception_index(&mut self.exceptions, exception)),
                 is_scheduled: is_consumer && scheduled.values(row).next().is_some(),
                 is_in_slice: false,
@@ -191,7 +199,7 @@ impl Accumulator for Reader {
     }
 }
 
-fn status_from_attribute((key, value): (usize, Value)) -> Option<StatusCode> {
+fn status_from_attribute(key: usize, value: Value) -> Option<StatusCode> {
     let code = match value {
         Value::Int(code) => u16::try_from(code).ok()?,
         Value::Str(text) => text.parse().ok()?,
@@ -209,7 +217,7 @@ fn exception_in(events: &str) -> Option<(&'static str, Box<str>)> {
 }
 
 /// A number there only repeats the status code.
-fn error_type((_, value): (usize, Value)) -> Option<(&'static str, Box<str>)> {
+fn error_type(value: Value) -> Option<(&'static str, Box<str>)> {
     let Value::Str(name) = value else { return None };
     (name.len() <= EXCEPTION_BYTES_MAX && name.contains(char::is_alphabetic)).then_some((ERROR_TYPE_KEYS[0], name))
 }

@@ -32,8 +32,9 @@ fn index(link: u32) -> Option<usize> {
 impl Sample {
     /// Builds the tree and the lists by operation.
     pub(super) fn link(&mut self) {
-        let none = || vec![NONE; self.spans.len()];
-        let mut tree = Tree { parents: none(), first_children: none(), next_siblings: none() };
+        let count = self.spans.len();
+        let mut tree =
+            Tree { parents: vec![NONE; count], first_children: vec![NONE; count], next_siblings: vec![NONE; count] };
         let mut by_operation = vec![Vec::new(); self.operations.len()];
         for (span, at) in self.spans.iter().zip(0u32..) {
             by_operation[self.number(at as usize)].push(at as usize);
@@ -44,7 +45,7 @@ impl Sample {
             }
         }
         // Workers deliver spans in any order, and findings must be repeatable.
-        for spans in by_operation.iter_mut() {
+        for spans in &mut by_operation {
             spans.sort_unstable_by_key(|at| (self.spans[*at].start, self.spans[*at].key));
         }
         self.tree = tree;
@@ -118,7 +119,10 @@ impl Sample {
                 *counts.entry(&self.operation(response).service).or_default() += 1;
             }
             // Several services may be behind one gateway.
-            counts.pop_first().filter(|_| counts.is_empty()).map(|(service, _)| Box::from(service))
+            if counts.len() > 1 {
+                return None;
+            }
+            counts.pop_first().map(|(service, _)| Box::from(service))
         })
     }
 
@@ -136,11 +140,10 @@ impl Sample {
             })
             .into_iter()
             .flat_map(|inner| self.children(inner));
-        let is_above = |call: usize| self.ancestors(at).any(|above| above == call);
         calls
             .filter(|call| self.operation(*call).is_outgoing())
             .filter(|call| self.spans[*call].start < span.end() && span.start < self.spans[*call].end())
-            .filter(|call| !is_above(*call))
+            .filter(|call| !self.ancestors(at).any(|above| above == *call))
             .collect()
     }
 
@@ -159,12 +162,17 @@ impl Sample {
                 .fold(0i64, |sum, child| sum.saturating_add(self.spans[child].nanos));
             return span.nanos.saturating_sub(inner).max(0);
         }
-        // Children may run in parallel, so the union of their times is subtracted, not the sum.
-        let stretch = |other: usize| (self.spans[other].start, self.spans[other].end());
-        let mut waited: Vec<(i64, i64)> = self.children(at).map(stretch).collect();
-        if covered(vec![stretch(at)], &waited) >= BESIDE_NANOS_MIN {
-            waited.extend(self.calls_beside(at).into_iter().map(stretch));
+        let mut waited: Vec<(i64, i64)> = self.children(at).map(|at| self.span_bounds(at)).collect();
+        if covered(vec![self.span_bounds(at)], &waited) >= BESIDE_NANOS_MIN {
+            waited.extend(self.calls_beside(at).into_iter().map(|at| self.span_bounds(at)));
         }
-        covered(vec![stretch(at)], &waited)
+        covered(vec![self.span_bounds(at)], &waited)
+    }
+
+    /// Returns the start and end of a span.
+    ///
+    /// Children may run in parallel, so the union of their times is subtracted, not the sum.
+    fn span_bounds(&self, at: usize) -> (i64, i64) {
+        (self.spans[at].start, self.spans[at].end())
     }
 }

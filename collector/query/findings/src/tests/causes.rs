@@ -27,8 +27,12 @@ fn traces_in_random_order_give_no_finding() {
             let warns = is_one_in(30);
             let mut all = vec![failed_if(fails, request("shop", "GET /", 8 * took + 20))];
             all.extend((0..8).map(|number| query("shop", 10 + number, (i64::from(number) * took, took))));
-            all.extend(exchange("shop", "stock", 2, 8 * took, (10, 8)).into_iter().filter(|_| warns == fails));
-            all.extend((0..20).filter(|_| warns).map(|_| line("shop", 1, 13, "no such item")));
+            if warns == fails {
+                all.extend(exchange("shop", "stock", 2, 8 * took, (10, 8)));
+            }
+            if warns {
+                all.extend((0..20).map(|_| line("shop", 1, 13, "no such item")));
+            }
             all
         });
         scene.check_calm();
@@ -106,7 +110,7 @@ fn memory_that_fills_its_limit_is_found_and_a_full_cache_is_not() {
 fn a_span_that_waits_for_its_sibling_is_not_the_origin() {
     let scene = Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 900 } else { 10 };
-        let waiting = timed(Internal, "gateway", "filter", (4, 1), (0, took + 2));
+        let waiting = timed(Internal, "gateway", "filter", 4, 1, 0, took + 2);
         let all = exchange("gateway", "travel", 2, 1, (took + 1, took)).into_iter();
         all.chain([waiting, request("gateway", "GET /", took + 3)]).collect()
     });
@@ -117,12 +121,15 @@ fn a_span_that_waits_for_its_sibling_is_not_the_origin() {
 fn an_error_with_a_name_in_it_is_one_new_message() {
     let name =
         |second: i64| second.to_string().bytes().map(|digit| char::from(digit - b'0' + b'k')).collect::<String>();
-    let scene = Scene::new(ENDS, |second| match second >= BEGINS {
-        true => vec![
-            request("users", "GET /", 5),
-            line("users", 1, 17, &format!("cannot load profile of {}", name(second))),
-        ],
-        false => vec![request("users", "GET /", 5), line("users", 1, 9, "profile loaded")],
+    let scene = Scene::new(ENDS, |second| {
+        if second >= BEGINS {
+            vec![
+                request("users", "GET /", 5),
+                line("users", 1, 17, &format!("cannot load profile of {}", name(second))),
+            ]
+        } else {
+            vec![request("users", "GET /", 5), line("users", 1, 9, "profile loaded")]
+        }
     });
     scene.check("users: new error: cannot load profile of …");
     assert_eq!(scene.detect().patterns[0].records, 180);
@@ -131,11 +138,12 @@ fn an_error_with_a_name_in_it_is_one_new_message() {
 #[test]
 fn a_call_or_a_log_line_that_vanishes_is_found() {
     let scene = Scene::new(ENDS, |second| {
-        exchange("front", "pay", 2, 1, (6, 5))
-            .into_iter()
-            .filter(|_| second < BEGINS)
-            .chain([request("front", "POST /", 9)])
-            .collect()
+        let mut all = Vec::new();
+        if second < BEGINS {
+            all.extend(exchange("front", "pay", 2, 1, (6, 5)));
+        }
+        all.push(request("front", "POST /", 9));
+        all
     });
     scene.check("front: POST / skips pay (HTTP GET)");
     let scene = Scene::new(ENDS, |second| {
@@ -205,7 +213,7 @@ fn a_database_that_stops_is_a_new_incident_with_all_its_routes() {
 #[test]
 fn a_call_that_always_fails_is_not_the_cause() {
     let scene = Scene::new(ENDS, |second| {
-        let probe = with(timed(Client, "pay", "GET", (2, 1), (1, 2)), "server.address", "metadata.example");
+        let probe = with(timed(Client, "pay", "GET", 2, 1, 1, 2), "server.address", "metadata.example");
         vec![failed_if(second >= BEGINS, request("pay", "POST /", 9)), failed(probe)]
     });
     scene.check("pay: 100% errors in POST /");
@@ -214,8 +222,7 @@ fn a_call_that_always_fails_is_not_the_cause() {
 #[test]
 fn of_two_attempts_the_last_one_is_the_cause() {
     let scene = Scene::new(ENDS, |second| {
-        let attempt =
-            |id, bank| with(timed(Client, "pay", "charge", (id, 1), (i64::from(id), 1)), "server.address", bank);
+        let attempt = |id, bank| with(timed(Client, "pay", "charge", id, 1, i64::from(id), 1), "server.address", bank);
         let all = [request("pay", "POST /", 9), attempt(2, "old.example"), attempt(3, "bank.example")];
         all.map(|record| failed_if(second >= BEGINS, record)).into()
     });
@@ -228,7 +235,7 @@ fn of_two_attempts_the_last_one_is_the_cause() {
 fn spans_that_are_each_others_parents_come_to_an_end() {
     let scene = Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 900 } else { 5 };
-        let pair = [timed(Server, "a", "x", (1, 2), (0, took)), timed(Server, "b", "y", (2, 1), (0, took))];
+        let pair = [timed(Server, "a", "x", 1, 2, 0, took), timed(Server, "b", "y", 2, 1, 0, took)];
         pair.map(|record| failed_if(second >= BEGINS, record)).into()
     });
     assert!(!scene.detect().faults.is_empty());

@@ -23,7 +23,7 @@ fn thrown(mut span: Record, kind: &str, stack: &str) -> Record {
     let attributes = map(vec![("exception.type", text(kind)), ("exception.stacktrace", text(stack))]);
     let event = map(vec![("name", text("exception")), ("attributes", attributes)]);
     span.attributes.push((AddedAttribute::Events.key().into(), Value::Array(vec![event])));
-    for fields in span.span.iter_mut() {
+    for fields in &mut span.span {
         fields.added = fields.added.with(AddedAttribute::Events);
     }
     failed(span)
@@ -39,7 +39,7 @@ fn an_exception_counts_once_whoever_reports_it_and_wherever_its_line_moves() {
     let scene = Scene::new(20, |second| {
         let version = if second < 10 { "1.9" } else { "1.10" };
         let stack = traceback("price", 7 + second / 10);
-        let inner = timed(SpanKind::Internal, "shop", "render", (2, 1), (1, 5));
+        let inner = timed(SpanKind::Internal, "shop", "render", 2, 1, 1, 5);
         let spans = [request("shop", "GET /", 9), inner].map(|span| thrown(span, "orm.Missing", &stack));
         let in_library =
             thrown(query("shop", 3, (1, 2)), "orm.Missing", "  File \"/site-packages/orm.py\", line 9, in get");

@@ -11,7 +11,10 @@ type Event = (i64, &'static str);
 fn api(minutes: i64, fails: impl Fn(i64) -> Option<bool>) -> Scene {
     Scene::new(minutes * 60, |second| {
         let api = fails(second).map(|fails| failed_if(fails, request("api", "GET /", 20)));
-        in_trace(2, [request("other", "GET /", 5)]).chain(api).filter(|_| second % 3 == 0).collect()
+        if second % 3 != 0 {
+            return Vec::new();
+        }
+        in_trace(2, [request("other", "GET /", 5)]).chain(api).collect()
     })
 }
 
@@ -84,7 +87,7 @@ fn requests_that_fail_early_are_no_recovery_from_a_delay() {
 fn an_error_that_stops_because_its_service_is_gone_has_not_recovered() {
     let scene = Scene::new(60 * 60, |second| {
         let (severity, text) = if second < BEGINS { (9, "saved") } else { (17, "disk full") };
-        [line("store", 1, severity, text)].into_iter().filter(|_| second % 3 == 0 && second < 40 * 60).collect()
+        if second % 3 == 0 && second < 40 * 60 { vec![line("store", 1, severity, text)] } else { Vec::new() }
     });
     let events = watch(&scene, (30 * 60..60 * 60).step_by(30), &mut Vec::new());
     assert!(matches!(events[..], [(_, "opens")]), "{events:?}");

@@ -28,7 +28,7 @@ fn shop(faults: &[InjectedFault], seed: u64) -> Scene {
             faults.iter().any(|fault| fault.what == what && fault.seconds.contains(&second) && lot < fault.percent)
         };
         let [cache, stock] = [0, 1].map(|what| 3 + (chance.number() % 4).cast_signed() + 400 * i64::from(has(what)));
-        let cached = with(timed(SpanKind::Client, "shop", "HTTP GET", (2, 1), (0, cache)), "db.system.name", "redis");
+        let cached = with(timed(SpanKind::Client, "shop", "HTTP GET", 2, 1, 0, cache), "db.system.name", "redis");
         let mut all = vec![failed_if(has(2), cached)];
         all.extend(exchange("shop", "stock", 3, cache, (stock + 1, stock)).map(|record| failed_if(has(3), record)));
         let [call, response] = exchange("shop", "pricing", 5, cache + stock + 1, (3, 2));

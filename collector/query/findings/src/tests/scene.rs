@@ -26,30 +26,25 @@ pub(super) struct Scene {
 }
 
 /// A span with its id, its parent's id, and its start and duration in milliseconds.
-pub(super) fn timed(
-    kind: SpanKind,
-    service: &str,
-    name: &str,
-    (id, parent): (u8, u8),
-    (start, took): (i64, i64),
-) -> Record {
+pub(super) fn timed(kind: SpanKind, service: &str, name: &str, id: u8, parent: u8, start: i64, took: i64) -> Record {
     with_kind(kind, span(service, name, (1, id, parent), start * MILLISECOND, took * MILLISECOND))
 }
 
 /// A request that nothing has called.
 pub(super) fn request(service: &str, name: &str, took: i64) -> Record {
-    timed(SpanKind::Server, service, name, (1, 0), (0, took))
+    timed(SpanKind::Server, service, name, 1, 0, 0, took)
 }
 
 /// A call within span 1, and the span that answers it. `took` has their durations.
 pub(super) fn exchange(caller: &str, callee: &str, id: u8, start: i64, took: (i64, i64)) -> [Record; 2] {
-    let call = timed(SpanKind::Client, caller, "HTTP GET", (id, 1), (start, took.0));
-    [with(call, "server.address", callee), timed(SpanKind::Server, callee, "GET /", (id + 1, id), (start, took.1))]
+    let call = timed(SpanKind::Client, caller, "HTTP GET", id, 1, start, took.0);
+    [with(call, "server.address", callee), timed(SpanKind::Server, callee, "GET /", id + 1, id, start, took.1)]
 }
 
 /// A query within span 1.
 pub(super) fn query(service: &str, id: u8, times: (i64, i64)) -> Record {
-    with(timed(SpanKind::Client, service, "SELECT", (id, 1), times), "db.system.name", "mysql")
+    let (start, took) = times;
+    with(timed(SpanKind::Client, service, "SELECT", id, 1, start, took), "db.system.name", "mysql")
 }
 
 /// A log record of a span.

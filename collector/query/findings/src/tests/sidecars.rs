@@ -75,7 +75,7 @@ fn check(incident: Incident, kind: FaultKind, refusal: Option<ProxyRefusal>) {
         let setup = Setup { stock_has_sdk, has_attempt_spans };
         let requests = (0..600).flat_map(|number: i64| {
             let trace_id = model::TraceId::new((i128::from(number) + 1).to_be_bytes());
-            let spans = request(minute(0) + number * MINUTE / 5, setup, Some(incident).filter(|_| number >= 450));
+            let spans = request(minute(0) + number * MINUTE / 5, setup, (number >= 450).then_some(incident));
             spans.into_iter().map(move |record| Record { trace_id, ..record })
         });
         let faults = run_query(&logs(|_| None), &stored(&requests.collect::<Vec<_>>())).faults;

@@ -37,7 +37,7 @@ fn statements_are_ranked_by_their_total_time_and_each_search_finds_their_calls()
             run(3, 22, 3, &format!("SELECT a/b FROM books WHERE isbn = '{second}' AND id IN ({ids})")),
             run(4, 26, 1, "SELECT a.\"x\" FROM a\n WHERE b = %s"),
             with(
-                with(timed(SpanKind::Client, "shop", "GET", (5, 1), (30, 50)), "db.system", "redis"),
+                with(timed(SpanKind::Client, "shop", "GET", 5, 1, 30, 50), "db.system", "redis"),
                 "db.statement",
                 "GET ?",
             ),
@@ -76,7 +76,7 @@ fn a_query_in_a_loop_is_marked_at_its_operation_although_it_has_always_been_ther
         let mut all = vec![request("shop", "GET /authors", 90)];
         // Each query is within a span of the mapper.
         for id in (2..42).step_by(2) {
-            all.push(timed(SpanKind::Internal, "shop", "Session.find", (id, 1), (id.into(), 2)));
+            all.push(timed(SpanKind::Internal, "shop", "Session.find", id, 1, id.into(), 2));
             all.push(Record {
                 span: find(id + 1).span.map(|span| model::Span { parent_span_id: model::SpanId::new([id; 8]), ..span }),
                 ..find(id + 1)
@@ -84,7 +84,7 @@ fn a_query_in_a_loop_is_marked_at_its_operation_although_it_has_always_been_ther
         }
         // A service that is called many times in one trace runs no loop.
         let calls = (10..30).step_by(2).flat_map(|id| {
-            [timed(SpanKind::Server, "shop", "GET /author", (id, 1), (0, 5)), {
+            [timed(SpanKind::Server, "shop", "GET /author", id, 1, 0, 5), {
                 let span = find(id + 1);
                 Record {
                     span: span.span.map(|span| model::Span { parent_span_id: model::SpanId::new([id; 8]), ..span }),

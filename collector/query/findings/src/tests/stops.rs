@@ -7,8 +7,8 @@ use SpanKind::{Consumer, Producer};
 /// A message from `shop` to `mailer`, which takes it after `wait` milliseconds, or never.
 fn message(wait: Option<i64>) -> Vec<Record> {
     let in_queue = |record| with(with(record, "messaging.system", "rabbitmq"), "messaging.destination.name", "orders");
-    let mut all = vec![request("shop", "POST /", 5), in_queue(timed(Producer, "shop", "send orders", (2, 1), (1, 2)))];
-    all.extend(wait.map(|wait| in_queue(timed(Consumer, "mailer", "process orders", (3, 2), (3 + wait, 20)))));
+    let mut all = vec![request("shop", "POST /", 5), in_queue(timed(Producer, "shop", "send orders", 2, 1, 1, 2))];
+    all.extend(wait.map(|wait| in_queue(timed(Consumer, "mailer", "process orders", 3, 2, 3 + wait, 20))));
     all
 }
 
@@ -57,7 +57,9 @@ fn a_hung_consumer_is_one_incident_with_its_backlog() {
 fn a_consumer_that_is_sent_nothing_has_not_stopped() {
     let scene = Scene::new(ENDS, |second| {
         let others = in_trace(2, [request("shop", "GET /", 5)]);
-        message(Some(2)).into_iter().filter(|_| second < BEGINS).chain(others).collect()
+        let mut all = if second < BEGINS { message(Some(2)) } else { Vec::new() };
+        all.extend(others);
+        all
     });
     assert!(scene.detect().faults.iter().all(|fault| &*fault.service != "mailer"));
 }

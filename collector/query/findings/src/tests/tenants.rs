@@ -257,7 +257,7 @@ mod suite_properties {
         let always = slow_from(0, &["ember"]);
         let since = slow_from(30, &["coral", "fjord"]);
         let mut found = ids(&find_faults(&fleet(6, 60, |request| {
-            for slow in [&always, &since].iter() {
+            for slow in &[&always, &since] {
                 slow(request);
             }
         })));

@@ -17,7 +17,7 @@ impl TrackedIncident {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = TableWriter::default();
         self.write(&mut out);
-        for environment in self.environment.iter() {
+        for environment in &self.environment {
             environment.0.write(&mut out);
         }
         out.0
@@ -135,7 +135,7 @@ impl TableCodec for Box<str> {
 impl<T: TableCodec> TableCodec for Option<T> {
     fn write(&self, out: &mut TableWriter) {
         self.is_some().write(out);
-        for value in self.iter() {
+        for value in self {
             value.write(out);
         }
     }
@@ -148,7 +148,7 @@ impl<T: TableCodec> TableCodec for Option<T> {
 impl<T: TableCodec> TableCodec for Vec<T> {
     fn write(&self, out: &mut TableWriter) {
         self.len().write(out);
-        for item in self.iter() {
+        for item in self {
             item.write(out);
         }
     }

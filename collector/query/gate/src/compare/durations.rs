@@ -150,11 +150,13 @@ fn add_to(sums: &mut [u64], counts: &[u64]) {
 fn median_class(counts: &[u64]) -> usize {
     let all = counts.iter().sum::<u64>();
     let mut seen = 0;
-    let is_half = |count: &u64| {
+    for (class, count) in counts.iter().enumerate() {
         seen += count;
-        seen * 2 >= all
-    };
-    counts.iter().position(is_half).unwrap_or(0)
+        if seen * 2 >= all {
+            return class;
+        }
+    }
+    0
 }
 
 fn has_enough(counts: &[u64]) -> bool {

@@ -54,7 +54,7 @@ impl KnownFacts {
         let field = match filter {
             Filter::All => return,
             Filter::And(parts) | Filter::Or(parts) => {
-                for part in parts.iter() {
+                for part in parts {
                     self.add(part);
                 }
                 return;
@@ -189,12 +189,9 @@ impl Evaluator<'_> {
         scored.sort_by(|(left_score, left), (right_score, right)| {
             right_score.total_cmp(left_score).then((left.relation, &left.value).cmp(&(right.relation, &right.value)))
         });
-        let is_frequent_value = |candidate: &Candidate| {
-            matches!(candidate.relation, Relation::Equals | Relation::Pattern) && self.gap(&candidate.units) > 0.0
-        };
         let Some((best_score, best)) = scored.first() else { return Vec::new() };
         let further = scored[1..].iter().filter(|(score, candidate)| {
-            is_frequent_value(best) && is_frequent_value(candidate) && score * 4.0 >= *best_score
+            self.is_frequent_value(best) && self.is_frequent_value(candidate) && score * 4.0 >= *best_score
         });
         let shown = scored[..1].iter().chain(further).take(VALUES_PER_FIELD_MAX);
         shown
@@ -205,11 +202,20 @@ impl Evaluator<'_> {
             .collect()
     }
 
+    /// Whether the candidate is a value or pattern that is more frequent in the selection.
+    fn is_frequent_value(&self, candidate: &Candidate) -> bool {
+        matches!(candidate.relation, Relation::Equals | Relation::Pattern) && self.gap(&candidate.units) > 0.0
+    }
+
     /// The value of a field that the whole selection has, if there is one.
     fn shared_by_selection(&self, field: &Field, column: &Column) -> Option<Difference> {
-        let is_shared = |units: &[usize]| self.sizes.selected > 0 && self.counts(units).selected == self.sizes.selected;
-        let (value, units) = column.values.iter().filter(|(_, units)| is_shared(units)).min()?;
+        let (value, units) = column.values.iter().filter(|(_, units)| self.covers_selection(units)).min()?;
         self.difference(field, &value_candidate(field, value, units))
+    }
+
+    /// Whether the units include all of a non-empty selection.
+    fn covers_selection(&self, units: &[usize]) -> bool {
+        self.sizes.selected > 0 && self.counts(units).selected == self.sizes.selected
     }
 
     fn candidates(&self, field: &Field, column: &Column) -> Vec<Candidate> {
@@ -320,31 +326,40 @@ impl Evaluator<'_> {
 
     fn difference(&self, field: &Field, candidate: &Candidate) -> Option<Difference> {
         let Candidate { relation, value, units } = candidate;
-        let render = |filter: Filter| search_lang::render(&filter, self.table.signal);
-        let compare = |comparison| {
-            let literal = match Literal::number(value)? {
-                Literal::Int(nanos) if *field == Field::Record(RecordField::Duration) => {
-                    Literal::Amount(Amount::from_nanos(nanos))
-                }
-                number => number,
-            };
-            let shown = if let Literal::Amount(amount) = &literal { amount.to_string() } else { value.clone() };
-            Some((shown, render(Filter::Compare { field: field.clone(), comparison, literal })?))
-        };
         let (value, query) = match relation {
-            Relation::Equals => {
-                (value.clone(), render(Filter::Equals { field: field.clone(), value: value.as_str().into() })?)
-            }
+            Relation::Equals => (
+                value.clone(),
+                self.render_filter(&Filter::Equals { field: field.clone(), value: value.as_str().into() })?,
+            ),
             Relation::Pattern => (value.replace(PLACEHOLDER, "<_>"), for_shape(value)),
-            Relation::AtLeast => compare(model::Comparison::GreaterOrEqual)?,
-            Relation::Below => compare(model::Comparison::Less)?,
-            Relation::Present | Relation::Absent => (String::new(), render(Filter::Exists(field.clone()))?),
+            Relation::AtLeast => self.render_bound(field, value, model::Comparison::GreaterOrEqual)?,
+            Relation::Below => self.render_bound(field, value, model::Comparison::Less)?,
+            Relation::Present | Relation::Absent => {
+                (String::new(), self.render_filter(&Filter::Exists(field.clone()))?)
+            }
         };
         let negated = if *relation == Relation::Pattern { format!("NOT ({query})") } else { format!("NOT {query}") };
         let (query, opposite_query) = if *relation == Relation::Absent { (negated, query) } else { (query, negated) };
         let field = self.name_for(field);
         let counts = self.counts(units);
         Some(Difference { field, relation: *relation, value, counts, query, opposite_query, explained_by: None })
+    }
+
+    /// Returns a numeric bound as it is shown, and the search that compares with it.
+    fn render_bound(&self, field: &Field, value: &str, comparison: model::Comparison) -> Option<(String, String)> {
+        let literal = match Literal::number(value)? {
+            Literal::Int(nanos) if *field == Field::Record(RecordField::Duration) => {
+                Literal::Amount(Amount::from_nanos(nanos))
+            }
+            number => number,
+        };
+        let shown = if let Literal::Amount(amount) = &literal { amount.to_string() } else { value.to_owned() };
+        Some((shown, self.render_filter(&Filter::Compare { field: field.clone(), comparison, literal })?))
+    }
+
+    /// Writes a filter as a search of the table's signal.
+    fn render_filter(&self, filter: &Filter) -> Option<String> {
+        search_lang::render(filter, self.table.signal)
     }
 
     fn name_for(&self, field: &Field) -> String {
@@ -376,10 +391,14 @@ impl Evaluator<'_> {
 /// The likelihood ratio statistic of a table of two rows and two columns.
 fn g_statistic(counts: Sides<u64>, sizes: Sides<u64>) -> f64 {
     let share = (counts.selected + counts.others) as f64 / (sizes.selected + sizes.others) as f64;
-    let term = |seen: u64, expected: f64| if seen == 0 { 0.0 } else { seen as f64 * (seen as f64 / expected).ln() };
     let side =
-        |count: u64, size: u64| term(count, size as f64 * share) + term(size - count, size as f64 * (1.0 - share));
+        |count: u64, size: u64| g_term(count, size as f64 * share) + g_term(size - count, size as f64 * (1.0 - share));
     2.0 * (side(counts.selected, sizes.selected) + side(counts.others, sizes.others))
+}
+
+/// Computes one cell's term of the G statistic.
+fn g_term(seen: u64, expected: f64) -> f64 {
+    if seen == 0 { 0.0 } else { seen as f64 * (seen as f64 / expected).ln() }
 }
 
 /// True for a field whose numbers name something or grow with time, so that a bound on them means nothing.

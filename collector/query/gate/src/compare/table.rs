@@ -124,7 +124,7 @@ impl Table {
     pub(super) fn operation_sizes(&self) -> Vec<Sides<u64>> {
         let count = self.units.iter().map(|unit| unit.operation + 1).max().unwrap_or(0);
         let mut sizes = vec![Sides::default(); count];
-        for unit in self.units.iter() {
+        for unit in &self.units {
             *sizes[unit.operation].get_mut(unit.side) += 1;
         }
         sizes
@@ -162,13 +162,7 @@ impl Table {
 
     /// Reserves the memory of a record before any of it is counted.
     fn reserve(&mut self, more: u64, values: &[FieldValue], guard: &QueryGuard) -> Result<(), Stop> {
-        let bytes_of = |(field, value): &FieldValue| {
-            let column = self.columns.get(field);
-            let new = value.as_ref().filter(|value| column.is_none_or(|column| !column.values.contains_key(*value)));
-            let column_bytes = ENTRY_BYTES + (2 * size_of::<Column>() + COMPARED_VALUE_BYTES_MAX) as u64;
-            CELL_BYTES + column.map_or(column_bytes, |_| 0) + new.map_or(0, |value| ENTRY_BYTES + value.len() as u64)
-        };
-        let used_bytes = self.used_bytes + more + values.iter().map(bytes_of).sum::<u64>();
+        let used_bytes = self.used_bytes + more + values.iter().map(|entry| self.added_bytes(entry)).sum::<u64>();
         let memory = match self.memory.take() {
             Some(memory) => self.memory.insert(memory),
             None => self.memory.insert(guard.reserve(0)?),
@@ -180,14 +174,18 @@ impl Table {
         Ok(())
     }
 
+    /// Estimates the memory that inserting a value adds.
+    fn added_bytes(&self, entry: &FieldValue) -> u64 {
+        let (field, value) = entry;
+        let column = self.columns.get(field);
+        let new = value.as_ref().filter(|value| column.is_none_or(|column| !column.values.contains_key(*value)));
+        let column_bytes = ENTRY_BYTES + (2 * size_of::<Column>() + COMPARED_VALUE_BYTES_MAX) as u64;
+        CELL_BYTES + column.map_or(column_bytes, |_| 0) + new.map_or(0, |value| ENTRY_BYTES + value.len() as u64)
+    }
+
     /// Counts the values of one record for the newest unit.
     fn insert(&mut self, values: Vec<FieldValue>) {
         let unit = self.units.len() - 1;
-        let note = |units: &mut Vec<usize>| {
-            if units.last() != Some(&unit) {
-                units.push(unit);
-            }
-        };
         self.records += 1;
         for (field, value) in values {
             if self.columns.len() >= COMPARED_FIELDS_MAX && !self.columns.contains_key(&field) {
@@ -199,7 +197,7 @@ impl Table {
             if std::mem::replace(&mut column.last_record, self.records) == self.records {
                 continue;
             }
-            note(&mut column.present);
+            push_once(unit, &mut column.present);
             let Some(value) = value else { continue };
             match (number_in(&value), column.numbers.last_mut()) {
                 (Some(number), Some((highest, of))) if *of == unit => *highest = number.max(*highest),
@@ -207,9 +205,16 @@ impl Table {
                 (None, _) => {}
             }
             if !is_duration {
-                note(column.values.entry(value).or_default());
+                push_once(unit, column.values.entry(value).or_default());
             }
         }
+    }
+}
+
+/// Appends a unit unless it is already the last.
+fn push_once(unit: usize, units: &mut Vec<usize>) {
+    if units.last() != Some(&unit) {
+        units.push(unit);
     }
 }
 

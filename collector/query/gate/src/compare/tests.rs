@@ -132,7 +132,7 @@ fn many_records_of_few_traces_are_little_evidence() {
         record.trace_id = TraceId::new([number % 6 + 1; 16]);
     }
     assert!(!check(&all, &[]).is_too_few);
-    for record in all[..120].iter_mut() {
+    for record in &mut all[..120] {
         record.trace_id = TraceId::new([1; 16]);
     }
     let found = check(&all, &[]);
@@ -238,7 +238,7 @@ fn shop() -> Snapshot {
                 with(select, "db.shard", if is_coral { "old" } else { "new" }),
             ]
         };
-        for span in trace.iter_mut() {
+        for span in &mut trace {
             span.trace_id = TraceId::new(i128::from(number + 1).to_be_bytes());
         }
         all.extend(trace);

@@ -130,10 +130,12 @@ fn median<T>(sorted: &[T]) -> Option<&T> {
 }
 
 fn examples(by_duration: &[&Unit]) -> Option<[ExampleTrace; 3]> {
-    let example = |unit: &&Unit| {
-        Some(ExampleTrace { trace_id: unit.trace_id?, time: unit.time, duration_nanos: unit.duration_nanos })
-    };
-    let all: Vec<ExampleTrace> = by_duration.iter().filter_map(example).collect();
+    let all: Vec<ExampleTrace> = by_duration
+        .iter()
+        .filter_map(|unit: &&Unit| {
+            Some(ExampleTrace { trace_id: unit.trace_id?, time: unit.time, duration_nanos: unit.duration_nanos })
+        })
+        .collect();
     Some([*all.last()?, *median(&all)?, *all.iter().max_by_key(|example| example.time)?])
 }
 
@@ -152,9 +154,9 @@ fn choose(spans: &Table) -> [Vec<(TraceId, Unit)>; 2] {
 }
 
 fn request_for(chosen: &[(TraceId, Unit)]) -> SearchRequest {
-    let times = || chosen.iter().map(|(_, unit)| unit.time);
-    let start = times().min().unwrap_or(Timestamp::MIN).saturating_sub(TRACE_MARGIN);
-    let end = times().max().unwrap_or(Timestamp::MAX).saturating_add(TRACE_MARGIN);
+    let times = chosen.iter().map(|(_, unit)| unit.time);
+    let start = times.clone().min().unwrap_or(Timestamp::MIN).saturating_sub(TRACE_MARGIN);
+    let end = times.max().unwrap_or(Timestamp::MAX).saturating_add(TRACE_MARGIN);
     let filter = Filter::Or(chosen.iter().map(|(trace_id, _)| trace_id_filter(*trace_id)).collect());
     let range = TimeRange { start, end };
     let limit = COMPARED_TRACE_SPANS_MAX;

@@ -93,12 +93,16 @@ type ChangeCandidate = (Change, f64);
 
 /// The evidence that a comparison of these profiles needs.
 pub(super) fn threshold(new: &Profile) -> f64 {
-    let tests = |step: &Step| match step.role {
+    clear_from(new.steps.keys().map(count_tests).sum::<usize>() + 2 * (1 + SLOWER_MARGINS.len()))
+}
+
+/// Counts the statistical tests that are run on a step.
+fn count_tests(step: &Step) -> usize {
+    match step.role {
         StepRole::Request | StepRole::Own => 1 + SLOWER_MARGINS.len(),
         StepRole::Call => 3 + SLOWER_MARGINS.len(),
         StepRole::Warning | StepRole::Error => 1,
-    };
-    clear_from(new.steps.keys().map(tests).sum::<usize>() + 2 * (1 + SLOWER_MARGINS.len()))
+    }
 }
 
 /// All changes from `old` to `new`, with those of the service's own work.
@@ -120,9 +124,10 @@ pub(super) fn between(new: &Profile, old: &Profile) -> Vec<Change> {
 /// Whether a regression of [`DETECTABLE`] would have been clear.
 pub(super) fn has_enough_traffic(new: &Profile, old: &Profile) -> bool {
     let [all, old_all] = exposures([new, old]);
-    let bad = match new.requests().seen > 0 && old.requests().seen > 0 {
-        true => Count::sum(old.for_role(StepRole::Request).map(|(_, tally)| tally.failed)),
-        false => Count::default(),
+    let bad = if new.requests().seen > 0 && old.requests().seen > 0 {
+        Count::sum(old.for_role(StepRole::Request).map(|(_, tally)| tally.failed))
+    } else {
+        Count::default()
     };
     let usual = bad.weight / old_all.weight.max(1.0);
     let share = (usual + DETECTABLE).max(usual * FAILURE_MARGIN.0).min(1.0);
@@ -139,33 +144,6 @@ pub(super) fn has_enough_traffic(new: &Profile, old: &Profile) -> bool {
 /// An operation that has stopped failing does the work that it used to break off: it takes longer and makes more calls. Its
 /// callers also stop retrying. None of that is a regression.
 pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
-    let failures = |side: &Profile, operation: Option<&str>| {
-        let tallies = || {
-            side.for_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name))
-        };
-        Share {
-            bad: Count::sum(tallies().map(|(_, tally)| tally.failed)),
-            all: Count::sum(tallies().map(|(_, tally)| tally.all)),
-        }
-    };
-    let is_fixed = |operation: Option<&str>| {
-        let fix = Contrast::from_pairs([[failures(old, operation), failures(new, operation)]]);
-        let durations = |side: &Profile| {
-            let mut all = Histogram::new();
-            let side_stats = side
-                .for_role(StepRole::Request)
-                .filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name));
-            for (nanos, count) in side_stats.flat_map(|(_, tally)| &tally.nanos) {
-                all.entry(*nanos).or_default().add(*count);
-            }
-            all
-        };
-        // The requests that used to succeed are at best the quickest of the new ones, and these must be as quick as before.
-        let medians = quantile(&durations(new), (1.0 - fix.new) / 2.0).zip(quantile(&durations(old), 0.5));
-        let is_as_quick = medians
-            .is_none_or(|(new, old)| (new as f64) < old as f64 * SLOWER_MARGINS[0].1 || new - old < SLOWER_NANOS_MIN);
-        fix.is_above(FAILURE_MARGIN.0, FIXED_SHARE) && fix.evidence >= threshold(new) && is_as_quick
-    };
     for change in changes.iter_mut().filter(|change| matches!(change.effect, Effect::Worse | Effect::Unclear)) {
         let is_more_work = match change.kind {
             // A call that the old version completed too is no slower for having been fixed.
@@ -175,10 +153,42 @@ pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
             ChangeKind::VanishedCall => change.operation.is_none(),
             ChangeKind::Failures | ChangeKind::Callers | ChangeKind::Message => false,
         };
-        if is_more_work && is_fixed(change.operation.as_deref()) {
+        if is_more_work && is_fixed(new, old, change.operation.as_deref()) {
             change.effect = Effect::Neutral;
             change.text += "; the old version failed there, and is no measure";
         }
+    }
+}
+
+/// Whether clearly fewer requests fail, and those that succeeded before are no slower.
+fn is_fixed(new: &Profile, old: &Profile, operation: Option<&str>) -> bool {
+    let fix = Contrast::from_pairs([[failed_share(old, operation), failed_share(new, operation)]]);
+    // The requests that used to succeed are at best the quickest of the new ones, and these must be as quick as before.
+    let medians = quantile(&request_durations(operation, new), (1.0 - fix.new) / 2.0)
+        .zip(quantile(&request_durations(operation, old), 0.5));
+    let is_as_quick = medians
+        .is_none_or(|(new, old)| (new as f64) < old as f64 * SLOWER_MARGINS[0].1 || new - old < SLOWER_NANOS_MIN);
+    fix.is_above(FAILURE_MARGIN.0, FIXED_SHARE) && fix.evidence >= threshold(new) && is_as_quick
+}
+
+/// Merges the request durations of one operation, or of all.
+fn request_durations(operation: Option<&str>, side: &Profile) -> Histogram {
+    let mut all = Histogram::new();
+    let side_stats =
+        side.for_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name));
+    for (nanos, count) in side_stats.flat_map(|(_, tally)| &tally.nanos) {
+        all.entry(*nanos).or_default().add(*count);
+    }
+    all
+}
+
+/// Returns the share of failed requests of one operation, or of all.
+fn failed_share(side: &Profile, operation: Option<&str>) -> Share {
+    let tallies =
+        || side.for_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name));
+    Share {
+        bad: Count::sum(tallies().map(|(_, tally)| tally.failed)),
+        all: Count::sum(tallies().map(|(_, tally)| tally.all)),
     }
 }
 
@@ -186,13 +196,7 @@ pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
 /// were never made, so this is only a doubt. `seconds` are the lengths of the sides, unless they share the traffic.
 pub(super) fn missing_work([new, old]: [&Profile; 2], seconds: Option<[f64; 2]>) -> Option<Change> {
     let requests = [new, old].map(Profile::requests);
-    let inconclusive_reason = |operation: &str, values, text| {
-        let step = Step { role: StepRole::Request, operation: operation.into(), callee: "".into(), name: "".into() };
-        Change { effect: Effect::Unclear, text, ..step_change(&step, ChangeKind::VanishedCall, false, values) }
-    };
-    // New operations may be the missing ones under other names.
-    let share = |side, other, all| Share { bad: unmatched(side, other, StepRole::Request).all, all };
-    let gone = Contrast::from_pairs([[share(old, new, requests[1]), share(new, old, requests[0])]]);
+    let gone = Contrast::from_pairs([[unmatched_share(old, new, requests[1]), unmatched_share(new, old, requests[0])]]);
     if gone.is_above(2.0, MISSED_SHARE) && gone.evidence >= threshold(new) {
         let missing = old.for_role(StepRole::Request).filter(|(step, _)| !new.steps.contains_key(step));
         let (step, _) = missing.max_by_key(|(_, tally)| tally.all.seen)?;
@@ -201,11 +205,24 @@ pub(super) fn missing_work([new, old]: [&Profile; 2], seconds: Option<[f64; 2]>)
             percent(gone.new),
             step_title(step)
         );
-        return Some(inconclusive_reason(&step.operation, [0.0, gone.new], text));
+        return Some(missing_requests(&step.operation, [0.0, gone.new], text));
     }
     let rates = seconds.map(|seconds| [0, 1].map(|side| requests[side].weight / seconds[side]))?;
     let text = format!("{:.1} req/min, was {:.1}", rates[0] * 60.0, rates[1] * 60.0);
-    (rates[0] < rates[1] * RATE_PART_MIN).then(|| inconclusive_reason("", rates, text))
+    (rates[0] < rates[1] * RATE_PART_MIN).then(|| missing_requests("", rates, text))
+}
+
+/// Returns the share of a side's requests that have no counterpart on the other side.
+///
+/// New operations may be the missing ones under other names.
+fn unmatched_share(side: &Profile, other: &Profile, all: Count) -> Share {
+    Share { bad: unmatched(side, other, StepRole::Request).all, all }
+}
+
+/// Builds the unclear change that reports missing requests.
+fn missing_requests(operation: &str, values: [f64; 2], text: String) -> Change {
+    let step = Step { role: StepRole::Request, operation: operation.into(), callee: "".into(), name: "".into() };
+    Change { effect: Effect::Unclear, text, ..step_change(&step, ChangeKind::VanishedCall, false, values) }
 }
 
 /// The sum of the steps that `other` lacks.
@@ -214,7 +231,7 @@ fn unmatched(side: &Profile, other: &Profile, role: StepRole) -> StepTally {
     for (_, tally) in side.for_role(role).filter(|(step, _)| !other.steps.contains_key(step)) {
         sum.all.add(tally.all);
         sum.failed.add(tally.failed);
-        for (value, count) in tally.nanos.iter() {
+        for (value, count) in &tally.nanos {
             sum.nanos.entry(*value).or_default().add(*count);
         }
     }
@@ -246,9 +263,10 @@ fn whole(number: f64) -> u64 {
 
 /// The work that messages are compared with: requests, or else log records.
 fn exposures(sides: [&Profile; 2]) -> [Count; 2] {
-    match sides.iter().all(|side| side.requests().seen > 0) {
-        true => sides.map(Profile::requests),
-        false => sides.map(|side| Count { seen: side.records, weight: side.records as f64 }),
+    if sides.iter().all(|side| side.requests().seen > 0) {
+        sides.map(Profile::requests)
+    } else {
+        sides.map(|side| Count { seen: side.records, weight: side.records as f64 })
     }
 }
 
@@ -321,10 +339,10 @@ fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Op
     }
     let own_step = first.steps.get(&request)?;
     let other = second.steps.get(&request)?;
-    let contrast = |bad| {
-        Contrast::from_pairs([[Share { bad, all: own_step.all }, Share { bad: Count::default(), all: other.all }]])
-    };
-    let made = contrast(tally.all);
+    let made = Contrast::from_pairs([[
+        Share { bad: tally.all, all: own_step.all },
+        Share { bad: Count::default(), all: other.all },
+    ]]);
     let calls = quantile(&tally.calls, 0.5).unwrap_or(1);
     let kind = if is_reversed { ChangeKind::VanishedCall } else { ChangeKind::NewCall };
     let mut change = step_change(step, kind, is_reversed, [calls as f64, 0.0]);

@@ -70,9 +70,7 @@ impl Contrast {
             work += new.all.weight;
             bad += new.bad.weight;
             usual += new.all.weight * old.bad.weight / old.all.weight;
-            // Cases are counted in units of the more thinly sampled side, so a weight never adds evidence.
-            let unit = |side: Share| side.bad.mean_weight().or(side.all.mean_weight()).unwrap_or(1.0);
-            let unit = unit(new).max(unit(old));
+            let unit = case_weight(new).max(case_weight(old));
             let both = (new.bad.weight + old.bad.weight) / unit;
             cases += both;
             on_new += new.bad.weight / unit;
@@ -81,8 +79,7 @@ impl Contrast {
         if work == 0.0 {
             return Contrast::default();
         }
-        let term = |found: f64, expected: f64| if found > 0.0 { found * (found / expected).ln() } else { 0.0 };
-        let ratio = term(on_new, expected) + term(cases - on_new, cases - expected);
+        let ratio = likelihood_term(on_new, expected) + likelihood_term(cases - on_new, cases - expected);
         let evidence = if on_new > expected { ratio - 0.5 * f64::max(cases, 1.0).ln() - 2f64.ln() } else { 0.0 };
         Contrast { new: bad / work, old: usual / work, evidence: evidence.max(0.0) }
     }
@@ -93,6 +90,18 @@ impl Contrast {
         (self.new >= self.old * times || (self.new <= 1.0 && (1.0 - self.new) * times <= 1.0 - self.old))
             && self.new - self.old >= more
     }
+}
+
+/// Computes one term of a log-likelihood ratio.
+fn likelihood_term(found: f64, expected: f64) -> f64 {
+    if found > 0.0 { found * (found / expected).ln() } else { 0.0 }
+}
+
+/// Returns the mean weight of a bad case, or else of any case.
+///
+/// Cases are counted in units of the more thinly sampled side, so a weight never adds evidence.
+fn case_weight(side: Share) -> f64 {
+    side.bad.mean_weight().or(side.all.mean_weight()).unwrap_or(1.0)
 }
 
 /// The evidence from which a difference is clear, when this many are tested.

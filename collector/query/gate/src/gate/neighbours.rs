@@ -65,12 +65,13 @@ impl Neighbours {
             let call = &classes[link.parent];
             let result = &classes[link.child];
             let is_served = link.relation == Relation::Call;
-            let callee = match is_served {
-                true => Some(names.label(&result.service)),
-                false => answering
-                    .target(&names, call)
-                    .map(|(_, name)| name)
-                    .filter(|_| link.relation == Relation::Unanswered),
+            let callee = if is_served {
+                Some(names.label(&result.service))
+            } else {
+                match answering.target(&names, call) {
+                    Some((_, name)) if link.relation == Relation::Unanswered => Some(name),
+                    _ => None,
+                }
             };
             let Some(callee) = callee else { continue };
             let calls = all.0.entry((named(callee), named(names.label(&call.service)))).or_default();
@@ -110,13 +111,19 @@ impl Surroundings<'_> {
 
     /// Failures that only callers see. While two versions run, a served call cannot be assigned to one of them.
     pub(super) fn callers(&self, is_beside: bool, clear: f64) -> Vec<Change> {
-        let lost = |calls: &Calls| match is_beside {
-            true => calls.unanswered,
-            false => Count::sum([calls.unanswered, calls.failed_for_caller].into_iter()),
-        };
         let clear = clear + (self.callers_for(self.service).count().max(1) as f64).ln();
         let changes = self.callers_for(self.service).filter_map(|(caller, pair)| {
-            let Contrast { new, old, .. } = risen(pair, lost, clear)?;
+            let Contrast { new, old, .. } = risen(
+                pair,
+                |calls: &Calls| {
+                    if is_beside {
+                        calls.unanswered
+                    } else {
+                        Count::sum([calls.unanswered, calls.failed_for_caller].into_iter())
+                    }
+                },
+                clear,
+            )?;
             Some(Change {
                 kind: ChangeKind::Callers,
                 effect: Effect::Worse,
@@ -140,17 +147,19 @@ impl Surroundings<'_> {
     /// run, the calls cannot be assigned to one of them.
     pub(super) fn waiting_callers(&self, is_beside: bool, clear: f64) -> Vec<Change> {
         let clear = clear + (self.callers_for(self.service).count().max(1) as f64).ln();
-        let percentiles = |durations: &Durations| durations.percentiles([50, 90, 99]).map(Option::unwrap_or_default);
-        let [own_now, own_before] = self.times.each_ref().map(|time| percentiles(&time.1));
+        let [own_now, own_before] = self.times.each_ref().map(|time| main_percentiles(&time.1));
         let waiting =
             self.callers_for(self.service).filter(|(_, pair)| is_slower(*pair, clear)).filter_map(|(caller, pair)| {
-                let [now, before] = pair.map(|calls| percentiles(&calls.durations));
+                let [now, before] = pair.map(|calls| main_percentiles(&calls.durations));
                 let is_unexplained = |at: &usize| {
                     let more = now[*at] - before[*at];
                     more >= before[*at].max(SLOWER_NANOS_MIN) && (own_now[*at] - own_before[*at]) * 2 < more
                 };
                 // A service without spans of its own is judged by its sidecar's.
-                let at = (0..now.len()).find(is_unexplained).filter(|_| self.times[0].1.count() > 0)?;
+                if self.times[0].1.count() == 0 {
+                    return None;
+                }
+                let at = (0..now.len()).find(is_unexplained)?;
                 let [times_now, times_before] = &self.times;
                 let is_slow_too = |(key, calls): (&(Box<str>, Box<str>), &Calls)| {
                     let is_other = *key.1 == *caller && *key.0 != *self.service;
@@ -192,13 +201,17 @@ impl Surroundings<'_> {
         let suffers =
             |pair| if is_failure { risen(pair, |calls| calls.failed, clear).is_some() } else { is_slower(pair, clear) };
         let edge = self.callers_for(callee).find(|(caller, _)| *caller == self.service).map(|(_, pair)| pair);
-        let failing = |[now, _]: [&Calls; 2]| now.failed.weight / now.all.weight;
         let others = self.callers_for(callee).filter(|(caller, pair)| *caller != self.service && suffers(*pair));
-        if let Some((other, pair)) = others.max_by(|left, right| failing(left.1).total_cmp(&failing(right.1))) {
-            return Some(match is_failure && failing(pair) < edge.map_or(change.new, failing) * WITNESS_PART_MIN {
-                true => (Effect::Unclear, format!("only {} of calls from {other} failed", percent(failing(pair)))),
-                false => (Effect::Elsewhere, format!("{callee} has the same problem with calls from {other}")),
-            });
+        if let Some((other, pair)) = others.max_by(|left, right| failed_share(left.1).total_cmp(&failed_share(right.1)))
+        {
+            return Some(
+                match is_failure && failed_share(pair) < edge.map_or(change.new, failed_share) * WITNESS_PART_MIN {
+                    true => {
+                        (Effect::Unclear, format!("only {} of calls from {other} failed", percent(failed_share(pair))))
+                    }
+                    false => (Effect::Elsewhere, format!("{callee} has the same problem with calls from {other}")),
+                },
+            );
         }
         let edge = edge?;
         let is_inside =
@@ -207,6 +220,17 @@ impl Surroundings<'_> {
             (Effect::Unclear, format!("the problem is in {callee}, and there is no other caller to compare with"))
         })
     }
+}
+
+/// Returns the share of calls that fail in the evaluated period.
+fn failed_share(pair: [&Calls; 2]) -> f64 {
+    let [now, _] = pair;
+    now.failed.weight / now.all.weight
+}
+
+/// Returns p50, p90 and p99, or zeros if there are no durations.
+fn main_percentiles(durations: &Durations) -> [i64; 3] {
+    durations.percentiles([50, 90, 99]).map(Option::unwrap_or_default)
 }
 
 fn risen(pair: [&Calls; 2], bad: impl Fn(&Calls) -> Count, clear: f64) -> Option<Contrast> {
@@ -218,10 +242,14 @@ fn is_slower(pair: [&Calls; 2], clear: f64) -> bool {
     let usual = pair[1].durations.percentiles([50, 90, 99]);
     usual.into_iter().flatten().zip(SLOWER_MARGINS).any(|(usual, (share, _))| {
         let bound = usual.saturating_mul(2).max(usual.saturating_add(SLOWER_NANOS_MIN));
-        let stored = |seen: u64| Count { seen, weight: seen as f64 };
-        let shares =
-            pair.map(|it| Share { bad: stored(it.durations.count_from(bound)), all: stored(it.durations.count()) });
+        let shares = pair
+            .map(|it| Share { bad: unweighted(it.durations.count_from(bound)), all: unweighted(it.durations.count()) });
         let contrast = Contrast::from_pairs([shares]);
         contrast.new > 1.0 - share && contrast.evidence >= clear
     })
+}
+
+/// Builds a count in which every case has the weight 1.
+fn unweighted(seen: u64) -> Count {
+    Count { seen, weight: seen as f64 }
 }

@@ -7,7 +7,8 @@ use super::evidence::Count;
 use super::{Effort, Side, Sources};
 use crate::limits::{PROFILE_MESSAGES_MAX, PROFILE_NESTING_MAX, PROFILE_SPANS_MAX, PROFILE_STEPS_MAX};
 use executor::scanning::{
-    Accumulator, HeldMemory, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all,
+    Accumulator, CountedPattern, HeldMemory, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns,
+    scan_all,
 };
 use executor::{QueryError, QueryGuard};
 use insights::call_target;
@@ -109,7 +110,7 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     let mut all = Reader::new();
     for mut reader in scan.outputs {
         let numbers = all.classifier.classes.absorb(&reader.classifier.classes);
-        for span in reader.spans.iter_mut() {
+        for span in &mut reader.spans {
             span.class = numbers[span.class as usize];
         }
         all.spans.append(&mut reader.spans);
@@ -118,16 +119,11 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     all.thin_out();
     add_requests(&mut profile, &all, &Senders::new(sources.spans, side.range, sources.guard).names);
 
-    let mut patterns =
-        |levels: &str, cell_of: &(dyn Fn(i64) -> Option<usize> + Sync), slots: &record_store::TimeSlots| {
-            let grouping = PatternGrouping { is_by_service: false, cell_of, slots, only: None };
-            let scan =
-                count_patterns(sources.logs, &side.filter(levels, Signal::Logs), side.range, grouping, sources.guard)?;
-            effort.add(scan.scanned, scan.cut_short);
-            Ok::<_, QueryError>(scan.outputs)
-        };
     for (role, levels) in [(StepRole::Warning, "level>=warn level<error"), (StepRole::Error, "level>=error")] {
-        let mut found = patterns(
+        let mut found = read_patterns(
+            sources,
+            side,
+            effort,
             levels,
             &|time: i64| usize::try_from(time.saturating_sub(side.range.start.0) / 1_000_000_000).ok(),
             &record_store::TimeSlots::Even { origin: side.range.start.0, width: 1_000_000_000 },
@@ -140,13 +136,28 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
         }
     }
     if profile.requests().seen == 0 {
-        profile.records = patterns("", &|_| Some(0), &record_store::TimeSlots::ONE)?
+        profile.records = read_patterns(sources, side, effort, "", &|_| Some(0), &record_store::TimeSlots::ONE)?
             .iter()
             .flat_map(|operation| &operation.cells)
             .map(|cell| cell.count)
             .sum();
     }
     Ok(profile)
+}
+
+/// Counts the log patterns of one side at the given levels.
+fn read_patterns(
+    sources: Sources<'_>,
+    side: &Side,
+    effort: &mut Effort,
+    levels: &str,
+    cell_of: &(dyn Fn(i64) -> Option<usize> + Sync),
+    slots: &record_store::TimeSlots,
+) -> Result<Vec<CountedPattern>, QueryError> {
+    let grouping = PatternGrouping { is_by_service: false, cell_of, slots, only: None };
+    let scan = count_patterns(sources.logs, &side.filter(levels, Signal::Logs), side.range, grouping, sources.guard)?;
+    effort.add(scan.scanned, scan.cut_short);
+    Ok(scan.outputs)
 }
 
 /// The calls of one name that one request made.
@@ -162,22 +173,18 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
     // A sidecar's spans count only for a service that sends none.
     let has_own = read.spans.iter().any(|span| classes[span.class].is_request());
     let is_request = |class: &SpanClass| if has_own { class.is_request() } else { class.is_inbound_request() };
-    let is_call = |class: &SpanClass| match class.proxy {
-        None | Some(ProxyRole::Gateway) => class.kind.is_call() && class.uncounted.is_none(),
-        Some(ProxyRole::Outbound) => !has_own,
-        Some(ProxyRole::Inbound) => false,
-    };
     let targets: Vec<Box<str>> = (0..)
         .take(classes.len())
         .map(|class| call_target(names, &classes[class]).map(|(_, name)| name).unwrap_or_default())
         .collect();
     let by_key: HashMap<u64, &ReadSpan> = read.spans.iter().map(|span| (span.key, span)).collect();
     let mut calls: HashMap<u64, BTreeMap<(&str, &str), RequestCalls>> = HashMap::new();
-    for span in read.spans.iter().filter(|span| is_call(&classes[span.class])) {
+    for span in read.spans.iter().filter(|span| counts_as_call(has_own, &classes[span.class])) {
         let ancestors = std::iter::successors(by_key.get(&span.parent), |above| by_key.get(&above.parent));
         // A call within a call is an attempt of it.
         let mut ancestors = ancestors.take(PROFILE_NESTING_MAX);
-        let above = ancestors.find(|above| is_request(&classes[above.class]) || is_call(&classes[above.class]));
+        let above =
+            ancestors.find(|above| is_request(&classes[above.class]) || counts_as_call(has_own, &classes[above.class]));
         let Some(request) = above.filter(|above| is_request(&classes[above.class])) else { continue };
         let class = &classes[span.class];
         let key = (&*targets[span.class as usize], class.name.as_deref().unwrap_or(""));
@@ -189,18 +196,13 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
     for span in read.spans.iter().filter(|span| is_request(&classes[span.class])) {
         let class = &classes[span.class];
         let single = Count { seen: 1, weight: class_weight(class) * 2f64.powi(read.halvings.cast_signed()) };
-        let step = |role, (callee, name): (&str, &str)| Step {
-            role,
-            operation: class.name.as_deref().unwrap_or("").into(),
-            callee: callee.into(),
-            name: name.into(),
-        };
         let mut own_nanos = span.nanos;
         let mut is_own_failure = class.is_error;
         for (key, made) in calls.remove(&span.key).unwrap_or_default() {
             own_nanos = own_nanos.saturating_sub(made.nanos);
             is_own_failure &= !made.is_failed;
-            let step = step(StepRole::Call, key);
+            let (callee, name) = key;
+            let step = build_step(class, StepRole::Call, callee, name);
             if profile.steps.len() < PROFILE_STEPS_MAX || profile.steps.contains_key(&step) {
                 let tally = profile.steps.entry(step).or_default();
                 tally.observe(single, made.is_failed, made.nanos / made.count);
@@ -209,9 +211,31 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
                 }
             }
         }
-        profile.steps.entry(step(StepRole::Request, ("", ""))).or_default().observe(single, class.is_error, span.nanos);
-        profile.steps.entry(step(StepRole::Own, ("", ""))).or_default().observe(single, is_own_failure, own_nanos);
+        profile.steps.entry(build_step(class, StepRole::Request, "", "")).or_default().observe(
+            single,
+            class.is_error,
+            span.nanos,
+        );
+        profile.steps.entry(build_step(class, StepRole::Own, "", "")).or_default().observe(
+            single,
+            is_own_failure,
+            own_nanos,
+        );
     }
+}
+
+/// Whether a span counts as a call. A sidecar's spans do only if the service reports no requests itself.
+fn counts_as_call(has_own: bool, class: &SpanClass) -> bool {
+    match class.proxy {
+        None | Some(ProxyRole::Gateway) => class.kind.is_call() && class.uncounted.is_none(),
+        Some(ProxyRole::Outbound) => !has_own,
+        Some(ProxyRole::Inbound) => false,
+    }
+}
+
+/// Builds a step of the operation that `class` names.
+fn build_step(class: &SpanClass, role: StepRole, callee: &str, name: &str) -> Step {
+    Step { role, operation: class.name.as_deref().unwrap_or("").into(), callee: callee.into(), name: name.into() }
 }
 
 struct ReadSpan {

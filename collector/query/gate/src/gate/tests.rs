@@ -87,7 +87,9 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             made.extend((0..visit.queries).map(|index| of_pay(query("pay", (1, 10 + index, 2)))));
         }
         made.extend(visit.has_witness.then(|| query("report", (1, 3, 0))));
-        spans.extend(made.into_iter().filter(|_| visit.has_spans).map(|record| Record { trace_id, ..record }));
+        if visit.has_spans {
+            spans.extend(made.into_iter().map(|record| Record { trace_id, ..record }));
+        }
         let (severity, text) = visit.message.map_or((9, "paid"), |text| (17, text));
         let record = Record { severity: Severity(severity), span: None, ..of_pay(span("pay", text, (1, 2, 0), at, 0)) };
         logs.extend((visit.is_served && !visit.is_of_sidecar).then_some(record));
@@ -382,16 +384,18 @@ fn looking_after_every_request_raises_no_more_alarms_than_promised() {
         (state >> 33).is_multiple_of(20)
     };
     let single = Count { seen: 1, weight: 1.0 };
-    let alarms = (0..1_000).filter(|_| {
+    let mut alarms = 0;
+    for _ in 0..1_000 {
         let mut pair = [Share::default(); 2];
-        (0..2_000).any(|number| {
+        let is_alarm = (0..2_000).any(|number| {
             let side = &mut pair[usize::from(number % 4 != 0)];
             side.all.add(single);
             side.bad.add(if is_bad() { single } else { Count::default() });
             Contrast::from_pairs([pair]).evidence >= clear_from(1)
-        })
-    });
-    assert!(alarms.count() <= 10);
+        });
+        alarms += usize::from(is_alarm);
+    }
+    assert!(alarms <= 10);
 }
 
 mod suite_properties {

@@ -190,7 +190,8 @@ fn rust<'a>(line: &'a str, previous: &'a str) -> Option<CodeLocation<'a>> {
     }
     let (number, function) =
         Some(previous.trim_start()).filter(|text| text.starts_with(char::is_numeric))?.split_once(": ")?;
-    let (file, line) = file_and_line(line.strip_prefix("at ").filter(|_| number.parse::<u32>().is_ok())?);
+    number.parse::<u32>().ok()?;
+    let (file, line) = file_and_line(line.strip_prefix("at ")?);
     // A full backtrace has the address before the function, and a hash after it.
     let function = function.rsplit(" - ").next().unwrap_or(function);
     Some((

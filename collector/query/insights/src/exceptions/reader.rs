@@ -9,6 +9,7 @@ use basics::{TextHash, Timestamp};
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop};
 use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, TraceId, json};
+use record_store::CheckedColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher};
@@ -204,7 +205,10 @@ impl Reader {
             Some(_) | None => None,
         };
         let best = reports.iter().max_by_key(|(time, row)| (TraceId::new(trace_ids[*row]).is_some(), *time));
-        let Some(&(time, row)) = best.filter(|_| !kind.is_empty() || !stack.is_empty()) else { return Ok(()) };
+        if kind.is_empty() && stack.is_empty() {
+            return Ok(());
+        }
+        let Some(&(time, row)) = best else { return Ok(()) };
         let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
         let kind = cut(kind, NAME_BYTES_MAX);
         let message = cut(message, MESSAGE_BYTES_MAX);
@@ -215,16 +219,6 @@ impl Reader {
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
         let shape =
             if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |split| split.shape) };
-        let example = || ExceptionExample {
-            time: Timestamp(time),
-            signal: columns.signal(),
-            message: message.into(),
-            stack_trace: stack.into(),
-            trace_id,
-            // Ids do not compress, so their column is read only in the few row groups that have a better example.
-            // If it is unreadable, the example lacks the id, and the scan reports the damage.
-            span_id: columns.read(|columns| columns.span_id(row)).unwrap_or_default(),
-        };
         let id = group_id(&service, kind, frame.as_ref(), shape);
         if !self.groups.contains_key(&id) {
             held.take(4 * ENTRY_BYTES + 2 * (stack.len() + message.len()) as u64)?;
@@ -240,12 +234,12 @@ impl Reader {
             versions: HashMap::default(),
             failed_operations: BTreeSet::new(),
             is_logged_error: false,
-            example: example(),
+            example: build_example(columns, row, time, trace_id, message, stack),
         });
         if (trace_id.is_some(), Timestamp(time)) > tally.example.rank() {
             let known = tally.example.stack_trace.len() + tally.example.message.len();
             held.take(2 * (stack.len() + message.len()).saturating_sub(known) as u64)?;
-            tally.example = example();
+            tally.example = build_example(columns, row, time, trace_id, message, stack);
             tally.frame = frame.as_ref().map(Frame::owned);
         }
         tally.add_frames(stack, held)?;
@@ -272,6 +266,27 @@ impl Reader {
             }
         }
         Ok(())
+    }
+}
+
+/// Copies one report as the example of its group.
+fn build_example(
+    columns: CheckedColumns<'_>,
+    row: usize,
+    time: i64,
+    trace_id: Option<TraceId>,
+    message: &str,
+    stack: &str,
+) -> ExceptionExample {
+    ExceptionExample {
+        time: Timestamp(time),
+        signal: columns.signal(),
+        message: message.into(),
+        stack_trace: stack.into(),
+        trace_id,
+        // Ids do not compress, so their column is read only in the few row groups that have a better example.
+        // If it is unreadable, the example lacks the id, and the scan reports the damage.
+        span_id: columns.read(|columns| columns.span_id(row)).unwrap_or_default(),
     }
 }
 
@@ -310,8 +325,9 @@ fn cut(text: &str, bytes_max: usize) -> &str {
 
 /// Keeps the end that has the innermost frames.
 fn cut_stack(stack: &str) -> &str {
-    match stack.starts_with("Traceback") {
-        true => &stack[stack.ceil_char_boundary(stack.len().saturating_sub(STACK_BYTES_MAX))..],
-        false => cut(stack, STACK_BYTES_MAX),
+    if stack.starts_with("Traceback") {
+        &stack[stack.ceil_char_boundary(stack.len().saturating_sub(STACK_BYTES_MAX))..]
+    } else {
+        cut(stack, STACK_BYTES_MAX)
     }
 }

@@ -120,12 +120,7 @@ pub fn service_graph(
     let traffic = count(request.for_snapshot(snapshot), CountScope::Calls, guard)?;
     let names = traffic.names(request.for_snapshot(snapshot), guard);
     let mut graph = Graph::new(&traffic.counts, &names, ServicesByAddress::default());
-    // A service that has been down for the whole range looks like an outside server that fails.
-    let is_down = |((kind, _), tally): (&NodeKey, &Tally)| {
-        let stats = tally.requests.stats();
-        *kind == NodeKind::External && stats.errors * 2 > stats.requests
-    };
-    if request.range.start > Timestamp::MIN && graph.nodes.iter().any(is_down) {
+    if request.range.start > Timestamp::MIN && graph.nodes.iter().any(|((kind, _), tally)| is_down(kind, tally)) {
         let range =
             TimeRange { start: request.range.start.saturating_sub(ANSWERING_LOOKBACK), end: request.range.start };
         let earlier = count(Selection { snapshot, filter: &Filter::All, range }, CountScope::Calls, guard)?;
@@ -150,6 +145,14 @@ pub fn service_graph(
     let cut_short = traffic.cut_short;
     let work = traffic.work;
     Ok(GraphResult { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
+}
+
+/// Whether the node is external and most calls to it fail.
+///
+/// A service that has been down for the whole range looks like an outside server that fails.
+fn is_down(kind: &NodeKind, tally: &Tally) -> bool {
+    let stats = tally.requests.stats();
+    *kind == NodeKind::External && stats.errors * 2 > stats.requests
 }
 
 type NodeKey = (NodeKind, Box<str>);
@@ -356,7 +359,7 @@ impl<'a> Graph<'a> {
             }
             None => self.edge_between(producer, consumer),
         };
-        for edge in edge {
+        if let Some(edge) = edge {
             durations.add_to(&mut edge.requests, consumer.is_error);
         }
     }
@@ -437,13 +440,18 @@ pub fn call_target(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
         (Some(ProxyRole::Outbound | ProxyRole::Gateway), peer) => {
             // A request that has no route names any host that its client made up.
             let host = call.facts.upstream.as_ref().or(peer.as_ref().map(|peer| &peer.name));
-            (PeerKind::External, host.filter(|_| call.facts.refusal != Some(ProxyRefusal::NoRoute))?)
+            if call.facts.refusal == Some(ProxyRefusal::NoRoute) {
+                return None;
+            }
+            (PeerKind::External, host?)
         }
         (None, Some(peer)) => (peer.kind, &peer.name),
     };
-    match names.at_address(name, &call.service).filter(|_| kind == PeerKind::External) {
-        Some(service) => (service != names.label(&call.service)).then_some((NodeKind::Service, service)),
-        None => Some((kind.into(), name.clone())),
+    match names.at_address(name, &call.service) {
+        Some(service) if kind == PeerKind::External => {
+            (service != names.label(&call.service)).then_some((NodeKind::Service, service))
+        }
+        _ => Some((kind.into(), name.clone())),
     }
 }
 

@@ -11,35 +11,46 @@ pub(crate) type NamedBy = Vec<(&'static str, Box<str>)>;
 
 /// The peer of a record. As in the graph, the attributes of its resource do not count.
 pub(crate) fn record_peer(record: &Record) -> Option<Peer> {
-    let text_of = |number: usize| match record.attributes.iter().find(|(name, _)| **name == *PEER_KEYS[number])? {
+    Peer::named_by(&mut std::array::from_fn(|number| peer_attribute(record, number)))
+}
+
+/// Reads the attribute at this index of `PEER_KEYS` as text.
+fn peer_attribute(record: &Record, number: usize) -> Option<Box<str>> {
+    match record.attributes.iter().find(|(name, _)| **name == *PEER_KEYS[number])? {
         (_, Value::Str(text)) if !text.is_empty() => Some(text.clone()),
         (_, Value::Int(port)) if Peer::is_numeric(number) => Some(port.to_string().into()),
         _ => None,
-    };
-    Peer::named_by(&mut std::array::from_fn(text_of))
+    }
 }
 
 /// What the spans of a class call, or the queue that they read, with the attributes that name it.
 pub fn peer_of_class(class: &SpanClass) -> Option<(Peer, NamedBy)> {
-    let named = || {
-        let found = PEER_KEYS.map(|key| class.attribute(key).map(Box::from));
-        let mut rest = found.clone();
-        let peer = Peer::named_by(&mut rest)?;
-        let used = PEER_KEYS.into_iter().zip(found).zip(rest).filter(|(_, rest)| rest.is_none());
-        Some((peer, used.filter_map(|((key, value), _)| Some((key, value?))).collect()))
-    };
-    let upstream = || {
-        let named_by = UPSTREAM_KEYS.into_iter().find_map(|key| Some((key, class.attribute(key)?.into())));
-        Some((Peer { kind: PeerKind::External, name: class.facts.upstream.clone()? }, named_by.into_iter().collect()))
-    };
     match class.proxy {
-        None if class.kind == SpanKind::Consumer => named().filter(|(peer, _)| peer.kind == PeerKind::Queue),
-        None => named(),
+        None if class.kind == SpanKind::Consumer => named_peer(class).filter(|(peer, _)| peer.kind == PeerKind::Queue),
+        None => named_peer(class),
         Some(ProxyRole::Inbound) => None,
         // A request that has no route names any host that its client made up.
         Some(_) if class.facts.refusal == Some(ProxyRefusal::NoRoute) => None,
-        Some(role) => upstream().or_else(|| named().filter(|_| class.kind.is_call() || role == ProxyRole::Outbound)),
+        Some(role) if class.kind.is_call() || role == ProxyRole::Outbound => {
+            upstream_peer(class).or_else(|| named_peer(class))
+        }
+        Some(_) => upstream_peer(class),
     }
+}
+
+/// Returns a proxy's upstream as an external peer.
+fn upstream_peer(class: &SpanClass) -> Option<(Peer, NamedBy)> {
+    let named_by = UPSTREAM_KEYS.into_iter().find_map(|key| Some((key, class.attribute(key)?.into())));
+    Some((Peer { kind: PeerKind::External, name: class.facts.upstream.clone()? }, named_by.into_iter().collect()))
+}
+
+/// Returns the peer that the class's attributes name, and the attributes used.
+fn named_peer(class: &SpanClass) -> Option<(Peer, NamedBy)> {
+    let found = PEER_KEYS.map(|key| class.attribute(key).map(Box::from));
+    let mut rest = found.clone();
+    let peer = Peer::named_by(&mut rest)?;
+    let used = PEER_KEYS.into_iter().zip(found).zip(rest).filter(|(_, rest)| rest.is_none());
+    Some((peer, used.filter_map(|((key, value), _)| Some((key, value?))).collect()))
 }
 
 /// What a record says about its request, if it is the span of a proxy.

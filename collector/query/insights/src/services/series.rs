@@ -132,13 +132,24 @@ pub fn service_series(
             }
         }
     }
-    let finished = |counted: BucketsByName| {
-        counted.into_iter().map(|(name, buckets)| (name, buckets.into_iter().map(bucket).collect())).collect()
-    };
     let scanned = traffic.scanned;
     let cut_short = traffic.cut_short;
     let work = traffic.work;
-    Ok(SeriesResult { services: finished(services), operations: finished(operations), scanned, cut_short, work })
+    Ok(SeriesResult {
+        services: finish_series(services),
+        operations: finish_series(operations),
+        scanned,
+        cut_short,
+        work,
+    })
+}
+
+/// Turns the counts of each name into its time series.
+fn finish_series(counted: BucketsByName) -> BTreeMap<Box<str>, Vec<ServiceBucket>> {
+    counted
+        .into_iter()
+        .map(|(name, buckets)| (name, buckets.into_iter().map(|(start, layers)| bucket(start, layers)).collect()))
+        .collect()
 }
 
 /// The range is divided into at most this many stretches, each with at least this many requests.
@@ -170,7 +181,8 @@ fn slow_step(mut slots: Vec<(i64, &Slot)>) -> Option<u8> {
     calmest.map(|nanos| duration_step(nanos).saturating_add(SLOWER_BY_STEPS).max(duration_step(SLOW_NANOS_MIN)))
 }
 
-fn bucket((start, [direct, of_sidecar, attempts]): (i64, [LayerRequests; 3])) -> ServiceBucket {
+fn bucket(start: i64, layers: [LayerRequests; 3]) -> ServiceBucket {
+    let [direct, of_sidecar, attempts] = layers;
     // A gateway may make several attempts for a request, so they count only if it reports nothing else.
     let direct = if direct.steps.is_empty() { attempts } else { direct };
     let LayerRequests { all, errors, slow, steps } = if of_sidecar.all > direct.all { of_sidecar } else { direct };

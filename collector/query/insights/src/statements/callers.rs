@@ -41,8 +41,10 @@ type Counts = HashMap<u64, BTreeMap<(Box<str>, Box<str>), Vec<u64>>, TextHash>;
 /// Sets the callers of statements. `spans` is about the number of all spans in `range`. Returns whether all of them were read.
 pub(super) fn add_callers(
     statements: &mut [Statement],
-    (snapshot, names): (&Snapshot, &ServiceNames),
-    (range, spans): (TimeRange, u64),
+    snapshot: &Snapshot,
+    names: &ServiceNames,
+    range: TimeRange,
+    spans: u64,
     guard: &QueryGuard,
 ) -> Result<bool, QueryError> {
     let is_whole = spans <= WHOLE_SPANS_MAX;
@@ -63,14 +65,14 @@ pub(super) fn add_callers(
     let mut is_complete = is_whole;
     for slice in slices {
         let until = if is_whole { Timestamp::MAX } else { slice.end };
-        is_complete &= count(&mut counts, (snapshot, names), &Filter::All, (slice, until), guard)?;
+        is_complete &= count(&mut counts, snapshot, names, &Filter::All, slice, until, guard)?;
     }
     let lacking = statements.iter().filter(|statement| !is_whole && !counts.contains_key(&statement.id));
     for statement in lacking.take(EXAMPLES_MAX).collect::<Vec<_>>() {
         let Some((time, trace_id)) = statement.example else { continue };
         let around = TimeRange { start: time.saturating_sub(AROUND_EXAMPLE), end: time.saturating_add(AROUND_EXAMPLE) };
         let mut of_trace = Counts::default();
-        count(&mut of_trace, (snapshot, names), &trace_id_filter(trace_id), (around, Timestamp::MAX), guard)?;
+        count(&mut of_trace, snapshot, names, &trace_id_filter(trace_id), around, Timestamp::MAX, guard)?;
         counts.extend(of_trace.remove_entry(&statement.id));
     }
     for statement in statements {
@@ -100,9 +102,11 @@ fn build_caller(service: Box<str>, operation: Box<str>, mut calls: Vec<u64>) -> 
 /// Counts the requests that begin in a range and end before `until`. False, with nothing counted, if not all could be read.
 fn count(
     counts: &mut Counts,
-    (snapshot, names): (&Snapshot, &ServiceNames),
+    snapshot: &Snapshot,
+    names: &ServiceNames,
     filter: &Filter,
-    (range, until): (TimeRange, Timestamp),
+    range: TimeRange,
+    until: Timestamp,
     guard: &QueryGuard,
 ) -> Result<bool, QueryError> {
     let scan = scan_all(snapshot, filter, range, guard, || Ok(Reader::new()))?;

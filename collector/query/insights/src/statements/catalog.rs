@@ -153,12 +153,16 @@ impl Catalog {
 
     /// `None` for a cache.
     fn database(&mut self, sent: &[&str]) -> Option<Arc<str>> {
-        let is_same = |(known, _): &&KnownDatabase| known.iter().map(|text| &**text).eq(sent.iter().copied());
-        if let Some((_, database)) = self.databases.iter().find(is_same) {
+        if let Some((_, database)) = self
+            .databases
+            .iter()
+            .find(|(known, _): &&KnownDatabase| known.iter().map(|text| &**text).eq(sent.iter().copied()))
+        {
             return database.clone();
         }
-        let value_of = |number: usize| sent.get(number).filter(|text| !text.is_empty()).map(|text| Box::from(*text));
-        let database = match Peer::named_by(&mut std::array::from_fn(value_of)) {
+        let database = match Peer::named_by(&mut std::array::from_fn(|number: usize| {
+            sent.get(number).filter(|text| !text.is_empty()).map(|text| Box::from(*text))
+        })) {
             Some(peer) => (peer.kind != PeerKind::Cache).then(|| peer.name.into()),
             None => Some(Arc::default()),
         };

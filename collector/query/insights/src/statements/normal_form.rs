@@ -201,11 +201,16 @@ fn is_name(after: &str, ctx: Context<'_>) -> bool {
         return !ctx.follows("SAVEPOINT") && !ctx.follows("IDENTIFIED BY");
     }
     let is_key = ctx.before.ends_with(['{', ',']) && next.starts_with(':') && !next.starts_with("::");
-    // A value may follow FROM in `TRIM(… FROM "a")` and in `IS DISTINCT FROM "a"`.
-    let is_outside_parentheses = || ctx.before.matches('(').count() == ctx.before.matches(')').count();
-    let is_source = ctx.follows("FROM") && !ctx.follows("DISTINCT FROM") && is_outside_parentheses();
+    let is_source = ctx.follows("FROM") && !ctx.follows("DISTINCT FROM") && is_balanced(ctx.before);
     let is_table = is_source || ["JOIN", "INTO", "UPDATE", "TABLE", "SET"].iter().any(|keyword| ctx.follows(keyword));
     is_key || is_table || ctx.before.ends_with('.') || after.starts_with('.')
+}
+
+/// Whether the text closes as many parentheses as it opens.
+///
+/// A value may follow FROM in `TRIM(… FROM "a")` and in `IS DISTINCT FROM "a"`.
+fn is_balanced(text: &str) -> bool {
+    text.matches('(').count() == text.matches(')').count()
 }
 
 impl Context<'_> {
@@ -222,10 +227,11 @@ const UUID_LENGTH: usize = 36;
 
 /// Cassandra writes a UUID without quotes.
 fn starts_with_uuid(text: &str) -> bool {
-    let fits = |(index, byte): (usize, &u8)| {
-        if matches!(index, 8 | 13 | 18 | 23) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
-    };
-    text.as_bytes().get(..UUID_LENGTH).is_some_and(|bytes| bytes.iter().enumerate().all(fits))
+    text.as_bytes().get(..UUID_LENGTH).is_some_and(|bytes| {
+        bytes.iter().enumerate().all(|(index, byte): (usize, &u8)| {
+            if matches!(index, 8 | 13 | 18 | 23) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
+        })
+    })
 }
 
 /// The runs of digits that do not continue a word. A normal form without any does not depend on those of its statement.
@@ -243,12 +249,14 @@ pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = Range<usize>> {
 /// Also takes `0x1f`, `1_000` and `1.5e-3`.
 fn number_length(text: &str) -> usize {
     let bytes = text.as_bytes();
-    let is_inside = |at: &usize| {
-        bytes[*at].is_ascii_alphanumeric()
-            || matches!(bytes[*at], b'.' | b'_')
-            || (matches!(bytes[*at], b'-' | b'+') && matches!(bytes[*at - 1], b'e' | b'E'))
-    };
-    1 + (1..bytes.len()).take_while(is_inside).count()
+    1 + (1..bytes.len()).take_while(|at| continues_number(bytes, *at)).count()
+}
+
+/// Whether the byte at `at` belongs to the number before it.
+fn continues_number(bytes: &[u8], at: usize) -> bool {
+    bytes[at].is_ascii_alphanumeric()
+        || matches!(bytes[at], b'.' | b'_')
+        || (matches!(bytes[at], b'-' | b'+') && matches!(bytes[at - 1], b'e' | b'E'))
 }
 
 /// Shortens a list of values that has just ended to `(?)`, and drops it if it repeats the one before, as rows after VALUES do.

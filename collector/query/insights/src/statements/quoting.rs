@@ -48,25 +48,29 @@ pub(super) fn is_in_word(byte: u8) -> bool {
 
 /// The length of the comment at the start; 0 without one.
 pub(super) fn comment_length(text: &str, dialect: Dialect) -> Result<usize, Unclear> {
-    let through = |end: &str, from: usize| text[from..].find(end).map_or(text.len(), |at| from + at + end.len());
     match text.as_bytes() {
         [b'/', b'*', ..] => {
-            let length = through("*/", 2);
+            let length = length_through(text, "*/", 2);
             let inside = &text[2..length];
             // Some databases nest comments, and MySQL runs those that begin with `!`.
             let is_unclear = inside.contains("/*") || (inside.starts_with('!') && inside.contains(['\'', '"']));
             if is_unclear { Err(Unclear) } else { Ok(length) }
         }
-        [b'-', b'-', next, ..] if next.is_ascii_whitespace() => Ok(through("\n", 2)),
-        [b'-', b'-', ..] if dialect == Dialect::Standard => Ok(through("\n", 2)),
+        [b'-', b'-', next, ..] if next.is_ascii_whitespace() => Ok(length_through(text, "\n", 2)),
+        [b'-', b'-', ..] if dialect == Dialect::Standard => Ok(length_through(text, "\n", 2)),
         // These are operators in some dialects, where a string may begin in this line and end in another.
         [b'#', ..] | [b'-', b'-', ..] | [b'/', b'/', ..] if dialect == Dialect::Other => {
-            let length = through("\n", 1);
+            let length = length_through(text, "\n", 1);
             let may_go_on = text[..length].contains(['\'', '"', '`', '$']) || text[..length].contains("/*");
             if may_go_on && length < text.len() { Err(Unclear) } else { Ok(length) }
         }
         _ => Ok(0),
     }
+}
+
+/// Returns the offset after the next `end`, or the text's length if there is none.
+fn length_through(text: &str, end: &str, from: usize) -> usize {
+    text[from..].find(end).map_or(text.len(), |at| from + at + end.len())
 }
 
 /// The length of the string or the name that begins with a quote. One that was cut ends with the statement.
@@ -142,9 +146,10 @@ fn closing_quote(text: &str, backslash: Backslash) -> Option<usize> {
 fn may_end_at(text: &str, end: Option<usize>) -> bool {
     let rest = &text[end.unwrap_or(text.len())..];
     let word = &rest[..word_length(rest)];
-    let is_cut_keyword = || {
-        let capitals = word.to_ascii_uppercase();
-        word == rest && WORDS_AFTER_QUOTE.split_whitespace().any(|known| known.starts_with(&capitals))
-    };
-    word.is_empty() || is_one_of(word, WORDS_AFTER_QUOTE) || is_cut_keyword()
+    if word.is_empty() || is_one_of(word, WORDS_AFTER_QUOTE) {
+        return true;
+    }
+    // The text may have been truncated within a keyword.
+    let capitals = word.to_ascii_uppercase();
+    word == rest && WORDS_AFTER_QUOTE.split_whitespace().any(|known| known.starts_with(&capitals))
 }

@@ -83,13 +83,9 @@ impl OperationTables {
 /// proxies their facts.
 fn is_about_classes(filter: &Filter) -> bool {
     let conditions = if let Filter::And(all) = filter { &all[..] } else { std::slice::from_ref(filter) };
-    let demands = |wanted: Field, is_it: fn(&str) -> bool| {
-        conditions
-            .iter()
-            .any(|condition| matches!(condition, Filter::Equals { field, value } if *field == wanted && is_it(value)))
-    };
-    let is_call = demands(Field::Record(RecordField::Kind), |kind| matches!(kind, "client" | "producer"));
-    let is_proxy = demands(Field::Attribute(PROXY_ROLE_KEY.into()), |_| true);
+    let is_call =
+        requires_value(conditions, Field::Record(RecordField::Kind), |kind| matches!(kind, "client" | "producer"));
+    let is_proxy = requires_value(conditions, Field::Attribute(PROXY_ROLE_KEY.into()), |_| true);
     uses_only(filter, &|field| match field {
         Field::Service | Field::Body | Field::Record(RecordField::Kind | RecordField::Name) => true,
         Field::Attribute(key) if PEER_KEYS.contains(&&**key) => is_call && !Peer::is_particular(key),
@@ -97,6 +93,13 @@ fn is_about_classes(filter: &Filter) -> bool {
         Field::Attribute(key) => **key == *PROXY_ROLE_KEY || (is_proxy && PROXY_KEYS.contains(&&**key)),
         _ => false,
     })
+}
+
+/// Whether some condition requires the field to equal a value that passes the test.
+fn requires_value(conditions: &[Filter], wanted: Field, test: fn(&str) -> bool) -> bool {
+    conditions
+        .iter()
+        .any(|condition| matches!(condition, Filter::Equals { field, value } if *field == wanted && test(value)))
 }
 
 fn uses_only(filter: &Filter, is_known: &dyn Fn(&Field) -> bool) -> bool {

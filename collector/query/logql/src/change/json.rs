@@ -96,26 +96,32 @@ fn value_text(value: &str) -> Cow<'_, str> {
 
 /// The keys and indexes of a path such as `request.headers["User-Agent"]` or `servers[0]`.
 pub(crate) fn json_path(text: &str) -> Result<Vec<Box<str>>, String> {
-    let wrong = || format!("expected a path of at most {BODY_PATH_NAMES_MAX} names, such as a.b[0] or a[\"b c\"]");
     let mut path = Vec::new();
     let mut rest = text.trim();
     while !rest.is_empty() || path.is_empty() {
         let (key, behind) = match rest.strip_prefix('[') {
             Some(quoted) if quoted.starts_with('"') => {
                 let (key, length) = string(quoted)?;
-                (key, quoted[length..].strip_prefix(']').ok_or_else(wrong)?)
+                (key, quoted[length..].strip_prefix(']').ok_or_else(invalid_path)?)
             }
-            Some(index) => index.split_once(']').map(|(key, behind)| (key.to_owned(), behind)).ok_or_else(wrong)?,
+            Some(index) => {
+                index.split_once(']').map(|(key, behind)| (key.to_owned(), behind)).ok_or_else(invalid_path)?
+            }
             None => {
                 let (key, behind) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
                 (key.to_owned(), behind)
             }
         };
         if key.is_empty() || path.len() == BODY_PATH_NAMES_MAX {
-            return Err(wrong());
+            return Err(invalid_path());
         }
         path.push(key.into());
         rest = behind.strip_prefix('.').unwrap_or(behind);
     }
     Ok(path)
+}
+
+/// Describes the syntax of a path, for an error message.
+fn invalid_path() -> String {
+    format!("expected a path of at most {BODY_PATH_NAMES_MAX} names, such as a.b[0] or a[\"b c\"]")
 }

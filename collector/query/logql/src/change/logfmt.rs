@@ -8,7 +8,6 @@ use model::find_closing_quote;
 use model::logfmt::push_unescaped;
 
 pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut Entry<'_>) {
-    let is_space = |next: char| next <= ' ';
     let mut rest = line;
     let mut value = String::new();
     while !rest.is_empty() {
@@ -38,4 +37,9 @@ pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut E
             entry.extract(name, &value);
         }
     }
+}
+
+/// Whether the character separates pairs, as spaces and the control characters below them do.
+fn is_space(next: char) -> bool {
+    next <= ' '
 }

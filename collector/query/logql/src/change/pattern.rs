@@ -15,14 +15,10 @@ const UNNAMED: &str = "_";
 
 impl Pattern {
     pub(crate) fn new(text: &str) -> Pattern {
-        let is_name = |name: &str| {
-            name.starts_with(|first: char| !first.is_ascii_digit())
-                && name.chars().all(|next| next.is_ascii_alphanumeric() || next == '_')
-        };
         let mut pieces = text.split('<');
         let mut pattern = Pattern { start: pieces.next().unwrap_or_default().to_owned(), captures: Vec::new() };
         for piece in pieces {
-            match piece.split_once('>').filter(|(name, _)| is_name(name)) {
+            match piece.split_once('>').filter(|(name, _)| is_capture_name(name)) {
                 Some((name, behind)) => pattern.captures.push((name.to_owned(), behind.to_owned())),
                 None => {
                     let literal = pattern.captures.last_mut().map_or(&mut pattern.start, |(_, behind)| behind);
@@ -63,10 +59,17 @@ impl Pattern {
         let Some(mut rest) = line.strip_prefix(&*self.start) else { return };
         for (name, behind) in &self.captures {
             let value;
-            (value, rest) = rest.split_once(&**behind).filter(|_| !behind.is_empty()).unwrap_or((rest, ""));
+            (value, rest) =
+                if behind.is_empty() { (rest, "") } else { rest.split_once(&**behind).unwrap_or((rest, "")) };
             if name != UNNAMED {
                 entry.extract(name, value);
             }
         }
     }
+}
+
+/// Whether the text between angle brackets is an identifier.
+fn is_capture_name(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|next| next.is_ascii_alphanumeric() || next == '_')
 }

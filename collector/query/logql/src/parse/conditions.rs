@@ -114,11 +114,12 @@ impl Parser<'_> {
             _ => return Err(self.expected("an operator and a value")),
         };
         self.at += 1;
-        let compare = |literal: Literal| {
-            let each = |comparison: &Comparison| Test::Compare(*comparison, literal.clone());
-            join(comparisons.iter().map(|comparison| Condition::Label(name.clone(), each(comparison))).collect())
-        };
-        Ok(Condition::Or(self.literals()?.into_iter().map(compare).collect()))
+        let mut alternatives = Vec::new();
+        for literal in self.literals()? {
+            let tests = comparisons.iter().map(|comparison| Test::Compare(*comparison, literal.clone()));
+            alternatives.push(join(tests.map(|test| Condition::Label(name.clone(), test)).collect()));
+        }
+        Ok(Condition::Or(alternatives))
     }
 
     /// A number, a duration or a size. A size also compares with a plain number of bytes, so it has two forms.
@@ -143,23 +144,17 @@ impl Parser<'_> {
 
     /// What follows `ip`: `("10.0.0.1")`, `("10.0.0.0/8")` or `("10.0.0.1-10.0.0.9")`.
     fn addresses(&mut self) -> Result<IpRange, LogqlError> {
-        let read = |text: &str| match text.split_once('/') {
-            Some((address, prefix)) => IpRange::network(address.parse().ok()?, prefix.parse().ok()?),
-            None => {
-                let (first, last) = text.split_once('-').unwrap_or((text, text));
-                IpRange::new(first.trim().parse().ok()?, last.trim().parse().ok()?)
-            }
-        };
         self.expect("(")?;
-        let range = self.string(|_, text| Ok(read(text).ok_or("expected an IP address, a network or a range")?))?;
+        let range =
+            self.string(|_, text| Ok(parse_ip_range(text).ok_or("expected an IP address, a network or a range")?))?;
         self.expect(")").map(|()| range)
     }
 
     /// Counts an expression against the limits of filters.
     fn count_regex(&mut self, expression: &str) -> Result<(), String> {
         let cost = &mut self.regexes;
-        cost.count = cost.count + 1;
-        cost.in_log_query = cost.in_log_query + 1;
+        cost.count += 1;
+        cost.in_log_query += 1;
         if cost.count > REGEXES_MAX || cost.in_log_query > model::limits::REGEXES_MAX {
             return Err(format!(
                 "a selector can have at most {} regular expressions, and a query at most {REGEXES_MAX}; combine some as |~ \"a|b\"",
@@ -204,6 +199,17 @@ impl Parser<'_> {
             }
         }
         Err("this regular expression is too large; use fewer repetitions or a smaller character class".to_owned())
+    }
+}
+
+/// Parses an address, a network in CIDR notation, or `first-last`.
+fn parse_ip_range(text: &str) -> Option<IpRange> {
+    match text.split_once('/') {
+        Some((address, prefix)) => IpRange::network(address.parse().ok()?, prefix.parse().ok()?),
+        None => {
+            let (first, last) = text.split_once('-').unwrap_or((text, text));
+            IpRange::new(first.trim().parse().ok()?, last.trim().parse().ok()?)
+        }
     }
 }
 

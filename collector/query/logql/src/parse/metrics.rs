@@ -186,14 +186,14 @@ impl Parser<'_> {
         };
         self.stages(&mut logs)?;
         self.expect(")")?;
-        let is_unwrap = |stage: &Stage| matches!(stage, Stage::Change(Change(Action::Unwrap(..))));
         let is_unwrapped = logs.stages.iter().any(is_unwrap);
         // It removes its label, which the filters after it may still test. A line without a sample never counts anyway.
         logs.stages.sort_by_key(is_unwrap);
         let refuse = |problem: &str| LogqlError::at(self.text, name.offset, format!("{} {problem}", name.written));
-        let function = match is_unwrapped {
-            true => of_values.ok_or_else(|| refuse("does not support unwrap"))?,
-            false => of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?,
+        let function = if is_unwrapped {
+            of_values.ok_or_else(|| refuse("does not support unwrap"))?
+        } else {
+            of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?
         };
         if (function.is_additive() || function == COUNTER_RATE) && (self.peek().is("by") || self.peek().is("without")) {
             return Err(refuse("does not support grouping; wrap it in sum by (…) (…)"));
@@ -225,6 +225,11 @@ impl Parser<'_> {
         self.at += 1;
         Ok(nanos)
     }
+}
+
+/// Whether the stage is `| unwrap`.
+fn is_unwrap(stage: &Stage) -> bool {
+    matches!(stage, Stage::Change(Change(Action::Unwrap(..))))
 }
 
 /// The matchers of a selector that name one value, as PromQL. `absent` makes labels of them.

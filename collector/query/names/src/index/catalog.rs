@@ -176,7 +176,7 @@ impl Catalog {
     /// Drops the sources that `is_kept` rejects.
     pub(super) fn retain(&mut self, is_kept: impl Fn(&SourceId) -> bool) {
         let gone: Vec<SourceId> = self.sources.keys().filter(|id| !is_kept(id)).cloned().collect();
-        for id in gone.iter() {
+        for id in &gone {
             self.remove(id);
         }
         self.reserve_memory();
@@ -195,15 +195,14 @@ impl Catalog {
 
     fn remove(&mut self, id: &SourceId) {
         if let Some((source, entries)) = self.sources.remove(id) {
-            for entry in entries.iter() {
+            for entry in &entries {
                 self.table.subtract(entry, source.signal);
             }
         }
     }
 
     fn enforce_limit(&mut self, kind: NameKind) {
-        let is_over = |table: &NameTable| table.count_by_kind[kind as usize] > names_max(kind);
-        if !is_over(&self.table) {
+        if !is_over_limit(kind, &self.table) {
             return;
         }
         let mut oldest_first: Vec<_> = self.sources.values_mut().collect();
@@ -212,7 +211,7 @@ impl Catalog {
             // Entries are ordered by kind, the rarest names of a kind last.
             let end = entries.partition_point(|(name, _)| name.kind <= kind);
             let mut start = end;
-            while is_over(&self.table) && start > 0 && entries[start - 1].0.kind == kind {
+            while is_over_limit(kind, &self.table) && start > 0 && entries[start - 1].0.kind == kind {
                 start -= 1;
                 self.table.subtract(&entries[start], source.signal);
             }
@@ -246,6 +245,11 @@ impl Catalog {
     }
 }
 
+/// Whether the table has too many names of this kind.
+fn is_over_limit(kind: NameKind, table: &NameTable) -> bool {
+    table.count_by_kind[kind as usize] > names_max(kind)
+}
+
 impl NameTable {
     fn add(&mut self, name: Name, records: u64, signal: Option<Telemetry>) -> Entry {
         let name = match self.totals.get_key_value(&name) {
@@ -263,7 +267,8 @@ impl NameTable {
         (name, records)
     }
 
-    fn subtract(&mut self, (name, records): &Entry, signal: Option<Telemetry>) {
+    fn subtract(&mut self, entry: &Entry, signal: Option<Telemetry>) {
+        let (name, records) = entry;
         let totals = self.totals.get_mut(name).expect("every entry of a source was added");
         totals.sources[signal_slot(signal)] -= 1;
         totals.records[signal_slot(signal)] -= records;

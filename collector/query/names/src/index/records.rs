@@ -14,7 +14,7 @@ use crate::limits::{
     NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE, SOURCE_OPERATIONS_MAX,
 };
 use basics::{Reservation, TextHash};
-use engine::AttributeColumn;
+use engine::{AttributeColumn, Batch};
 use executor::scanning::{
     Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, RecordFields, Stop, scan_all,
 };
@@ -53,35 +53,37 @@ pub(super) fn snapshot_sources(snapshot: &Snapshot) -> impl Iterator<Item = Reco
     let deleted = |collector, sequences: Range<u64>| {
         BuildHasherDefault::<DefaultHasher>::default().hash_one(snapshot.hidden(collector).within(sequences))
     };
-    let source = move |times: TimeRange, _batch| {
-        let signal = match signal {
-            Signal::Logs => Telemetry::Logs,
-            Signal::Spans => Telemetry::Spans,
-        };
-        Source { signal: Some(signal), newest: times.end, truncated: Vec::new(), _batch }
-    };
     let batches = snapshot.batches().iter().map(move |batch| RecordSource {
         id: SourceId::Batch {
             address: Arc::as_ptr(batch).addr(),
             deleted: deleted(batch.collector(), batch.sequence_range()),
         },
-        source: source(batch.time_range(), Arc::downgrade(batch)),
+        source: catalog_source(signal, batch.time_range(), Arc::downgrade(batch)),
         snapshot: snapshot.restricted_to(std::slice::from_ref(batch), &[]),
     });
     let parts = parts_to_index(snapshot).map(move |part| {
         let collector = part.part().collector();
         RecordSource {
             id: SourceId::Part { signal, collector, id: part.id(), deleted: deleted(collector, part.sequence_range()) },
-            source: source(part.time_range(), Weak::new()),
+            source: catalog_source(signal, part.time_range(), Weak::new()),
             snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
         }
     });
     let external = snapshot.external_times().map(|times| RecordSource {
         id: SourceId::External { signal, period: times.end.0 / NAMES_EXTERNAL_PERIOD_NANOS },
-        source: source(times, Weak::new()),
+        source: catalog_source(signal, times, Weak::new()),
         snapshot: snapshot.only_external(),
     });
     batches.chain(parts).chain(external)
+}
+
+/// Describes a batch or a part to the catalog.
+fn catalog_source(signal: Signal, times: TimeRange, batch: Weak<Batch>) -> Source {
+    let signal = match signal {
+        Signal::Logs => Telemetry::Logs,
+        Signal::Spans => Telemetry::Spans,
+    };
+    Source { signal: Some(signal), newest: times.end, truncated: Vec::new(), _batch: batch }
 }
 
 /// All parts on the local disk, and the newest of those that must be fetched.
@@ -89,12 +91,11 @@ fn parts_to_index(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<LivePart>> {
     let (mut remote, local): (Vec<_>, Vec<_>) = snapshot.parts().iter().partition(|part| part.is_remote());
     remote.sort_by_key(|part| Reverse(part.time_range().end));
     let mut bytes_before = 0;
-    let is_within_limit = move |part: &&Arc<LivePart>| {
+    local.into_iter().chain(remote.into_iter().take(NAMES_REMOTE_PARTS_MAX).take_while(move |part: &&Arc<LivePart>| {
         let is_within = bytes_before < NAMES_REMOTE_BYTES_MAX;
         bytes_before += part.entry().file_bytes();
         is_within
-    };
-    local.into_iter().chain(remote.into_iter().take(NAMES_REMOTE_PARTS_MAX).take_while(is_within_limit))
+    }))
 }
 
 impl RecordSource {
@@ -251,9 +252,10 @@ impl NameCounter {
         record_fields.for_each(record, guard, &mut |field, value| match &field {
             Field::Attribute(key) => {
                 guard.spend(keys().count())?;
-                match keys().any(|(known, _)| known == key) {
-                    true => Ok(()),
-                    false => attributes.add_value(key, value, sample, held),
+                if keys().any(|(known, _)| known == key) {
+                    Ok(())
+                } else {
+                    attributes.add_value(key, value, sample, held)
                 }
             }
             _ => {

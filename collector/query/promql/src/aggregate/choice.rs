@@ -46,7 +46,8 @@ pub(super) fn share_of_rows(
             return Err(PromqlError::Evaluation("Ratio value is NaN".to_owned()));
         }
         if share.abs() > 1.0 {
-            let (share, limit) = (number::short(share), number::short(share.signum()));
+            let limit = number::short(share.signum());
+            let share = number::short(share);
             let text = format!("ratio value should be between -1 and 1, got {share}, capping to {limit}");
             evaluator.notes.warn(parameter.position, text);
         }

@@ -131,7 +131,7 @@ impl<C: Cell> Piece for Groups<'_, C> {
                 known.example = group.example;
                 continue;
             }
-            let mut pairs = known.totals.iter_mut().zip(&group.totals);
+            let pairs = known.totals.iter_mut().zip(&group.totals);
             for (total, later) in pairs {
                 total.join(later, &mut self.tally)?;
             }
@@ -161,9 +161,10 @@ pub(super) fn rows<C: Cell>(
     for group in groups {
         meter.hold(grid.count)?;
         meter.release_size(held::<C>(grid.count, 0))?;
-        let values = match group.totals.is_empty() {
-            true => Values::from(group.cells.iter().map(C::result).collect::<Vec<f64>>()),
-            false => with_totals(evaluator, &group, aggregate.argument.position)?,
+        let values = if group.totals.is_empty() {
+            Values::from(group.cells.iter().map(C::result).collect::<Vec<f64>>())
+        } else {
+            with_totals(evaluator, &group, aggregate.argument.position)?
         };
         tally.resize(group.bytes_of_totals(), 0)?;
         let row = Row::new(group.labels, group.loses_name, values);

@@ -43,10 +43,10 @@ pub(crate) fn warn_of_shares(evaluator: &Evaluator<'_>, shares: &Numbers, grid: 
         Numbers::Same(_) => 1,
         Numbers::Each(_) => grid.count,
     };
-    let all = || (0..steps).map(|step| shares.at(step));
-    let no_number = all().find(|share| share.is_nan());
-    let most = all().filter(|share| *share > 1.0).reduce(f64::max);
-    let least = all().filter(|share| *share < 0.0).reduce(f64::min);
+    let all = (0..steps).map(|step| shares.at(step));
+    let no_number = all.clone().find(|share| share.is_nan());
+    let most = all.clone().filter(|share| *share > 1.0).reduce(f64::max);
+    let least = all.filter(|share| *share < 0.0).reduce(f64::min);
     for share in [no_number, most, least].into_iter().flatten() {
         let text = format!("quantile value should be between 0 and 1, got {}", number::short(share));
         evaluator.notes.warn(position, text);

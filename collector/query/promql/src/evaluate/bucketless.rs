@@ -43,12 +43,12 @@ impl<'p> Bucketless<'p> {
                     Function::OverRange(function) => is_bucketless && *function != OverRange::Changes,
                     _ => false,
                 };
-                for argument in arguments.iter() {
+                for argument in arguments {
                     self.search(argument, is_bucketless);
                 }
             }
             Kind::Aggregate(aggregate) => {
-                for parameter in aggregate.parameter.iter() {
+                for parameter in &aggregate.parameter {
                     self.search(parameter, false);
                 }
                 self.search(&aggregate.argument, is_bucketless && aggregate.operator != AggregateOperator::CountValues);
@@ -64,27 +64,35 @@ impl<'p> Bucketless<'p> {
 }
 
 /// The histograms of a series with only count, sum and reset hint. The tally holds their memory.
-pub(crate) fn stripped<'s>(samples: Stretch<'s>, tally: &mut Tally<'_>) -> Result<Histograms, PromqlError> {
+pub(crate) fn stripped(samples: Stretch<'_>, tally: &mut Tally<'_>) -> Result<Histograms, PromqlError> {
     let no_bounds = BucketLayout::Custom(Arc::new([]));
     let mut before = None;
-    let mut strip = |histogram: &'s NativeHistogram| {
-        let NativeHistogram { count, sum, .. } = *histogram;
-        let reset_hint = match (before.replace(histogram), histogram.reset_hint) {
-            (Some(before), ResetHint::Unknown | ResetHint::NotReset) if is_reset(before, histogram) => ResetHint::Reset,
-            (Some(_), ResetHint::Unknown) => ResetHint::NotReset,
-            (_, hint) => hint,
-        };
-        let layout = match histogram.layout {
-            BucketLayout::Exponential { .. } => BucketLayout::default(),
-            BucketLayout::Custom(_) => no_bounds.clone(),
-        };
-        NativeHistogram { reset_hint, layout, count, sum, ..NativeHistogram::default() }
-    };
     tally.resize(0, samples.histograms.len() * (size_of::<usize>() + NativeHistogram::default().bytes()))?;
     let mut all = Vec::with_capacity(samples.histograms.len());
     for histogram in samples.histograms {
         tally.worked(histogram.as_deref().map_or(1, work))?;
-        all.push(histogram.as_deref().map(&mut strip).map(Arc::new));
+        let histogram = histogram.as_deref();
+        all.push(histogram.map(|histogram| Arc::new(strip_buckets(&no_bounds, before, histogram))));
+        before = histogram.or(before);
     }
     Ok(all)
+}
+
+/// Drops a histogram's buckets, and records in its hint whether it was reset since `before`.
+fn strip_buckets(
+    no_bounds: &BucketLayout,
+    before: Option<&NativeHistogram>,
+    histogram: &NativeHistogram,
+) -> NativeHistogram {
+    let NativeHistogram { count, sum, .. } = *histogram;
+    let reset_hint = match (before, histogram.reset_hint) {
+        (Some(before), ResetHint::Unknown | ResetHint::NotReset) if is_reset(before, histogram) => ResetHint::Reset,
+        (Some(_), ResetHint::Unknown) => ResetHint::NotReset,
+        (_, hint) => hint,
+    };
+    let layout = match histogram.layout {
+        BucketLayout::Exponential { .. } => BucketLayout::default(),
+        BucketLayout::Custom(_) => no_bounds.clone(),
+    };
+    NativeHistogram { reset_hint, layout, count, sum, ..NativeHistogram::default() }
 }

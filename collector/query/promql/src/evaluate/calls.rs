@@ -32,9 +32,10 @@ pub(crate) fn numbers(
         Function::MinOf | Function::MaxOf => {
             let left = evaluator.numbers(&arguments[0], grid)?;
             let right = evaluator.numbers(&arguments[1], grid)?;
-            let wins =
-                move |left: f64, right: f64| if function == Function::MinOf { left < right } else { left > right };
-            Ok(left.combine(right, |left, right| if left.is_nan() || wins(left, right) { left } else { right }))
+            Ok(left.combine(right, |left, right| {
+                let wins = if function == Function::MinOf { left < right } else { left > right };
+                if left.is_nan() || wins { left } else { right }
+            }))
         }
         Function::Scalar => only_value(evaluator, &arguments[0], grid),
         _ => Err(PromqlError::Evaluation("expected a scalar".to_owned())),

@@ -14,7 +14,7 @@ use crate::evaluate::slices::Slices;
 use crate::frame::{Frame, Window};
 use crate::functions::{math, statistics};
 use crate::histograms::{resampled, times};
-use crate::meter::{Meter, Size};
+use crate::meter::{BorrowedMemory, Meter, Size};
 use crate::plan::function::{Function, OverRange};
 use crate::plan::{Edges, Kind, Node, Selector, ValueKind};
 use crate::ranges::{self, ExtendedRanges, seconds};
@@ -35,6 +35,16 @@ pub(crate) enum Newest {
     /// NaN for a histogram.
     TimeOfFloat,
     StartTime,
+}
+
+/// A call of a function over a range vector, with its scalar arguments evaluated.
+struct RangeCall {
+    function: OverRange,
+    numbers: Vec<Numbers>,
+    /// Where the first argument is in the query.
+    first_position: usize,
+    /// Where the range vector is in the query.
+    range_position: usize,
 }
 
 pub(crate) struct Flow<'e> {
@@ -71,9 +81,8 @@ pub(crate) fn is_for_each_series(function: Function, arguments: &[Node]) -> bool
 
 impl<'e> Flow<'e> {
     pub(crate) fn new(evaluator: &'e Evaluator<'_>, node: &'e Node, grid: Grid) -> Result<Flow<'e>, PromqlError> {
-        let from_rows = || Flow::from(Source::Rows { node, grid }, grid);
         if node.is_fixed && grid.count > 1 {
-            return Ok(from_rows());
+            return Ok(Flow::from(Source::Rows { node, grid }, grid));
         }
         match &node.kind {
             Kind::Selector(selector) => Ok(Flow::smoothed(evaluator, selector, node.position, grid)
@@ -95,7 +104,7 @@ impl<'e> Flow<'e> {
                 let (change, loses_name) = binary::with_numbers(evaluator, binary, node.position, numbers);
                 Ok(Flow::new(evaluator, vector, grid)?.then(change, loses_name))
             }
-            _ => Ok(from_rows()),
+            _ => Ok(Flow::from(Source::Rows { node, grid }, grid)),
         }
     }
 
@@ -120,13 +129,9 @@ impl<'e> Flow<'e> {
         arguments: &'e [Node],
         grid: Grid,
     ) -> Result<Flow<'e>, PromqlError> {
-        let numbers = |arguments: &'e [Node]| -> Result<Vec<Numbers>, PromqlError> {
-            let scalars = arguments.iter().filter(|argument| argument.value_kind() == ValueKind::Scalar);
-            scalars.map(|argument| evaluator.numbers(argument, grid)).collect()
-        };
         match function {
             Function::Math(function) => {
-                let change = math::change(function, numbers(arguments)?);
+                let change = math::change(function, evaluate_scalars(evaluator, grid, arguments)?);
                 Ok(Flow::new(evaluator, &arguments[0], grid)?.then(change, true))
             }
             Function::Statistic(statistic) => {
@@ -136,7 +141,7 @@ impl<'e> Flow<'e> {
                 Ok(Flow::new(evaluator, &arguments[0], grid)?.then(each(move |value| dates::part(part, value)), true))
             }
             Function::OverRange(function) => {
-                let numbers = numbers(arguments)?;
+                let numbers = evaluate_scalars(evaluator, grid, arguments)?;
                 ranges::check(function, &numbers, grid)?;
                 if function == OverRange::Quantile {
                     warn_of_shares(evaluator, &numbers[0], grid, arguments[0].position);
@@ -151,9 +156,9 @@ impl<'e> Flow<'e> {
             _ => match &arguments[0].kind {
                 Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, Newest::Time)),
                 _ => {
-                    let time = move |step: usize| seconds(grid.time(step));
-                    let of_floats = each_step(move |_, step| time(step));
-                    let change = with_histograms(evaluator, of_floats, move |_, step| Element::Float(time(step)));
+                    let of_floats = each_step(move |_, step| seconds(grid.time(step)));
+                    let change =
+                        with_histograms(evaluator, of_floats, move |_, step| Element::Float(seconds(grid.time(step))));
                     Ok(Flow::new(evaluator, &arguments[0], grid)?.then(change, true))
                 }
             },
@@ -200,33 +205,14 @@ impl<'e> Flow<'e> {
         let argument = arguments.iter().find(|argument| argument.value_kind() == ValueKind::Range);
         let argument = argument.ok_or_else(|| PromqlError::Evaluation("expected a range vector".to_owned()))?;
         let loses_name = !matches!(function, OverRange::First | OverRange::Last);
-        let evaluate =
-            move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<ExtendedRanges>| {
-                // A copy shares the histograms.
-                let all = samples.values.len() * 2
-                    + samples.starts_ms.len()
-                    + samples.delta_times_ms.len()
-                    + samples.histograms.len();
-                let copied = if samples.has_stale() { all } else { 0 };
-                let size = copied + samples.values.len() * function.summary_size();
-                let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
-                let cleaned = samples.without_stale();
-                let samples = cleaned.as_ref().map_or(samples, Stretch::from_samples);
-                let mut remarks = evaluator.notes.remarks(arguments[0].position, Some(labels));
-                let values = match extended {
-                    Some(extended) => extended.evaluate(function, samples, &evaluator.meter, &mut remarks)?,
-                    None => ranges::evaluate(function, samples, frame, &numbers, &evaluator.meter, &mut remarks)?,
-                };
-                if matches!(function, OverRange::Rate | OverRange::Increase) {
-                    hint_at_counters(evaluator, labels, &values, argument.position);
-                }
-                Ok(values)
-            };
+        let call =
+            RangeCall { function, numbers, first_position: arguments[0].position, range_position: argument.position };
         match &argument.kind {
             Kind::Range(range) => {
                 let frame = evaluator.frame(range.selector.moment, range.range_ms, grid);
                 let extended = ExtendedRanges::new(range.selector.edges, frame, evaluator.engine.settings.lookback_ms);
-                let sampler: Sampler<'e> = Box::new(move |labels, samples| evaluate(labels, samples, &frame, extended));
+                let sampler: Sampler<'e> =
+                    Box::new(move |labels, samples| evaluate_call(evaluator, &call, labels, samples, &frame, extended));
                 let frame = extended.map_or(frame, ExtendedRanges::reach);
                 let source = Source::Series { selector: &range.selector, frame, sampler };
                 Ok(Flow { loses_name, ..Flow::from(source, grid) })
@@ -251,7 +237,8 @@ impl<'e> Flow<'e> {
                     let samples = row_samples(row, inner_grid, row.values.len());
                     let labels =
                         if has_name { Cow::Borrowed(&row.labels) } else { Cow::Owned(without_name(&row.labels)) };
-                    let values = evaluate(&labels, Stretch::from_samples(&samples), &frame, None)?;
+                    let values =
+                        evaluate_call(evaluator, &call, &labels, Stretch::from_samples(&samples), &frame, None)?;
                     row.set_values(values);
                     Ok(())
                 });
@@ -269,23 +256,6 @@ impl<'e> Flow<'e> {
         start: &(dyn Fn() -> T + Sync),
         take: &(dyn Fn(&mut T, &mut Row) -> Result<(), PromqlError> + Sync),
     ) -> Result<T, PromqlError> {
-        let is_late = evaluator.engine.settings.are_names_dropped_late;
-        let finish = |result: &mut T, mut row: Row| {
-            let hold_histograms = |row: &Row| evaluator.meter.borrow(Size { samples: row.histograms_size(), bytes: 0 });
-            for change in &self.changes {
-                let _held = hold_histograms(&row)?;
-                change(&mut row)?;
-            }
-            if row.is_empty() {
-                return Ok(());
-            }
-            let _held = hold_histograms(&row)?;
-            if self.loses_name {
-                row.loses_name = is_late;
-                row.labels = if is_late { row.labels } else { without_name(&row.labels) };
-            }
-            take(result, &mut row)
-        };
         match &self.source {
             Source::Nothing => Ok(start()),
             Source::Rows { node, grid } => {
@@ -297,38 +267,80 @@ impl<'e> Flow<'e> {
                     let size = Size { samples: row.values.len(), bytes: size_of_labels(&row.labels) };
                     // It may become longer on the way.
                     let _held = evaluator.meter.borrow(Size { samples: self.steps_max, bytes: 0 })?;
-                    finish(&mut result, row)?;
+                    self.finish_row(evaluator, take, &mut result, row)?;
                     evaluator.meter.release_size(size)?;
                 }
                 Ok(result)
             }
             Source::Series { selector, frame, sampler } => {
-                let times = (frame.first_ms(), frame.last_ms());
                 let is_bucketless = evaluator.bucketless.contains(selector);
-                let sample = |labels: &LabelSet, samples: Stretch<'_>| {
-                    evaluator.meter.worked(samples.values.len() + self.steps_max)?;
-                    // The samples and the row: one for each thread.
-                    let held = evaluator.meter.borrow(Size { samples: samples.size() + self.steps_max, bytes: 0 })?;
-                    let mut tally = evaluator.meter.tally();
-                    let is_stripped = is_bucketless && !samples.histograms.is_empty();
-                    let stripped = is_stripped.then(|| stripped(samples, &mut tally)).transpose()?;
-                    let histograms = stripped.as_deref().unwrap_or(samples.histograms);
-                    Ok::<_, PromqlError>((sampler(labels, Stretch { histograms, ..samples })?, held))
-                };
                 let slices = Slices {
                     frame: *frame,
-                    sample: &|labels, samples| Ok(sample(labels, samples)?.0),
+                    sample: &|labels, samples| {
+                        Ok(self.sample_series(evaluator, sampler, is_bucketless, labels, samples)?.0)
+                    },
                     take: &|result, labels, values| {
                         let _held = evaluator.meter.borrow(Size { samples: self.steps_max, bytes: 0 })?;
-                        finish(result, Row::new(labels.clone(), false, values))
+                        self.finish_row(evaluator, take, result, Row::new(labels.clone(), false, values))
                     },
                 };
-                evaluator.each_series(selector, times, start, Some(&slices), &|result, labels, samples| {
-                    let (values, _held) = sample(labels, samples)?;
-                    finish(result, Row::new(labels.clone(), false, values))
-                })
+                evaluator.each_series(
+                    selector,
+                    frame.first_ms(),
+                    frame.last_ms(),
+                    start,
+                    Some(&slices),
+                    &|result, labels, samples| {
+                        let (values, _held) = self.sample_series(evaluator, sampler, is_bucketless, labels, samples)?;
+                        self.finish_row(evaluator, take, result, Row::new(labels.clone(), false, values))
+                    },
+                )
             }
         }
+    }
+
+    /// Computes the values of one series, and returns them with the memory borrowed for them.
+    fn sample_series<'m>(
+        &self,
+        evaluator: &'m Evaluator<'_>,
+        sampler: &Sampler<'_>,
+        is_bucketless: bool,
+        labels: &LabelSet,
+        samples: Stretch<'_>,
+    ) -> Result<(Values, BorrowedMemory<'m>), PromqlError> {
+        evaluator.meter.worked(samples.values.len() + self.steps_max)?;
+        // The samples and the row: one for each thread.
+        let held = evaluator.meter.borrow(Size { samples: samples.size() + self.steps_max, bytes: 0 })?;
+        let mut tally = evaluator.meter.tally();
+        let is_stripped = is_bucketless && !samples.histograms.is_empty();
+        let stripped = is_stripped.then(|| stripped(samples, &mut tally)).transpose()?;
+        let histograms = stripped.as_deref().unwrap_or(samples.histograms);
+        Ok((sampler(labels, Stretch { histograms, ..samples })?, held))
+    }
+
+    /// Applies the changes to a row, and hands it to `take` unless it ends up empty.
+    fn finish_row<T>(
+        &self,
+        evaluator: &Evaluator<'_>,
+        take: impl Fn(&mut T, &mut Row) -> Result<(), PromqlError>,
+        result: &mut T,
+        mut row: Row,
+    ) -> Result<(), PromqlError> {
+        let is_late = evaluator.engine.settings.are_names_dropped_late;
+        let hold_histograms = |row: &Row| evaluator.meter.borrow(Size { samples: row.histograms_size(), bytes: 0 });
+        for change in &self.changes {
+            let _held = hold_histograms(&row)?;
+            change(&mut row)?;
+        }
+        if row.is_empty() {
+            return Ok(());
+        }
+        let _held = hold_histograms(&row)?;
+        if self.loses_name {
+            row.loses_name = is_late;
+            row.labels = if is_late { row.labels } else { without_name(&row.labels) };
+        }
+        take(result, &mut row)
     }
 
     /// Like [`Flow::each_row`], but passes each set of labels once.
@@ -374,19 +386,50 @@ impl<'e> Flow<'e> {
     }
 }
 
+/// Applies a range function to the samples of one series, without its stale markers.
+fn evaluate_call(
+    evaluator: &Evaluator<'_>,
+    call: &RangeCall,
+    labels: &LabelSet,
+    samples: Stretch<'_>,
+    frame: &Frame,
+    extended: Option<ExtendedRanges>,
+) -> Result<Values, PromqlError> {
+    let function = call.function;
+    // A copy shares the histograms.
+    let all =
+        samples.values.len() * 2 + samples.starts_ms.len() + samples.delta_times_ms.len() + samples.histograms.len();
+    let copied = if samples.has_stale() { all } else { 0 };
+    let size = copied + samples.values.len() * function.summary_size();
+    let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
+    let cleaned = samples.without_stale();
+    let samples = cleaned.as_ref().map_or(samples, Stretch::from_samples);
+    let mut remarks = evaluator.notes.remarks(call.first_position, Some(labels));
+    let values = match extended {
+        Some(extended) => extended.evaluate(function, samples, &evaluator.meter, &mut remarks)?,
+        None => ranges::evaluate(function, samples, frame, &call.numbers, &evaluator.meter, &mut remarks)?,
+    };
+    if matches!(function, OverRange::Rate | OverRange::Increase) {
+        hint_at_counters(evaluator, labels, &values, call.range_position);
+    }
+    Ok(values)
+}
+
+/// Evaluates the scalar arguments of a call, in order.
+fn evaluate_scalars(evaluator: &Evaluator<'_>, grid: Grid, arguments: &[Node]) -> Result<Vec<Numbers>, PromqlError> {
+    let scalars = arguments.iter().filter(|argument| argument.value_kind() == ValueKind::Scalar);
+    scalars.map(|argument| evaluator.numbers(argument, grid)).collect()
+}
+
 fn newest_samples(
     samples: Stretch<'_>,
     frame: &Frame,
     wanted: Newest,
     meter: &Meter<'_>,
 ) -> Result<Values, PromqlError> {
-    let newest = |window: Window| {
-        let newest = window.high.checked_sub(1).filter(|&newest| newest >= window.low);
-        newest.filter(|&newest| !is_stale(samples.values[newest]))
-    };
     let mut floats = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
-        floats.push(newest(window).map_or(GAP, |newest| match wanted {
+        floats.push(newest_index(samples, window).map_or(GAP, |newest| match wanted {
             Newest::Value => samples.values[newest],
             Newest::TimeOfFloat if samples.histogram(newest).is_some() => f64::NAN,
             Newest::Time | Newest::TimeOfFloat => seconds(samples.times_ms[newest]),
@@ -399,10 +442,16 @@ fn newest_samples(
         let _held = meter.borrow(Size { samples: frame.grid.count, bytes: 0 })?;
         histograms.reserve_exact(frame.grid.count);
         frame.each_window(samples, |window| {
-            histograms.push(newest(window).and_then(|newest| samples.histograms[newest].clone()));
+            histograms.push(newest_index(samples, window).and_then(|newest| samples.histograms[newest].clone()));
         });
     }
     Ok(Values { floats, histograms })
+}
+
+/// Returns the index of a window's newest sample, unless that is a stale marker.
+fn newest_index(samples: Stretch<'_>, window: Window) -> Option<usize> {
+    let newest = window.high.checked_sub(1).filter(|&newest| newest >= window.low);
+    newest.filter(|&newest| !is_stale(samples.values[newest]))
 }
 
 /// Turns the histograms at the steps of a subquery into samples.
@@ -427,10 +476,13 @@ const COUNTER_ENDINGS: [&str; 4] = ["_total", "_sum", "_count", "_bucket"];
 fn hint_at_counters(evaluator: &Evaluator<'_>, labels: &LabelSet, values: &Values, position: usize) {
     let name = labels.get(NAME_LABEL);
     let is_counter = name.is_empty() || COUNTER_ENDINGS.iter().any(|ending| name.ends_with(ending));
-    let is_float =
-        |step: usize| !is_gap(values.floats[step]) && values.histograms.get(step).is_none_or(Option::is_none);
-    if !is_counter && (0..values.floats.len()).any(is_float) {
+    if !is_counter && (0..values.floats.len()).any(|step| has_float_at(values, step)) {
         let text = "metric might not be a counter, name does not end in _total/_sum/_count/_bucket";
         evaluator.notes.inform(position, format!("{text}: {name:?}"));
     }
+}
+
+/// Whether the step has a value that is not a histogram.
+fn has_float_at(values: &Values, step: usize) -> bool {
+    !is_gap(values.floats[step]) && values.histograms.get(step).is_none_or(Option::is_none)
 }

@@ -15,7 +15,6 @@ use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, keep, size_of
 use model::{LabelSet, SampleValue};
 use std::collections::HashMap;
 use std::fmt::Write;
-use std::sync::Arc;
 
 /// Rows with equal labels, as far as they are compared.
 #[derive(Default)]
@@ -98,26 +97,35 @@ fn groups(
 ) -> Result<Vec<Group>, PromqlError> {
     let mut positions: HashMap<LabelSet, usize> = HashMap::new();
     let mut groups: Vec<Group> = Vec::new();
-    let mut group_of = |row: &Row, groups: &mut Vec<Group>| -> Result<usize, PromqlError> {
-        let labels = chosen(&row.labels, &matching.labels);
-        meter.worked(size_of_labels(&labels) / 8)?;
-        if let Some(&group) = positions.get(&labels) {
-            return Ok(group);
-        }
-        held.grow(Size::from_bytes(size_of_labels(&labels) + PAIR_BYTES))?;
-        positions.insert(labels, groups.len());
-        groups.push(Group::default());
-        Ok(groups.len() - 1)
-    };
     for (index, row) in many.iter().enumerate() {
-        let group = group_of(row, &mut groups)?;
+        let group = find_or_add_group(meter, held, matching, &mut positions, row, &mut groups)?;
         groups[group].many.push(index);
     }
     for (index, row) in one.iter().enumerate() {
-        let group = group_of(row, &mut groups)?;
+        let group = find_or_add_group(meter, held, matching, &mut positions, row, &mut groups)?;
         groups[group].one.push(index);
     }
     Ok(groups)
+}
+
+/// Returns the index of the group with the row's matching labels, which is added if new.
+fn find_or_add_group(
+    meter: &Meter<'_>,
+    held: &mut BorrowedMemory<'_>,
+    matching: &Matching,
+    positions: &mut HashMap<LabelSet, usize>,
+    row: &Row,
+    groups: &mut Vec<Group>,
+) -> Result<usize, PromqlError> {
+    let labels = chosen(&row.labels, &matching.labels);
+    meter.worked(size_of_labels(&labels) / 8)?;
+    if let Some(&group) = positions.get(&labels) {
+        return Ok(group);
+    }
+    held.grow(Size::from_bytes(size_of_labels(&labels) + PAIR_BYTES))?;
+    positions.insert(labels, groups.len());
+    groups.push(Group::default());
+    Ok(groups.len() - 1)
 }
 
 fn is_there(rows: &[Row], index: usize, step: usize) -> bool {
@@ -213,50 +221,53 @@ impl Join<'_> {
     /// In the order of the many side; what only the one side has comes last.
     fn pairs(&self, held: &mut BorrowedMemory<'_>) -> Result<Vec<Pair>, PromqlError> {
         let mut pairs = Vec::new();
-        let mut add = |pair: Pair| {
-            let size = size_of_labels(&pair.labels) + pair.steps.len() + PAIR_BYTES;
-            self.meter.worked(size / 8)?;
-            held.grow(Size::from_bytes(size))?;
-            pairs.push(pair);
-            Ok::<_, PromqlError>(())
-        };
         let mut group_of = vec![0; self.many.len()];
         for (group, members) in self.groups.iter().enumerate() {
-            for &index in members.many.iter() {
+            for &index in &members.many {
                 group_of[index] = group;
             }
         }
         for (many, &group) in group_of.iter().enumerate() {
             if self.groups[group].has_resources {
-                self.pairs_by_resource(group, many)?.into_iter().try_for_each(&mut add)?;
+                for pair in self.pairs_by_resource(group, many)? {
+                    self.push_pair(&mut pairs, held, pair)?;
+                }
                 continue;
             }
             for &one in &self.groups[group].one {
-                add(self.pair(group, Some(many), Some(one)))?;
+                self.push_pair(&mut pairs, held, self.pair(group, Some(many), Some(one)))?;
             }
             if self.fill_one.is_some() {
-                add(self.pair(group, Some(many), None))?;
+                self.push_pair(&mut pairs, held, self.pair(group, Some(many), None))?;
             }
         }
         if self.fill_many.is_some() {
             for (group, members) in self.groups.iter().enumerate() {
-                for &one in members.one.iter() {
-                    add(self.pair(group, None, Some(one)))?;
+                for &one in &members.one {
+                    self.push_pair(&mut pairs, held, self.pair(group, None, Some(one)))?;
                 }
             }
         }
         Ok(pairs)
     }
 
+    /// Appends a pair and accounts for its work and memory.
+    fn push_pair(&self, pairs: &mut Vec<Pair>, held: &mut BorrowedMemory<'_>, pair: Pair) -> Result<(), PromqlError> {
+        let size = size_of_labels(&pair.labels) + pair.steps.len() + PAIR_BYTES;
+        self.meter.worked(size / 8)?;
+        held.grow(Size::from_bytes(size))?;
+        pairs.push(pair);
+        Ok(())
+    }
+
     fn pair(&self, group: usize, many: Option<usize>, one: Option<usize>) -> Pair {
         let matching = &self.binary.matching;
-        let compared = |row: &Row| chosen(&row.labels, &matching.labels);
         let (many_labels, one_labels) = match (many, one) {
             (Some(many), Some(one)) => (self.many[many].labels.clone(), self.one[one].labels.clone()),
-            (Some(many), None) => (self.many[many].labels.clone(), compared(&self.many[many])),
+            (Some(many), None) => (self.many[many].labels.clone(), chosen(&self.many[many].labels, &matching.labels)),
             (None, one) => {
                 let one = &self.one[one.expect("a pair has a row")];
-                (compared(one), one.labels.clone())
+                (chosen(&one.labels, &matching.labels), one.labels.clone())
             }
         };
         Pair { group, many, one, labels: self.result_labels(&many_labels, &one_labels), steps: Vec::new() }
@@ -272,8 +283,10 @@ impl Join<'_> {
         if matching.included.is_empty() {
             return labels;
         }
-        let value = |name: &Arc<str>| set.value(name).cloned().unwrap_or_default();
-        with_labels(&labels, matching.included.iter().map(|name| (name.clone(), value(name))))
+        with_labels(
+            &labels,
+            matching.included.iter().map(|name| (name.clone(), set.value(name).cloned().unwrap_or_default())),
+        )
     }
 
     /// Whether both sides of a pair are there at a step, if need be by filling in.
@@ -304,9 +317,10 @@ impl Join<'_> {
             for step in 0..self.grid.count {
                 self.meter.worked(pairs.len())?;
                 if pairs.iter().filter(|pair| self.meets(pair, step)).nth(1).is_some() {
-                    let reason = match is_grouped {
-                        true => "grouping labels must ensure unique matches",
-                        false => "many-to-one matching must be explicit (group_left/group_right)",
+                    let reason = if is_grouped {
+                        "grouping labels must ensure unique matches"
+                    } else {
+                        "many-to-one matching must be explicit (group_left/group_right)"
                     };
                     return Err(PromqlError::Evaluation(format!("multiple matches for labels: {reason}")));
                 }
@@ -327,8 +341,10 @@ impl Join<'_> {
         };
         let has_histograms = sides.iter().any(|(row, _)| row.is_some_and(|row| !row.histograms.is_empty()));
         if !has_histograms && !matches!(self.binary.operator, BinaryOperator::Trim(_)) {
-            let value = |step| floats_at(step).map_or(GAP, |(left, right)| apply_to_floats(self.binary, left, right));
-            return Ok((0..self.grid.count).map(value).collect::<Vec<f64>>().into());
+            return Ok((0..self.grid.count)
+                .map(|step| floats_at(step).map_or(GAP, |(left, right)| apply_to_floats(self.binary, left, right)))
+                .collect::<Vec<f64>>()
+                .into());
         }
         Values::collect(self.meter, self.grid.count, |step, tally| {
             if floats_at(step).is_none() {

@@ -80,27 +80,18 @@ impl SharedSelectors {
 }
 
 fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
-    let mut count = |selector: &Selector, range_ms: i64| {
-        let near = selector.moment.offset_ms;
-        let far = selector.moment.offset_ms + range_ms;
-        let new = SharedSelector { uses_left: 0, farthest_ms: far, nearest_ms: near, kept: None };
-        let known = found.entry(selector.key.clone()).or_insert(new);
-        known.uses_left += 1;
-        known.farthest_ms = known.farthest_ms.max(far);
-        known.nearest_ms = known.nearest_ms.min(near);
-    };
     match &node.kind {
         Kind::Number(_) | Kind::Text(_) => {}
-        Kind::Selector(selector) => count(selector, 0),
-        Kind::Range(range) => count(&range.selector, range.range_ms),
+        Kind::Selector(selector) => add_use(found, selector, 0),
+        Kind::Range(range) => add_use(found, &range.selector, range.range_ms),
         Kind::Subquery(subquery) => count_uses(&subquery.inner, found),
         Kind::Call(_, arguments) => {
-            for argument in arguments.iter() {
+            for argument in arguments {
                 count_uses(argument, found);
             }
         }
         Kind::Aggregate(aggregate) => {
-            for parameter in aggregate.parameter.iter() {
+            for parameter in &aggregate.parameter {
                 count_uses(parameter, found);
             }
             count_uses(&aggregate.argument, found);
@@ -113,6 +104,17 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
     }
 }
 
+/// Counts one use of a selector, and widens the time that its uses cover.
+fn add_use(found: &mut HashMap<String, SharedSelector>, selector: &Selector, range_ms: i64) {
+    let near = selector.moment.offset_ms;
+    let far = selector.moment.offset_ms + range_ms;
+    let new = SharedSelector { uses_left: 0, farthest_ms: far, nearest_ms: near, kept: None };
+    let known = found.entry(selector.key.clone()).or_insert(new);
+    known.uses_left += 1;
+    known.farthest_ms = known.farthest_ms.max(far);
+    known.nearest_ms = known.nearest_ms.min(near);
+}
+
 impl Evaluator<'_> {
     /// Passes each series with its samples from `first_ms` to `last_ms` to `each`. Series are split into pieces in the
     /// same way on any number of threads; each piece begins with `start`, and the results are merged in the order of
@@ -120,7 +122,8 @@ impl Evaluator<'_> {
     pub(crate) fn each_series<T: Piece>(
         &self,
         selector: &Selector,
-        (first_ms, last_ms): (i64, i64),
+        first_ms: i64,
+        last_ms: i64,
         start: &(dyn Fn() -> T + Sync),
         slices: Option<&Slices<'_, T>>,
         each: EachSeries<'_, T>,
@@ -163,21 +166,10 @@ impl Evaluator<'_> {
         let joined = Mutex::new(PieceMerger { whole: Ok(None), next: 0, waiting: HashMap::new() });
         let next = AtomicUsize::new(0);
         let has_failed = AtomicBool::new(false);
-        let take_pieces = || {
-            while !has_failed.load(Ordering::Relaxed) {
-                let index = next.fetch_add(1, Ordering::Relaxed);
-                let Some(piece) = pieces.get(index) else { return };
-                let result = work(piece);
-                has_failed.fetch_or(result.is_err(), Ordering::Relaxed);
-                let mut joined = joined.lock();
-                joined.add(index, result);
-                has_failed.fetch_or(joined.whole.is_err(), Ordering::Relaxed);
-            }
-        };
         if pieces.len() > 1 {
-            self.engine.workers.together(pieces.len(), &take_pieces);
+            self.engine.workers.together(pieces.len(), &|| take_pieces(&pieces, &next, &has_failed, &joined, work));
         }
-        take_pieces();
+        take_pieces(&pieces, &next, &has_failed, &joined, work);
         // Every piece before a failed one was begun, so the failure is reached.
         joined.into_inner().whole
     }
@@ -227,27 +219,13 @@ impl Evaluator<'_> {
         let (first, rest) = found.split_at(found.len().min(8));
         let total = AtomicUsize::new(0);
         let is_too_much = AtomicBool::new(false);
-        let read = |piece: &[FoundSeries]| {
-            let mut series = Vec::with_capacity(piece.len());
-            for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
-                let is_read = self.read(selection, some, SLICE_BYTES, &mut |index, samples| {
-                    let size = Stretch::from_samples(samples).size();
-                    if self.meter.hold(size).is_err() {
-                        is_too_much.store(true, Ordering::Relaxed);
-                        return Ok(());
-                    }
-                    total.fetch_add(size, Ordering::Relaxed);
-                    series.push((some[index].labels.clone(), samples.clone()));
-                    Ok(())
-                })?;
-                is_too_much.fetch_or(!is_read || total.load(Ordering::Relaxed) > most, Ordering::Relaxed);
-            }
-            Ok(series)
-        };
-        let mut series = read(first)?;
+        let mut series = self.read_for_cache(selection, most, &total, &is_too_much, first)?;
         let expected = total.load(Ordering::Relaxed) / first.len().max(1) * found.len();
         is_too_much.fetch_or(expected > most, Ordering::Relaxed);
-        series.extend(self.in_pieces(rest, &read)?.unwrap_or_default());
+        series.extend(
+            self.in_pieces(rest, &|piece| self.read_for_cache(selection, most, &total, &is_too_much, piece))?
+                .unwrap_or_default(),
+        );
         let size = total.into_inner();
         if is_too_much.into_inner() {
             self.meter.release(size)?;
@@ -256,6 +234,32 @@ impl Evaluator<'_> {
         let first_ms = selection.first_ms;
         let last_ms = selection.last_ms;
         Ok(Some(CachedSelection { first_ms, last_ms, series: Arc::new(series), size }))
+    }
+
+    /// Copies series for the cache, and sets `is_too_much` once they do not fit.
+    fn read_for_cache(
+        &self,
+        selection: &SeriesSelection,
+        most: usize,
+        total: &AtomicUsize,
+        is_too_much: &AtomicBool,
+        piece: &[FoundSeries],
+    ) -> Result<Vec<(LabelSet, Samples)>, PromqlError> {
+        let mut series = Vec::with_capacity(piece.len());
+        for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
+            let is_read = self.read(selection, some, SLICE_BYTES, &mut |index, samples| {
+                let size = Stretch::from_samples(samples).size();
+                if self.meter.hold(size).is_err() {
+                    is_too_much.store(true, Ordering::Relaxed);
+                    return Ok(());
+                }
+                total.fetch_add(size, Ordering::Relaxed);
+                series.push((some[index].labels.clone(), samples.clone()));
+                Ok(())
+            })?;
+            is_too_much.fetch_or(!is_read || total.load(Ordering::Relaxed) > most, Ordering::Relaxed);
+        }
+        Ok(series)
     }
 
     /// The last use releases the cached series.
@@ -267,5 +271,24 @@ impl Evaluator<'_> {
         }
         let kept = shared.kept.take().map_or(0, |kept| kept.size);
         self.meter.release(kept)
+    }
+}
+
+/// Works on unclaimed pieces until none is left or one has failed. Several threads may run it at once.
+fn take_pieces<I, T: Piece>(
+    pieces: &[&[I]],
+    next: &AtomicUsize,
+    has_failed: &AtomicBool,
+    joined: &Mutex<PieceMerger<T>>,
+    work: impl Fn(&[I]) -> Result<T, PromqlError>,
+) {
+    while !has_failed.load(Ordering::Relaxed) {
+        let index = next.fetch_add(1, Ordering::Relaxed);
+        let Some(piece) = pieces.get(index) else { return };
+        let result = work(piece);
+        has_failed.fetch_or(result.is_err(), Ordering::Relaxed);
+        let mut joined = joined.lock();
+        joined.add(index, result);
+        has_failed.fetch_or(joined.whole.is_err(), Ordering::Relaxed);
     }
 }

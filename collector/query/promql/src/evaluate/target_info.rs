@@ -64,13 +64,17 @@ fn shared_labels(series: &LabelSet, info: &LabelSet) -> Option<usize> {
     let mut shared = 0;
     for (name, value) in info.iter().filter(|(name, _)| **name != *NAME_LABEL) {
         let Some(series_value) = series.value(name) else { continue };
-        // Where a point has a label of that name itself, the resource's value has a prefix.
-        let is_moved =
-            || series.iter().any(|(other, moved)| moved == value && other.strip_prefix("resource_") == Some(name));
-        if series_value != value && !is_moved() {
+        if series_value != value && !has_prefixed_label(series, name, value) {
             return None;
         }
         shared += 1;
     }
     Some(shared)
+}
+
+/// Whether the series has this label of its resource under the prefix `resource_`.
+///
+/// Where a point has a label of that name itself, the resource's value has a prefix.
+fn has_prefixed_label(series: &LabelSet, name: &str, value: &str) -> bool {
+    series.iter().any(|(other, moved)| **moved == *value && other.strip_prefix("resource_") == Some(name))
 }

@@ -146,18 +146,17 @@ impl Call<'_> {
         let statistics = if row.has_histograms() { self.statistics } else { &[] };
         let histograms = row.take_histograms();
         meter.hold_size(row.size() + Size { samples: statistics.len() * row.values.len(), bytes: 0 })?;
-        let mut remarks =
-            self.evaluator.notes.remarks(self.argument.position, Some(&row.labels).filter(|_| self.is_late()));
+        let mut remarks = self.evaluator.notes.remarks(self.argument.position, self.is_late().then_some(&row.labels));
         let mut tally = meter.tally();
         let mut native_results = Vec::with_capacity(statistics.len());
         for statistic in statistics {
-            let at_step = |(step, histogram): (usize, &Option<Arc<NativeHistogram>>)| match histogram {
+            let values = histograms.iter().enumerate().map(|(step, histogram)| match histogram {
                 Some(histogram) => {
                     tally.worked(work(histogram)).map(|()| statistic.for_native(step, histogram, &mut remarks))
                 }
                 None => Ok(GAP),
-            };
-            native_results.push(histograms.iter().enumerate().map(at_step).collect::<Result<_, _>>()?);
+            });
+            native_results.push(values.collect::<Result<_, _>>()?);
         }
         Ok(Input { row: row.take(), native_results })
     }
@@ -165,18 +164,9 @@ impl Call<'_> {
     fn histograms(&self, held: &mut BorrowedMemory<'_>, inputs: &[Input]) -> Result<Vec<Histogram>, PromqlError> {
         let mut positions = HashMap::new();
         let mut histograms: Vec<Histogram> = Vec::new();
-        let mut position_of = |labels: LabelSet, histograms: &mut Vec<Histogram>| {
-            let size = size_of_labels(&labels);
-            self.evaluator.meter.worked(size / 8)?;
-            held.grow(Size::from_bytes(size))?;
-            Ok::<usize, PromqlError>(*positions.entry(labels.clone()).or_insert_with(|| {
-                histograms.push(Histogram { labels, ..Histogram::default() });
-                histograms.len() - 1
-            }))
-        };
         for (index, Input { row, native_results }) in inputs.iter().enumerate() {
             if !native_results.is_empty() {
-                let position = position_of(row.labels.clone(), &mut histograms)?;
+                let position = self.find_or_add(held, &mut positions, row.labels.clone(), &mut histograms)?;
                 // Two rows have the same labels if only one of them loses its name at the end.
                 if let Some(other) = histograms[position].native.replace(index) {
                     histograms.push(Histogram { labels: row.labels.clone(), buckets: Vec::new(), native: Some(other) });
@@ -192,13 +182,31 @@ impl Call<'_> {
                 self.evaluator.notes.warn(self.argument.position, text);
                 continue;
             };
-            let position = position_of(keep(&row.labels, |name| name != BOUND_LABEL), &mut histograms)?;
+            let position =
+                self.find_or_add(held, &mut positions, keep(&row.labels, |name| name != BOUND_LABEL), &mut histograms)?;
             histograms[position].buckets.push((number, index));
         }
         for histogram in &mut histograms {
             histogram.buckets.sort_by(|left, right| left.0.total_cmp(&right.0));
         }
         Ok(histograms)
+    }
+
+    /// Returns the index of the histogram with these labels, which is added if new.
+    fn find_or_add(
+        &self,
+        held: &mut BorrowedMemory<'_>,
+        positions: &mut HashMap<LabelSet, usize>,
+        labels: LabelSet,
+        histograms: &mut Vec<Histogram>,
+    ) -> Result<usize, PromqlError> {
+        let size = size_of_labels(&labels);
+        self.evaluator.meter.worked(size / 8)?;
+        held.grow(Size::from_bytes(size))?;
+        Ok(*positions.entry(labels.clone()).or_insert_with(|| {
+            histograms.push(Histogram { labels, ..Histogram::default() });
+            histograms.len() - 1
+        }))
     }
 
     /// Adds the rows of one histogram to `results`.

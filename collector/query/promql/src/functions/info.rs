@@ -28,7 +28,6 @@ pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
     };
     let (names, wanted): (Vec<_>, Vec<_>) = requested.iter().cloned().partition(|matcher| &*matcher.name == NAME_LABEL);
     let names = info_names(names)?;
-    let is_info = |row: &Row| names.iter().all(|matcher| matcher.matches(row.labels.get(NAME_LABEL)));
     let moment = node_moment(&arguments[0]).unwrap_or_default();
     let matchers = names.iter().chain(&wanted).cloned().collect();
     let selector = Selector { key: String::new(), moment, ..Selector::new(matchers) };
@@ -37,7 +36,7 @@ pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
     let sources = by_source(&infos);
     let mut results = Vec::new();
     for row in rows {
-        if is_info(&row) {
+        if names.iter().all(|matcher| matcher.matches(row.labels.get(NAME_LABEL))) {
             evaluator.meter.hold_size(row.size())?;
             results.push(row);
         } else {

@@ -6,7 +6,6 @@ use crate::rows::{GAP, Numbers};
 
 /// The function, with the scalar arguments after its vector.
 pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
-    let mut number = |missing: f64| if numbers.is_empty() { Numbers::Same(missing) } else { numbers.remove(0) };
     match math {
         Math::Abs => each(f64::abs),
         Math::Acos => each(f64::acos),
@@ -16,9 +15,9 @@ pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
         Math::Atan => each(f64::atan),
         Math::Atanh => each(f64::atanh),
         Math::Ceil => each(f64::ceil),
-        Math::Clamp => clamp(number(f64::NEG_INFINITY), number(f64::INFINITY)),
-        Math::ClampMax => clamp(Numbers::Same(f64::NEG_INFINITY), number(f64::INFINITY)),
-        Math::ClampMin => clamp(number(f64::NEG_INFINITY), Numbers::Same(f64::INFINITY)),
+        Math::Clamp => clamp(next_or(&mut numbers, f64::NEG_INFINITY), next_or(&mut numbers, f64::INFINITY)),
+        Math::ClampMax => clamp(Numbers::Same(f64::NEG_INFINITY), next_or(&mut numbers, f64::INFINITY)),
+        Math::ClampMin => clamp(next_or(&mut numbers, f64::NEG_INFINITY), Numbers::Same(f64::INFINITY)),
         Math::Cos => each(f64::cos),
         Math::Cosh => each(f64::cosh),
         Math::Deg => each(|value| value * 180.0 / std::f64::consts::PI),
@@ -29,7 +28,7 @@ pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
         Math::Log2 => each(f64::log2),
         Math::Rad => each(|value| value * std::f64::consts::PI / 180.0),
         // The inverse first, as Prometheus does: `round(x, 0.1)` gives fewer long fractions that way.
-        Math::Round => each_with(number(1.0), |value, nearest| {
+        Math::Round => each_with(next_or(&mut numbers, 1.0), |value, nearest| {
             let inverse = 1.0 / nearest;
             (value * inverse + 0.5).floor() / inverse
         }),
@@ -40,6 +39,11 @@ pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
         Math::Tan => each(f64::tan),
         Math::Tanh => each(f64::tanh),
     }
+}
+
+/// Takes the next argument, or `missing` if none is left.
+fn next_or(numbers: &mut Vec<Numbers>, missing: f64) -> Numbers {
+    if numbers.is_empty() { Numbers::Same(missing) } else { numbers.remove(0) }
 }
 
 /// Nothing is left when the minimum exceeds the maximum, and a NaN bound makes every value NaN.

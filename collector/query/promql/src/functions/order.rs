@@ -76,14 +76,12 @@ fn natural(left: &str, right: &str) -> Ordering {
         if first.is_empty() || second.is_empty() {
             return first.len().cmp(&second.len());
         }
-        let is_number = |text: &str| text.as_bytes()[0].is_ascii_digit();
-        let order = match is_number(first) && is_number(second) {
-            true => {
-                let first = first.trim_start_matches('0');
-                let second = second.trim_start_matches('0');
-                first.len().cmp(&second.len()).then(first.cmp(second))
-            }
-            false => first.cmp(second),
+        let order = if first.as_bytes()[0].is_ascii_digit() && second.as_bytes()[0].is_ascii_digit() {
+            let first = first.trim_start_matches('0');
+            let second = second.trim_start_matches('0');
+            first.len().cmp(&second.len()).then(first.cmp(second))
+        } else {
+            first.cmp(second)
         };
         if order.is_ne() {
             return order;

@@ -151,7 +151,7 @@ fn reach(slots: impl Iterator<Item = Slot>, rank: f64) -> (Option<Slot>, f64) {
     let mut passed = 0.0;
     for slot in slots {
         reached = Some(slot);
-        passed = passed + slot.count();
+        passed += slot.count();
         if passed >= rank {
             break;
         }

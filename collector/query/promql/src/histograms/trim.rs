@@ -8,30 +8,48 @@ use crate::plan::Trim;
 use model::{Bucket, BucketLayout, BucketRange, NativeHistogram};
 
 pub(crate) fn trimmed(histogram: &NativeHistogram, trim: Trim, limit: f64) -> NativeHistogram {
-    let mut count = 0.0;
-    let mut sum = 0.0;
-    let mut is_changed = false;
-    let mut keep = |slot: Slot| {
-        let range = slot.range(histogram);
-        let (share, middle) = remainder(&histogram.layout, range, trim, limit);
-        let kept = if share == 0.0 { 0.0 } else { range.count * share };
-        count = count + kept;
-        sum = sum + kept * middle;
-        is_changed = is_changed || kept != range.count;
-        kept
+    let mut trimmer = Trimmer { histogram, trim, limit, count: 0.0, sum: 0.0, is_changed: false };
+    let positive = trimmer.trim_side(&histogram.positive, Slot::Positive);
+    let negative = trimmer.trim_side(&histogram.negative, Slot::Negative);
+    let zero_count = if histogram.zero_count > 0.0 {
+        trimmer.trim_bucket(Slot::Zero(histogram.zero_count))
+    } else {
+        histogram.zero_count
     };
-    let mut side = |buckets: &[Bucket], slot: fn(Bucket) -> Slot| -> Vec<Bucket> {
-        let kept = buckets.iter().map(|&bucket| Bucket { count: keep(slot(bucket)), ..bucket });
-        kept.filter(|bucket| bucket.count != 0.0).collect()
-    };
-    let positive = side(&histogram.positive, Slot::Positive);
-    let negative = side(&histogram.negative, Slot::Negative);
-    let zero_count =
-        if histogram.zero_count > 0.0 { keep(Slot::Zero(histogram.zero_count)) } else { histogram.zero_count };
+    let Trimmer { count, sum, is_changed, .. } = trimmer;
     if !is_changed {
         return histogram.clone();
     }
     NativeHistogram { count, sum, zero_count, positive, negative, ..histogram.emptied() }
+}
+
+/// Trims the buckets of a histogram and adds up what remains.
+struct Trimmer<'a> {
+    histogram: &'a NativeHistogram,
+    trim: Trim,
+    limit: f64,
+    count: f64,
+    sum: f64,
+    is_changed: bool,
+}
+
+impl Trimmer<'_> {
+    /// Returns the count that remains of one bucket.
+    fn trim_bucket(&mut self, slot: Slot) -> f64 {
+        let range = slot.range(self.histogram);
+        let (share, middle) = remainder(&self.histogram.layout, range, self.trim, self.limit);
+        let kept = if share == 0.0 { 0.0 } else { range.count * share };
+        self.count += kept;
+        self.sum += kept * middle;
+        self.is_changed |= kept != range.count;
+        kept
+    }
+
+    /// Trims the buckets of one sign, and drops the empty ones.
+    fn trim_side(&mut self, buckets: &[Bucket], slot: fn(Bucket) -> Slot) -> Vec<Bucket> {
+        let kept = buckets.iter().map(|&bucket| Bucket { count: self.trim_bucket(slot(bucket)), ..bucket });
+        kept.filter(|bucket| bucket.count != 0.0).collect()
+    }
 }
 
 /// The share of a bucket that remains, and the value that stands for its observations.

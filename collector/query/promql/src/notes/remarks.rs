@@ -57,41 +57,49 @@ impl Remarks<'_> {
         self.made.push(remark);
         let name = self.labels.map_or("", |labels| labels.get(NAME_LABEL));
         let for_name = if name.is_empty() { String::new() } else { format!(" for metric name {name:?}") };
-        let warn = |text: String| self.notes.warn(self.position, text);
-        let inform = |text: String| self.notes.inform(self.position, text);
         let nan =
             |function: &str, effect: &str| format!("input to {function} has NaN observations, {effect}{for_name}");
         match remark {
-            Remark::MixedKinds => warn(format!("encountered a mix of histograms and floats for metric name {name:?}")),
-            Remark::MixedKindsInGroup => warn("encountered a mix of histograms and floats for aggregation".to_owned()),
-            Remark::MixedLayouts => warn(format!(
+            Remark::MixedKinds => self.warn(format!("encountered a mix of histograms and floats for metric name {name:?}")),
+            Remark::MixedKindsInGroup => self.warn("encountered a mix of histograms and floats for aggregation".to_owned()),
+            Remark::MixedLayouts => self.warn(format!(
                 "vector contains a mix of histograms with exponential and custom buckets schemas for metric name {name:?}"
             )),
             Remark::MixedLayoutsAround(operator) => {
-                warn(format!("incompatible bucket layout encountered for binary operator {operator}"));
+                self.warn(format!("incompatible bucket layout encountered for binary operator {operator}"));
             }
-            Remark::NotCounter => warn(format!("this native histogram metric is not a counter: {name:?}")),
-            Remark::NotGauge => warn(format!("this native histogram metric is not a gauge: {name:?}")),
+            Remark::NotCounter => self.warn(format!("this native histogram metric is not a counter: {name:?}")),
+            Remark::NotGauge => self.warn(format!("this native histogram metric is not a gauge: {name:?}")),
             Remark::ResetsConflict(operation) => {
-                warn(format!("conflicting counter resets during histogram {}", operation.name()));
+                self.warn(format!("conflicting counter resets during histogram {}", operation.name()));
             }
             Remark::StartOverlaps => {
-                warn(format!("sample has start time that overlaps with previous sample timestamp for metric {name:?}"));
+                self.warn(format!("sample has start time that overlaps with previous sample timestamp for metric {name:?}"));
             }
             Remark::BoundsReconciled(operation) => {
-                inform(format!("mismatched custom buckets were reconciled during {}", operation.name()));
+                self.inform(format!("mismatched custom buckets were reconciled during {}", operation.name()));
             }
-            Remark::IgnoredInRange => inform(format!(
+            Remark::IgnoredInRange => self.inform(format!(
                 "ignored histograms in a range containing both floats and histograms for metric name {name:?}"
             )),
-            Remark::IgnoredInGroup(aggregation) => inform(format!("ignored histogram in {aggregation} aggregation")),
-            Remark::Incompatible(left, operator, right) => inform(format!(
+            Remark::IgnoredInGroup(aggregation) => self.inform(format!("ignored histogram in {aggregation} aggregation")),
+            Remark::Incompatible(left, operator, right) => self.inform(format!(
                 "incompatible sample types encountered for binary operator {operator:?}: {left} {operator} {right}"
             )),
-            Remark::QuantileIsNan => inform(nan("histogram_quantile", "result is NaN")),
-            Remark::QuantileIsSkewed => inform(nan("histogram_quantile", "result is skewed higher")),
-            Remark::FractionExcludesNan => inform(nan("histogram_fraction", "which are excluded from all fractions")),
+            Remark::QuantileIsNan => self.inform(nan("histogram_quantile", "result is NaN")),
+            Remark::QuantileIsSkewed => self.inform(nan("histogram_quantile", "result is skewed higher")),
+            Remark::FractionExcludesNan => self.inform(nan("histogram_fraction", "which are excluded from all fractions")),
         }
+    }
+
+    /// Adds an informational note at this position of the query.
+    fn inform(&self, text: String) {
+        self.notes.inform(self.position, text);
+    }
+
+    /// Adds a warning at this position of the query.
+    fn warn(&self, text: String) {
+        self.notes.warn(self.position, text);
     }
 }
 

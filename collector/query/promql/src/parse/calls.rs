@@ -31,7 +31,6 @@ const KEYWORDS: [&str; 6] = ["start", "end", "step", "range", "min_of", "max_of"
 type Signature = (&'static [ValueKind], usize, usize);
 
 fn signature(function: Function) -> Signature {
-    let exactly = |kinds: &'static [ValueKind]| (kinds, kinds.len(), kinds.len());
     match function {
         Function::Time | Function::Pi => exactly(&[]),
         Function::QueryStart | Function::QueryEnd | Function::QueryStep | Function::QueryRange => exactly(&[]),
@@ -54,6 +53,11 @@ fn signature(function: Function) -> Signature {
         Function::HistogramFraction => exactly(&[Scalar, Scalar, Vector]),
         _ => exactly(&[Vector]),
     }
+}
+
+/// Builds a signature without optional arguments.
+fn exactly(kinds: &'static [ValueKind]) -> Signature {
+    (kinds, kinds.len(), kinds.len())
 }
 
 pub(super) fn aggregation(token: Token<'_>) -> Option<AggregateOperator> {
@@ -88,8 +92,7 @@ impl Parser<'_, '_> {
         let name = self.take();
         let before = self.grouping(Some(name))?;
         let first = self.ahead(1);
-        let is_binary = || basics::go_string::parse(first.text).is_ok_and(|(bytes, _)| str::from_utf8(&bytes).is_err());
-        if operator == CountValues && first.kind == TokenKind::Quoted && is_binary() {
+        if operator == CountValues && first.kind == TokenKind::Quoted && is_binary(first.text) {
             return self.fail(first.start, format!("invalid label name {}", first.text));
         }
         let kinds: &[ValueKind] = match operator {
@@ -124,7 +127,8 @@ impl Parser<'_, '_> {
         self.fail(first.start, format!("labels must be in parentheses: `{written}`"))
     }
 
-    fn arguments(&mut self, name: Token<'_>, (kinds, least, most): Signature) -> Result<Vec<Node>, PromqlError> {
+    fn arguments(&mut self, name: Token<'_>, signature: Signature) -> Result<Vec<Node>, PromqlError> {
+        let (kinds, least, most) = signature;
         self.expect("(", "`(`")?;
         let mut arguments = Vec::new();
         while !self.takes(")") {
@@ -154,6 +158,11 @@ impl Parser<'_, '_> {
         }
         Ok(arguments)
     }
+}
+
+/// Whether a string literal decodes to invalid UTF-8.
+fn is_binary(literal: &str) -> bool {
+    basics::go_string::parse(literal).is_ok_and(|(bytes, _)| str::from_utf8(&bytes).is_err())
 }
 
 /// As in the `resultType` of a result.

@@ -11,22 +11,26 @@ pub(super) fn number(text: &str) -> Result<f64, String> {
         Err(QuantityError::Malformed | QuantityError::NoUnit | QuantityError::UnknownUnit(_)) => {}
     }
     let digits = text.replace('_', "").to_ascii_lowercase();
-    let whole = |digits: &str, radix: u32| {
-        digits
-            .chars()
-            .try_fold(0.0, |value: f64, digit: char| Some(value * f64::from(radix) + f64::from(digit.to_digit(radix)?)))
-            .filter(|_| !digits.is_empty())
-    };
     let value = match digits.strip_prefix("0x") {
         _ if text.ends_with('_') || text.contains("__") => None,
-        Some(digits) => whole(digits, 16),
-        None => digits.strip_prefix('0').and_then(|digits| whole(digits, 8)).or_else(|| digits.parse().ok()),
+        Some(digits) => parse_digits(digits, 16),
+        None => digits.strip_prefix('0').and_then(|digits| parse_digits(digits, 8)).or_else(|| digits.parse().ok()),
     };
     value.ok_or_else(|| {
         let advice =
             "write a duration with whole numbers and the units y, w, d, h, m, s and ms in that order, as in `1h30m`";
         format!("`{text}` is neither a number nor a duration; {advice}")
     })
+}
+
+/// Parses a whole number of any length into a float.
+fn parse_digits(digits: &str, radix: u32) -> Option<f64> {
+    if digits.is_empty() {
+        return None;
+    }
+    digits
+        .chars()
+        .try_fold(0.0, |value: f64, digit: char| Some(value * f64::from(radix) + f64::from(digit.to_digit(radix)?)))
 }
 
 pub(super) fn too_long(duration: &str) -> String {

@@ -82,8 +82,9 @@ impl Parser<'_, '_> {
             }
             matching.many = if group.is("group_left") { Many::Left } else { Many::Right };
             matching.included = if self.peek().is("(") { self.labels()? } else { Vec::new() };
-            let is_twice = |name: &str| !matching.labels.is_without && matching.labels.lists(name);
-            if let Some(name) = matching.included.iter().find(|name| is_twice(name)) {
+            if !matching.labels.is_without
+                && let Some(name) = matching.included.iter().find(|name| matching.labels.lists(name))
+            {
                 return self.fail(group.start, format!("label {name:?} is in `on`: remove it from `{}`", group.text));
             }
         }

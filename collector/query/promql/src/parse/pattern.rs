@@ -211,12 +211,9 @@ impl Writer<'_> {
         let ahead: String = self.rest.clone().take_while(|&next| next != '}').take(24).collect();
         let is_closed = self.rest.clone().nth(ahead.chars().count()) == Some('}');
         let (least, most) = ahead.split_once(',').map_or((ahead.as_str(), ""), |(least, most)| (least, most));
-        let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
         if !is_closed || least.is_empty() || !is_digits(least) || !is_digits(most) {
             return Ok(None);
         }
-        let is_too_many =
-            |text: &str| !text.is_empty() && text.parse::<u32>().map_or(true, |count| count > REPEATS_MAX);
         if is_too_many(least) || is_too_many(most) {
             return Err(format!("`{{{ahead}}}` repeats more than {REPEATS_MAX} times"));
         }
@@ -402,6 +399,16 @@ impl Writer<'_> {
         }
         Ok(None)
     }
+}
+
+/// Whether a bound of a repetition exceeds the limit.
+fn is_too_many(text: &str) -> bool {
+    !text.is_empty() && text.parse::<u32>().map_or(true, |count| count > REPEATS_MAX)
+}
+
+/// Whether the text is empty or has only ASCII digits.
+fn is_digits(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 #[cfg(test)]

@@ -15,8 +15,7 @@ impl Parser<'_, '_> {
         let name = has_name.then(|| named(self.take().text));
         let matchers = self.matchers(first.start, name)?;
         let names = || matchers.iter().filter(|matcher| &*matcher.name == NAME_LABEL);
-        let is_exact = |matcher: &&LabelMatcher| !matcher.is_negated && matches!(matcher.test, LabelTest::Equal(_));
-        if has_name && names().count() > 1 || names().filter(is_exact).count() > 1 {
+        if has_name && names().count() > 1 || names().filter(|matcher| is_exact(matcher)).count() > 1 {
             return self.fail(first.start, "metric name must not be set twice");
         }
         if matchers.iter().all(|matcher| matcher.matches("")) {
@@ -78,6 +77,11 @@ impl Parser<'_, '_> {
         };
         Ok(LabelMatcher { name: name.into(), test, is_negated: operator.starts_with('!') })
     }
+}
+
+/// Whether the matcher uses `=`.
+fn is_exact(matcher: &LabelMatcher) -> bool {
+    !matcher.is_negated && matches!(matcher.test, LabelTest::Equal(_))
 }
 
 fn named(metric: &str) -> LabelMatcher {

@@ -141,8 +141,12 @@ fn is_word_start(next: char) -> bool {
 
 /// A name with dots, as OpenTelemetry has them, is one word, so that the parser can say how to write it.
 fn word(rest: &str) -> usize {
-    let goes_on = |index: usize| rest[index..].strip_prefix('.').is_some_and(|after| after.starts_with(is_word_start));
     rest.char_indices()
-        .find(|&(index, next)| !(is_word_start(next) || next.is_ascii_digit() || goes_on(index)))
+        .find(|&(index, next)| !(is_word_start(next) || next.is_ascii_digit() || is_inner_dot(rest, index)))
         .map_or(rest.len(), |(index, _)| index)
+}
+
+/// Whether a dot at `index` is followed by the start of another word.
+fn is_inner_dot(rest: &str, index: usize) -> bool {
+    rest[index..].strip_prefix('.').is_some_and(|after| after.starts_with(is_word_start))
 }

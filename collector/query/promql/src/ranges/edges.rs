@@ -62,8 +62,8 @@ impl ExtendedRanges {
             OverRange::Changes => changes::positions(samples, meter, changes::is_change)?,
             _ => changes::positions(samples, meter, changes::is_reset)?,
         };
-        let is_hinted = |index: usize, hint| samples.histogram(index).is_some_and(|found| found.reset_hint == hint);
-        let gauges: Vec<usize> = (0..samples.histograms.len()).filter(|&at| is_hinted(at, ResetHint::Gauge)).collect();
+        let gauges: Vec<usize> =
+            (0..samples.histograms.len()).filter(|&at| has_hint(samples, at, ResetHint::Gauge)).collect();
         let switches = changes::positions(samples, meter, is_switch)?;
         let per = if function == OverRange::Rate { seconds(self.frame.range_ms) } else { 1.0 };
         self.each_window(samples, meter, |window, tally| {
@@ -82,7 +82,7 @@ impl ExtendedRanges {
             if is_counter && !within(&gauges, used).is_empty() {
                 remarks.add(Remark::NotCounter);
             }
-            let are_gauges = is_hinted(first, ResetHint::Gauge) && is_hinted(last, ResetHint::Gauge);
+            let are_gauges = has_hint(samples, first, ResetHint::Gauge) && has_hint(samples, last, ResetHint::Gauge);
             if !is_counter && !are_gauges && samples.histogram(first).is_some() {
                 remarks.add(Remark::NotGauge);
             }
@@ -119,8 +119,11 @@ impl ExtendedRanges {
         remarks: &mut Remarks<'_>,
     ) -> Result<Values, PromqlError> {
         self.each_window(samples, meter, |window, tally| {
-            let is_near = |&before: &usize| samples.times_ms[before] > window.end_ms - self.lookback_ms;
-            match window.high.checked_sub(1).filter(is_near) {
+            match window
+                .high
+                .checked_sub(1)
+                .filter(|&before: &usize| samples.times_ms[before] > window.end_ms - self.lookback_ms)
+            {
                 Some(before) => self.value_at(samples, before, window.end_ms, tally, remarks),
                 None => Ok(Element::Float(GAP)),
             }
@@ -171,9 +174,7 @@ impl ExtendedRanges {
             remarks.add(Remark::MixedKinds);
             return Ok(Element::Float(GAP));
         }
-        // Floats do not say whether they are counters, so they are taken for gauges.
-        let counts = |of: &NativeHistogram| !matches!(of.reset_hint, ResetHint::Gauge | ResetHint::Delta);
-        let is_counter = [before, after].into_iter().any(|index| samples.histogram(index).is_some_and(counts));
+        let is_counter = [before, after].into_iter().any(|index| samples.histogram(index).is_some_and(is_cumulative));
         let kept = if is_counter && changes::is_reset(samples, after) { 0.0 } else { 1.0 };
         let weight = share_before(samples, after, time_ms);
         let rise = Term { plus: after, minus: (kept > 0.0).then_some(before), weight };
@@ -211,6 +212,18 @@ impl ExtendedRanges {
     }
 }
 
+/// Whether the histogram is neither a gauge nor a delta.
+///
+/// Floats do not say whether they are counters, so they are taken for gauges.
+fn is_cumulative(histogram: &NativeHistogram) -> bool {
+    !matches!(histogram.reset_hint, ResetHint::Gauge | ResetHint::Delta)
+}
+
+/// Whether the sample is a histogram with this reset hint.
+fn has_hint(samples: Stretch<'_>, index: usize, hint: ResetHint) -> bool {
+    samples.histogram(index).is_some_and(|found| found.reset_hint == hint)
+}
+
 /// Whether a histogram follows a float, or a float a histogram.
 fn is_switch(samples: Stretch<'_>, position: usize) -> bool {
     samples.histogram(position - 1).is_some() != samples.histogram(position).is_some()
@@ -232,8 +245,7 @@ fn sum(
 ) -> Result<Element, PromqlError> {
     tally.worked(terms.iter().map(|term| samples.histogram(term.plus).map_or(1, work)).sum())?;
     let Some(first) = samples.histogram(terms[0].plus) else {
-        let difference = |term: &Term| samples.values[term.plus] - term.minus.map_or(0.0, |at| samples.values[at]);
-        return Ok(Element::Float(terms.iter().map(|term| difference(term) * term.weight).sum()));
+        return Ok(Element::Float(terms.iter().map(|term| float_difference(samples, term) * term.weight).sum()));
     };
     let total = terms.iter().try_fold(NativeHistogram { reset_hint, ..first.emptied() }, |mut total, term| {
         let mut difference = samples.histogram(term.plus)?.clone();
@@ -243,4 +255,9 @@ fn sum(
         add(&mut total, &times(difference, term.weight), remarks).map(|()| total)
     });
     Ok(total.into())
+}
+
+/// Computes a term over float samples, before its weight is applied.
+fn float_difference(samples: Stretch<'_>, term: &Term) -> f64 {
+    samples.values[term.plus] - term.minus.map_or(0.0, |at| samples.values[at])
 }

@@ -21,14 +21,22 @@ impl<const IS_MAX: bool, P: Copy> Summary for Extreme<IS_MAX, P> {
 }
 
 pub(super) fn value<const IS_MAX: bool>(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let value_at = |index: usize| Extreme::<IS_MAX, ()> { value: samples.values[index], position: () };
-    extremes(samples, frame, value_at, |extreme| extreme.value)
+    extremes(
+        samples,
+        frame,
+        |index: usize| Extreme::<IS_MAX, ()> { value: samples.values[index], position: () },
+        |extreme| extreme.value,
+    )
 }
 
 /// In seconds.
 pub(super) fn time<const IS_MAX: bool>(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
-    let value_at = |index: usize| Extreme::<IS_MAX, usize> { value: samples.values[index], position: index };
-    extremes(samples, frame, value_at, |extreme| seconds(samples.times_ms[extreme.position]))
+    extremes(
+        samples,
+        frame,
+        |index: usize| Extreme::<IS_MAX, usize> { value: samples.values[index], position: index },
+        |extreme| seconds(samples.times_ms[extreme.position]),
+    )
 }
 
 fn extremes<const IS_MAX: bool, P: Copy>(

@@ -120,7 +120,10 @@ pub(super) fn between_last_two(
     let before = histogram_at(samples, window.low);
     let last = histogram_at(samples, index);
     if window.low == index {
-        return interval_of_delta(samples, index).filter(|_| is_rate).map(|interval| divided(to_gauge(last), interval));
+        if !is_rate {
+            return None;
+        }
+        return interval_of_delta(samples, index).map(|interval| divided(to_gauge(last), interval));
     }
     if is_rate && (is_gauge(before) || is_gauge(last)) {
         remarks.add(Remark::NotCounter);

@@ -91,11 +91,15 @@ pub(super) fn evaluate(
 
 /// The samples of a range that a function looks at.
 fn narrowed(function: OverRange, window: Window) -> Window {
-    let last = |count: usize| Window { low: window.low.max(window.high.saturating_sub(count)), ..window };
     match function {
-        OverRange::Irate | OverRange::Idelta => last(2),
-        OverRange::Last => last(1),
+        OverRange::Irate | OverRange::Idelta => keep_last(window, 2),
+        OverRange::Last => keep_last(window, 1),
         OverRange::First => Window { high: window.high.min(window.low + 1), ..window },
         _ => window,
     }
+}
+
+/// Narrows a window to its last `count` samples.
+fn keep_last(window: Window, count: usize) -> Window {
+    Window { low: window.low.max(window.high.saturating_sub(count)), ..window }
 }

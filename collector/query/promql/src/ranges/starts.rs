@@ -9,10 +9,16 @@ use crate::rows::Stretch;
 pub(super) fn is_restart(samples: Stretch<'_>, position: usize) -> bool {
     let start_ms = samples.start_ms(position);
     let before_ms = samples.times_ms[position - 1];
-    // A start at the sample's own time is how OpenTelemetry says that it is not known.
-    let is_known = |index: usize| samples.start_ms(index) != 0 && samples.start_ms(index) < samples.times_ms[index];
     // A counter with an unknown start takes its first sample as the start, and a delta takes the previous one.
-    is_known(position) && (start_ms > before_ms || start_ms == before_ms && is_known(position - 1))
+    has_known_start(samples, position)
+        && (start_ms > before_ms || start_ms == before_ms && has_known_start(samples, position - 1))
+}
+
+/// Whether a sample has a known start time.
+///
+/// A start at the sample's own time is how OpenTelemetry says that it is not known.
+fn has_known_start(samples: Stretch<'_>, index: usize) -> bool {
+    samples.start_ms(index) != 0 && samples.start_ms(index) < samples.times_ms[index]
 }
 
 /// The seconds that a sample covers, if it is a delta with a start time.

@@ -59,19 +59,25 @@ pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -
 fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f64) -> Vec<f64> {
     let mut sliding = SlidingWindow::new();
     let mut values = Vec::with_capacity(frame.grid.count);
-    let line_at = |index: usize| Line {
+    frame.each_window(samples, |window| {
+        let line = sliding.over(window.low, window.high, |index| line_at(samples, index));
+        // One point has no direction.
+        values.push(match line {
+            Some(line) if window.high - window.low > 1 => wanted(line, window),
+            _ => GAP,
+        });
+    });
+    values
+}
+
+/// Builds the regression state of a single sample.
+fn line_at(samples: Stretch<'_>, index: usize) -> Line {
+    Line {
         count: 1.0,
         time: seconds(samples.times_ms[index] - samples.times_ms[0]),
         value: samples.values[index],
         times_squared: 0.0,
         // 0, or NaN if the value is infinite: then there is no line.
         times_by_values: samples.values[index] * 0.0,
-    };
-    frame.each_window(samples, |window| {
-        let line = sliding.over(window.low, window.high, line_at);
-        // One point has no direction.
-        let line = line.filter(|_| window.high - window.low > 1);
-        values.push(line.map_or(GAP, |line| wanted(line, window)));
-    });
-    values
+    }
 }

@@ -145,7 +145,7 @@ fn check_result(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
         Value::Vector(points) => {
             let pair = |sample: Sample<'_>| (eval.first_ms, item(sample));
             let got = points.iter().map(|point| (point.labels.clone(), vec![pair(point.sample())])).collect();
-            compare(got, wanted(eval, (eval.first_ms, 1)), eval.is_ordered)
+            compare(got, wanted(eval, eval.first_ms, 1), eval.is_ordered)
         }
         Value::Matrix(series) => {
             let pair = |sample: Sample<'_>| (sample.time_ms, item(sample));
@@ -153,11 +153,11 @@ fn check_result(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
                 .iter()
                 .map(|series| (series.labels.clone(), series.samples.iter().map(pair).collect()))
                 .collect();
-            let begin = eval.raw.unwrap_or((eval.first_ms, eval.range.map_or(1, |(_, step)| step)));
+            let (first_ms, step_ms) = eval.raw.unwrap_or((eval.first_ms, eval.range.map_or(1, |(_, step)| step)));
             if eval.range.is_some() && !series.is_sorted_by(|left, right| left.labels < right.labels) {
                 return Err("the series are not sorted by labels".to_owned());
             }
-            compare(got, wanted(eval, begin), false)
+            compare(got, wanted(eval, first_ms, step_ms), false)
         }
     }
 }
@@ -170,7 +170,7 @@ fn check_middle(result: QueryOutput, eval: &Eval, time_ms: i64) -> Result<(), St
         let middle = series.samples.iter().find(|sample| sample.time_ms == time_ms);
         got.extend(middle.map(|sample| (series.labels.clone(), vec![(eval.first_ms, item(sample))])));
     }
-    let mut wanted = wanted(eval, (eval.first_ms, 1));
+    let mut wanted = wanted(eval, eval.first_ms, 1);
     wanted.extend(eval.scalar.map(|value| (LabelSet::default(), vec![(eval.first_ms, Item::Value(value))])));
     compare(got, wanted, false)
 }
@@ -216,7 +216,7 @@ fn are_histograms_near(histogram: &NativeHistogram, other: &NativeHistogram) -> 
         && are_near(&histogram.negative, &other.negative)
 }
 
-fn wanted(eval: &Eval, (first_ms, step_ms): (i64, i64)) -> WrittenSeries {
+fn wanted(eval: &Eval, first_ms: i64, step_ms: i64) -> WrittenSeries {
     let samples = |items: &[Item]| {
         let times = (0..).map(|index| first_ms + step_ms * index);
         times.zip(items.iter().cloned()).filter(|(_, item)| *item != Item::Gap).collect()
@@ -285,7 +285,7 @@ fn pin(node: &mut Node, time_ms: i64) {
             }
         }
         Kind::Aggregate(aggregate) => {
-            for parameter in aggregate.parameter.iter_mut() {
+            for parameter in &mut aggregate.parameter {
                 pin(parameter, time_ms);
             }
             pin(&mut aggregate.argument, time_ms);

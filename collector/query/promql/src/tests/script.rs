@@ -82,7 +82,11 @@ pub(super) fn read(script: &str) -> Vec<Command> {
             Some((word, interval)) if word.starts_with("load") => Command::Load(Load {
                 interval_ms: duration(interval.trim()),
                 series: body.iter().filter(|line| !line.contains("@st ")).map(|line| series(line)).collect(),
-                starts: body.iter().filter_map(|line| line.split_once("@st ")).map(starts).collect(),
+                starts: body
+                    .iter()
+                    .filter_map(|line| line.split_once("@st "))
+                    .map(|(metric, words)| starts(metric, words))
+                    .collect(),
                 converts_histograms: word == "load_with_nhcb",
             }),
             Some((word, rest)) if word.starts_with("eval") => Command::Eval(eval(begin + 1, word, rest, body)),
@@ -164,7 +168,7 @@ pub(super) fn duration(text: &str) -> i64 {
 }
 
 /// The two sides of `metric{a="b"}@st _ -1mx2 -30s-1mx2`.
-fn starts((metric, words): (&str, &str)) -> (LabelSet, Vec<Option<i64>>) {
+fn starts(metric: &str, words: &str) -> (LabelSet, Vec<Option<i64>>) {
     let mut offsets = Vec::new();
     for word in words.split_whitespace() {
         let (first, count) = word.split_once('x').map_or((word, None), |(first, count)| (first, count.parse().ok()));

@@ -125,7 +125,7 @@ impl SeriesSource for Heavy {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.0.read(selection, series, watch, &mut |index, samples| {
-            for _ in samples.times_ms.iter() {
+            for _ in &samples.times_ms {
                 watch.holds(1 << 20)?;
             }
             self.1.fetch_max(samples.times_ms.len(), Ordering::Relaxed);

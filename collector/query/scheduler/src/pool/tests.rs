@@ -185,8 +185,12 @@ async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
         second.wait();
     };
     pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(busy)).unwrap();
-    let waiting =
-        (0..200).filter(|_| pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(|_| ())).is_ok()).count();
+    let mut waiting = 0;
+    for _ in 0..200 {
+        if pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(|_| ())).is_ok() {
+            waiting += 1;
+        }
+    }
     assert!((100..200).contains(&waiting), "{waiting}");
     pool.run(pool.job_spec(&modest), |_| Ok::<_, ApiError>(())).await.unwrap();
     ends.wait();

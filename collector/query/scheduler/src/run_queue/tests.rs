@@ -131,19 +131,19 @@ fn an_old_query_goes_on_beside_an_endless_row_of_new_ones() {
     let running = game.next().unwrap();
     let old = WaitingQuery { worked: LONG, has_begun: true, ..running };
     game.scheduler.wait_again(&tenant("a"), old);
-    let turns_of_old = (0..100).filter(|_| {
+    let mut turns_of_old = 0;
+    for _ in 0..100 {
         game.asks("a", "new");
         game.asks("a", "new");
         let next = game.next().unwrap();
-        let is_old = next.wake == "old";
-        if is_old {
+        if next.wake == "old" {
+            turns_of_old += 1;
             game.scheduler.wait_again(&tenant("a"), next);
         } else {
             game.scheduler.end(&tenant("a"));
         }
-        is_old
-    });
-    assert_eq!(turns_of_old.count(), 25);
+    }
+    assert_eq!(turns_of_old, 25);
 }
 
 #[test]

@@ -24,9 +24,10 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
             });
         }
     };
-    let from = match pipe_words::take_keyword(scanner, "from") {
-        true => Some(pipe_words::name(scanner, "expected a field name after `from`")?),
-        false => None,
+    let from = if pipe_words::take_keyword(scanner, "from") {
+        Some(pipe_words::name(scanner, "expected a field name after `from`")?)
+    } else {
+        None
     };
     Ok(Pipe::Parse { syntax, from })
 }

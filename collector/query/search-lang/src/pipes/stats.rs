@@ -18,12 +18,13 @@ use std::time::Duration;
 pub(super) fn stats(scanner: &mut Scanner<'_>, zone: Zone) -> Result<Pipe, SearchLangError> {
     let columns = pipe_words::list(scanner, column)?;
     let mut has_step = false;
-    let groups = match pipe_words::take_keyword(scanner, "by") {
-        true => pipe_words::list(scanner, |scanner| {
+    let groups = if pipe_words::take_keyword(scanner, "by") {
+        pipe_words::list(scanner, |scanner| {
             let by = group(scanner, &mut has_step, zone)?;
             Ok(GroupColumn { by, name: pipe_words::column_name(scanner)? })
-        })?,
-        false => Vec::new(),
+        })?
+    } else {
+        Vec::new()
     };
     Ok(Pipe::Stats { columns, groups })
 }

@@ -54,7 +54,8 @@ impl Operator {
 pub(super) fn compare(
     subject: &Subject,
     operator: Operator,
-    (value, span): (Token<'_>, Range<usize>),
+    value: Token<'_>,
+    span: Range<usize>,
     cost: &mut Cost,
 ) -> Result<Option<SpanExpr>, SearchLangError> {
     let no_duration = || SearchLangError::new(span.clone(), "expected a duration such as 100ms or 1.5s");
@@ -62,8 +63,14 @@ pub(super) fn compare(
         Subject::Span(field @ Field::Record(RecordField::Duration)) => {
             let quantity = duration(&value).ok_or_else(no_duration)?;
             let literal = Literal::Amount(Amount { kind: AmountKind::Duration, quantity });
-            let compared = |comparison| Filter::Compare { field: field.clone(), comparison, literal: literal.clone() };
-            SpanExpr::Matches(ordered(operator, compared).ok_or_else(no_duration)?)
+            SpanExpr::Matches(
+                ordered(operator, |comparison| Filter::Compare {
+                    field: field.clone(),
+                    comparison,
+                    literal: literal.clone(),
+                })
+                .ok_or_else(no_duration)?,
+            )
         }
         Subject::TraceDuration => return duration(&value).map(|_| None).ok_or_else(no_duration),
         Subject::ChildCount => return Ok(None),
@@ -121,7 +128,7 @@ fn on_field(
     // Every span has a status message too, which may be empty.
     let is_message = matches!(field, Field::Attribute(key) if &**key == "status_message");
     // A number is compared with a duration as nanoseconds.
-    let nanos = duration(value).filter(|_| Literal::number(text).is_none());
+    let nanos = if Literal::number(text).is_none() { duration(value) } else { None };
     let holds = match (operator, value, &keywords) {
         (Operator::Equal | Operator::NotEqual, Token::Text(_), _) if is_message && text.is_empty() => {
             not(exists.clone())
@@ -148,9 +155,11 @@ fn on_field(
                 .map_err(|error| invalid(error.message.trim_end_matches("; quote it to search for the text")))?;
             let regex =
                 Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?s:{text})$").into() };
-            match names_in(text).filter(|_| *field == Field::Service) {
-                Some(values) => Filter::Or(vec![regex, Filter::OneOf { field: Field::Service, values }]),
-                None => regex,
+            match names_in(text) {
+                Some(values) if *field == Field::Service => {
+                    Filter::Or(vec![regex, Filter::OneOf { field: Field::Service, values }])
+                }
+                _ => regex,
             }
         }
         (Operator::Matches | Operator::MatchesNot, ..) => {

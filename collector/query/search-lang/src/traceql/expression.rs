@@ -126,7 +126,6 @@ impl Parser<'_> {
     }
 
     fn compared(&mut self, left: Operand, operator: Operator, right: Operand) -> ParseResult<SpanExpr> {
-        let is_constant = |(part, _): &Operand| matches!(part, Part::Word(_) | Part::Text(_));
         let is_mirrored =
             is_constant(&left) && !is_constant(&right) && !matches!(operator, Operator::Matches | Operator::MatchesNot);
         let (left, operator, right) =
@@ -138,7 +137,7 @@ impl Parser<'_> {
         };
         if let Part::Attribute(subject) = &left.0
             && let Some(constant) = &constant
-            && let Some(condition) = compare(subject, operator, (constant.clone(), right.1.clone()), &mut self.cost)?
+            && let Some(condition) = compare(subject, operator, constant.clone(), right.1.clone(), &mut self.cost)?
         {
             return Ok(condition);
         }
@@ -194,14 +193,8 @@ impl Parser<'_> {
                 .ok_or_else(|| SearchLangError::new(span.clone(), "this has no numeric result"));
             return Ok((Part::Word(result?), span));
         }
-        let number = |operand: Operand| match &operand.0 {
-            Part::Text(_) | Part::Condition(_) => {
-                Err(SearchLangError::new(operand.1, "expected a number or a duration"))
-            }
-            Part::Word(_) | Part::Attribute(_) | Part::Number(_) => operand_value(operand),
-        };
         self.count_operator()?;
-        Ok((Part::Number(SpanExpr::binary(number(left)?, operator, number(right)?)), span))
+        Ok((Part::Number(SpanExpr::binary(numeric_operand(left)?, operator, numeric_operand(right)?)), span))
     }
 
     fn unary(&mut self) -> ParseResult<Operand> {
@@ -266,7 +259,8 @@ impl Parser<'_> {
     }
 
     /// An attribute alone is compared with `true`.
-    fn truth(&mut self, (part, span): Operand) -> ParseResult<SpanExpr> {
+    fn truth(&mut self, operand: Operand) -> ParseResult<SpanExpr> {
+        let (part, span) = operand;
         match part {
             Part::Condition(condition) => Ok(condition),
             Part::Word(word) if word == "true" => Ok(SpanExpr::Matches(Filter::All)),
@@ -281,12 +275,26 @@ impl Parser<'_> {
     }
 }
 
+/// Converts an operand of arithmetic, and refuses strings and conditions.
+fn numeric_operand(operand: Operand) -> ParseResult<SpanExpr> {
+    match &operand.0 {
+        Part::Text(_) | Part::Condition(_) => Err(SearchLangError::new(operand.1, "expected a number or a duration")),
+        Part::Word(_) | Part::Attribute(_) | Part::Number(_) => operand_value(operand),
+    }
+}
+
+/// Whether the operand is a bare or quoted literal.
+fn is_constant(operand: &Operand) -> bool {
+    matches!(operand.0, Part::Word(_) | Part::Text(_))
+}
+
 /// Whether the value of an expression is a duration, as opposed to a plain number.
 pub(super) fn is_duration(expr: &SpanExpr) -> bool {
     matches!(expr, SpanExpr::TraceDuration | SpanExpr::Field(Field::Record(RecordField::Duration)))
 }
 
-fn operand_value((part, span): Operand) -> ParseResult<SpanExpr> {
+fn operand_value(operand: Operand) -> ParseResult<SpanExpr> {
+    let (part, span) = operand;
     Ok(match part {
         Part::Word(word) => SpanExpr::Constant(match (&*word, parse_number(&word)) {
             (_, Some((number, _))) => number,

@@ -25,8 +25,7 @@ impl CachedFile {
     /// Fills `buffer` from one block. `last_number` is the last block of the whole read.
     fn read_block(&self, buffer: &mut [u8], offset: u64, last_number: u64) -> io::Result<()> {
         let number = offset / BLOCK_BYTES;
-        let last = || self.last.lock();
-        let known = last().clone().filter(|(known, _)| *known == number);
+        let known = self.last.lock().clone().filter(|(known, _)| *known == number);
         let find = || self.cache.block(&self.object, number, &|| self.read_ahead(number, last_number));
         let mut block = known.map_or_else(find, |(_, block)| Ok(block))?;
         if copy(&block, buffer, offset % BLOCK_BYTES).is_err() {
@@ -34,7 +33,7 @@ impl CachedFile {
             block = find()?;
             copy(&block, buffer, offset % BLOCK_BYTES).map_err(io::Error::other)?;
         }
-        *last() = matches!(block, Block::File(_)).then_some((number, block));
+        *self.last.lock() = matches!(block, Block::File(_)).then_some((number, block));
         Ok(())
     }
 
@@ -64,12 +63,11 @@ fn copy(block: &Block, buffer: &mut [u8], offset: u64) -> io::Result<()> {
 
 impl DiskFile for CachedFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        let fitting = |bytes: u64, most: usize| usize::try_from(bytes).map_or(most, |bytes| bytes.min(most));
-        let length = fitting(self.object.bytes.saturating_sub(offset), buffer.len());
+        let length = clamp_length(self.object.bytes.saturating_sub(offset), buffer.len());
         let mut done = 0;
         while done < length {
             let start = offset + done as u64;
-            let count = fitting(BLOCK_BYTES - start % BLOCK_BYTES, length - done);
+            let count = clamp_length(BLOCK_BYTES - start % BLOCK_BYTES, length - done);
             self.read_block(&mut buffer[done..done + count], start, (offset + length as u64 - 1) / BLOCK_BYTES)?;
             done += count;
         }
@@ -95,4 +93,9 @@ impl DiskFile for CachedFile {
     fn sync_all(&self) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// Converts a size in a file to a length of at most `most`.
+fn clamp_length(bytes: u64, most: usize) -> usize {
+    usize::try_from(bytes).map_or(most, |bytes| bytes.min(most))
 }

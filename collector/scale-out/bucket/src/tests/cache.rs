@@ -24,7 +24,7 @@ impl Fixture {
         let store = LyingBucket::start();
         let disk = FaultyDisk::new(1);
         let bytes = content(length);
-        for name in ["fleet/a", "fleet/b", "fleet/c"].iter() {
+        for name in &["fleet/a", "fleet/b", "fleet/c"] {
             store.put(name, &bytes);
         }
         let cache = FileCache::open(Path::new("cache"), cache_bytes, client(&store, "a"), Arc::new(disk.clone()));

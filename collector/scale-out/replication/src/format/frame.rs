@@ -24,30 +24,31 @@ pub(crate) fn wrap_pieces(magic: [u8; 8], pieces: &[&[u8]]) -> Bytes {
     out.extend(VERSION.to_le_bytes());
     out.extend(u32::try_from(length).expect("objects are far smaller than 4 GiB").to_le_bytes());
     let mut compressor = zstd::bulk::Compressor::new(ZSTD_LEVEL).expect("the level exists");
-    let mut compress = |plain: &[u8]| {
-        out.reserve(zstd::compress_bound(plain.len()));
-        let written = out.len() as u64;
-        let mut end = Cursor::new(&mut out);
-        end.set_position(written);
-        compressor.compress_to_buffer(plain, &mut end).expect("there is room for the worst case");
-    };
     let mut gathered = Vec::with_capacity(length.min(ZSTD_FRAME_BYTES));
     for piece in pieces.iter().flat_map(|piece| piece.chunks(ZSTD_FRAME_BYTES)) {
         if gathered.len() + piece.len() > ZSTD_FRAME_BYTES {
-            compress(&gathered);
+            append_compressed(&mut compressor, &mut out, &gathered);
             gathered.clear();
         }
         gathered.extend_from_slice(piece);
     }
-    compress(&gathered);
+    append_compressed(&mut compressor, &mut out, &gathered);
     out.extend(crc32c::crc32c(&out).to_le_bytes());
     out.into()
 }
 
+/// Compresses bytes into one zstd frame at the end of `out`.
+fn append_compressed(compressor: &mut zstd::bulk::Compressor<'_>, out: &mut Vec<u8>, plain: &[u8]) {
+    out.reserve(zstd::compress_bound(plain.len()));
+    let written = out.len() as u64;
+    let mut end = Cursor::new(out);
+    end.set_position(written);
+    compressor.compress_to_buffer(plain, &mut end).expect("there is room for the worst case");
+}
+
 /// Verifies a frame and decompresses its content.
 pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> {
-    let short = || damaged("it is truncated");
-    let (covered, checksum) = object.split_last_chunk::<CHECKSUM_BYTES>().ok_or_else(short)?;
+    let (covered, checksum) = object.split_last_chunk::<CHECKSUM_BYTES>().ok_or_else(|| damaged("it is truncated"))?;
     let mut input = ByteReader(covered);
     if input.array() != Some(magic) {
         return Err(damaged("it has the wrong magic bytes"));
@@ -57,7 +58,7 @@ pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> 
     if found != expected {
         return Err(damaged(format!("it has checksum {found:08x}, expected {expected:08x}")));
     }
-    let (version, length) = input.u16().zip(input.u32()).ok_or_else(short)?;
+    let (version, length) = input.u16().zip(input.u32()).ok_or_else(|| damaged("it is truncated"))?;
     if version != VERSION {
         return Err(FormatError::OtherVersion(version));
     }

@@ -79,7 +79,7 @@ impl CleanUp {
             let due = self.unnamed.iter().filter(|((of, _), since)| *of == section && is_due(**since));
             let names: Vec<&String> = due.map(|((_, name), _)| name).collect();
             // Before the requests, whose outcome may stay unknown.
-            for name in names.iter() {
+            for name in &names {
                 uploaded.remove(*name);
             }
             let keys: Vec<Key> = names.iter().filter_map(|name| shared.folder.object(section, name)).collect();

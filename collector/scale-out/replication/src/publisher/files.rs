@@ -101,10 +101,11 @@ impl Uploader<'_> {
 
     fn has_changed(&self, in_force: &State) -> bool {
         let SharedState { data, outbox, .. } = self.shared;
-        let is_newer = |(signal, store): &(Telemetry, &dyn Lifecycle)| {
-            store.manifest().commit_number() != in_force.store(*signal).manifest.commit_number()
-        };
-        in_force.is_partial || data.stores().iter().any(is_newer) || outbox.released() > in_force.first_position
+        in_force.is_partial
+            || data.stores().iter().any(|(signal, store): &(Telemetry, &dyn Lifecycle)| {
+                store.manifest().commit_number() != in_force.store(*signal).manifest.commit_number()
+            })
+            || outbox.released() > in_force.first_position
     }
 
     /// Uploads what the stores have at this moment. `None` when a part was quarantined, which changes that.
@@ -221,12 +222,14 @@ impl Uploader<'_> {
         let mut bytes: u64 = local.iter().map(|(_, part)| part.file_bytes()).sum();
         local.retain(|(signal, part)| in_force.store(*signal).manifest.is_live(part.id));
         local.sort_by_key(|(_, part)| (part.time_max, part.id));
-        let is_surplus = |(_, part): &&(_, Arc<engine::manifest::PartEntry>)| {
-            let is_surplus = bytes > bytes_max;
+        let mut surplus = Vec::new();
+        for entry @ (_, part) in &local {
+            if bytes <= bytes_max {
+                break;
+            }
             bytes -= part.file_bytes();
-            is_surplus
-        };
-        let surplus: Vec<_> = local.iter().take_while(is_surplus).collect();
+            surplus.push(entry);
+        }
         for (signal, store) in data.stores() {
             store.evict(&surplus.iter().filter(|(of, _)| *of == signal).map(|(_, part)| part.id).collect());
         }

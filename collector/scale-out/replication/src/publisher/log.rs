@@ -167,9 +167,9 @@ impl LogWriter<'_> {
 
     fn keep(&mut self, number: u64, positions_end: u64) {
         let is_full = self.kept.len() >= KEPT_OBJECTS_MAX;
-        match self.kept.back_mut().filter(|_| is_full) {
-            Some(last) => last.positions_end = positions_end,
-            None => self.kept.push_back(KeptObject { number, positions_end }),
+        match self.kept.back_mut() {
+            Some(last) if is_full => last.positions_end = positions_end,
+            _ => self.kept.push_back(KeptObject { number, positions_end }),
         }
     }
 

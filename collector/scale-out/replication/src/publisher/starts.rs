@@ -105,6 +105,10 @@ fn read_file(disk: &dyn Disk, dir: &Path) -> Result<Option<(String, Starts)>, St
     let mut input = ByteReader(&bytes);
     let name = input.u8().and_then(|length| std::str::from_utf8(input.take(length.into())?).ok());
     let name = name.ok_or_else(|| StateError::damaged(&path, "it does not begin with a name"))?;
-    let read = || Some(Start { run: input.u64()?, next: input.u64()?, commits: input.u64()? });
-    Ok(Some((name.to_owned(), Starts(std::iter::from_fn(read).collect()))))
+    Ok(Some((name.to_owned(), Starts(std::iter::from_fn(|| read_start(&mut input)).collect()))))
+}
+
+/// Reads the next start, unless the input has ended.
+fn read_start(input: &mut ByteReader<'_>) -> Option<Start> {
+    Some(Start { run: input.u64()?, next: input.u64()?, commits: input.u64()? })
 }

@@ -49,8 +49,8 @@ pub async fn fetch(
         while let Some(downloaded) = downloads.next().await {
             match downloaded {
                 Ok(bytes) => {
-                    fetched.files = fetched.files + 1;
-                    fetched.bytes = fetched.bytes + bytes;
+                    fetched.files += 1;
+                    fetched.bytes += bytes;
                 }
                 Err(PublishError::Bucket(BucketError::Missing { url })) => fetched.missing.push(url),
                 Err(error) => return Err(error),

@@ -21,19 +21,11 @@ struct NewLog {
 
 /// Returns the number of entries that were restored, and of log objects that could not be read.
 pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u64, u64), PublishError> {
-    let folder = adoption.folder;
     let state = &end.state;
     let reached = state.stores.iter().map(|store| store.manifest.reached()).fold(end.last.positions.end, u64::max);
     let mut log = NewLog::begin(adoption, state.first_position.clamp(1, reached.max(1)))?;
     let blank = blank_entry(end.last.written_at);
     let mut blanks_left = BLANK_ENTRIES_MAX;
-    let mut fill_to = |log: &mut NewLog, position: u64| {
-        blanks_left = blanks_left.checked_sub(position.saturating_sub(log.next)).ok_or_else(|| {
-            let source = FormatError::Damaged("its positions are far beyond those of the log objects".to_owned());
-            ReadError::Format { key: folder.state(end.last.state), source }
-        })?;
-        (log.next..position).try_for_each(|_| log.append(blank.clone())).map_err(PublishError::from)
-    };
     let mut objects = objects(adoption, end);
     let mut restored = 0;
     let mut lost = 0;
@@ -47,17 +39,33 @@ pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u6
         };
         for entry in entries {
             if entry.position >= log.next {
-                fill_to(&mut log, entry.position)?;
+                fill_gap(adoption, end, &blank, &mut blanks_left, &mut log, entry.position)?;
                 log.append(NewEntry { kind: entry.kind, slices: vec![entry.body] })?;
                 restored += 1;
             }
         }
         log.flush()?;
     }
-    fill_to(&mut log, reached)?;
+    fill_gap(adoption, end, &blank, &mut blanks_left, &mut log, reached)?;
     log.wal.close();
     log.flush()?;
     Ok((restored, lost))
+}
+
+/// Appends blank entries up to `position`. A gap larger than `blanks_left` is reported as damage.
+fn fill_gap(
+    adoption: &Adoption<'_>,
+    end: &LogEnd,
+    blank: &NewEntry,
+    blanks_left: &mut u64,
+    log: &mut NewLog,
+    position: u64,
+) -> Result<(), PublishError> {
+    *blanks_left = blanks_left.checked_sub(position.saturating_sub(log.next)).ok_or_else(|| {
+        let source = FormatError::Damaged("its positions are far beyond those of the log objects".to_owned());
+        ReadError::Format { key: adoption.folder.state(end.last.state), source }
+    })?;
+    (log.next..position).try_for_each(|_| log.append(blank.clone())).map_err(PublishError::from)
 }
 
 /// Reads all log objects that a restore needs, and keeps none.

@@ -98,7 +98,7 @@ fn a_damaged_version_costs_its_change_and_an_emptied_bucket_starts_over() {
     store.put("shared/d/0000000000000002", b"rot");
     append(&mut document(&store, "b", &clock), 3);
     assert_eq!(read(&mut writer), [1, 3][..]);
-    for key in store.keys("").iter() {
+    for key in &store.keys("") {
         assert!(store.remove(key));
     }
     clock.pass(LIST_INTERVAL);

@@ -170,27 +170,36 @@ pub(super) fn keep_longest(
             (count, format!("SELECT max(duration) AS longest FROM ({spans}) GROUP BY trace_id"))
         }
     };
-    let number = |sql: String, parameters: &Parameters| {
-        let statement = Statement { sql, parameters: parameters.clone() };
-        pages
-            .records
-            .view
-            .fetch_rows((&statement, Shards::All), LOOKUP_BYTES_MAX, watch, |row| row.i64())?
-            .first()
-            .copied()
-            .ok_or(FetchError::Unsupported)
-    };
     // The threshold is the duration of the last result. With too few matches there is no such row, and the caller scans
     // all records.
     let before = parameters.number("UInt64", count.checked_sub(1).ok_or(FetchError::Unsupported)?);
-    let least = number(format!("{durations} ORDER BY longest DESC LIMIT 1 OFFSET {before}"), &parameters)?;
+    let least =
+        fetch_number(pages, watch, format!("{durations} ORDER BY longest DESC LIMIT 1 OFFSET {before}"), &parameters)?;
     let least = parameters.number("Int64", least);
-    let shorter = number(format!("SELECT toInt64(count()) {matches} AND duration < {least}"), &parameters)?;
+    let shorter =
+        fetch_number(pages, watch, format!("SELECT toInt64(count()) {matches} AND duration < {least}"), &parameters)?;
     // Spans that only may match are kept whatever their duration, because the scan has to test and count them.
     Ok((
         Box::new(pages.and(any_of([format!("duration >= {least}"), not(&surely)]), parameters)),
         shorter.unsigned_abs(),
     ))
+}
+
+/// Runs a query whose result is a single integer.
+fn fetch_number(
+    pages: &Pages,
+    watch: &dyn FetchWatch,
+    sql: String,
+    parameters: &Parameters,
+) -> Result<i64, FetchError> {
+    let statement = Statement { sql, parameters: parameters.clone() };
+    pages
+        .records
+        .view
+        .fetch_rows(&statement, Shards::All, LOOKUP_BYTES_MAX, watch, |row| row.i64())?
+        .first()
+        .copied()
+        .ok_or(FetchError::Unsupported)
 }
 
 impl Plan {
@@ -373,13 +382,15 @@ fn field_columns(field: &Field, signal: Signal) -> Option<&'static [&'static str
 }
 
 fn read_group(row: &mut RowReader<'_>) -> Option<CountedGroup> {
-    let slot = |row: &mut RowReader<'_>| {
-        Some(SlotCounts {
-            times: TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) },
-            records: row.u64()?,
-            durations: row.list(|row| Some((row.i64()?, row.u64()?)))?,
-            example: Some((row.i64()?, row.fixed()?)).filter(|example| *example != (0, [0; 16])),
-        })
-    };
-    Some(CountedGroup { class: row.bytes()?.into(), roles: row.u8()?, newest: None, slots: row.list(slot)? })
+    Some(CountedGroup { class: row.bytes()?.into(), roles: row.u8()?, newest: None, slots: row.list(read_slot)? })
+}
+
+/// Reads the counts of a group in one time slot.
+fn read_slot(row: &mut RowReader<'_>) -> Option<SlotCounts> {
+    Some(SlotCounts {
+        times: TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) },
+        records: row.u64()?,
+        durations: row.list(|row| Some((row.i64()?, row.u64()?)))?,
+        example: Some((row.i64()?, row.fixed()?)).filter(|example| *example != (0, [0; 16])),
+    })
 }

@@ -130,7 +130,7 @@ impl View {
         // The commit follows the list, so the delete takes effect as a whole or not at all.
         let hidden = self.wait(async {
             let columns = "tenant String, signal String, run UInt64, collector UInt32, id UInt64, expires UInt32";
-            insert_copies(self.client(), "deleted", (columns, ""), &rows).await?;
+            insert_copies(self.client(), "deleted", columns, "", &rows).await?;
             commit.publish(self.client()).await
         });
         hidden.map_err(unwritten)?;

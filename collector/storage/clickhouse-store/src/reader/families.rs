@@ -40,13 +40,12 @@ pub(super) fn families(
     watch: &dyn FetchWatch,
 ) -> Result<Vec<Family>, FetchError> {
     let statement = Statement { sql: sql(pages, classes.has_links), parameters: pages.parameters.clone() };
-    pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, |row: &mut RowReader<'_>| {
-        let member = |row: &mut RowReader<'_>| {
-            let member = row.u64()?;
-            Some((*classes.positions.get(&(member >> 2))?, POSITIONS[(member & 3) as usize]))
-        };
+    pages.records.view.fetch_rows(&statement, Shards::All, bytes_max, watch, |row: &mut RowReader<'_>| {
         Some(Family {
-            members: row.list(member)?,
+            members: row.list(|row: &mut RowReader<'_>| {
+                let member = row.u64()?;
+                Some((*classes.positions.get(&(member >> 2))?, POSITIONS[(member & 3) as usize]))
+            })?,
             durations: row.list(|row| Some((row.u32()? as usize, row.i64()?, row.u64()?)))?,
         })
     })
@@ -64,22 +63,13 @@ pub(super) fn has(role: u8) -> String {
 
 fn sql(pages: &Pages, has_links: bool) -> String {
     let client = pages.records.view.client();
-    let members = |key: &str, location: &str, (is_proxy, is_message): (&str, &str), role: u8| {
-        format!(
-            "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {location}, \
-             greatest(duration, 0), toUInt8({is_proxy})) AS member, toUInt8({is_message}) AS is_message FROM {} WHERE {} AND {}",
-            client.local_table("spans"),
-            pages.condition,
-            has(role)
-        )
-    };
     // A family is keyed by its parent. A span contributes a row under its own key if it may be a parent, one under its
     // parent's key if it may be a child, and one for each span that it links to.
     let mut all = vec![
-        members(&key("span_id"), "0", (&has(role::PROXY), &has(role::SENDER)), role::PARENT),
-        members(&key("parent_span_id"), &format!("if({}, 3, 1)", has(role::LINKED)), ("0", "0"), role::CHILD),
+        members_sql(pages, &key("span_id"), "0", &has(role::PROXY), &has(role::SENDER), role::PARENT),
+        members_sql(pages, &key("parent_span_id"), &format!("if({}, 3, 1)", has(role::LINKED)), "0", "0", role::CHILD),
     ];
-    all.extend(has_links.then(|| members("arrayJoin(links)", "2", ("0", "1"), role::LINKED)));
+    all.extend(has_links.then(|| members_sql(pages, "arrayJoin(links)", "2", "0", "1", role::LINKED)));
     let of_shard =
         format!("SELECT family, groupArray(member) AS members FROM ({}) GROUP BY family", all.join(" UNION ALL "));
     // Each shard counts the families of calls itself. The members of a message's family may be on several shards, so
@@ -97,6 +87,17 @@ fn sql(pages: &Pages, has_links: bool) -> String {
     format!(
         "SELECT shape, groupArray((place, rounded, total)) FROM \
          (SELECT shape, place, rounded, sum(families) AS total FROM {counts} GROUP BY shape, place, rounded) GROUP BY shape"
+    )
+}
+
+/// Builds the query for the spans that have a role. The text arguments are SQL expressions.
+fn members_sql(pages: &Pages, key: &str, location: &str, is_proxy: &str, is_message: &str, role: u8) -> String {
+    format!(
+        "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {location}, \
+             greatest(duration, 0), toUInt8({is_proxy})) AS member, toUInt8({is_message}) AS is_message FROM {} WHERE {} AND {}",
+        pages.records.view.client().local_table("spans"),
+        pages.condition,
+        has(role)
     )
 }
 

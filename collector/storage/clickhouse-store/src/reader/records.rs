@@ -67,7 +67,7 @@ impl ExternalRecords for Records {
 
     fn after(&self, sequences: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords> {
         let mut after = self.after.clone();
-        for (id, sequence) in sequences.iter() {
+        for (id, sequence) in sequences {
             _ = after.entry(*id).and_modify(|latest| *latest = *sequence.max(latest)).or_insert(*sequence);
         }
         Arc::new(Records { after, ..self.clone() })
@@ -87,8 +87,9 @@ impl ExternalRecords for Records {
         let table = self.table();
         let condition = self.visible(&runs, starts, &mut parameters);
         let sql = format!("SELECT DISTINCT toString(arrayJoin(attributes.keys)) FROM {table} WHERE {condition}");
-        let statement = (&Statement { sql, parameters }, Shards::All);
-        let keys = self.view.fetch_rows(statement, LOOKUP_BYTES_MAX, watch, |row| row.text().map(str::to_owned));
+        let statement = Statement { sql, parameters };
+        let keys =
+            self.view.fetch_rows(&statement, Shards::All, LOOKUP_BYTES_MAX, watch, |row| row.text().map(str::to_owned));
         self.view.required(keys)
     }
 
@@ -130,16 +131,18 @@ impl Records {
 
     /// The runs with records that began in a range and had not ended at `since`, and the times at which those may have begun.
     fn runs_within(&self, range: TimeRange, since: Timestamp) -> Option<(Vec<CommittedRun>, TimeRange)> {
-        let within = |run: &CommittedRun| {
+        let mut runs = Vec::new();
+        for run in self.view.runs.iter() {
             // The table is sorted by start time. The longest span of a run bounds how early a span that is still
             // running can have begun.
             let start = Timestamp(since.0.saturating_sub(run.longest)).max(range.start);
             let times = run.times.intersect(TimeRange { start, ..range });
             let has_new =
                 self.after.get(&run.collector).is_none_or(|after| run.next_sequence.saturating_sub(1) > *after);
-            (has_new && !times.is_empty()).then_some(CommittedRun { times, ..*run })
-        };
-        let runs = Vec::from_iter(self.view.runs.iter().filter_map(within));
+            if has_new && !times.is_empty() {
+                runs.push(CommittedRun { times, ..*run });
+            }
+        }
         covering(runs.iter()).map(|starts| (runs, starts))
     }
 
@@ -149,16 +152,20 @@ impl Records {
         let is_within =
             format!("time >= {} AND time < {}", parameters.time(starts.start.0), parameters.time(starts.end.0));
         let is_kept = self.view.undeleted(starts, parameters);
-        // Sequences are comparable only within one collector. With a plain comparison for each collector, ClickHouse
-        // can use the index on `sequence` to skip the rows that a live tail has already seen.
-        let of_collector = |id: CollectorId| {
-            let is_own = format!("collector = {}", parameters.number("UInt32", id.0));
-            let is_new = self.after.get(&id).map(|after| format!("sequence > {}", parameters.number("UInt64", after)));
-            all_of([is_own].into_iter().chain(is_new))
-        };
         let collectors = BTreeSet::from_iter(runs.iter().map(|run| run.collector));
-        let are_new = (!self.after.is_empty()).then(|| any_of(collectors.into_iter().map(of_collector)));
+        let are_new = (!self.after.is_empty())
+            .then(|| any_of(collectors.into_iter().map(|id| self.unread_condition(parameters, id))));
         all_of(committed.into_iter().chain([is_within]).chain(is_kept).chain(are_new))
+    }
+
+    /// Builds the condition for the records of a collector that have not been read yet.
+    ///
+    /// Sequences are comparable only within one collector. With a plain comparison for each collector, ClickHouse
+    /// can use the index on `sequence` to skip the rows that a live tail has already seen.
+    fn unread_condition(&self, parameters: &mut Parameters, id: CollectorId) -> String {
+        let is_own = format!("collector = {}", parameters.number("UInt32", id.0));
+        let is_new = self.after.get(&id).map(|after| format!("sequence > {}", parameters.number("UInt64", after)));
+        all_of([is_own].into_iter().chain(is_new))
     }
 }
 
@@ -224,15 +231,11 @@ impl Pages {
     ) -> (T, Parameters) {
         // A condition on streams lists the ids that match. A truncated list would lose records, so it is not used.
         let all = || {
-            self.records
-                .view
-                .list_streams(self.starts, watch)
-                .ok()
-                .filter(|(_, are_all)| *are_all)
-                .map(|(streams, _)| streams)
+            let (streams, are_all) = self.records.view.list_streams(self.starts, watch).ok()?;
+            are_all.then_some(streams)
         };
-let streams = || self.streams.get_or_init(all).clone();
-let mut translator = Translator::new(self.records.signal, self.parameters.clone(), evaluate, &streams);
+        let streams = || self.streams.get_or_init(all).clone();
+        let mut translator = Translator::new(self.records.signal, self.parameters.clone(), evaluate, &streams);
         (work(&mut translator), translator.parameters)
     }
 

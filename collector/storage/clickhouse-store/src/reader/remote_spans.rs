@@ -20,24 +20,24 @@ impl ClickHouseStore {
     /// statement if they have no spans of that time. A failure is logged, and ends the lookup.
     pub fn find_remote_spans(
         &self,
-        (tenant, this_collector): (TenantId, CollectorId),
+        tenant: TenantId,
+        this_collector: CollectorId,
         lookup: &SpanLookup,
         watch: &dyn FetchWatch,
         take: &mut dyn FnMut(&DecodedRecords),
     ) {
         let view = self.view(Telemetry::Spans, tenant);
-        let may_have = |run: &CommittedRun| {
+        let runs = Vec::from_iter(view.runs.iter().copied().filter(|run: &CommittedRun| {
             run.collector != this_collector && lookup.starts.iter().any(|range| !range.intersect(run.times).is_empty())
-        };
-        let runs = Vec::from_iter(view.runs.iter().copied().filter(may_have));
+        }));
         // An incomplete view means that the commits have not been read lately, so ClickHouse is probably unreachable.
         if runs.is_empty() || view.is_incomplete.load(Ordering::Relaxed) {
             return;
         }
         let fetched = view.fetch_portions(&statement(&view, &runs, lookup), LOOKUP_BYTES_MAX, watch, |input| {
             let rows = input.whole_rows(|row| Row::read(row, Signal::Spans));
-            let times = || rows.iter().map(|row| Timestamp(row.time));
-            let Some((start, end)) = times().min().zip(times().max()) else { return Ok(0) };
+            let times = rows.iter().map(|row| Timestamp(row.time));
+            let Some((start, end)) = times.clone().min().zip(times.max()) else { return Ok(0) };
             let streams =
                 view.find_streams(rows.iter().map(|row| row.stream).collect(), TimeRange { start, end }, watch)?;
             let spans = decoded_spans(&rows, &|id| streams.get(&id).cloned());
@@ -58,16 +58,15 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
     let wanted = parameters
         .long_list(lookup.keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)));
     let span_key = key("span_id");
-    let is = |kind: SpanKind| format!("kind = {}", kind.number());
     let (is_candidate, keys) = match lookup.wanted {
         WantedSpans::Children => {
             (has(role::CHILD | role::LINKED), format!("arrayPushBack(links, {})", key("parent_span_id")))
         }
         WantedSpans::Requests => {
-            let is_request = any_of([SpanKind::Server, SpanKind::Consumer].map(is));
+            let is_request = any_of([SpanKind::Server, SpanKind::Consumer].map(kind_condition));
             (format!("{is_request} AND NOT ({})", has(role::PROXY)), format!("[{span_key}]"))
         }
-        WantedSpans::Producers => (is(SpanKind::Producer), format!("[{span_key}]")),
+        WantedSpans::Producers => (kind_condition(SpanKind::Producer), format!("[{span_key}]")),
     };
     let is_wanted = format!("arrayExists(one -> one IN {wanted}, {keys})");
     let sql = format!(
@@ -77,4 +76,9 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
         all_of(committed.into_iter().chain([is_within, is_candidate, is_wanted])),
     );
     Statement { sql, parameters }
+}
+
+/// Builds the SQL condition for spans of one kind.
+fn kind_condition(kind: SpanKind) -> String {
+    format!("kind = {}", kind.number())
 }

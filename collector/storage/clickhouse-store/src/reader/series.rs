@@ -75,7 +75,8 @@ impl ExternalSeries for Series {
     fn distinct(
         &self,
         label: Option<&str>,
-        (selection, kinds): (&SeriesSelection, RowKinds),
+        selection: &SeriesSelection,
+        kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesFetchError> {
         let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
@@ -92,7 +93,9 @@ impl ExternalSeries for Series {
     fn read(
         &self,
         series: &[LabelSet],
-        ((first_ms, last_ms), kinds): ((i64, i64), RowKinds),
+        first_ms: i64,
+        last_ms: i64,
+        kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<FetchedSeries>, SeriesFetchError> {
         let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
@@ -145,7 +148,7 @@ impl ExternalSeries for Series {
         }
     }
 
-    fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), ExternalDeleteError> {
+    fn delete(&self, series: &BTreeSet<LabelSet>, first_ms: i64, last_ms: i64) -> Result<(), ExternalDeleteError> {
         let Some((runs, mut range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
         // Other collectors end the totals that last grew within the range of the delete. A total may have grown after
         // its last stored sample, so the range extends to the requested end, but not into the future.
@@ -215,10 +218,8 @@ impl Series {
             // The list is tried on a copy of the parameters. If it is too long for ClickHouse, the matcher is applied
             // to the fetched labels instead.
             let mut parameters = listed.parameters.clone();
-            let (value, values) = (
-                label_value_sql(&matcher.name, &mut parameters),
-                parameters.texts(values.iter().map(|value| &**value)),
-            );
+            let value = label_value_sql(&matcher.name, &mut parameters);
+            let values = parameters.texts(values.iter().map(|value| &**value));
             if parameters.fit() {
                 listed.source += &format!(" AND {value} {}IN {values}", if is_negated { "NOT " } else { "" });
                 listed.parameters = parameters;

@@ -43,7 +43,7 @@ impl View {
         let within = self.streams_within(range, &mut parameters);
         let statement =
             Statement { sql: format!("SELECT DISTINCT stream {within} LIMIT {LISTED_STREAMS_MAX}"), parameters };
-        let ids = self.fetch_rows((&statement, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
+        let ids = self.fetch_rows(&statement, Shards::Reachable, LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
         let mut lists = self.stream_lists.lock();
         if lists.len() < STREAM_LISTS_MAX {
             lists.insert(hours, ids.clone());
@@ -72,7 +72,8 @@ impl View {
             let sql = format!("SELECT stream, resource, scope {within} AND stream IN {ids} LIMIT 1 BY stream");
             let mut text_bytes = 0;
             let streams = self.fetch_rows(
-                (&Statement { sql, parameters }, Shards::Reachable),
+                &Statement { sql, parameters },
+                Shards::Reachable,
                 LOOKUP_BYTES_MAX,
                 watch,
                 |row: &mut RowReader<'_>| {

@@ -70,10 +70,12 @@ impl RetentionRules {
 
     /// The rules of the tenant with this name.
     pub fn for_name(&self, name: Option<&TenantName>) -> TenantRetention<'_> {
-        let is_own =
-            |rule: &&RetentionRule| rule.tenants.is_empty() || name.is_some_and(|name| rule.tenants.contains(name));
         let mut rules = Vec::new();
-        for rule in self.rules.iter().filter(is_own) {
+        for rule in self.rules.iter() {
+            let applies = rule.tenants.is_empty() || name.is_some_and(|name| rule.tenants.contains(name));
+            if !applies {
+                continue;
+            }
             if rule.services.is_empty() && rule.levels.is_empty() && rule.resource.is_empty() {
                 return TenantRetention { rules, default: rule.keep, failed: None };
             }
@@ -125,18 +127,25 @@ impl StreamRetention {
 
 impl RetentionRule {
     fn matches_stream(&self, stream: &Stream) -> bool {
-        let has_service = || {
-            let id = stream.service_id();
-            let names = [vec![id.name.to_string()], id.qualified_names()].concat();
-            // Only a pattern with a dot can mean a namespace: `*-prod` must not match `shop.eu-prod`.
-            let meant = |pattern: &str| if pattern.contains('.') { names.len() } else { 1 };
-            self.services.iter().any(|pattern| names.iter().take(meant(pattern)).any(|name| is_match(pattern, name)))
-        };
-        let has_attribute = |(key, pattern): &(String, String)| {
-            stream.resource.iter().filter(|(name, _)| **name == **key).any(|(_, value)| is_value_match(pattern, value))
-        };
-        (self.services.is_empty() || has_service()) && self.resource.iter().all(has_attribute)
+        (self.services.is_empty() || self.matches_service(stream))
+            && self.resource.iter().all(|(key, pattern)| has_attribute(stream, key, pattern))
     }
+
+    /// Whether a pattern of the rule matches the stream's service, with or without its namespace.
+    fn matches_service(&self, stream: &Stream) -> bool {
+        let id = stream.service_id();
+        let names = [vec![id.name.to_string()], id.qualified_names()].concat();
+        // Only a pattern with a dot can mean a namespace: `*-prod` must not match `shop.eu-prod`.
+        self.services.iter().any(|pattern| {
+            let name_count = if pattern.contains('.') { names.len() } else { 1 };
+            names.iter().take(name_count).any(|name| is_match(pattern, name))
+        })
+    }
+}
+
+/// Whether the resource has an attribute whose value matches a pattern.
+fn has_attribute(stream: &Stream, key: &str, pattern: &str) -> bool {
+    stream.resource.iter().filter(|(name, _)| **name == *key).any(|(_, value)| is_value_match(pattern, value))
 }
 
 /// Matches the text that a search shows, so that `7` is both the number and the string. An empty value never matches.

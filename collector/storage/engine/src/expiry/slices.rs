@@ -116,9 +116,11 @@ pub(crate) fn expiry_time(time: Timestamp, keep: Duration) -> Timestamp {
 }
 
 fn slice_end(moment: Timestamp, now: Timestamp) -> Timestamp {
-    let end_of = |moment: Timestamp, length: Duration| {
-        let nanos = i64::try_from(length.as_nanos()).expect("slices are hours long");
-        Timestamp(moment.0.saturating_sub(moment.0.rem_euclid(nanos)).saturating_add(nanos))
-    };
-    end_of(moment, if moment < end_of(now, LONG_SLICE) { SHORT_SLICE } else { LONG_SLICE })
+    next_boundary(moment, if moment < next_boundary(now, LONG_SLICE) { SHORT_SLICE } else { LONG_SLICE })
+}
+
+/// Returns the first multiple of `length` after a moment.
+fn next_boundary(moment: Timestamp, length: Duration) -> Timestamp {
+    let nanos = i64::try_from(length.as_nanos()).expect("slices are hours long");
+    Timestamp(moment.0.saturating_sub(moment.0.rem_euclid(nanos)).saturating_add(nanos))
 }

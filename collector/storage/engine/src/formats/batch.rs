@@ -473,8 +473,11 @@ impl Batch {
         if self.shredded().is_some_and(|lines| lines.has_any(rows.clone())) {
             return None;
         }
+        if is_read {
+            return None;
+        }
         // The fallback read reports the error.
-        stored.text_pages.as_ref().filter(|_| !is_read)?.passed_page(&rows).ok().flatten()
+        stored.text_pages.as_ref()?.passed_page(&rows).ok().flatten()
     }
 
     /// True when some or all messages are in memory. Those of a part are loaded on first use.

@@ -101,7 +101,7 @@ impl Manifest {
         if edits.is_empty() {
             return Ok(());
         }
-        let next = self.state.with(edits).map_err(refusal)?;
+        let next = self.state.with(edits).map_err(|(edit, broken)| refusal(edit, broken))?;
         self.settle()?;
         let bytes = layout::encode(&next);
         let adds = edits.iter().any(Edit::adds);
@@ -168,7 +168,7 @@ fn prepare_dir(disk: &dyn Disk, dir: &Path) -> Result<(), ManifestError> {
     Ok(sync_ancestors(disk, dir)?)
 }
 
-fn refusal((edit, broken): (usize, BrokenRule)) -> ManifestError {
+fn refusal(edit: usize, broken: BrokenRule) -> ManifestError {
     match broken {
         BrokenRule::TooMany { what, limit } => ManifestError::Full { what, limit },
         broken => ManifestError::Contradiction { edit, broken },

@@ -21,7 +21,6 @@ impl PartFormat {
     /// The manifest entry of a written part.
     pub(crate) fn entry(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
         let WrittenPart { records, text_bytes, times, overhang, sequences, groups, files } = written;
-        let file = |(kind, _), facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
         PartEntry {
             id,
             tenant,
@@ -36,16 +35,23 @@ impl PartFormat {
             row_groups: *groups,
             format_version: self.version,
             min_reader: self.reader_version,
-            files: vec![file(self.data_file, files.records), file(self.index_file, files.index)],
+            files: vec![part_file(self.data_file.0, files.records), part_file(self.index_file.0, files.index)],
         }
     }
 
     /// The sizes and checksums that a manifest entry records for its files.
     pub(crate) fn files(self, entry: &PartEntry) -> PartFiles {
-        let facts = |(kind, _)| {
-            let file = entry.files.iter().find(|file| file.kind == kind);
-            file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()
-        };
-        PartFiles { records: facts(self.data_file), index: facts(self.index_file) }
+        PartFiles { records: file_facts(entry, self.data_file.0), index: file_facts(entry, self.index_file.0) }
     }
+}
+
+/// Returns the size and checksum that the manifest lists for a file, or zeros.
+fn file_facts(entry: &PartEntry, kind: u8) -> FileFacts {
+    let file = entry.files.iter().find(|file| file.kind == kind);
+    file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()
+}
+
+/// Describes a file for the manifest.
+fn part_file(kind: u8, facts: FileFacts) -> PartFile {
+    PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c }
 }

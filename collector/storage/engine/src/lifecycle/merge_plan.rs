@@ -155,9 +155,9 @@ pub fn candidates(state: &ManifestState) -> Vec<MergeCandidate> {
 pub fn plan(parts: &[MergeCandidate], policy: MergePolicy, now: Timestamp) -> Vec<Merge> {
     let mut parts: Vec<&MergeCandidate> = parts.iter().collect();
     // Where the order of arrival counts, a part of another slice separates its neighbours.
-    let slice = |part: &MergeCandidate| part.expiry_slice.filter(|_| !policy.keeps_arrival_order);
     parts.sort_unstable_by_key(|part| {
-        (part.tenant, part.day, slice(part), part.sequence_min, part.sequence_max, part.id)
+        let slice = if policy.keeps_arrival_order { None } else { part.expiry_slice };
+        (part.tenant, part.day, slice, part.sequence_min, part.sequence_max, part.id)
     });
     let days = parts.chunk_by(|current, next| {
         (current.tenant, current.day, current.expiry_slice) == (next.tenant, next.day, next.expiry_slice)
@@ -188,22 +188,26 @@ fn plan_day(mut parts: Vec<&MergeCandidate>, policy: MergePolicy, now: Timestamp
         // Within one size class by time, so that the output covers a short time.
         parts.sort_unstable_by_key(|part| (part.raw_bytes.max(1).ilog2(), part.time_min, part.id));
     }
-    let gain_of = |inputs: &[&MergeCandidate]| {
-        let bytes = total_bytes(inputs);
-        let largest = inputs.iter().map(|part| part.raw_bytes).max().unwrap_or(0).max(1);
-        let is_similar = bytes.max(inputs.len() as u64) >= GROWTH_MIN.saturating_mul(largest);
-        let is_last = policy.is_full(bytes) || (is_closed && policy.compacts_closed_days);
-        let grows_enough = bytes.saturating_mul(2) >= LAST_GROWTH_MIN_HALVES.saturating_mul(largest);
-        let is_due = has_too_many || (inputs.len() >= MERGE_PARTS_MIN && is_similar) || (is_last && grows_enough);
-        let is_allowed = bytes <= policy.raw_bytes_max && !policy.is_full(largest);
-        (is_due && is_allowed).then(|| (bytes.saturating_mul(16) / largest, Reverse(bytes)))
-    };
     let parts = &parts;
     let runs = (0..parts.len()).flat_map(|start| (2..=MERGE_PARTS_MAX).map_while(move |n| parts.get(start..start + n)));
-    let (gain, inputs) = runs.filter_map(|run| Some((gain_of(run)?, run))).min_by_key(|(gain, _)| Reverse(*gain))?;
+    let (gain, inputs) = runs
+        .filter_map(|run| Some((merge_gain(policy, is_closed, has_too_many, run)?, run)))
+        .min_by_key(|(gain, _)| Reverse(*gain))?;
     let reason = if has_too_many { MergeReason::TooMany } else { MergeReason::Alike };
     let parts = inputs.iter().map(|part| part.id).collect();
     Some((gain, Merge { tenant, day, parts, raw_bytes: total_bytes(inputs), reason }))
+}
+
+/// Rates a merge of parts of one day, or returns `None` if it is not due or not allowed.
+fn merge_gain(policy: MergePolicy, is_closed: bool, has_too_many: bool, inputs: &[&MergeCandidate]) -> Option<Gain> {
+    let bytes = total_bytes(inputs);
+    let largest = inputs.iter().map(|part| part.raw_bytes).max().unwrap_or(0).max(1);
+    let is_similar = bytes.max(inputs.len() as u64) >= GROWTH_MIN.saturating_mul(largest);
+    let is_last = policy.is_full(bytes) || (is_closed && policy.compacts_closed_days);
+    let grows_enough = bytes.saturating_mul(2) >= LAST_GROWTH_MIN_HALVES.saturating_mul(largest);
+    let is_due = has_too_many || (inputs.len() >= MERGE_PARTS_MIN && is_similar) || (is_last && grows_enough);
+    let is_allowed = bytes <= policy.raw_bytes_max && !policy.is_full(largest);
+    (is_due && is_allowed).then(|| (bytes.saturating_mul(16) / largest, Reverse(bytes)))
 }
 
 fn total_bytes(parts: &[&MergeCandidate]) -> u64 {

@@ -141,7 +141,7 @@ pub fn days_left(
     now: Timestamp,
 ) -> DaysLeft {
     let mut classes: BTreeMap<Duration, Vec<RetainedPart>> = BTreeMap::from([(settings.keep, Vec::new())]);
-    for part in parts.iter() {
+    for part in parts {
         classes.entry(part.keep.unwrap_or(settings.keep)).or_default().push(*part);
     }
     let mut bytes_per_day = 0.0;
@@ -149,11 +149,10 @@ pub fn days_left(
     let mut changes = Vec::new();
     for (keep, parts) in classes {
         let (own_per_day, window) = rate(&parts, now);
-        bytes_per_day = bytes_per_day + own_per_day;
+        bytes_per_day += own_per_day;
         measured_over = measured_over.max(window);
-        let end = |part: &RetainedPart| days(part.time_max.saturating_add(keep).since(now));
         changes.extend(parts.iter().map(|part| Change {
-            day: end(part),
+            day: days(part.time_max.saturating_add(keep).since(now)),
             freed: as_f64(u128::from(part.bytes)),
             slowed: 0.0,
         }));
@@ -192,17 +191,19 @@ fn days_until_full(mut changes: Vec<Change>, mut space: f64, mut bytes_per_day: 
 /// Bytes a day, and the time over which that was measured.
 fn rate(parts: &[RetainedPart], now: Timestamp) -> (f64, Duration) {
     let age = parts.iter().map(|part| now.since(part.time_min)).max().unwrap_or_default();
-    let over = |window: Duration| {
-        let window = window.min(age.max(MEASURED_MIN));
-        let start = now.saturating_sub(window);
-        let bytes = parts.iter().map(|part| as_f64(u128::from(part.bytes)) * share_since(part, start, now));
-        // An empty `sum` of floats is minus zero.
-        let bytes = bytes.fold(0.0, |all, bytes| all + bytes);
-        (bytes / days(window), window)
-    };
-    let of_day = over(DAY);
-    let of_week = over(WEEK);
+    let of_day = rate_over(parts, age, now, DAY);
+    let of_week = rate_over(parts, age, now, WEEK);
     if of_week.0 > of_day.0 { of_week } else { of_day }
+}
+
+/// Returns the bytes per day in a recent window, and the window as shortened to the age of the data.
+fn rate_over(parts: &[RetainedPart], age: Duration, now: Timestamp, window: Duration) -> (f64, Duration) {
+    let window = window.min(age.max(MEASURED_MIN));
+    let start = now.saturating_sub(window);
+    let bytes = parts.iter().map(|part| as_f64(u128::from(part.bytes)) * share_since(part, start, now));
+    // An empty `sum` of floats is minus zero.
+    let bytes = bytes.fold(0.0, |all, bytes| all + bytes);
+    (bytes / days(window), window)
 }
 
 /// The share of a part's records at `start` or later, assuming that they are spread evenly. Future times count as now.

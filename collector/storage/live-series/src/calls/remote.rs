@@ -67,22 +67,30 @@ impl Calls {
             starts: Vec::new(),
         });
         let [children, requests, producers] = &mut all;
-        let open_caller = |key: &SpanKey, since: &Timestamp| {
-            let waiting = self.waiting.by_key.get(key)?;
-            waiting.call.as_ref().or(waiting.paired.as_deref().filter(|_| now.since(*since) >= RETRIES_LOOKUP_AFTER))
-        };
         for (since, key) in &self.waiting.order {
-            children.add(*key, open_caller(key, since));
+            children.add(*key, self.open_caller(now, key, since));
             requests.add(*key, self.orphan(key));
         }
         for (since, key) in &self.attempts.order {
-            children.add(*key, self.attempts.by_key.get(key).and_then(|parent| open_caller(parent, since)));
+            children.add(*key, self.attempts.by_key.get(key).and_then(|parent| self.open_caller(now, parent, since)));
         }
         for (key, consumers) in &self.consumers.by_key {
             producers.add(*key, consumers.first());
         }
-        all.iter_mut().for_each(SpanLookup::join_ranges);
+        for lookup in &mut all {
+            lookup.join_ranges();
+        }
         all.into_iter().filter(|lookup| !lookup.keys.is_empty()).collect()
+    }
+
+    /// Returns the call whose children are to be looked up: an unpaired one, or a paired one that is old enough to have retries.
+    fn open_caller(&self, now: Timestamp, key: &SpanKey, since: &Timestamp) -> Option<&Side> {
+        let waiting = self.waiting.by_key.get(key)?;
+        match &waiting.call {
+            Some(call) => Some(call),
+            None if now.since(*since) >= RETRIES_LOOKUP_AFTER => waiting.paired.as_deref(),
+            None => None,
+        }
     }
 
     /// Whether a side that waits here still needs a remote one.

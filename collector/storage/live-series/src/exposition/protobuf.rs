@@ -73,7 +73,7 @@ impl<'a> ProtobufWriter<'a> {
 
     /// Ends the open message.
     pub(super) fn end(&mut self) {
-        for (open, _) in self.open.take() {
+        if let Some((open, _)) = self.open.take() {
             self.out.end_short(open);
         }
     }
@@ -90,7 +90,7 @@ impl<'a> ProtobufWriter<'a> {
             FamilyKind::Histogram => 4,
         };
         self.out.varint(family::TYPE, kind);
-        for unit in declared_unit(family) {
+        if let Some(unit) = declared_unit(family) {
             self.out.bytes(family::UNIT, unit.as_bytes());
         }
         open
@@ -131,7 +131,7 @@ impl FamilyWriter for ProtobufWriter<'_> {
                 }
                 SeriesValue::Number(value, exemplar) => nested(out, metric::COUNTER, |out| {
                     out.fixed64(counter::VALUE, value.to_bits());
-                    for exemplar in exemplar.iter() {
+                    for exemplar in exemplar {
                         write_exemplar(out, counter::EXEMPLAR, exemplar);
                     }
                     write_time(out, counter::CREATED, series.since_ms.cast_unsigned());
@@ -168,7 +168,7 @@ fn write_classic(out: &mut MessageWriter<'_>, classic: &Histogram) -> u64 {
         nested(out, histogram::BUCKET, |out| {
             out.varint(1, count);
             out.fixed64(2, bound.to_bits());
-            for exemplar in exemplar {
+            if let Some(exemplar) = exemplar {
                 write_exemplar(out, 3, exemplar);
             }
         });
@@ -181,8 +181,7 @@ fn write_classic(out: &mut MessageWriter<'_>, classic: &Histogram) -> u64 {
 fn write_native(out: &mut MessageWriter<'_>, native: &Native) -> u64 {
     let mut shown = native.histogram.clone();
     shown.reduce_scale(*SCHEMAS.end());
-    let whole = |count: f64| numbers::to_count(count).min(BUCKET_COUNT_MAX);
-    let mut total = whole(shown.zero_count);
+    let mut total = whole_count(shown.zero_count);
     out.zigzag(histogram::SCHEMA, native.scale().min(*SCHEMAS.end()).into());
     out.fixed64(histogram::ZERO_THRESHOLD, shown.layout.zero_threshold().to_bits());
     out.varint(histogram::ZERO_COUNT, total);
@@ -202,16 +201,21 @@ fn write_native(out: &mut MessageWriter<'_>, native: &Native) -> u64 {
             });
             next_index = i64::from(run[run.len() - 1].index) + 1;
         }
-        for count in buckets.iter().map(|bucket| whole(bucket.count)) {
+        for count in buckets.iter().map(|bucket| whole_count(bucket.count)) {
             out.zigzag(deltas, count.cast_signed() - before);
             before = count.cast_signed();
             total = total.saturating_add(count);
         }
     }
-    for kept in native.exemplars.iter() {
+    for kept in &native.exemplars {
         write_exemplar(out, histogram::EXEMPLARS, &kept.exemplar);
     }
     total
+}
+
+/// Converts a bucket's count to an integer within the limit.
+fn whole_count(count: f64) -> u64 {
+    numbers::to_count(count).min(BUCKET_COUNT_MAX)
 }
 
 fn write_summary(out: &mut MessageWriter<'_>, sent: &SummaryPoint) {

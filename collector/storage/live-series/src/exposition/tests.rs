@@ -86,7 +86,7 @@ fn a_large_family_in_protobuf_is_whole_messages_with_each_series_once() {
         let length = rest[..=last].iter().rev().fold(0, |length, byte| length << 7 | usize::from(byte & 0x7f));
         assert!(rest[last + 1..].starts_with(b"\x0a\x04wait"));
         rest = &rest[last + 1 + length..];
-        messages = messages + 1;
+        messages += 1;
     }
     assert_eq!((messages, page.windows(6).filter(|window| window == b"route-").count()), (4, 200));
 }

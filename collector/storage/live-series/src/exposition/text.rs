@@ -46,7 +46,7 @@ impl FamilyWriter for TextWriter {
                 line.end(exemplar.as_deref());
             }
             SeriesValue::Histogram(_) | SeriesValue::Native(_) => {
-                for histogram in series.classic {
+                if let Some(histogram) = series.classic {
                     line.histogram(histogram);
                 }
             }

@@ -10,7 +10,7 @@ use crate::series::{Series, SeriesValue};
 use crate::table::Table;
 use crate::tally::Tally;
 use basics::{TenantId, Timestamp};
-use model::{LabelMatcher, LabelSet, NAME_LABEL, SeriesSelection};
+use model::{LabelSet, NAME_LABEL, SeriesSelection};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -19,10 +19,10 @@ impl LiveSeries {
     pub fn forget(&self, tenant: TenantId, selection: &SeriesSelection, now: Timestamp) {
         self.change(&self.table(tenant), |table| {
             table.forget_series(&mut |named, series| {
-                let fits = |suffix: &&str| {
-                    matches(selection, &format!("{}{suffix}", named.family), [named.source, named.labels])
-                };
-                is_in_range(selection, series_time(series)) && suffixes(&series.value).iter().any(fits)
+                is_in_range(selection, series_time(series))
+                    && suffixes(&series.value).iter().any(|suffix: &&str| {
+                        matches(selection, &format!("{}{suffix}", named.family), [named.source, named.labels])
+                    })
             });
             table.forget_descriptions(selection);
             // During a scrape the values stay ended, and a later sweep removes them.
@@ -73,7 +73,7 @@ impl Table {
                 let before = series.bytes();
                 series.value = SeriesValue::Ended;
                 series.recorded = HistoryNumbers::default();
-                for tally in series.tally.iter_mut() {
+                for tally in &mut series.tally {
                     **tally = Tally::default();
                 }
                 series.seen = Timestamp::MIN;
@@ -97,7 +97,10 @@ impl Table {
             }
         }
         let is_by_name = selection.matchers.iter().all(|matcher| *matcher.name == *NAME_LABEL);
-        for (name, described) in self.described.iter_mut().filter(|_| is_by_name) {
+        if !is_by_name {
+            return;
+        }
+        for (name, described) in &mut self.described {
             let fits = |suffix| matches(selection, &format!("{name}{suffix}"), ["", ""]);
             if is_in_range(selection, described.seen) && ["", "_total", "_bucket"].into_iter().any(fits) {
                 described.seen = Timestamp::MIN;

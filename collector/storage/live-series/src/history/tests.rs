@@ -158,7 +158,7 @@ fn target_info_ends_when_its_source_has_no_attributes_left() {
 fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
     let settings =
         LiveSeriesSettings { resource_labels_excluded: vec!["shard".into()], ..LiveSeriesSettings::default() };
-    let before = Fleet::with(settings).with_resource(("shard", "a"));
+    let before = Fleet::with(settings).with_resource("shard", "a");
     let heads = [head("depth", "", MetricKind::Gauge)];
     before.send(&heads, vec![point(0, PointValue::Int(5))]);
     before.record();
@@ -171,7 +171,7 @@ fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
     bytes.extend([0; 4]);
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
 
-    let after = Fleet::new().with_resource(("shard", "a"));
+    let after = Fleet::new().with_resource("shard", "a");
     after.metrics.restore(&bytes).unwrap();
     after.history.replace(before.history.take());
     after.pass(Duration::from_secs(15));

@@ -2,7 +2,7 @@ use super::{Labels, pairs};
 
 fn labels(given: &[(&str, &str)]) -> Labels {
     let mut labels = Labels::default();
-    for (key, value) in given.iter() {
+    for (key, value) in given {
         labels.add(key, (*value).to_owned());
     }
     labels

@@ -12,7 +12,7 @@ const OLD: i64 = -3_600;
 /// Sends one point a minute from second 0 on, each as its start in seconds and its value. The collector restarts
 /// between them.
 fn send(kind: MetricKind, points: impl IntoIterator<Item = (i64, PointValue)>) -> Fleet {
-    let fleet = Fleet::new().with_resource(("service.instance.id", "shop-1"));
+    let fleet = Fleet::new().with_resource("service.instance.id", "shop-1");
     for (time, (start, value)) in (0..).step_by(60).zip(points) {
         let since = Duration::from_secs(u64::try_from(time - start).unwrap());
         fleet.send(&[head("orders", "", kind)], vec![point(0, value).since(since)]);

@@ -156,14 +156,14 @@ impl Table {
         let mut positions = [0; COUNT];
         for (number, (name, kind, help)) in metrics.into_iter().enumerate() {
             let known = self.known_series(name, source, &text);
-            let is_of_kind = |index: &u32| {
-                self.series
-                    .get(*index)
-                    .and_then(|series| self.families.get(series.family))
-                    .is_some_and(|family| family.kind == kind)
-            };
             positions[number] = match known {
-                Some(index) => Some(index).filter(is_of_kind)?,
+                Some(index) => {
+                    let family = self.families.get(self.series.get(index)?.family)?;
+                    if family.kind != kind {
+                        return None;
+                    }
+                    index
+                }
                 None if number == 0
                     && !self.counting.shares.has_capacity((name, &text), tier, self.counted_capacity()) =>
                 {
@@ -238,7 +238,7 @@ impl Table {
             SeriesValue::Native(native) => {
                 let before = native.bytes();
                 native.observe(measured.span.value, measured.weight, growth);
-                for exemplar in measured.exemplar() {
+                if let Some(exemplar) = measured.exemplar() {
                     native.keep_exemplar(exemplar);
                 }
                 self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before as u64);
@@ -276,7 +276,7 @@ impl Table {
             let Some(family) = self.families.get(series.family) else { continue };
             let before = series.bytes();
             let allowed = (self.share_bytes / SHARE_BYTES_PER_KEEP_ALIVE).saturating_sub(self.counting.keep_alives);
-            self.counting.keep_alives += record_late_series(series, family, &counts, (growth, allowed), sink);
+            self.counting.keep_alives += record_late_series(series, family, &counts, growth, allowed, sink);
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
     }
@@ -303,7 +303,7 @@ impl Table {
             if let SeriesValue::Native(native) = &mut series.value {
                 native.settle(growth);
             }
-            for tally in series.tally.iter_mut() {
+            for tally in &mut series.tally {
                 tally.unscraped.settle(growth);
             }
             record_total(series, family, time_ms, sink);
@@ -327,7 +327,8 @@ fn record_late_series(
     series: &mut Series,
     family: &Family,
     counts: &[LateCount],
-    (growth, keep_alives_max): (Growth, u64),
+    growth: Growth,
+    keep_alives_max: u64,
     sink: &mut dyn SeriesSink,
 ) -> u64 {
     let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return 0 };

@@ -281,8 +281,7 @@ impl<'a> Target<'a> {
 
 /// Where labels cannot hold all of the attributes, adds a digest of them, so that resources still differ.
 fn fit_into_labels(pairs: &mut Pairs) {
-    let fits = |key: &str, value: &str| key.len().max(value.len()) <= LABEL_BYTES_MAX && label_name(key).is_some();
-    if pairs.len() <= IDENTIFYING_LABELS_MAX && pairs.iter().all(|(key, value)| fits(key, value)) {
+    if pairs.len() <= IDENTIFYING_LABELS_MAX && pairs.iter().all(|(key, value)| fits_label(key, value)) {
         return;
     }
     let mut digest = Xxh3::new();
@@ -292,9 +291,14 @@ fn fit_into_labels(pairs: &mut Pairs) {
             digest.update(text.as_bytes());
         }
     }
-    pairs.retain(|(key, value)| fits(key, value));
+    pairs.retain(|(key, value)| fits_label(key, value));
     pairs.truncate(IDENTIFYING_LABELS_MAX);
     pairs.push((DIGEST_LABEL.into(), format!("{:016x}", digest.digest()).into()));
+}
+
+/// Whether an attribute has a usable name and is short enough for a label.
+fn fits_label(key: &str, value: &str) -> bool {
+    key.len().max(value.len()) <= LABEL_BYTES_MAX && label_name(key).is_some()
 }
 
 /// An attribute of the resource as text, unless it is empty.

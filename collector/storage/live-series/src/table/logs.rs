@@ -23,11 +23,6 @@ struct Run {
 impl Table {
     /// Counts the log records of a request.
     pub(crate) fn count_logs(&mut self, batch: &DecodedRecords, received: Timestamp, history: WithHistory<'_>) {
-        let time_of = |row: usize| {
-            let sent =
-                [batch.time_unix_nano[row], batch.observed_time_unix_nano[row]].into_iter().find(|time| *time != 0);
-            sent.and_then(Timestamp::from_unsigned_nanos).unwrap_or(received)
-        };
         let services: Vec<&str> = batch
             .streams
             .iter()
@@ -40,7 +35,8 @@ impl Table {
         let senders: Vec<(&str, &str)> = services.iter().copied().zip(environments).collect();
         let hashes =
             services.iter().map(|service| (xxh3_64_with_seed(service.as_bytes(), !self.seed), *service)).collect();
-        let lags = self.counting.lags.for_streams(hashes, &batch.stream, time_of, received);
+        let lags =
+            self.counting.lags.for_streams(hashes, &batch.stream, |row| record_time(batch, received, row), received);
         // By stream and level; the last is for records without one.
         let mut runs = vec![[Run::default(); Level::ALL.len() + 1]; services.len()];
         for (row, stream) in batch.stream.iter().map(|stream| *stream as usize).enumerate() {
@@ -49,20 +45,21 @@ impl Table {
                 number => Severity(number),
             };
             let level = severity.level();
-            let timing = lags[stream].timing(time_of(row));
+            let timing = lags[stream].timing(record_time(batch, received, row));
             let run = &mut runs[stream]
                 [Level::ALL.iter().position(|candidate| Some(*candidate) == level).unwrap_or(Level::ALL.len())];
             match &mut run.pending {
                 Some((known, count)) if *known == timing => *count += 1,
                 Some(_) | None => {
-                    self.count_run(run, senders[stream], level, received, history);
+                    let (service, environment) = senders[stream];
+                    self.count_run(run, service, environment, level, received, history);
                     run.pending = Some((timing, 1));
                 }
             }
         }
-        for (sender, runs) in senders.into_iter().zip(&mut runs) {
+        for ((service, environment), runs) in senders.into_iter().zip(&mut runs) {
             for (number, run) in runs.iter_mut().enumerate() {
-                self.count_run(run, sender, Level::ALL.get(number).copied(), received, history);
+                self.count_run(run, service, environment, Level::ALL.get(number).copied(), received, history);
             }
         }
         self.flush_late(history);
@@ -71,31 +68,49 @@ impl Table {
     fn count_run(
         &mut self,
         run: &mut Run,
-        (service, environment): (&str, &str),
+        service: &str,
+        environment: &str,
         level: Option<Level>,
         received: Timestamp,
         history: WithHistory<'_>,
     ) {
         let Some((timing, count)) = run.pending.take() else { return };
-        let mut series = |service: &str, tier: Tier| {
-            let environment = if tier == Tier::Rest { "" } else { environment };
-            let labels =
-                [(ENVIRONMENT_LABELS[0], environment), ("level", level.map_or("", Level::name)), ("service", service)];
-            (self.counted_series([RECORDS], &labels, tier, received).map(|[index]| index), tier)
-        };
-        let (index, tier) = *run.position.get_or_insert_with(|| match series(service, Tier::Named) {
-            (None, _) => series(OTHER, Tier::Rest),
-            found => found,
+        let (index, tier) = *run.position.get_or_insert_with(|| {
+            match self.log_series(environment, level, received, service, Tier::Named) {
+                (None, _) => self.log_series(environment, level, received, OTHER, Tier::Rest),
+                found => found,
+            }
         });
         let Some(index) = index else { return };
         if tier == Tier::Rest {
-            self.counting.shares.overflow(OTHER, ("service", service), count, received);
+            self.counting.shares.overflow(OTHER, "service", service, count, received);
         }
         self.count_in(index, &Measurement::from_count(count, timing, received));
         if self.has_many_late() {
             self.flush_late(history);
         }
     }
+
+    /// Finds or creates the series that counts log records, if its tier has capacity.
+    fn log_series(
+        &mut self,
+        environment: &str,
+        level: Option<Level>,
+        received: Timestamp,
+        service: &str,
+        tier: Tier,
+    ) -> (Option<u32>, Tier) {
+        let environment = if tier == Tier::Rest { "" } else { environment };
+        let labels =
+            [(ENVIRONMENT_LABELS[0], environment), ("level", level.map_or("", Level::name)), ("service", service)];
+        (self.counted_series([RECORDS], &labels, tier, received).map(|[index]| index), tier)
+    }
+}
+
+/// Returns the time of a record, or else when it was observed or received.
+fn record_time(batch: &DecodedRecords, received: Timestamp, row: usize) -> Timestamp {
+    let sent = [batch.time_unix_nano[row], batch.observed_time_unix_nano[row]].into_iter().find(|time| *time != 0);
+    sent.and_then(Timestamp::from_unsigned_nanos).unwrap_or(received)
 }
 
 #[cfg(test)]

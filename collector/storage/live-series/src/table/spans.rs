@@ -219,7 +219,7 @@ impl<'a> CountedSpan<'a> {
 
     /// Envoy's own calls, as to an authorisation service, are ordinary client spans.
     fn proxy_role(&self) -> Option<ProxyRole> {
-        self.service.proxy.filter(|_| !self.name.starts_with("async "))
+        if self.name.starts_with("async ") { None } else { self.service.proxy }
     }
 
     fn side(&self) -> Side {
@@ -255,16 +255,20 @@ impl Table {
             .map(|(id, stream)| self.service(id, stream.proxy(), stream.environment()))
             .collect();
         let spans = &SpanReader::new(batch, &services);
-        let time_of = |row: usize| {
-            Timestamp::from_unsigned_nanos(span_end(batch, row)).filter(|end| end.0 != 0).unwrap_or(received)
-        };
         let hashes = services.iter().map(|service| (service.hash, &*service.label)).collect();
-        let lags = self.counting.lags.for_streams(hashes, &batch.stream, time_of, received);
+        let lags =
+            self.counting.lags.for_streams(hashes, &batch.stream, |row| end_time(batch, received, row), received);
         let available_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
         let are_new = self.counted.repeats.note(batch, self.seed, available_bytes, received);
         for row in (0..batch.len()).filter(|row| are_new[*row]) {
             let stream = batch.stream[row] as usize;
-            let span = CountedSpan::at(spans, row, &services[stream], lags[stream].timing(time_of(row)), received);
+            let span = CountedSpan::at(
+                spans,
+                row,
+                &services[stream],
+                lags[stream].timing(end_time(batch, received, row)),
+                received,
+            );
             match span.proxy_role() {
                 Some(role) => self.count_proxy_span(&span, role),
                 None => self.count_own_span(&span),
@@ -294,15 +298,15 @@ impl Table {
         let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
         self.count_operation(span.service, key, &span.measured);
         let calls = &mut self.counted.calls;
-        let call = || Side { peer: span.spans.peer(span.row), ..span.side() };
         let outcome = match span.kind {
-            SpanKind::Client => span_key.and_then(|span_key| calls.call(span_key, call(), now)),
+            SpanKind::Client => span_key.and_then(|span_key| calls.call(span_key, calling_side(span), now)),
             SpanKind::Server => {
                 span_key.inspect(|span_key| calls.note_request(*span_key, span.service, now));
                 parent.and_then(|parent| calls.add_callee(parent, span.side(), now))
             }
             SpanKind::Producer => {
-                let outcomes = span_key.map(|span_key| calls.produce(span_key, call(), now)).unwrap_or_default();
+                let outcomes =
+                    span_key.map(|span_key| calls.produce(span_key, calling_side(span), now)).unwrap_or_default();
                 for outcome in outcomes {
                     self.count_outcome(outcome, now);
                 }
@@ -311,7 +315,7 @@ impl Table {
             SpanKind::Consumer => return self.count_consumer(span),
             SpanKind::Unspecified | SpanKind::Internal => None,
         };
-        for outcome in outcome {
+        if let Some(outcome) = outcome {
             self.count_outcome(outcome, now);
         }
     }
@@ -343,7 +347,7 @@ impl Table {
             && span.spans.is_attempt(span.row, role)
         {
             let outcome = self.counted.calls.attempt(span_key, parent, now);
-            for outcome in outcome {
+            if let Some(outcome) = outcome {
                 self.count_outcome(outcome, now);
             }
             return;
@@ -407,7 +411,7 @@ impl Table {
             }
             Outcome::Received(consumer) => {
                 let measured = SpanMeasurement::new(&consumer, received);
-                for edge in Edge::from_queue(&consumer) {
+                if let Some(edge) = Edge::from_queue(&consumer) {
                     self.count_edge(edge, &measured, consumer.span);
                 }
                 return;
@@ -439,11 +443,11 @@ impl Table {
         let rest = OperationKey { name: OTHER, ..key };
         let now = measured.received;
         if let Some(count) = self.count_operation_in(Tier::Service, service, rest, measured) {
-            return self.counting.shares.overflow(&service.label, ("span_name", key.name), count, now);
+            return self.counting.shares.overflow(&service.label, "span_name", key.name, count, now);
         }
         let others = Service::new(ServiceId::default(), OTHER.into(), None, self.seed);
         if let Some(count) = self.count_operation_in(Tier::Rest, &others, rest, measured) {
-            self.counting.shares.overflow(OTHER, ("service", &service.label), count, now);
+            self.counting.shares.overflow(OTHER, "service", &service.label, count, now);
         }
     }
 
@@ -545,7 +549,7 @@ impl Table {
         let rest = Edge { server: OTHER.into(), ..edge.clone() };
         let now = measured.received;
         if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, callee_span) {
-            return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
+            return self.counting.shares.overflow(&edge.client, "server", &edge.server, count, now);
         }
         if let Some(count) = self.count_edge_in(
             Tier::Rest,
@@ -553,7 +557,7 @@ impl Table {
             measured,
             callee_span,
         ) {
-            self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
+            self.counting.shares.overflow(OTHER, "service", &edge.client, count, now);
         }
     }
 
@@ -589,6 +593,16 @@ impl Table {
         self.count_in(server, &Measurement { span: callee_span, ..measured });
         Some(measured.weight)
     }
+}
+
+/// Returns the calling side of a span, with the peer that it names.
+fn calling_side(span: &CountedSpan<'_>) -> Side {
+    Side { peer: span.spans.peer(span.row), ..span.side() }
+}
+
+/// Returns when a span ended, or when it was received if it has no valid end.
+fn end_time(batch: &DecodedRecords, received: Timestamp, row: usize) -> Timestamp {
+    Timestamp::from_unsigned_nanos(span_end(batch, row)).filter(|end| end.0 != 0).unwrap_or(received)
 }
 
 #[cfg(test)]

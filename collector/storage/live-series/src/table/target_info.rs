@@ -13,20 +13,22 @@ impl Table {
     pub(crate) fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let oldest = now.saturating_sub(STALE_AFTER);
         for (_, source) in self.sources.iter_mut() {
-            let mut record = |labels: &str, value: f64, time_ms: i64| {
-                let named = SeriesName { family: "target_info", source: &source.labels, labels };
-                HistoryNumbers::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
-            };
             let replaced = std::mem::take(&mut source.replaced);
             self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
             if !replaced.is_empty() && replaced != source.info {
                 // Another source may continue the series of an undivided one, and its sample must not be overwritten.
-                record(&replaced, STALE, now.as_millis() - i64::from(source.is_undivided));
+                record_info(sink, &source.labels, &replaced, STALE, now.as_millis() - i64::from(source.is_undivided));
             }
             if source.seen >= oldest && !source.info.is_empty() {
-                record(&source.info, 1.0, now.as_millis());
+                record_info(sink, &source.labels, &source.info, 1.0, now.as_millis());
                 source.is_recorded = true;
             }
         }
     }
+}
+
+/// Writes one sample of `target_info` for a source.
+fn record_info(sink: &mut dyn SeriesSink, source: &str, labels: &str, value: f64, time_ms: i64) {
+    let named = SeriesName { family: "target_info", source, labels };
+    HistoryNumbers::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
 }

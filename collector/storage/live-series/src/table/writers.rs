@@ -84,7 +84,8 @@ impl Table {
     pub(crate) fn writer(
         &mut self,
         first: u32,
-        (kind, value): (MetricKind, &PointValue),
+        kind: MetricKind,
+        value: &PointValue,
         times: PointTimes,
     ) -> Option<(u32, PointTimes)> {
         let series = self.series.get(first)?;
@@ -93,13 +94,13 @@ impl Table {
             return Some((first, times));
         }
         let point = times.interval();
-        if let Some(index) = self.known_writer(first, point.start_ms, (kind, value)) {
+        if let Some(index) = self.known_writer(first, point.start_ms, kind, value) {
             self.note_turn(first, index, times.received);
             return Some((index, times));
         }
         let source = self.sources.get(series.source).map_or("", |source| &source.labels);
         let has_instance = pairs(source).any(|(name, _)| name == "instance");
-        if !is_of_another(series, point, (has_fallen(series, kind, value), has_instance)) {
+        if !is_of_another(series, point, has_fallen(series, kind, value), has_instance) {
             return Some((first, times));
         }
         // A writer that a newer one has displaced must not count its total again from 0.
@@ -124,18 +125,17 @@ impl Table {
     }
 
     /// The series of the further writer that has this start, or had it give or take the jitter.
-    fn known_writer(&self, first: u32, start_ms: i64, (kind, value): (MetricKind, &PointValue)) -> Option<u32> {
+    fn known_writer(&self, first: u32, start_ms: i64, kind: MetricKind, value: &PointValue) -> Option<u32> {
         let others = self.writers.others.get(&first)?;
         let first_start_ms = self.series.get(first)?.newest_interval().start_ms;
         let distance = |other_ms: i64| other_ms.saturating_sub(start_ms).saturating_abs();
         others
             .iter()
             .filter(|(other_ms, index)| {
-                let has_grown = || self.series.get(*index).is_some_and(|series| !has_fallen(series, kind, value));
                 *other_ms == start_ms
                     || (distance(*other_ms) <= START_JITTER_MS
                         && distance(first_start_ms) > START_JITTER_MS
-                        && has_grown())
+                        && self.series.get(*index).is_some_and(|series| !has_fallen(series, kind, value)))
             })
             .min_by_key(|(other_ms, _)| distance(*other_ms))
             .map(|(_, index)| *index)
@@ -183,7 +183,7 @@ fn has_fallen(series: &Series, kind: MetricKind, value: &PointValue) -> bool {
 
 /// Whether a point with another start comes from a second process, and not from a restart or a sender that moves its
 /// start.
-fn is_of_another(series: &Series, point: Interval, (has_fallen, has_instance): (bool, bool)) -> bool {
+fn is_of_another(series: &Series, point: Interval, has_fallen: bool, has_instance: bool) -> bool {
     let before = series.newest_interval();
     let follows = point.start_ms >= before.time_ms - START_JITTER_MS;
     let is_of_earlier_run = point.time_ms <= before.start_ms;

@@ -30,7 +30,8 @@ pub(super) struct Bound {
 /// The bounds of each histogram that `selection` matches, ascending. `stored` are those of the stored series it matches.
 pub(super) fn read_bounds<'t>(
     snapshot: &SeriesSnapshot,
-    (of_histograms, histograms): (&SeriesSelection, &[FoundSeries]),
+    of_histograms: &SeriesSelection,
+    histograms: &[FoundSeries],
     selection: &SeriesSelection,
     stored: impl Iterator<Item = &'t Arc<str>>,
     watch: &dyn QueryWatch,
@@ -39,30 +40,11 @@ pub(super) fn read_bounds<'t>(
     let mut filled = FilledBuckets { all: None, most };
     // For each histogram: whether it was ever exponential, and the bits of its custom bounds.
     let mut layouts: Vec<(bool, BTreeSet<u64>)> = vec![Default::default(); histograms.len()];
-    let mut note = |number: usize, samples: &Samples| {
-        let (is_exponential, custom) = &mut layouts[number];
-        let mut before = None;
-        for histogram in samples.histograms.iter().flatten() {
-            match &histogram.layout {
-                BucketLayout::Exponential { .. } => {
-                    *is_exponential = true;
-                    watch.worked(filled.add(histogram))?;
-                }
-                BucketLayout::Custom(bounds) if before != Some(bounds) => {
-                    let known = custom.len();
-                    custom.extend(bounds.iter().chain([&f64::INFINITY]).map(|bound| bound.to_bits()));
-                    watch.holds(signed((custom.len() - known) * BOUND_BYTES))?;
-                    watch.worked(bounds.len())?;
-                    before = Some(bounds);
-                }
-                BucketLayout::Custom(_) => {}
-            }
-        }
-        Ok(())
-    };
     for slice in split_selection(of_histograms) {
         watch.worked(histograms.len())?;
-        snapshot.read(&slice, histograms, watch, &mut note)?;
+        snapshot.read(&slice, histograms, watch, &mut |number, samples| {
+            note_layouts(&mut layouts, &mut filled, watch, number, samples)
+        })?;
     }
     let matchers: Vec<&LabelMatcher> = selection.matchers.iter().filter(|matcher| is_on_bound(matcher)).collect();
     let stored: BTreeSet<&Arc<str>> = stored.collect();
@@ -80,14 +62,7 @@ pub(super) fn read_bounds<'t>(
         }
         None => filled.edges().into_iter().map(Bound::from_value).collect(),
     };
-    let chosen = |mut bounds: Vec<Bound>| -> Result<Arc<[Bound]>, SeriesError> {
-        watch.worked(bounds.len() * matchers.len() * BOUND_BYTES)?;
-        bounds.retain(|bound| matchers.iter().all(|matcher| matcher.matches(&bound.text)));
-        bounds.sort_by(|left, right| left.value.total_cmp(&right.value));
-        bounds.dedup_by(|later, earlier| later.value == earlier.value);
-        Ok(bounds.into())
-    };
-    let of_exponential = chosen(shared.clone())?;
+    let of_exponential = select_bounds(&matchers, watch, shared.clone())?;
     layouts
         .into_iter()
         .map(|(is_exponential, custom)| {
@@ -97,25 +72,71 @@ pub(super) fn read_bounds<'t>(
             // The shared ones come first, so that their spelling is kept: `1` or `1.0`.
             let shared =
                 shared.iter().filter(|bound| is_exponential || custom.contains(&bound.value.to_bits())).cloned();
-            chosen(shared.chain(custom.iter().map(|bits| Bound::from_value(f64::from_bits(*bits)))).collect())
+            select_bounds(
+                &matchers,
+                watch,
+                shared.chain(custom.iter().map(|bits| Bound::from_value(f64::from_bits(*bits)))).collect(),
+            )
         })
         .collect()
 }
 
+/// Returns the bounds that pass all matchers, sorted and without duplicates.
+fn select_bounds(
+    matchers: &[&LabelMatcher],
+    watch: &dyn QueryWatch,
+    mut bounds: Vec<Bound>,
+) -> Result<Arc<[Bound]>, SeriesError> {
+    watch.worked(bounds.len() * matchers.len() * BOUND_BYTES)?;
+    bounds.retain(|bound| matchers.iter().all(|matcher| matcher.matches(&bound.text)));
+    bounds.sort_by(|left, right| left.value.total_cmp(&right.value));
+    bounds.dedup_by(|later, earlier| later.value == earlier.value);
+    Ok(bounds.into())
+}
+
+/// Notes whether the samples of a series have exponential buckets, and which custom bounds they use.
+fn note_layouts(
+    layouts: &mut [(bool, BTreeSet<u64>)],
+    filled: &mut FilledBuckets,
+    watch: &dyn QueryWatch,
+    number: usize,
+    samples: &Samples,
+) -> Result<(), SeriesError> {
+    let (is_exponential, custom) = &mut layouts[number];
+    let mut before = None;
+    for histogram in samples.histograms.iter().flatten() {
+        match &histogram.layout {
+            BucketLayout::Exponential { .. } => {
+                *is_exponential = true;
+                watch.worked(filled.add(histogram))?;
+            }
+            BucketLayout::Custom(bounds) if before != Some(bounds) => {
+                let known = custom.len();
+                custom.extend(bounds.iter().chain([&f64::INFINITY]).map(|bound| bound.to_bits()));
+                watch.holds(signed((custom.len() - known) * BOUND_BYTES))?;
+                watch.worked(bounds.len())?;
+                before = Some(bounds);
+            }
+            BucketLayout::Custom(_) => {}
+        }
+    }
+    Ok(())
+}
+
 /// Cuts the range of a selection, because a series is held whole while it is read. A range without bounds stays whole.
 fn split_selection(whole: &SeriesSelection) -> impl Iterator<Item = SeriesSelection> {
-    let length_ms = match whole.last_ms.checked_sub(whole.first_ms).filter(|_| whole.first_ms > 0) {
-        Some(length_ms) => CLASSIC_SLICE_MS.max(length_ms / CLASSIC_SLICES_MAX),
-        None => i64::MAX,
+    let length_ms = match whole.last_ms.checked_sub(whole.first_ms) {
+        Some(length_ms) if whole.first_ms > 0 => CLASSIC_SLICE_MS.max(length_ms / CLASSIC_SLICES_MAX),
+        _ => i64::MAX,
     };
-    let from = move |first_ms: i64| SeriesSelection {
-        first_ms,
-        last_ms: whole.last_ms.min(first_ms.saturating_add(length_ms)),
-        ..whole.clone()
-    };
-    std::iter::successors(Some(from(whole.first_ms)), move |slice: &SeriesSelection| {
-        (slice.last_ms < whole.last_ms).then(|| from(slice.last_ms + 1))
+    std::iter::successors(Some(slice_from(whole, length_ms, whole.first_ms)), move |slice: &SeriesSelection| {
+        (slice.last_ms < whole.last_ms).then(|| slice_from(whole, length_ms, slice.last_ms + 1))
     })
+}
+
+/// Narrows a selection to the slice that begins at `first_ms`.
+fn slice_from(whole: &SeriesSelection, length_ms: i64, first_ms: i64) -> SeriesSelection {
+    SeriesSelection { first_ms, last_ms: whole.last_ms.min(first_ms.saturating_add(length_ms)), ..whole.clone() }
 }
 
 impl Bound {

@@ -67,11 +67,10 @@ impl<'s> Histograms<'s> {
 
     /// The times that all classic series have.
     pub(super) fn without_values(&self) -> Samples {
-        let is_delta = |sample: &Sample<'_>| matches!(sample.value, SampleValue::Histogram(histogram) if histogram.reset_hint == ResetHint::Delta);
         Samples {
             times_ms: self.samples.times_ms.clone(),
             starts_ms: self.starts_ms.clone(),
-            delta_times_ms: self.samples.iter().filter(is_delta).map(|sample| sample.time_ms).collect(),
+            delta_times_ms: self.samples.iter().filter(is_delta_histogram).map(|sample| sample.time_ms).collect(),
             ..Samples::default()
         }
     }
@@ -115,6 +114,11 @@ impl<'s> Histograms<'s> {
     }
 }
 
+/// Whether a sample is a histogram of one interval rather than a total.
+fn is_delta_histogram(sample: &Sample<'_>) -> bool {
+    matches!(sample.value, SampleValue::Histogram(histogram) if histogram.reset_hint == ResetHint::Delta)
+}
+
 /// Orders the buckets of both signs by their values: the rank of a negative bucket is negated, and the zero bucket has 0.
 fn rank(index: i32) -> i64 {
     (1 << 32) + i64::from(index)
@@ -136,9 +140,10 @@ fn cut(layout: &BucketLayout, statistic: Statistic) -> Option<Cut> {
             let index = exponential_index(bound.abs(), *scale);
             let lower = layout.bounds(index).0.max(f64::MIN_POSITIVE);
             let upper = exponential_bound(index, *scale);
-            let share = match bound.abs() < upper {
-                true => ((bound.abs().log2() - lower.log2()) / (upper.log2() - lower.log2())).clamp(0.0, 1.0),
-                false => 1.0,
+            let share = if bound.abs() < upper {
+                ((bound.abs().log2() - lower.log2()) / (upper.log2() - lower.log2())).clamp(0.0, 1.0)
+            } else {
+                1.0
             };
             Some(if bound < 0.0 {
                 Cut { rank: -rank(index), share: 1.0 - share }
@@ -160,9 +165,10 @@ pub(super) fn joined(stored: &Samples, computed: &Samples) -> Samples {
             all.push_sample(earlier);
         }
         let has_ended = matches!(sample.value, SampleValue::Float(value) if is_stale(value));
-        all.push_sample(
-            computed.next_if(|other| other.time_ms == sample.time_ms).filter(|_| has_ended).unwrap_or(sample),
-        );
+        match computed.next_if(|other| other.time_ms == sample.time_ms) {
+            Some(other) if has_ended => all.push_sample(other),
+            _ => all.push_sample(sample),
+        }
     }
     for later in computed {
         all.push_sample(later);

@@ -34,7 +34,7 @@ impl OpenExemplars {
     }
 
     /// Those in a range of time, both ends included, oldest first.
-    pub(crate) fn within(&self, (first_ms, last_ms): (i64, i64)) -> impl Iterator<Item = &Exemplar> {
+    pub(crate) fn within(&self, first_ms: i64, last_ms: i64) -> impl Iterator<Item = &Exemplar> {
         let windows = self.by_window.range(exemplar_window(first_ms)..=exemplar_window(last_ms.max(first_ms)));
         windows.flat_map(|(_, kept)| kept).filter(move |exemplar| (first_ms..=last_ms).contains(&exemplar.time_ms))
     }

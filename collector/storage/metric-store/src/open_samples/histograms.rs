@@ -48,12 +48,13 @@ pub(super) fn put_histogram(out: &mut Vec<u8>, histogram: &NativeHistogram, boun
 pub(super) fn take_histogram(mut rest: &[u8], bounds: &[Arc<[f64]>]) -> NativeHistogram {
     let rest = &mut rest;
     let flags = take_byte(rest);
-    let layout = match flags & IS_CUSTOM != 0 {
-        true => BucketLayout::Custom(bounds[take_length(rest)].clone()),
-        false => BucketLayout::Exponential {
+    let layout = if flags & IS_CUSTOM != 0 {
+        BucketLayout::Custom(bounds[take_length(rest)].clone())
+    } else {
+        BucketLayout::Exponential {
             scale: take_byte(rest).cast_signed(),
             zero_threshold: if flags & HAS_THRESHOLD != 0 { take_double(rest) } else { 0.0 },
-        },
+        }
     };
     let reset_hint = RESET_HINTS[usize::from(flags & HINT_MASK)];
     let sum = take_double(rest);

@@ -9,7 +9,7 @@ fn unpacked(samples: &[(i64, u64)]) -> Vec<(i64, u64)> {
     for (time, bits) in samples {
         open.push(Sample::float(*time, f64::from_bits(*bits)));
     }
-    let unpacked = open.unpack((i64::MIN, i64::MAX), &mut Samples::floats(vec![-7], vec![0.5]), &mut |slice| {
+    let unpacked = open.unpack(i64::MIN, i64::MAX, &mut Samples::floats(vec![-7], vec![0.5]), &mut |slice| {
         all.extend(slice.times_ms.iter().copied().zip(slice.values.iter().map(|value| value.to_bits())));
         Ok::<(), ()>(())
     });

@@ -49,7 +49,8 @@ pub(super) fn corrected(
     stored: &Samples,
     first: &NativeHistogram,
     later_count: f64,
-    (first_ms, last_ms): (i64, i64),
+    first_ms: i64,
+    last_ms: i64,
     watch: &dyn QueryWatch,
 ) -> Result<(Samples, usize), SeriesError> {
     let zero = NativeHistogram { reset_hint: ResetHint::Unknown, ..first.emptied() };
@@ -134,7 +135,7 @@ fn value_before(
         value.sum = value.sum.max(0.0);
     }
     let Some(index) = stored.iter().position(|sample| sample_total(sample, zero).is_some()) else { return Ok(value) };
-    for total in sample_total(stored.get(index), zero) {
+    if let Some(total) = sample_total(stored.get(index), zero) {
         add(&mut value, &total);
     }
     let taken_out = stored.iter().take(index).filter_map(correction).filter(|correction| correction.count < 0.0);
@@ -188,9 +189,10 @@ impl CorrectedSamples<'_> {
         let bytes = LISTED_BYTES + if is_counter || self.shown.is_some() { 0 } else { self.value.bytes() };
         self.watch.holds(signed(bytes))?;
         self.bytes += bytes;
-        let value = match is_counter {
-            true => SampleValue::Float(self.value.count),
-            false => SampleValue::Histogram(self.shown.get_or_insert_with(|| Arc::new(self.value.clone()))),
+        let value = if is_counter {
+            SampleValue::Float(self.value.count)
+        } else {
+            SampleValue::Histogram(self.shown.get_or_insert_with(|| Arc::new(self.value.clone())))
         };
         self.samples.push_sample(Sample { time_ms, start_ms: 0, value });
         Ok(())

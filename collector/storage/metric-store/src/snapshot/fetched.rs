@@ -33,26 +33,29 @@ impl FetchCache {
     pub(super) fn get(
         &mut self,
         snapshot: &SeriesSnapshot,
-        (list, index): &(Arc<[LabelSet]>, usize),
+        list: &Arc<[LabelSet]>,
+        index: usize,
         wanted: FetchScope,
         watch: &dyn QueryWatch,
     ) -> Result<&FetchedSeries, SeriesError> {
         let known = self.0.iter().position(|window| Arc::ptr_eq(&window.list, list) && window.wanted == wanted);
         let window = known.or((self.0.len() >= WINDOWS_MAX).then_some(0)).map(|number| self.0.remove(number));
         let window = match window {
-            Some(window) if known.is_some() && (window.first..window.first + window.series.len()).contains(index) => {
+            Some(window) if known.is_some() && (window.first..window.first + window.series.len()).contains(&index) => {
                 window
             }
             stale => {
                 watch.holds(-signed(stale.map_or(0, |window| window.bytes)))?;
-                let mut series = snapshot.ask(|external| external.read(&list[*index..], wanted, watch))?;
+                let ((first_ms, last_ms), kinds) = wanted;
+                let mut series =
+                    snapshot.ask(|external| external.read(&list[index..], first_ms, last_ms, kinds, watch))?;
                 // The read has failed. Further reads would only wait for more failures, so the remaining series stay empty.
                 if series.is_empty() {
                     series.resize(list.len() - index, FetchedSeries::default());
                 }
                 let bytes = series.iter().map(series_bytes).sum();
                 watch.holds(signed(bytes))?;
-                Window { list: list.clone(), wanted, first: *index, series, bytes }
+                Window { list: list.clone(), wanted, first: index, series, bytes }
             }
         };
         self.0.push(window);

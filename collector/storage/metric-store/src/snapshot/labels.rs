@@ -15,7 +15,7 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut names = Texts::new(watch);
-        for name in self.ask(|external| external.distinct(None, (selection, RowKinds::SAMPLES), watch))?.iter() {
+        for name in &self.ask(|external| external.distinct(None, selection, RowKinds::SAMPLES, watch))? {
             names.add(name);
         }
         self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
@@ -59,7 +59,7 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut values = Texts::new(watch);
-        for value in self.ask(|external| external.distinct(Some(label), (selection, kinds), watch))?.iter() {
+        for value in &self.ask(|external| external.distinct(Some(label), selection, kinds, watch))? {
             values.add(value);
         }
         self.each_group(selection, kinds, watch, &mut |_, finder, found| {

@@ -69,8 +69,12 @@ pub(super) fn corrected(stored: &Samples, range: RangeInclusive<i64>) -> Samples
 
 /// The total before the first one. After a gap, the first one repeats it.
 fn total_before(stored: &Samples) -> f64 {
-    let is_total = |sample: model::Sample<'_>| matches!(sample.value, SampleValue::Float(total) if !is_stale(total));
-    let Some(index) = stored.iter().position(is_total) else { return 0.0 };
+    let Some(index) = stored.iter().position(is_float_total) else { return 0.0 };
     let taken_out = index.checked_sub(1).and_then(|before| correction(stored.get(before)));
     stored.values[index] + taken_out.map_or(0.0, |delta| delta.count.min(0.0))
+}
+
+/// Whether a sample is a number and not a stale marker.
+fn is_float_total(sample: model::Sample<'_>) -> bool {
+    matches!(sample.value, SampleValue::Float(total) if !is_stale(total))
 }

@@ -87,7 +87,8 @@ impl SeriesSnapshot {
     fn with_corrections(
         &self,
         metric: &str,
-        (first_ms, last_ms): (i64, i64),
+        first_ms: i64,
+        last_ms: i64,
         kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Arc<SourcesByLabels>, SeriesError> {
@@ -142,15 +143,15 @@ impl<'a> Reading<'a> {
     fn samples(&mut self, sources: &Sources, samples: &mut Samples) -> Result<(), SeriesError> {
         let range = self.range;
         let watch = self.watch;
-        for row in &sources.rows {
+        for &(part, group, row) in &sources.rows {
             let before = samples.times_ms.len();
-            self.row(*row, &mut |reader, row| {
+            self.row(part, group, row, &mut |reader, row| {
                 reader.read(row, range, samples).inspect_err(|_| samples.truncate(before))
             })?;
             self.series_bytes += charge(samples, before, watch)?;
         }
-        if let Some(external) = &sources.external {
-            let fetched = self.fetched.get(self.snapshot, external, (range, RowKinds::SAMPLES), watch)?;
+        if let Some((list, index)) = &sources.external {
+            let fetched = self.fetched.get(self.snapshot, list, *index, (range, RowKinds::SAMPLES), watch)?;
             for sample in fetched.samples.iter() {
                 samples.push_sample(sample);
             }
@@ -160,7 +161,7 @@ impl<'a> Reading<'a> {
             if sorting_bytes > 0 {
                 watch.holds(sorting_bytes)?;
             }
-            open.unpack(range, &mut self.slice, &mut |slice| {
+            open.unpack(range.0, range.1, &mut self.slice, &mut |slice| {
                 self.series_bytes += charge(slice, 0, watch)?;
                 if [&*samples, slice].iter().all(|all| all.histograms.is_empty() && all.starts_ms.is_empty()) {
                     samples.times_ms.extend_from_slice(&slice.times_ms);
@@ -194,7 +195,7 @@ impl<'a> Reading<'a> {
         }
         // For a histogram this would mean reading all of its later totals.
         let later_count = if is_of_counter(first) { self.later_corrections(labels)? } else { 0.0 };
-        let (result, bytes) = corrected(samples, first, later_count, self.range, self.watch)?;
+        let (result, bytes) = corrected(samples, first, later_count, self.range.0, self.range.1, self.watch)?;
         *samples = result;
         self.series_bytes += bytes;
         Ok(())
@@ -209,7 +210,7 @@ impl<'a> Reading<'a> {
 
     /// The stored samples of a series in another range.
     fn samples_in(&mut self, labels: &LabelSet, range: (i64, i64), kinds: RowKinds) -> Result<Samples, SeriesError> {
-        let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), range, kinds, self.watch)?;
+        let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), range.0, range.1, kinds, self.watch)?;
         let Some(sources) = all.get(labels) else { return Ok(Samples::default()) };
         let previous_range = std::mem::replace(&mut self.range, range);
         let mut samples = Samples::default();
@@ -222,17 +223,17 @@ impl<'a> Reading<'a> {
         let range = self.range;
         let mut exemplars = Vec::new();
         let mut bytes = 0;
-        for row in &sources.rows {
+        for &(part, group, row) in &sources.rows {
             let before = exemplars.len();
-            self.row(*row, &mut |reader, row| reader.read_exemplars(row, range, &mut exemplars))?;
+            self.row(part, group, row, &mut |reader, row| reader.read_exemplars(row, range, &mut exemplars))?;
             let more = exemplar_bytes(&exemplars[before..]);
             self.watch.holds(signed(more))?;
             self.watch.worked(exemplars.len() - before)?;
             bytes += more;
         }
-        if let Some(external) = &sources.external {
+        if let Some((list, index)) = &sources.external {
             exemplars.extend_from_slice(
-                &self.fetched.get(self.snapshot, external, (range, RowKinds::EXEMPLARS), self.watch)?.exemplars,
+                &self.fetched.get(self.snapshot, list, *index, (range, RowKinds::EXEMPLARS), self.watch)?.exemplars,
             );
         }
         exemplars.extend(sources.open.iter().flat_map(|open| open.exemplars(range)).cloned());
@@ -242,7 +243,7 @@ impl<'a> Reading<'a> {
     }
 
     /// Calls `read` with the reader of a row's part, while the memory for unpacking that row is reserved.
-    fn row(&mut self, (number, group, row): (u32, u32, u32), read: ReadRow<'_>) -> Result<(), SeriesError> {
+    fn row(&mut self, number: u32, group: u32, row: u32, read: ReadRow<'_>) -> Result<(), SeriesError> {
         let slot = &mut self.readers[number as usize];
         let part = &*self.snapshot.parts[number as usize];
         let opened = match slot {
@@ -251,7 +252,7 @@ impl<'a> Reading<'a> {
                 part.part().reader(self.snapshot.deleted_series.for_part(part)).map(|reader| none.insert((reader, 0)))
             }
         };
-        let sized = opened.and_then(|opened| Ok((opened.0.row_bytes((group, row))?, opened)));
+        let sized = opened.and_then(|opened| Ok((opened.0.row_bytes(group, row)?, opened)));
         let (row_bytes, (reader, reader_bytes)) = match sized {
             Ok(sized) => sized,
             Err(error) => return self.snapshot.miss_part(part, &error),
@@ -275,15 +276,15 @@ impl<'a> Reading<'a> {
 
 /// Charges the memory and the buckets of the histograms from a place on. Returns the bytes.
 fn charge(samples: &Samples, first: usize, watch: &dyn QueryWatch) -> Result<usize, SeriesError> {
-    let histograms = || samples.histograms.get(first..).unwrap_or_default().iter().flatten();
-    let Some(histogram) = histograms().next() else { return Ok(0) };
+    let histograms = samples.histograms.get(first..).unwrap_or_default().iter().flatten();
+    let Some(histogram) = histograms.clone().next() else { return Ok(0) };
     // The histograms of a row share their bounds.
     let bounds_bytes = match &histogram.layout {
         BucketLayout::Custom(bounds) => size_of_val(&**bounds),
         BucketLayout::Exponential { .. } => 0,
     };
-    let bytes = bounds_bytes + histograms().map(|histogram| LISTED_BYTES + histogram.bytes()).sum::<usize>();
+    let bytes = bounds_bytes + histograms.clone().map(|histogram| LISTED_BYTES + histogram.bytes()).sum::<usize>();
     watch.holds(signed(bytes))?;
-    watch.worked(histograms().map(|histogram| histogram.bucket_count()).sum())?;
+    watch.worked(histograms.map(|histogram| histogram.bucket_count()).sum())?;
     Ok(bytes)
 }

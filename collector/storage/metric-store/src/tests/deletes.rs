@@ -44,7 +44,8 @@ impl StoreWorkload for Workload {
         (Some(store), (log, states))
     }
 
-    fn check_running(&self, store: &MetricStore, (_, states): &Writes) {
+    fn check_running(&self, store: &MetricStore, writes: &Writes) {
+        let (_, states) = writes;
         let answered = answered(&store.snapshot(TENANTS[0]), &all_time()).unwrap();
         assert!(states.iter().any(|state| answered == expected(state, 0, &all_time())), "{answered:?}");
     }
@@ -67,7 +68,7 @@ fn a_deleted_series_leaves_results_and_listings_at_once_and_the_disk_after_a_min
     let value = Value::Histogram(histogram(ResetHint::Delta, &[1.0]));
     log[2].points.push((1, 5, Point { start_ms: 1, value }));
     log[2].exemplars.push((2, exemplar(7, 1.0, "secret")));
-    for request in log.iter() {
+    for request in &log {
         write(&store, request);
     }
     assert_eq!(delete(&store, &log, 0, &select_instance("host-0")).unwrap(), 3);
@@ -97,7 +98,7 @@ fn a_deleted_series_leaves_results_and_listings_at_once_and_the_disk_after_a_min
 fn samples_that_were_never_logged_are_deleted_too() {
     for log in [vec![], vec![request(0, 1_000)]] {
         let store = open(&FaultyDisk::new(1)).unwrap();
-        for request in log.iter() {
+        for request in &log {
             write(&store, request);
         }
         seal(&store, &log).unwrap();

@@ -16,7 +16,7 @@ fn who_asks_twice_is_answered_alike_whatever_comes_meanwhile() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests = vec![sample(0, 1_000, 1.0), sample(1, 1_000, 2.0)];
-    for request in requests.iter() {
+    for request in &requests {
         write(&store, request);
     }
     let snapshot = store.snapshot(TENANTS[0]);
@@ -71,7 +71,7 @@ fn labels_are_listed_by_name_and_value_of_what_matches_in_the_range() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests: Vec<Request> = (0..9).map(|number| sample(number, 1_000, 1.0)).collect();
-    for request in requests.iter() {
+    for request in &requests {
         write(&store, request);
     }
     seal(&store, &requests).unwrap();
@@ -119,7 +119,7 @@ fn a_copy_of_a_store_in_use_opens_and_has_all_that_was_sealed() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests: Vec<Request> = (0..9).map(|number| sample(number, 1_000, 1.0)).collect();
-    for request in requests.iter() {
+    for request in &requests {
         write(&store, request);
     }
     seal(&store, &requests).unwrap();
@@ -146,7 +146,7 @@ fn parts_go_by_age() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let requests = [sample(0, 0, 1.0), sample(0, DAY_MS * 5, 2.0)];
-    for request in requests.iter() {
+    for request in &requests {
         write(&store, request);
     }
     seal(&store, &requests).unwrap();
@@ -173,7 +173,7 @@ fn expired_samples_leave_a_part_that_has_later_ones() {
     store.lifecycle().retain_by(RetentionRules { rules: [rule].into(), default: Duration::MAX, tenant_names });
     let requests =
         [sample(1, 0, 1.0), sample(0, HOUR_MS, 2.0), sample(0, 3 * HOUR_MS, 3.0), sample(0, 23 * HOUR_MS, 4.0)];
-    for request in requests.iter() {
+    for request in &requests {
         write(&store, request);
     }
     seal(&store, &requests).unwrap();

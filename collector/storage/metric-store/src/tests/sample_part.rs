@@ -48,7 +48,7 @@ fn a_store_of_version_2_is_opened_and_answers_as_it_did() {
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         basics::ignore_error(fs::remove_dir_all(folder), "there may be none yet");
         let store = MetricStore::open(Arc::new(basics::OsDisk), folder, SETTINGS, &MemoryBudget::new(GIB)).unwrap();
-        for request in requests().iter() {
+        for request in &requests() {
             write(&store, request);
         }
         delete(&store, &requests(), 0, &deleted).unwrap();
@@ -57,9 +57,10 @@ fn a_store_of_version_2_is_opened_and_answers_as_it_did() {
     let mut dirs = vec![folder.to_path_buf()];
     while let Some(dir) = dirs.pop() {
         for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
-            match path.is_dir() {
-                true => dirs.push(path),
-                false => disk.put(&Path::new(DIR).join(path.strip_prefix(folder).unwrap()), &fs::read(&path).unwrap()),
+            if path.is_dir() {
+                dirs.push(path);
+            } else {
+                disk.put(&Path::new(DIR).join(path.strip_prefix(folder).unwrap()), &fs::read(&path).unwrap());
             }
         }
     }

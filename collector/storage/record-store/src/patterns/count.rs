@@ -136,13 +136,13 @@ impl PatternCounter {
             let service = self.service_for(batch, streams[record]);
             let row = self.row(service, severities[record], severity_texts.value(record))?;
             self.rows[row].records += 1;
-            let code = match shapes.is_valid(record) && self.is_plain.get(shapes.value(record) as usize) == Some(&true)
-            {
-                true => shapes.value(record).checked_mul(2)?,
-                false => match row_message(columns, record) {
+            let code = if shapes.is_valid(record) && self.is_plain.get(shapes.value(record) as usize) == Some(&true) {
+                shapes.value(record).checked_mul(2)?
+            } else {
+                match row_message(columns, record) {
                     Some(message) => self.code(&message)?,
                     None => continue,
-                },
+                }
             };
             let pattern = self.pattern(row, code)?;
             let pattern = &mut self.patterns[pattern];
@@ -162,9 +162,11 @@ impl PatternCounter {
 
     fn row(&mut self, stream: u32, severity: u8, text: &str) -> Option<usize> {
         let service_rows = &mut self.rows_of_service[stream as usize];
-        let is_same = |row: &&usize| self.rows[**row].severity == severity && *self.rows[**row].severity_text == *text;
-        if let Some(row) = service_rows.iter().find(is_same) {
-            return Some(*row);
+        for &index in service_rows.iter() {
+            let row = &self.rows[index];
+            if row.severity == severity && *row.severity_text == *text {
+                return Some(index);
+            }
         }
         if self.rows.len() >= ROWS_MAX || service_rows.len() >= SERVICE_ROWS_MAX || text.len() > SEVERITY_TEXT_BYTES_MAX
         {
@@ -197,7 +199,10 @@ impl PatternCounter {
         if index == next {
             self.patterns.push(Pattern { row, code, newest: (i64::MIN, 0, 0), slots: Vec::new() });
         }
-        *recent = u16::try_from(index).ok().filter(|_| index < PATTERNS_MAX)?;
+        if index >= PATTERNS_MAX {
+            return None;
+        }
+        *recent = u16::try_from(index).ok()?;
         Some(index)
     }
 
@@ -216,15 +221,17 @@ impl PatternCounter {
 
     /// The width of the slots to store; `None` when the table would be too large to be worth it.
     fn slot_seconds(&self) -> Option<u32> {
-        let is_small = |seconds: &u32| {
-            let entries: usize = self.patterns.iter().map(|pattern| pattern.slots(*seconds).count()).sum();
-            let per_entry = if *seconds == SLOT_SECONDS[0] { RECORDS_PER_FINEST_ENTRY } else { RECORDS_PER_ENTRY_MIN };
-            entries * per_entry <= self.records
-        };
-        SLOT_SECONDS
-            .into_iter()
-            .find(is_small)
-            .filter(|_| self.patterns.len() * RECORDS_PER_PATTERN_MIN <= self.records)
+        if self.patterns.len() * RECORDS_PER_PATTERN_MIN > self.records {
+            return None;
+        }
+        SLOT_SECONDS.into_iter().find(|seconds| self.has_few_entries(*seconds))
+    }
+
+    /// Whether slots of this width need few enough entries for the number of records.
+    fn has_few_entries(&self, seconds: u32) -> bool {
+        let entries: usize = self.patterns.iter().map(|pattern| pattern.slots(seconds).count()).sum();
+        let per_entry = if seconds == SLOT_SECONDS[0] { RECORDS_PER_FINEST_ENTRY } else { RECORDS_PER_ENTRY_MIN };
+        entries * per_entry <= self.records
     }
 
     fn encode(mut self) -> Option<Vec<u8>> {
@@ -236,7 +243,7 @@ impl PatternCounter {
         let mut texts: Vec<(Box<str>, u32)> = self.texts.into_iter().collect();
         texts.sort_unstable_by_key(|(_, number)| *number);
         table.number(texts.len() as u64);
-        for (text, _) in texts.iter() {
+        for (text, _) in &texts {
             table.text(text.as_bytes());
         }
         self.patterns.sort_unstable_by_key(|pattern| (pattern.row, pattern.code));

@@ -72,10 +72,10 @@ impl Fields {
             }
         }
         for stream in part.part().streams()?.iter() {
-            for (key, _) in stream.scope.iter() {
+            for (key, _) in &stream.scope {
                 self.note(key, |locations| locations.is_in_scope = true);
             }
-            for (key, _) in stream.resource.iter() {
+            for (key, _) in &stream.resource {
                 self.note(key, |locations| locations.is_in_resource = true);
             }
         }
@@ -122,42 +122,53 @@ impl Fields {
 
     /// Reads a field of a body from the text that was not shredded, and from the lists that its path leads into.
     fn unshredded_sources(&self, path: &str) -> Vec<String> {
-        let json_column =
-            |path: &str| Some(&self.column(&BodyKey { path: path.into(), kind: BodyKind::Json }.column_name())?.alias);
         let mut text = format!("outrigger_unshredded(body, skeleton, {}, {})", string(path), pointers(path));
-        if let Some(alias) = json_column(path) {
+        if let Some(alias) = self.json_alias(path) {
             // Where the column holds JSON's null, the skeleton has only a placeholder.
             text = format!("if({alias} IS NULL, {text}, NULL)");
         }
-        let in_list = |(list, rest)| Some(format!("outrigger_json({}, {}, false)", json_column(list)?, pointers(rest)));
-        [text].into_iter().chain(path::halves(path).filter_map(in_list)).collect()
+        let mut sources = vec![text];
+        for (list, rest) in path::halves(path) {
+            if let Some(alias) = self.json_alias(list) {
+                sources.push(format!("outrigger_json({alias}, {}, false)", pointers(rest)));
+            }
+        }
+        sources
+    }
+
+    /// Returns the alias of the column that holds a path of the body as JSON.
+    fn json_alias(&self, path: &str) -> Option<&str> {
+        Some(&self.column(&BodyKey { path: path.into(), kind: BodyKind::Json }.column_name())?.alias)
     }
 
     /// Reads an attribute from the record, the scope and the resource, in the order of a search. A dotted key may lead into a map.
     fn untyped_sources(&self, key: &str) -> Vec<String> {
-        let may_be = |key: &str, is_there: fn(&FieldLocations) -> bool| {
-            self.has_unlisted_keys || self.locations.get(&Key::Attribute(key.to_owned())).is_some_and(is_there)
-        };
-        let json = |text: &str, path: &str| format!("outrigger_json({text}, {}, true)", pointers(path));
         let mut sources = Vec::new();
-        if may_be(key, |locations| locations.is_in_rest) {
+        if self.may_be_located(key, |locations| locations.is_in_rest) {
             sources.push(format!("outrigger_rest(rest, {})", string(key)));
         }
-        for (map, path) in path::halves(key).filter(|(map, _)| may_be(map, |locations| locations.is_in_rest)) {
+        for (map, path) in
+            path::halves(key).filter(|(map, _)| self.may_be_located(map, |locations| locations.is_in_rest))
+        {
             // Kinds 6 and 7 are lists and maps. A path does not lead into a string.
-            sources.push(json(
+            sources.push(json_source(
                 &format!("outrigger_rest(list_filter(rest, lambda entry: entry.kind >= 6), {})", string(map)),
                 path,
             ));
         }
         let keys = || path::halves(key).map(|(map, _)| map).chain([key]);
-        if keys().any(|key| may_be(key, |locations| locations.is_in_scope)) {
-            sources.push(json("json_extract(scope, '/attributes')", key));
+        if keys().any(|key| self.may_be_located(key, |locations| locations.is_in_scope)) {
+            sources.push(json_source("json_extract(scope, '/attributes')", key));
         }
-        if keys().any(|key| may_be(key, |locations| locations.is_in_resource)) {
-            sources.push(json("resource", key));
+        if keys().any(|key| self.may_be_located(key, |locations| locations.is_in_resource)) {
+            sources.push(json_source("resource", key));
         }
         sources
+    }
+
+    /// Whether an attribute may be in a location. Any may if the list of keys is incomplete.
+    fn may_be_located(&self, key: &str, is_there: fn(&FieldLocations) -> bool) -> bool {
+        self.has_unlisted_keys || self.locations.get(&Key::Attribute(key.to_owned())).is_some_and(is_there)
     }
 
     fn note(&mut self, key: &str, mark: fn(&mut FieldLocations)) {
@@ -167,6 +178,11 @@ impl Fields {
             self.has_unlisted_keys = true;
         }
     }
+}
+
+/// Builds the SQL that reads a dotted path from attributes in JSON.
+fn json_source(text: &str, path: &str) -> String {
+    format!("outrigger_json({text}, {}, true)", pointers(path))
 }
 
 impl StoredColumn {

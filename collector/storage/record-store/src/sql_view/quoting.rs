@@ -37,8 +37,9 @@ pub(super) fn pointers(path: &str) -> String {
 }
 
 fn nestings(path: &str, varied_dots: usize) -> Vec<String> {
-    let Some((name, rest)) = path.split_once('.').filter(|_| varied_dots > 0) else {
-        return vec![path.to_owned(), path.replace('.', "/")];
+    let (name, rest) = match path.split_once('.') {
+        Some(halves) if varied_dots > 0 => halves,
+        _ => return vec![path.to_owned(), path.replace('.', "/")],
     };
     let mut rests = nestings(rest, varied_dots - 1);
     rests.dedup();

@@ -186,7 +186,7 @@ impl Calls {
             let of = &classes[class];
             let nanos = durations[row];
             let trace_id = &trace_ids[row];
-            let own = may_be_parent(of).then(|| pairing_key(trace_id, &span_ids[row])).flatten();
+            let own = if may_be_parent(of) { pairing_key(trace_id, &span_ids[row]) } else { None };
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
@@ -197,7 +197,10 @@ impl Calls {
             if !of.kind.is_request() && of.proxy.is_none() {
                 continue;
             }
-            let linked = links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_keys);
+            let linked = match links.text(row) {
+                Some(text) if of.kind == SpanKind::Consumer => linked_keys(text),
+                _ => Vec::new(),
+            };
             let parent = pairing_key(trace_id, &parent_ids[row]).filter(|key| !linked.contains(key));
             if parent.is_none() && linked.is_empty() && is_first_share {
                 self.count_without_parent(of, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
@@ -354,13 +357,17 @@ pub(super) fn linked_spans(links: &str) -> Vec<(TraceId, SpanId)> {
         .iter()
         .filter_map(|link| {
             let Value::Map(fields) = link else { return None };
-            let text = |wanted: &str| match fields.iter().find(|(name, _)| **name == *wanted)? {
-                (_, Value::Str(text)) => Some(text),
-                _ => None,
-            };
-            Some((text("trace_id")?.parse().ok()?, text("span_id")?.parse().ok()?))
+            Some((link_text(fields, "trace_id")?.parse().ok()?, link_text(fields, "span_id")?.parse().ok()?))
         })
         .collect()
+}
+
+/// Returns a field of a link if it is a string.
+fn link_text<'a>(fields: &'a [(Box<str>, Value)], wanted: &str) -> Option<&'a str> {
+    match fields.iter().find(|(name, _)| **name == *wanted)? {
+        (_, Value::Str(text)) => Some(text),
+        _ => None,
+    }
 }
 
 /// True for a parent that counts as [`Relation::Unanswered`] unless a child answers it. A message always goes to its queue.
@@ -377,13 +384,15 @@ pub(super) fn is_gateway_call(span: &SpanClass) -> bool {
 /// by its own id. `None` without an id. Keys are stored, so this mix (the finalizer of SplitMix64) is part of the format.
 #[inline]
 pub fn pairing_key(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
-    let mix = |mut bits: u64| {
-        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ bits >> 31
-    };
     let span = Some(u64::from_le_bytes(*span_id.first_chunk()?)).filter(|span| *span != 0)?;
-    Some(mix(mix(u64::from_le_bytes(*trace_id.last_chunk()?)) ^ span))
+    Some(mix_bits(mix_bits(u64::from_le_bytes(*trace_id.last_chunk()?)) ^ span))
+}
+
+/// Scrambles a number with the finalizer of SplitMix64.
+fn mix_bits(mut bits: u64) -> u64 {
+    bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ bits >> 31
 }
 
 /// Writes open spans, each with whether it is answered, in runs of one class: first all keys, then all durations.
@@ -395,10 +404,10 @@ pub(super) fn write_open(mut spans: Vec<(OpenSpan, bool)>, classes: &Classes) ->
         classes.write(run[0].0.class, &mut table);
         table.number(2 * run[0].0.reference as u64 + u64::from(run[0].1));
         table.number(run.len() as u64);
-        for (span, _) in run.iter() {
+        for (span, _) in run {
             table.0.extend(span.key.to_le_bytes());
         }
-        for (span, _) in run.iter() {
+        for (span, _) in run {
             table.number(span.nanos.max(0).cast_unsigned());
         }
     }

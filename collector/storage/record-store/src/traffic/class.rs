@@ -74,7 +74,7 @@ fn cut(text: &str) -> &[u8] {
 
 /// The beginning of a key.
 pub(super) fn write_sender(key: &mut TableWriter, service: &ServiceId, proxy: Option<ProxyRole>) {
-    for text in [&service.name, &service.namespace, &service.k8s_namespace].iter() {
+    for text in &[&service.name, &service.namespace, &service.k8s_namespace] {
         key.text(cut(text));
     }
     key.number(ROLES.iter().position(|role| *role == proxy).unwrap_or(0) as u64);
@@ -158,12 +158,9 @@ impl SpanClass {
         let mut key = TableWriter::default();
         write_sender(&mut key, service, proxy);
         let span = SpanFields { kind, is_root, is_error, is_not_found: is_not_found && has_attributes, weight, name };
-        write_span(
-            &mut key,
-            span,
-            attributes.iter().filter(|_| has_attributes).map(|(name, value)| (&**name, &**value)),
-        );
-        for environment in self.environment.iter() {
+        let attributes = if has_attributes { &attributes[..] } else { &[] };
+        write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
+        for environment in &self.environment {
             write_environment(&mut key, environment);
         }
         key.0
@@ -183,16 +180,17 @@ impl SpanClass {
     }
 
     pub(super) fn decode(key: &[u8]) -> Option<SpanClass> {
-        let text = |reader: &mut TableReader<'_>| std::str::from_utf8(reader.text()?).ok().map(Box::<str>::from);
         let reader = &mut TableReader(key);
-        let service = ServiceId { name: text(reader)?, namespace: text(reader)?, k8s_namespace: text(reader)? };
+        let service =
+            ServiceId { name: read_text(reader)?, namespace: read_text(reader)?, k8s_namespace: read_text(reader)? };
         let proxy = *ROLES.get(reader.narrow()? as usize)?;
         let &[kind, flags] = reader.bytes(2)? else { return None };
         let weight = if flags & HAS_WEIGHT == 0 { Weight::ONE } else { Weight(reader.number()?) };
-        let name = Some(text(reader)?).filter(|_| flags & HAS_NAME != 0);
+        let name = read_text(reader)?;
+        let name = if flags & HAS_NAME != 0 { Some(name) } else { None };
         let mut attributes = Vec::new();
         while !reader.0.is_empty() {
-            attributes.push((text(reader)?, text(reader)?));
+            attributes.push((read_text(reader)?, read_text(reader)?));
         }
         let environment = attributes.pop_if(|(name, _)| name.is_empty()).map(|(_, environment)| environment);
         let value_of = |key: &str| attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| value);
@@ -213,6 +211,11 @@ impl SpanClass {
             service_numbers: (0, 0),
         })
     }
+}
+
+/// Copies the next text of a key, which must be UTF-8.
+fn read_text(reader: &mut TableReader<'_>) -> Option<Box<str>> {
+    std::str::from_utf8(reader.text()?).ok().map(Box::<str>::from)
 }
 
 /// Classes, numbered in order of appearance.

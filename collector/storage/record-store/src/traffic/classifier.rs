@@ -152,16 +152,7 @@ impl Classifier {
             if span.is_error && span.kind.is_call() && sender.passes_responses_on {
                 span.is_not_found = attributes.as_ref().is_some_and(|attributes| attributes.is_not_found(row));
             }
-            let write = |key: &mut TableWriter, span: SpanFields<'_>| {
-                key.0.clear();
-                key.0.extend_from_slice(&sender.key);
-                match attributes {
-                    Some(attributes) => attributes.write(key, span, sender.proxy, row),
-                    None => write_span(key, span, std::iter::empty()),
-                }
-                key.0.extend_from_slice(&sender.key_end);
-            };
-            write(&mut key, span);
+            write_class_key(sender, attributes.as_ref(), row, &mut key, span);
             if let Some(class) = classes.known(&key.0) {
                 return (row, class);
             }
@@ -170,12 +161,29 @@ impl Classifier {
                 && !is_frequent(names.entry(sender.key.clone()).or_default(), name, bytes)
             {
                 span.name = None;
-                write(&mut key, span);
+                write_class_key(sender, attributes.as_ref(), row, &mut key, span);
             }
             (row, classes.number(&key.0).expect("the key was just written"))
         });
         classified.collect()
     }
+}
+
+/// Overwrites `key` with the key of a span's class.
+fn write_class_key(
+    sender: &Sender,
+    attributes: Option<&ClassAttributes<'_>>,
+    row: usize,
+    key: &mut TableWriter,
+    span: SpanFields<'_>,
+) {
+    key.0.clear();
+    key.0.extend_from_slice(&sender.key);
+    match attributes {
+        Some(attributes) => attributes.write(key, span, sender.proxy, row),
+        None => write_span(key, span, std::iter::empty()),
+    }
+    key.0.extend_from_slice(&sender.key_end);
 }
 
 impl Sender {
@@ -246,19 +254,12 @@ impl<'a> ClassAttributes<'a> {
         if wanted.is_empty() {
             return write_span(key, span, std::iter::empty());
         }
-        // Proxies may state their facts as numbers. A peer is named by texts only, apart from its port.
-        let of_number = |number: usize, value: Value, found: &[Cow<'_, str>]| match value {
-            // Most ports are dropped, and are not worth formatting. A host in a column comes before its port.
-            Value::Int(_) if Peer::is_numeric(number) && Peer::ignores_port(found) => Cow::Borrowed(""),
-            Value::Int(value) if number >= PEER_KEYS.len() || Peer::is_numeric(number) => Cow::Owned(value.to_string()),
-            _ => Cow::Borrowed(""),
-        };
         let mut found: [Cow<'_, str>; KEYS] = [const { Cow::Borrowed("") }; KEYS];
         for (number, column) in &self.typed {
             if wanted.contains(number) && column.is_present(row) {
                 found[*number] = match column {
                     AttributeColumn::Str(texts) => Cow::Borrowed(texts.value(row)),
-                    _ => of_number(*number, column.value(row), &found),
+                    _ => integer_text(*number, column.value(row), &found),
                 };
             }
         }
@@ -268,7 +269,7 @@ impl<'a> ClassAttributes<'a> {
             if let Some(number) = number.filter(|number| wanted.contains(number) && found[*number].is_empty()) {
                 found[number] = match self.rest.kind(entry) {
                     ValueKind::Str => Cow::Borrowed(self.rest.text(entry)),
-                    _ => of_number(number, self.rest.value(entry), &found),
+                    _ => integer_text(number, self.rest.value(entry), &found),
                 };
             }
         }
@@ -276,5 +277,17 @@ impl<'a> ClassAttributes<'a> {
         Peer::drop_particulars(values.first_chunk_mut().expect("the keys of peers come first"));
         let uncounted = self.uncounted.text(row).map(|reason| (AddedAttribute::Uncounted.key(), reason));
         write_span(key, span, keys().zip(values).filter(|(_, value)| !value.is_empty()).chain(uncounted));
+    }
+}
+
+/// Formats an integer attribute that belongs in a class. Any other value becomes empty.
+///
+/// Proxies may state their facts as numbers. A peer is named by texts only, apart from its port.
+fn integer_text(number: usize, value: Value, found: &[Cow<'_, str>]) -> Cow<'static, str> {
+    match value {
+        // Most ports are dropped, and are not worth formatting. A host in a column comes before its port.
+        Value::Int(_) if Peer::is_numeric(number) && Peer::ignores_port(found) => Cow::Borrowed(""),
+        Value::Int(value) if number >= PEER_KEYS.len() || Peer::is_numeric(number) => Cow::Owned(value.to_string()),
+        _ => Cow::Borrowed(""),
     }
 }

@@ -99,8 +99,10 @@ impl SpanMarker {
         for (row, class) in self.0.classify(&class_columns, 0..batch.len()) {
             let of = &self.0.classes[class];
             let trace_id = trace_ids.value(row);
-            let linked =
-                all_links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_spans);
+            let linked = match all_links.text(row) {
+                Some(text) if of.kind == SpanKind::Consumer => linked_spans(text),
+                _ => Vec::new(),
+            };
             let mut links =
                 Vec::from_iter(linked.iter().filter_map(|(trace, span)| family_key(trace.bytes(), span.bytes())));
             links.sort_unstable();
@@ -127,7 +129,7 @@ impl SpanMarker {
 
 impl Calls {
     /// Adds what counted spans of one class and these roles are without any other span.
-    pub fn add_unpaired(&mut self, (class, roles): (u32, u8), durations: &[(i64, u64)], classes: &Classes) {
+    pub fn add_unpaired(&mut self, class: u32, roles: u8, durations: &[(i64, u64)], classes: &Classes) {
         let traced = traced(|calls| {
             if roles & role::UNANSWERED != 0 {
                 calls.count(Link::single(Relation::Unanswered, class), 0);
@@ -140,7 +142,7 @@ impl Calls {
             }
         });
         for (link, _) in traced {
-            for (nanos, spans) in durations.iter() {
+            for (nanos, spans) in durations {
                 self.count_many(link, *nanos, *spans);
             }
         }

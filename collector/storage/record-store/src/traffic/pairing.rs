@@ -52,12 +52,11 @@ impl<'a> ChildrenByParent<'a> {
 
     /// True when an inbound proxy may be the parent of such a child. Outbound proxies are its children too, but say nothing.
     pub fn wants_inbound_parents(&self, classes: &Classes) -> bool {
-        let is_inbound = |class: u32| classes[class].proxy == Some(ProxyRole::Inbound);
         let calls_directly =
-            self.calls.links().any(|(link, _)| link.relation == Relation::Call && is_inbound(link.parent));
+            self.calls.links().any(|(link, _)| link.relation == Relation::Call && is_inbound(classes, link.parent));
         self.unpaired().any(|child| {
             let of = &classes[child.class];
-            of.proxy.is_none() || (is_inbound(child.class) && (of.kind.is_call() || calls_directly))
+            of.proxy.is_none() || (is_inbound(classes, child.class) && (of.kind.is_call() || calls_directly))
         })
     }
 
@@ -210,6 +209,11 @@ impl<'a> ChildrenByParent<'a> {
     }
 }
 
+/// Whether the spans of a class come from the inbound side of a proxy.
+fn is_inbound(classes: &Classes, class: u32) -> bool {
+    classes[class].proxy == Some(ProxyRole::Inbound)
+}
+
 /// True when a span receives a message that another one sent.
 fn is_message(sender: &SpanClass, receiver: &SpanClass) -> bool {
     let names_queue = sender.kind.is_call() && sender.has_peer(PeerKind::Queue);
@@ -220,10 +224,11 @@ fn is_message(sender: &SpanClass, receiver: &SpanClass) -> bool {
 /// service's requests need not stay open.
 fn services_with_call_spans(calls: &Calls, classes: &Classes) -> Vec<bool> {
     let all = || (0..).take(classes.len()).map(|class| &classes[class]);
-    let is_direct = |link: &Link| link.relation == Relation::Call && !awaits_callee(&classes[link.parent]);
     let mut services: HashSet<&str> = all().filter(|of| of.kind.is_call()).map(|of| &*of.service.name).collect();
-    for (link, _) in calls.links().filter(|(link, _)| is_direct(link)) {
-        services.remove(&*classes[link.parent].service.name);
+    for (link, _) in calls.links() {
+        if link.relation == Relation::Call && !awaits_callee(&classes[link.parent]) {
+            services.remove(&*classes[link.parent].service.name);
+        }
     }
     all().map(|of| services.contains(&*of.service.name)).collect()
 }

@@ -29,7 +29,7 @@ fn build_summarizer(spans: &[model::Record]) -> Box<dyn Summarizer> {
         reservation: None,
     }]);
     let mut summarizer = (SUMMARIES.summarizer)();
-    for batch in store.snapshot(tenant).batches().iter() {
+    for batch in store.snapshot(tenant).batches() {
         summarizer.add(batch);
     }
     summarizer

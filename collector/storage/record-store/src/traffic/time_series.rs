@@ -34,7 +34,7 @@ impl Slot {
     /// Adds other spans.
     pub fn absorb(&mut self, other: &Slot) {
         let mut from = 0;
-        for (step, count) in other.steps.iter() {
+        for (step, count) in &other.steps {
             from = self.count(from, *step, *count);
         }
         self.example = self.example.max(other.example);
@@ -105,7 +105,7 @@ impl TimeSeriesSet {
     /// Adds spans of one class that a database has counted in one slot.
     pub fn add_counted(&mut self, class: u32, counted: &crate::SlotCounts) {
         let slot = self.slot(class, counted.times.start.0);
-        for (nanos, spans) in counted.durations.iter() {
+        for (nanos, spans) in &counted.durations {
             _ = slot.count(0, duration_step(*nanos), *spans);
         }
         slot.example = slot.example.max(counted.example);
@@ -197,7 +197,7 @@ impl TimeSeriesSet {
                     before = *step;
                 }
                 table.text(slot.example.as_ref().map_or(&[], |(_, trace_id)| trace_id));
-                for (nanos, _) in slot.example.iter() {
+                for (nanos, _) in &slot.example {
                     table.number(nanos.cast_unsigned());
                 }
             }

@@ -51,7 +51,7 @@ proptest! {
     ) {
         let composed: Vec<char> = compose(&text).chars().collect();
         let from = from.index(composed.len() + 1);
-let to = to.index(composed.len() + 1);
+        let to = to.index(composed.len() + 1);
         let term: String = composed[from.min(to)..from.max(to)].iter().collect();
         let part = fold(part_kept_by_folding(&compose(&term))).into_owned();
         prop_assert!(fold(&text).contains(&part), "{:?} in {:?}", part, text);

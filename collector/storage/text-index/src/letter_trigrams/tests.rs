@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 fn build_trigrams(variables: &[&str]) -> LetterTrigrams {
     let mut trigrams = LetterTrigrams::new();
-    for variable in variables.iter() {
+    for variable in variables {
         trigrams.insert(variable);
     }
     trigrams

@@ -17,7 +17,7 @@ proptest! {
             prop_assert_eq!(plain.read(text), text.is_ascii() && !text.contains(&PLACEHOLDER_BYTE));
             prop_assert_eq!(plain.has_escapes(), has_escapes(text));
             let mut words = Vec::new();
-let mut variables = Vec::new();
+            let mut variables = Vec::new();
             plain.for_each_word(|word| words.push(&text[word]));
             plain.for_each_variable(|word| variables.push(&text[word]));
             let mut want: Vec<_> = text.split(|byte| !byte.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();

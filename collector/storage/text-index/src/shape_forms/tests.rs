@@ -88,7 +88,7 @@ proptest! {
         texts in proptest::collection::vec(("[ab]", proptest::collection::vec("[0-9][0-9a-f]{0,12}|x1_[é-]{0,3}", 0..5)), 1..20),
     ) {
         let mut table = crate::ShapeTable::new(crate::limits::SEALED_SHAPES);
-let mut splitter = Splitter::new();
+        let mut splitter = Splitter::new();
         let mut forms = ShapeForms::default();
         let texts: Vec<String> = texts.iter().map(|(word, values)| format!("{word} {}", values.join(" "))).collect();
         for text in &texts {

@@ -64,12 +64,16 @@ fn read_entry(bytes: &[u8], at: usize, offset: usize) -> Result<PackedRange, Sto
 }
 
 fn entry(packed: &[u8], plain_bytes: usize) -> [u8; ENTRY_BYTES] {
-    let length = |bytes: usize| u32::try_from(bytes).expect("shapes and their words are bounded").to_le_bytes();
     let mut entry = [0; ENTRY_BYTES];
-    entry[..4].copy_from_slice(&length(packed.len()));
-    entry[4..8].copy_from_slice(&length(plain_bytes));
+    entry[..4].copy_from_slice(&encode_length(packed.len()));
+    entry[4..8].copy_from_slice(&encode_length(plain_bytes));
     entry[8..].copy_from_slice(&crc32c::crc32c(packed).to_le_bytes());
     entry
+}
+
+/// Encodes a length as four little-endian bytes.
+fn encode_length(bytes: usize) -> [u8; 4] {
+    u32::try_from(bytes).expect("shapes and their words are bounded").to_le_bytes()
 }
 
 pub(super) fn encode(texts: &[&str], words: Vec<Vec<u8>>, zstd_level: i32) -> Vec<u8> {
@@ -104,9 +108,8 @@ fn plain_block(texts: &[&str]) -> Vec<u8> {
 impl Layout {
     /// Reads the head and checks that it describes the whole of `bytes`.
     pub(super) fn read(bytes: &[u8]) -> Result<Layout, StoredError> {
-        let damaged = |offset| StoredError::Damaged { what: WHAT, offset };
         if bytes.get(..8) != Some(MAGIC) {
-            return Err(damaged(0));
+            return Err(damaged_at(0));
         }
         let version = number_at(WHAT, bytes, 8)?;
         let splitter = number_at(WHAT, bytes, 12)?;
@@ -117,8 +120,12 @@ impl Layout {
             return Err(StoredError::Version { what: WHAT, found: splitter, known: SPLITTER_VERSION });
         }
         let count = number_at(WHAT, bytes, 16)?;
-        let entries = usize::try_from(count).ok().filter(|_| count <= MERGED_SHAPES.count_max).ok_or(damaged(16))?;
-        let words = Some(length_at(WHAT, bytes, 20)?).filter(|words| *words <= WORD_BLOCKS_MAX).ok_or(damaged(20))?;
+        if count > MERGED_SHAPES.count_max {
+            return Err(damaged_at(16));
+        }
+        let entries = usize::try_from(count).map_err(|_| damaged_at(16))?;
+        let words =
+            Some(length_at(WHAT, bytes, 20)?).filter(|words| *words <= WORD_BLOCKS_MAX).ok_or(damaged_at(20))?;
         let head_bytes = HEADER_BYTES + (entries.div_ceil(SHAPES_PER_BLOCK) + words) * ENTRY_BYTES;
         let sum = number_at(WHAT, bytes, head_bytes)?;
         check_sum(WHAT, 0, &bytes[..head_bytes], sum)?;
@@ -132,31 +139,26 @@ impl Layout {
                 entries => (&mut layout.blocks, entries * (SHAPE_BYTES_MAX + 1)),
             };
             if index.plain_bytes > bytes_max {
-                return Err(damaged(at));
+                return Err(damaged_at(at));
             }
-            offset = offset.checked_add(index.packed_bytes).ok_or(damaged(at))?;
+            offset = offset.checked_add(index.packed_bytes).ok_or(damaged_at(at))?;
             blocks.push(index);
         }
         if offset != bytes.len() {
-            return Err(damaged(bytes.len()));
+            return Err(damaged_at(bytes.len()));
         }
         Ok(layout)
     }
 }
 
+/// Builds the error for damage at an offset of the stored index.
+fn damaged_at(offset: usize) -> StoredError {
+    StoredError::Damaged { what: WHAT, offset }
+}
+
 /// For fuzzing: makes all checksums valid that the head locates.
 #[cfg(any(test, feature = "fuzz"))]
 pub(super) fn repair_checksums(bytes: &mut [u8]) {
-    let sum_of = |bytes: &[u8], offset: usize, length: usize| {
-        bytes.get(offset..).and_then(|rest| rest.get(..length)).map(crc32c::crc32c)
-    };
-    let put = |bytes: &mut [u8], at: usize, sum: Option<u32>| {
-        if let Some(sum) = sum
-            && let Some(index) = bytes.get_mut(at..).and_then(|rest| rest.get_mut(..4))
-        {
-            index.copy_from_slice(&sum.to_le_bytes());
-        }
-    };
     let count = length_at(WHAT, bytes, 16).unwrap_or(usize::MAX);
     let words = length_at(WHAT, bytes, 20).unwrap_or(usize::MAX);
     if count > bytes.len() * SHAPES_PER_BLOCK || words > WORD_BLOCKS_MAX {
@@ -166,10 +168,26 @@ pub(super) fn repair_checksums(bytes: &mut [u8]) {
     let mut offset = head_bytes + 4;
     for at in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES) {
         let Ok(length) = length_at(WHAT, bytes, at) else { return };
-        let sum = sum_of(bytes, offset, length);
-        put(bytes, at + 8, sum);
+        let sum = range_checksum(bytes, offset, length);
+        put_checksum(bytes, at + 8, sum);
         offset = offset.saturating_add(length);
     }
-    let sum = sum_of(bytes, 0, head_bytes);
-    put(bytes, head_bytes, sum);
+    let sum = range_checksum(bytes, 0, head_bytes);
+    put_checksum(bytes, head_bytes, sum);
+}
+
+/// Writes a checksum, if there is one and it fits.
+#[cfg(any(test, feature = "fuzz"))]
+fn put_checksum(bytes: &mut [u8], at: usize, sum: Option<u32>) {
+    if let Some(sum) = sum
+        && let Some(index) = bytes.get_mut(at..).and_then(|rest| rest.get_mut(..4))
+    {
+        index.copy_from_slice(&sum.to_le_bytes());
+    }
+}
+
+/// Computes the checksum of a range, if it is within bounds.
+#[cfg(any(test, feature = "fuzz"))]
+fn range_checksum(bytes: &[u8], offset: usize, length: usize) -> Option<u32> {
+    bytes.get(offset..).and_then(|rest| rest.get(..length)).map(crc32c::crc32c)
 }

@@ -70,7 +70,6 @@ impl ShapeNeedle {
         let may_lie_in_variable = spans.iter().any(|span| span.start == 0 && span.end == text.len());
         let has_placeholder = text.contains(PLACEHOLDER);
         let is_in_one = !spans.is_empty() && spans.iter().all(|span| span.start == 0 && span.end == text.len());
-        let characters = |span: Span| (span, CharacterSet::from_bytes(&text.as_bytes()[span.start..span.end]));
         let needs_variables = has_placeholder || text.bytes().any(|byte| byte.is_ascii_digit());
         // Only a single run of ASCII is known to be inside a variable in every reading.
         let is_run = readings == Readings::First || text.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -84,7 +83,10 @@ impl ShapeNeedle {
             runs_in_variables: spans::runs_with_digits(&text)
                 .map(|run| CharacterSet::from_bytes(run.as_bytes()))
                 .collect(),
-            spans: spans.into_iter().map(characters).collect(),
+            spans: spans
+                .into_iter()
+                .map(|span: Span| (span, CharacterSet::from_bytes(&text.as_bytes()[span.start..span.end])))
+                .collect(),
             needle: alignment::AlignedNeedle::new(text, needle.open_ends()),
             may_lie_in_variable,
             is_in_one,
@@ -134,11 +136,12 @@ impl ShapeNeedle {
         if !self.needs_variables && self.matcher.is_match_as_written(shape.text()) {
             Occurs::Always
         } else if self.readings == Readings::All && has_escapes(shape.text().as_bytes()) {
-            let is_one_run = || self.needle.text().bytes().all(|byte| byte.is_ascii_alphanumeric());
             match self.runs.position_in(shape) {
                 RunLocation::Nowhere => Occurs::Never,
                 RunLocation::Shape | RunLocation::Variables if self.needs_variables => Occurs::Depends,
-                RunLocation::Variables if is_one_run() => Occurs::Depends,
+                RunLocation::Variables if self.needle.text().bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
+                    Occurs::Depends
+                }
                 RunLocation::Shape | RunLocation::Variables => Occurs::Perhaps,
             }
         } else if self.may_complete_in_variables(shape) {

@@ -203,13 +203,13 @@ proptest! {
         }
         if verdict == Depends && is_match {
             let mut keys = std::collections::BTreeSet::new();
-let mut trigrams = LetterTrigrams::new();
+            let mut trigrams = LetterTrigrams::new();
             crate::for_each_key_in_variables(split, &mut |key| {
                 keys.insert(key);
             });
             for variable in split.variables() {
-trigrams.insert(variable);
-}
+                trigrams.insert(variable);
+            }
             prop_assert!(needle.variable_keys().iter().all(|key| keys.contains(key)), "{:?} in {:?}", term, text);
             prop_assert!(trigrams.may_hold_all(needle.variable_trigrams()), "{:?} in {:?}", term, text);
         }
@@ -244,7 +244,7 @@ trigrams.insert(variable);
             ShapeVerdict::Depends(_) if !holds_all => {}
             ShapeVerdict::Depends(depends) => {
                 let mut keys = std::collections::BTreeSet::new();
-let mut trigrams = LetterTrigrams::new();
+                let mut trigrams = LetterTrigrams::new();
                 for variable in split.variables() {
                     keys.extend(collect_word_keys(variable));
                     trigrams.insert(variable);

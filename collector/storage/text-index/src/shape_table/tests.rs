@@ -27,7 +27,7 @@ fn the_empty_shape_is_one_too() {
 fn sorted_texts_lead_back_to_the_first_numbers() {
     let mut table = ShapeTable::new(SEALED_SHAPES);
     let texts = ["disk full", "", "Zebra", "검색", "connect"];
-    for text in texts.iter() {
+    for text in &texts {
         assert!(table.number(text).is_some());
     }
     let sorted = table.sorted();

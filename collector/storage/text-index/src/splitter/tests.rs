@@ -92,7 +92,7 @@ proptest! {
         text in "([a-zA-Z0-9]{0,70}|[ -~]{1,3}|[\\x00-\\x7f]|deadbeef-dead-beef-cafe-abcdefabcdef|[0-9a-f-]{34,38}){0,12}",
     ) {
         let mut splitter = Splitter::new();
-let mut slow = Splitter::new();
+        let mut slow = Splitter::new();
         let split = splitter.split(&text).expect("ASCII has a shape");
         let expected = slow.split_any(&text).expect("ASCII has a shape");
         prop_assert_eq!(split.shape, expected.shape);

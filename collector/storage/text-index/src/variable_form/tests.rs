@@ -3,7 +3,7 @@ use proptest::prelude::*;
 
 fn choose_form(values: &[&str]) -> VariableForm {
     let mut form = VariableForm::from_value(values[0]);
-    for value in values[1..].iter() {
+    for value in &values[1..] {
         form.widen(value);
     }
     form
@@ -68,10 +68,7 @@ proptest! {
         let whole = choose_form(&values);
         prop_assert!(values.iter().all(|value| whole.covers(value.as_bytes())), "{:?} of {:?}", whole, values);
         let (left, right) = values.split_at(1 + split.min(values.len() - 1));
-        let joined = match right.is_empty() {
-            true => choose_form(left),
-            false => choose_form(left).joined(&choose_form(right)),
-        };
+        let joined = if right.is_empty() { choose_form(left) } else { choose_form(left).joined(&choose_form(right)) };
         prop_assert!(values.iter().all(|value| joined.covers(value.as_bytes())), "{:?} of {:?}", joined, values);
         prop_assert!(values.iter().all(|value| joined.characters().holds(CharacterSet::from_bytes(value.as_bytes()))));
         prop_assert!(values.iter().all(|value| VariableForm::ANY.covers(value.as_bytes())));

@@ -93,7 +93,7 @@ proptest! {
         // The case of an escape counts: `\\N` is none.
         let text = text.replace('\\', "/");
         let composed: String = text.nfc().collect();
-let decomposed: String = text.nfd().collect();
+        let decomposed: String = text.nfd().collect();
         prop_assert_eq!(collect_word_keys(&composed), collect_word_keys(&text));
         prop_assert_eq!(collect_word_keys(&decomposed), collect_word_keys(&text));
         prop_assert_eq!(collect_word_keys(&fold(&text)), collect_word_keys(&text));

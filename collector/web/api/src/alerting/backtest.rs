@@ -103,8 +103,11 @@ fn respond(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Re
     let interval = duration("interval", params.interval.as_deref())?.unwrap_or(Duration::from_secs(60));
     let step_min = duration("step", params.step.as_deref())?.unwrap_or_default();
     let memory = ctx.guard.for_series();
-    let too_little = |_| ApiError::new(ErrorClass::Overloaded, "not enough query memory; check fewer rules");
-    let hold = |bytes: usize| memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(too_little);
+    let hold = |bytes: usize| {
+        memory
+            .holds(isize::try_from(bytes).unwrap_or(isize::MAX))
+            .map_err(|_| ApiError::new(ErrorClass::Overloaded, "not enough query memory; check fewer rules"))
+    };
     let mut files = Vec::new();
     for file in &params.files {
         hold(file.text.len() * BACKTEST_BYTES_PER_BYTE)?;

@@ -134,7 +134,8 @@ async fn show(
     };
     state
         .run_query(&access, "alerting", (viewer, given(params)?), move |ctx, params| {
-            respond(ctx, &book, &receivers, params)
+            let (viewer, params) = params;
+            respond(ctx, &book, &receivers, viewer, params)
         })
         .await
 }
@@ -143,7 +144,8 @@ fn respond(
     ctx: &QueryContext<'_>,
     book: &RuleRegistry,
     receivers: &AlertReceivers,
-    (viewer, params): (Viewer, AlertingParams),
+    viewer: Viewer,
+    params: AlertingParams,
 ) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
     let tenant = &viewer.tenant;
@@ -213,7 +215,7 @@ fn respond(
         if *count <= limit || is_open {
             let evaluated_by = is_open.then(|| book.evaluated_by(matched.group));
             alerts.push(ShownAlert {
-                link: matched.rule.1.rule.link(matched.alert, silences.now_ms).filter(|_| is_open),
+                link: if is_open { matched.rule.1.rule.link(matched.alert, silences.now_ms) } else { None },
                 deliveries: (evaluated_by == Some(EvaluatedBy::Own))
                     .then(|| receivers.deliveries(&matched.labels, viewer.is_admin)),
                 sent_by: evaluated_by.and_then(|collector| name_of_other(state, collector)),
@@ -252,11 +254,9 @@ fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>
     let named = ["service", "service_name", "job"].into_iter().filter_map(|name| texts[0].get(name));
     // A job is `namespace/service`.
     let is_named = named.map(|name| *name == service || name.rsplit('/').next() == Some(service));
-    let is_in_query = || {
-        query.contains(&format!("\"{service}\""))
-            || query.split([' ', '(', ')']).any(|term| term.strip_prefix("service:") == Some(service))
-    };
-    if !service.is_empty() && !is_named.reduce(|left, right| left || right).unwrap_or_else(is_in_query) {
+    if !service.is_empty()
+        && !is_named.reduce(|left, right| left || right).unwrap_or_else(|| mentions_service(query, service))
+    {
         return false;
     }
     if words.is_empty() {
@@ -265,6 +265,12 @@ fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>
     let pairs = texts.iter().flatten().map(|(name, value)| format!(" {name}={value}"));
     let text = format!("{} {query}{}", view.rule.name(), pairs.collect::<String>()).to_lowercase();
     words.iter().all(|word| text.contains(word))
+}
+
+/// Whether a query names the service, in quotes or in a `service:` term.
+fn mentions_service(query: &str, service: &str) -> bool {
+    query.contains(&format!("\"{service}\""))
+        || query.split([' ', '(', ')']).any(|term| term.strip_prefix("service:") == Some(service))
 }
 
 fn shown_alert<'a>(found: &'a AlertMatch<'a>, state: &'static str) -> ShownAlert<'a, Delivery> {

@@ -101,7 +101,7 @@ async fn add(
     access: Access,
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {
-    let new: NewRule = state.read_change((&access, Scope::Alerts), request, "a rule").await?;
+    let new: NewRule = state.read_change(&access, Scope::Alerts, request, "a rule").await?;
     let by = access.known_name().unwrap_or_default().to_owned();
     let now = state.clock.now();
     let name = state
@@ -124,7 +124,7 @@ async fn remove(
     access: Access,
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {
-    let RuleName { name } = state.read_change((&access, Scope::Alerts), request, "a rule name").await?;
+    let RuleName { name } = state.read_change(&access, Scope::Alerts, request, "a rule name").await?;
     let name = state.change_on_disk(&access, move |tenant| book.saved.remove(tenant, &name).map(|()| name)).await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "saved rule removed");
     Ok(Json(RuleName { name }))

@@ -70,7 +70,7 @@ async fn add(
     access: Access,
     request: Request,
 ) -> Result<Json<AddedSilence>, ApiError> {
-    let new: NewSilence = state.read_change((&access, Scope::Alerts), request, "a silence").await?;
+    let new: NewSilence = state.read_change(&access, Scope::Alerts, request, "a silence").await?;
     let caller = access.known_name().map(str::to_owned);
     let (Silence { id, ends_ms, reason, by, .. }, alerts) = state
         .change_on_disk(&access, move |tenant: &TenantName| {
@@ -90,7 +90,7 @@ async fn end(
     access: Access,
     request: Request,
 ) -> Result<Json<SilenceId>, ApiError> {
-    let SilenceId { id } = state.read_change((&access, Scope::Alerts), request, "a silence id").await?;
+    let SilenceId { id } = state.read_change(&access, Scope::Alerts, request, "a silence id").await?;
     let id = state.change_on_disk(&access, move |tenant| book.silences.end(tenant, &id).map(|()| id)).await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "silence ended");
     Ok(Json(SilenceId { id }))
@@ -112,10 +112,14 @@ pub(crate) fn shown(
         .filter(|(silence, _)| silence.ends_ms > all.now_ms && seen.insert(&silence.id))
         .collect();
     open.sort_by_key(|(silence, _)| silence.ends_ms);
-    let show = |(silence, made_in): (&Silence, Option<&str>)| {
+    let mut listed = Vec::new();
+    for (silence, made_in) in open {
         let alerts = labels.iter().filter(|labels| silence.matchers.matches(labels)).count();
         let is_seen = made_in.is_none() || alerts > 0 || silence.matchers.is_meant_for(tenant, book.has_files(tenant));
-        is_seen.then(|| ShownSilence {
+        if !is_seen {
+            continue;
+        }
+        listed.push(ShownSilence {
             id: silence.id.clone(),
             matchers: silence.matchers.written(),
             since: Time::from_unix_ms(silence.starts_ms),
@@ -125,7 +129,7 @@ pub(crate) fn shown(
             alerts,
             made_in: made_in.map(str::to_owned),
             missing_in: if made_in.is_none() { receivers.lacking(&silence.id) } else { Vec::new() },
-        })
-    };
-    open.into_iter().filter_map(show).collect()
+        });
+    }
+    listed
 }

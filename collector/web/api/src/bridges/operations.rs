@@ -25,14 +25,13 @@ pub(crate) fn declare(routes: &mut Routes) {
         .named("bridges", "list_caches")
         .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.caches`, or else the one in this process.");
     routes.describe(list.needs(Scope::Cache));
-    let get = |rest: &str, summary| Operation::get(&format!("{CACHES}/{{bridge}}/{rest}"), summary);
     for operation in [
-        get("overview", "Statistics of a cache since start-up: counts, memory, namespaces and latency")
+        cache_operation("overview", "Statistics of a cache since start-up: counts, memory, namespaces and latency")
             .named("bridges", "get_cache_overview"),
-        get("hot", "The most used keys of a cache")
+        cache_operation("hot", "The most used keys of a cache")
             .named("bridges", "list_hot_cache_keys")
             .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default."),
-        get("key", "The type, TTL and value of a key")
+        cache_operation("key", "The type, TTL and value of a key")
             .named("bridges", "inspect_cache_key")
             .query_parameter("key", KEY)
             .query_parameter("database", DATABASE),
@@ -40,14 +39,15 @@ pub(crate) fn declare(routes: &mut Routes) {
             .named("bridges", "delete_cache_key")
             .query_parameter("key", KEY)
             .query_parameter("database", DATABASE),
-        get("databases", "The databases of a cache, with their numbers of keys")
+        cache_operation("databases", "The databases of a cache, with their numbers of keys")
             .named("bridges", "list_cache_databases"),
-        get("keys", "One step of a scan of the keys with a prefix")
+        cache_operation("keys", "One step of a scan of the keys with a prefix")
             .named("bridges", "browse_cache_keys")
             .query_parameter("prefix", "The beginning of the keys, such as `user:`.")
             .query_parameter("database", DATABASE)
             .query_parameter("cursor", "The `cursor` of the previous response."),
-        get("slow-commands", "The latest slow commands of a cache").named("bridges", "list_slow_cache_commands"),
+        cache_operation("slow-commands", "The latest slow commands of a cache")
+            .named("bridges", "list_slow_cache_commands"),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Cache));
     }
@@ -83,6 +83,11 @@ pub(crate) fn declare(routes: &mut Routes) {
     ] {
         routes.describe(forwarded(operation).needs(Scope::Queue));
     }
+}
+
+/// Declares a GET below the path of a cache.
+fn cache_operation(rest: &str, summary: &'static str) -> Operation {
+    Operation::get(&format!("{CACHES}/{{bridge}}/{rest}"), summary)
 }
 
 fn forwarded(operation: Operation) -> Operation {

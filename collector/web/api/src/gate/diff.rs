@@ -67,17 +67,15 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
         gate::profile(sources, &side).inspect(|_| add_environment(sources, range, [&mut side.query]))
     })?;
     let observations = profile.observations();
-    let counted = |count: Count| (count.seen, count.weight);
-    let listed = |histogram: Histogram| histogram.into_iter().map(|(value, count)| (value, counted(count))).collect();
     let steps = profile.steps.into_iter().map(|(Step { role, operation, callee, name }, tally)| SideStep {
         role: ROLES.iter().filter(|(known, _)| *known == role).map(|(_, name)| *name).collect(),
         operation,
         callee,
         name,
-        all: counted(tally.all),
-        failed: counted(tally.failed),
-        nanos: listed(tally.nanos),
-        calls: listed(tally.calls),
+        all: encode_count(tally.all),
+        failed: encode_count(tally.failed),
+        nanos: encode_histogram(tally.nanos),
+        calls: encode_histogram(tally.calls),
     });
     ctx.json(&SideResponse {
         range: to_range(range),
@@ -85,6 +83,16 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
         stats: SideStats { q: side.query, records: profile.records, steps: steps.collect() },
         effort: ctx.effort(effort.scanned, effort.cut_short, None),
     })
+}
+
+/// Lists each value of a histogram with its count.
+fn encode_histogram(histogram: Histogram) -> Vec<(i64, ObservationCounts)> {
+    histogram.into_iter().map(|(value, count)| (value, encode_count(count))).collect()
+}
+
+/// Converts a count to its API form.
+fn encode_count(count: Count) -> ObservationCounts {
+    (count.seen, count.weight)
 }
 
 fn compare(ctx: &QueryContext<'_>, body: &[u8]) -> Result<BufferedResponse, ApiError> {
@@ -102,19 +110,27 @@ fn render_profile(stats: &SideStats) -> Result<Profile, ApiError> {
     if stats.steps.len() > DIFF_STEPS_MAX || stats.q.len() > 8 * names::NAME_BYTES_MAX {
         return Err(invalid(&format!("a side can have at most {DIFF_STEPS_MAX} steps, and a short query")));
     }
-    let count = |(seen, weight): ObservationCounts| Count { seen, weight: weight.max(0.0) };
-    let histogram =
-        |listed: &[(i64, ObservationCounts)]| listed.iter().map(|(value, counted)| (*value, count(*counted))).collect();
     let steps = stats.steps.iter().map(|step| {
         let (role, _) =
             ROLES.into_iter().find(|(_, name)| *name == step.role).ok_or_else(|| invalid("unknown role"))?;
-        let nanos = histogram(&step.nanos);
-        let calls = histogram(&step.calls);
-        let tally = StepTally { all: count(step.all), failed: count(step.failed), nanos, calls };
+        let nanos = decode_histogram(&step.nanos);
+        let calls = decode_histogram(&step.calls);
+        let tally = StepTally { all: decode_count(step.all), failed: decode_count(step.failed), nanos, calls };
         Ok((
             Step { role, operation: step.operation.clone(), callee: step.callee.clone(), name: step.name.clone() },
             tally,
         ))
     });
     Ok(Profile { steps: steps.collect::<Result<_, ApiError>>()?, records: stats.records })
+}
+
+/// Reverses `encode_histogram`.
+fn decode_histogram(listed: &[(i64, ObservationCounts)]) -> Histogram {
+    listed.iter().map(|(value, counted)| (*value, decode_count(*counted))).collect()
+}
+
+/// Reads a count from its API form; a negative weight becomes zero.
+fn decode_count(counts: ObservationCounts) -> Count {
+    let (seen, weight) = counts;
+    Count { seen, weight: weight.max(0.0) }
 }

@@ -40,9 +40,8 @@ pub(super) fn declare(routes: &mut Routes) {
 }
 
 async fn called(State(state): State<QueryState>, access: Access, request: Request) -> Result<Response, ApiError> {
-    let invalid = |error| ApiError::new(ErrorClass::Invalid, format!("invalid Flagger webhook payload: {error}"));
     let body = state.read_body(&access, request.into_body(), BODY_BYTES_MAX).await?;
-    let FlaggerCall { name, metadata } = serde_json::from_slice(&body).map_err(invalid)?;
+    let FlaggerCall { name, metadata } = serde_json::from_slice(&body).map_err(invalid_payload)?;
     let mut metadata = metadata.unwrap_or_default();
     let wanted = match metadata.remove("succeed_on") {
         None => "no_worse",
@@ -52,8 +51,11 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
             .ok_or_else(|| ApiError::parameter("succeed_on", "succeed_on must be no_worse or worse"))?,
     };
     metadata.entry("service").or_insert(name.into());
-    let params: GateParams = serde_json::from_value(metadata.into()).map_err(invalid)?;
-    match state.run_query(&access, "flagger", (params, wanted), found).await {
+    let params: GateParams = serde_json::from_value(metadata.into()).map_err(invalid_payload)?;
+    match state
+        .run_query(&access, "flagger", (params, wanted), |ctx, (params, wanted)| found(ctx, params, wanted))
+        .await
+    {
         Err(other) if other.class() == ErrorClass::NotFound => {
             Ok((StatusCode::PRECONDITION_FAILED, other.into_parts().1).into_response())
         }
@@ -61,8 +63,13 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
     }
 }
 
+/// Reports a webhook body that cannot be deserialized.
+fn invalid_payload(error: serde_json::Error) -> ApiError {
+    ApiError::new(ErrorClass::Invalid, format!("invalid Flagger webhook payload: {error}"))
+}
+
 /// The response if it has the wanted verdict, and else [`ErrorClass::NotFound`].
-fn found(ctx: &QueryContext<'_>, (params, wanted): (GateParams, &str)) -> Result<BufferedResponse, ApiError> {
+fn found(ctx: &QueryContext<'_>, params: GateParams, wanted: &str) -> Result<BufferedResponse, ApiError> {
     let evaluated = evaluated(ctx, &params)?;
     if verdict_labels(evaluated.1.verdict).0 == wanted {
         return respond(ctx, &evaluated);

@@ -27,10 +27,11 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// Shows the caller's tenant; all tenants to a caller with scope admin.
 async fn show(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
-    state.run_query(&access, "ingest", (access.tenant().clone(), access.allows(Scope::Admin)), page).await
+    let input = (access.tenant().clone(), access.allows(Scope::Admin));
+    state.run_query(&access, "ingest", input, |ctx, (tenant, sees_all)| page(ctx, tenant, sees_all)).await
 }
 
-fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Result<BufferedResponse, ApiError> {
+fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
     let caller_tenant = ctx.tenant;
     let mut accounts = Vec::new();
@@ -61,8 +62,8 @@ fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Resul
     }
     let both = [&state.logs, &state.spans];
     let left = record_store::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
-    let left_of = |index: usize| left.get(index).copied().flatten();
-    let [logs, spans] = [0, 1].map(|index| SignalStorage { parts: parts_state(&both[index].store, left_of(index)) });
+    let [logs, spans] = [0, 1]
+        .map(|index| SignalStorage { parts: parts_state(&both[index].store, left.get(index).copied().flatten()) });
     ctx.json(&IngestPage { accounts, logs, spans, wal: Some(wal_state(state.ingest.log().view())), replay, retention })
 }
 
@@ -76,7 +77,11 @@ fn tenant_retention(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<
         .into_iter()
         .chain([&RetentionRule { keep, ..RetentionRule::default() }])
         .map(|rule| Retention {
-            tenants: rule.tenants.iter().filter(|_| tenant.is_none()).map(TenantName::to_string).collect(),
+            tenants: if tenant.is_none() {
+                rule.tenants.iter().map(TenantName::to_string).collect()
+            } else {
+                Vec::new()
+            },
             services: rule.services.clone(),
             levels: rule.levels.iter().map(|level| level.map_or("none", model::Level::name).to_owned()).collect(),
             resource: rule.resource.iter().cloned().collect(),

@@ -79,9 +79,9 @@ impl BridgeListings {
         extensions: &Extensions,
         background: &Background,
     ) -> Vec<String> {
-        let key = |kind, bridge: &str, credential| ListingKey { kind, bridge: bridge.to_owned(), credential };
-        let caches = bridges.cache_names().map(|name| key(NameKind::Namespace, name, Some(credential.to_owned())));
-        let queues = bridges.queue_names().map(|name| key(NameKind::Topic, name, None));
+        let caches =
+            bridges.cache_names().map(|name| listing_key(NameKind::Namespace, name, Some(credential.to_owned())));
+        let queues = bridges.queue_names().map(|name| listing_key(NameKind::Topic, name, None));
         let wanted: Vec<_> = caches.chain(queues).filter(|key| kinds.contains(&key.kind)).collect();
         let until = Instant::now() + WAIT_MAX;
         let started: Vec<_> =
@@ -91,8 +91,7 @@ impl BridgeListings {
         }
         let listings = self.0.lock();
         let missing = wanted.iter().filter(|key| !listings.get(key).is_some_and(|listing| listing.is_known));
-        let service = |kind: NameKind| if kind == NameKind::Topic { "queue-bridge" } else { "cache-proxy" };
-        missing.map(|key| format!("{} {}", service(key.kind), key.bridge)).collect()
+        missing.map(|key| format!("{} {}", listing_service(key.kind), key.bridge)).collect()
     }
 
     /// Starts a request if one is due. Returns its end if that is worth waiting for.
@@ -146,7 +145,8 @@ impl BridgeListings {
             .filter_map(|(key, listing)| {
                 let response = match &key.credential {
                     None => listing.response.take(),
-                    Some(owner) => listing.response.clone().filter(|_| owner == credential),
+                    Some(owner) if owner == credential => listing.response.clone(),
+                    Some(_) => None,
                 };
                 Some((key.clone(), response?))
             })
@@ -162,15 +162,26 @@ impl BridgeListings {
     }
 }
 
+/// Identifies one bridge's listing, as a credential sees it.
+fn listing_key(kind: NameKind, bridge: &str, credential: Option<String>) -> ListingKey {
+    ListingKey { kind, bridge: bridge.to_owned(), credential }
+}
+
+/// Names the service that lists this kind of name.
+fn listing_service(kind: NameKind) -> &'static str {
+    if kind == NameKind::Topic { "queue-bridge" } else { "cache-proxy" }
+}
+
 /// Sends the request that the pages Queues and Caches send.
 async fn fetch_listing(
     bridges: &Bridges,
     ListingKey { kind, bridge, .. }: &ListingKey,
     extensions: &Extensions,
 ) -> Option<Bytes> {
-    let path = match *kind == NameKind::Topic {
-        true => format!("/api/v1/queues/{bridge}/topics"),
-        false => format!("/api/v1/caches/{bridge}/overview"),
+    let path = if *kind == NameKind::Topic {
+        format!("/api/v1/queues/{bridge}/topics")
+    } else {
+        format!("/api/v1/caches/{bridge}/overview")
     };
     let mut request = Request::get(path).body(Body::full(Bytes::new())).ok()?;
     request.extensions_mut().insert(extensions.get::<Caller>()?.clone());

@@ -28,7 +28,9 @@ fn search_for(name: &Name, signal: Signal) -> Option<String> {
     let equals = |field: Field| Filter::Equals { field, value: name.text.clone() };
     let filter = match name.kind {
         NameKind::Service => service_filter(&name.text),
-        NameKind::Operation => Filter::And(vec![service_filter(&name.parent), equals(Field::Record(RecordField::Name))]),
+        NameKind::Operation => {
+            Filter::And(vec![service_filter(&name.parent), equals(Field::Record(RecordField::Name))])
+        }
         NameKind::Field => return Some(format!("{}:*", name.text)),
         NameKind::Value => equals(search_lang::parse_field(&name.parent, signal).ok()?),
         NameKind::Metric | NameKind::Topic | NameKind::Namespace => return None,
@@ -38,14 +40,11 @@ fn search_for(name: &Name, signal: Signal) -> Option<String> {
 
 fn promql_for(name: &Name) -> Option<String> {
     let text = &*name.text;
-    // A string of JSON is also one of PromQL.
-    let quoted = |text: &str| serde_json::Value::from(text).to_string();
     let is_plain = !KEYWORDS.split(' ').any(|keyword| keyword.eq_ignore_ascii_case(text))
         && !text.starts_with(|first: char| first.is_ascii_digit())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
-    let series = |suffix: &str| match is_plain {
-        true => format!("{text}{suffix}"),
-        false => format!("{{{}}}", quoted(&format!("{text}{suffix}"))),
+    let series = |suffix: &str| {
+        if is_plain { format!("{text}{suffix}") } else { format!("{{{}}}", quote(&format!("{text}{suffix}"))) }
     };
     // What is counted from spans has no job.
     let (labels, matchers) = match text {
@@ -67,13 +66,20 @@ fn promql_for(name: &Name) -> Option<String> {
         // A summary may have no quantiles, but always has a count.
         (NameKind::Metric, "summary") => format!("sum by (job) (rate({}[5m]))", series("_count")),
         (NameKind::Metric, _) => series(""),
-        (NameKind::Service, _) => format!("count by (__name__) ({{job={}}})", quoted(text)),
+        (NameKind::Service, _) => format!("count by (__name__) ({{job={}}})", quote(text)),
         (NameKind::Field, _) => {
-            let label = if is_plain { text.to_owned() } else { quoted(text) };
+            let label = if is_plain { text.to_owned() } else { quote(text) };
             format!("count by ({label}) ({{{label}!=\"\"}})")
         }
         (NameKind::Operation | NameKind::Value | NameKind::Topic | NameKind::Namespace, _) => return None,
     })
+}
+
+/// Writes a PromQL string literal, with JSON's escapes.
+///
+/// A string of JSON is also one of PromQL.
+fn quote(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
 }
 
 #[cfg(test)]

@@ -153,14 +153,8 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
     if let Some(text) = params.selected.as_deref().filter(|text| !text.trim().is_empty()) {
         conditions.push(ctx.filter(text, present).map_err(|error| error.about("selected"))?);
     }
-    let time = |name: &'static str, text: &Option<String>| {
-        let wrong = |text| {
-            ApiError::parameter(name, format!("{text:?} is not a time; allowed: -15m, RFC 3339, or a Unix time"))
-        };
-        text.as_deref().map(|text| time_param::parse(text, present).ok_or_else(|| wrong(text))).transpose()
-    };
-    let start = time("selected_start", &params.selected_start)?;
-    let end = time("selected_end", &params.selected_end)?;
+    let start = parse_bound(present, "selected_start", params.selected_start.as_deref())?;
+    let end = parse_bound(present, "selected_end", params.selected_end.as_deref())?;
     if start.zip(end).is_some_and(|(start, end)| end <= start) {
         return Err(ApiError::parameter("selected_end", "selected_end must be after selected_start"));
     }
@@ -187,6 +181,15 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
         )),
         (true, true) => Ok(None),
     }
+}
+
+/// Parses an optional bound of the selected time range.
+fn parse_bound(present: Present, name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {
+    let Some(text) = text else { return Ok(None) };
+    let parsed = time_param::parse(text, present).ok_or_else(|| {
+        ApiError::parameter(name, format!("{text:?} is not a time; allowed: -15m, RFC 3339, or a Unix time"))
+    })?;
+    Ok(Some(parsed))
 }
 
 fn slow_in(operation: &SlowOperation) -> Filter {
@@ -269,7 +272,7 @@ fn durations(ctx: &QueryContext<'_>, params: DurationsParams) -> Result<Buffered
         counts: Cow::Borrowed(&counts[classes.clone()]),
     });
     ctx.json(&SpanDurations {
-        bounds_nano: bounds.filter(|_| !classes.is_empty()).collect(),
+        bounds_nano: if classes.is_empty() { Vec::new() } else { bounds.collect() },
         buckets: buckets.collect(),
         interval_ms: interval.as_secs_f64() * 1000.0,
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),

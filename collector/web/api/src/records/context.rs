@@ -70,9 +70,12 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedResponse, ApiError> {
-    let no_id = || ApiError::parameter("id", "specify the `id` of a record from a search result");
     let request = ContextRequest {
-        position: params.id.as_deref().and_then(RecordPosition::parse).ok_or_else(no_id)?,
+        position: params
+            .id
+            .as_deref()
+            .and_then(RecordPosition::parse)
+            .ok_or_else(|| ApiError::parameter("id", "specify the `id` of a record from a search result"))?,
         before: number("before", params.before.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
         after: number("after", params.after.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
         is_of_stream: match params.of.as_deref() {
@@ -85,7 +88,7 @@ fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedRespo
     let response = executor::context(&ctx.snapshot(), &request, ctx.guard)?;
     // Where the records after it are fewer than asked for, any later one would be in the response.
     let is_full = response.after.len() == request.after;
-    let lacks = ctx.lacks().near(response.after.iter().chain(&response.record).filter(|_| is_full));
+    let lacks = if is_full { ctx.lacks().near(response.after.iter().chain(&response.record)) } else { ctx.lacks() };
     if response.record.is_none() && response.cut_short.is_none() {
         return Err(ApiError::new(
             ErrorClass::NotFound,

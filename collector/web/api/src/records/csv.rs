@@ -93,8 +93,12 @@ const FORMULA_SIGNS: &[char] = &['=', '+', '-', '@', '\t', '\r', '\n', 'ï¼', 'ï
 
 /// Numbers such as `-5` and `+1.5` are not formulas.
 fn is_formula(field: &str) -> bool {
-    let is_number = || field.bytes().all(|byte| b"0123456789.+-eE".contains(&byte)) && field.parse::<f64>().is_ok();
-    field.starts_with(FORMULA_SIGNS) && !is_number()
+    field.starts_with(FORMULA_SIGNS) && !is_number(field)
+}
+
+/// Accepts decimal notation only, so not `inf` or `NaN`.
+fn is_number(field: &str) -> bool {
+    field.bytes().all(|byte| b"0123456789.+-eE".contains(&byte)) && field.parse::<f64>().is_ok()
 }
 
 fn line(fields: impl Iterator<Item = String>, form: Csv) -> String {

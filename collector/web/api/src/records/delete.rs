@@ -144,9 +144,10 @@ fn request_from_params(params: &DeleteParams, present: Present) -> Result<Matchi
         return Err(ApiError::parameter("q", "q is required; use * to delete all records"));
     }
     let has_range = params.since.is_some() || params.start.is_some() || params.end.is_some();
-    let range = match has_range {
-        true => parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
-        false => TimeRange::ALL,
+    let range = if has_range {
+        parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?
+    } else {
+        TimeRange::ALL
     };
     let records_max = (!params.dry_run).then_some(record_store::DELETE_RECORDS_MAX);
     Ok(MatchingRequest { filter: parse_filter(&params.q, present)?, range, records_max })

@@ -278,8 +278,8 @@ impl Export {
         };
         let StepResult { chunks, taken, scanned, cut_short, next } = step;
         self.has_begun |= !chunks.is_empty();
-        self.records = self.records + taken;
-        self.scanned = self.scanned + scanned;
+        self.records += taken;
+        self.scanned += scanned;
         if self.records >= self.limit {
             return Ok(self.ended(chunks, None));
         }
@@ -318,7 +318,8 @@ impl Export {
         let is_first = !self.has_begun;
         let bytes_max = self.step_bytes;
         let regex_bytes = self.regex_bytes;
-        let work = move |guard: &QueryGuard| {
+        // A step of a long export does not overtake short queries.
+        pool.run(JobSpec { worked: LONG, ..pool.job_spec(self.access.tenant()) }, move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
             let mut text = ResponseWriter::new(memory, guard);
@@ -345,9 +346,8 @@ impl Export {
             // A header alone would come again with the next step.
             let chunks = if taken > 0 || response.next.is_none() { text.into_chunks() } else { VecDeque::new() };
             Ok::<_, ApiError>(StepResult { chunks, taken, scanned: response.scanned, cut_short, next: response.next })
-        };
-        // A step of a long export does not overtake short queries.
-        pool.run(JobSpec { worked: LONG, ..pool.job_spec(self.access.tenant()) }, work).await
+        })
+        .await
     }
 
     /// The last text, followed by the ending.

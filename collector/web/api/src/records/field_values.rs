@@ -64,9 +64,10 @@ fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedRespon
     } else {
         BTreeMap::new()
     };
-    let (pipes, rows_max) = match labels.is_empty() {
-        true => (vec![Pipe::Top { count, field: field.clone() }], limit),
-        false => (search_lang::parse_pipeline(BY_NAMESPACES, present).expect("the query is valid").1, ROWS_MAX),
+    let (pipes, rows_max) = if labels.is_empty() {
+        (vec![Pipe::Top { count, field: field.clone() }], limit)
+    } else {
+        (search_lang::parse_pipeline(BY_NAMESPACES, present).expect("the query is valid").1, ROWS_MAX)
     };
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let mut response = executor::pipeline(&snapshot, &request, ctx.guard)?;
@@ -92,11 +93,14 @@ fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedRespon
 
 /// Turns the rows of [`BY_NAMESPACES`] into those that `top` would give for the labels of services.
 fn by_label(rows: &[Vec<Cell>], labels: &BTreeMap<ServiceId, Box<str>>) -> Vec<Vec<Cell>> {
-    let text = |cell: &Cell| if let Cell::Value(Value::Str(text)) = cell { text.clone() } else { "".into() };
     let mut counts: BTreeMap<Box<str>, i64> = BTreeMap::new();
     for row in rows {
         if let [Cell::Value(Value::Str(name)), namespace, k8s_namespace, Cell::Value(Value::Int(count))] = &row[..] {
-            let id = ServiceId { name: name.clone(), namespace: text(namespace), k8s_namespace: text(k8s_namespace) };
+            let id = ServiceId {
+                name: name.clone(),
+                namespace: cell_text(namespace),
+                k8s_namespace: cell_text(k8s_namespace),
+            };
             *counts.entry(labels.get(&id).unwrap_or(name).clone()).or_default() += count;
         }
     }
@@ -106,6 +110,11 @@ fn by_label(rows: &[Vec<Cell>], labels: &BTreeMap<ServiceId, Box<str>>) -> Vec<V
         .into_iter()
         .map(|(label, count)| vec![Cell::Value(Value::Str(label)), Cell::Value(Value::Int(count))])
         .collect()
+}
+
+/// Returns a cell's string, or an empty one for any other value.
+fn cell_text(cell: &Cell) -> Box<str> {
+    if let Cell::Value(Value::Str(text)) = cell { text.clone() } else { "".into() }
 }
 
 fn value(row: &[Cell]) -> ValueCount<AnyCell<'_>> {

@@ -8,7 +8,7 @@ use model::{Field, Filter, Pipe, StatFunction, StatGroup, TextTarget};
 pub(crate) fn from_filter(filter: &Filter, fields: &mut Vec<Field>) {
     match filter {
         Filter::And(parts) | Filter::Or(parts) => {
-            for part in parts.iter() {
+            for part in parts {
                 from_filter(part, fields);
             }
         }
@@ -36,7 +36,7 @@ pub(crate) fn from_pipes(pipes: &[Pipe]) -> Vec<Field> {
         match pipe {
             Pipe::Where(filter) => from_filter(filter, &mut fields),
             Pipe::Sort(keys) => {
-                for key in keys.iter() {
+                for key in keys {
                     note(&key.field, &mut fields);
                 }
             }
@@ -65,7 +65,7 @@ pub(crate) fn from_pipes(pipes: &[Pipe]) -> Vec<Field> {
                 break;
             }
             Pipe::Parse { from, .. } => {
-                for field in from.iter() {
+                for field in from {
                     note(field, &mut fields);
                 }
                 break;

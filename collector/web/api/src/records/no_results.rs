@@ -55,13 +55,17 @@ pub(crate) fn diagnose_pipes(
 
 /// True where there are no rows, or a column in which nothing was found or counted.
 fn has_gap(rows: &PipelineRows) -> bool {
-    let is_blank = |cell: &Cell| matches!(cell, Cell::Missing | Cell::Value(Value::Int(0)));
     match rows {
         PipelineRows::Records(records) => records.is_empty(),
         PipelineRows::Table { columns, rows } => {
             (0..columns.len()).any(|column| rows.iter().filter_map(|row| row.get(column)).all(is_blank))
         }
     }
+}
+
+/// Whether a cell is missing or zero.
+fn is_blank(cell: &Cell) -> bool {
+    matches!(cell, Cell::Missing | Cell::Value(Value::Int(0)))
 }
 
 fn has_match(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Result<bool, QueryError> {
@@ -94,26 +98,32 @@ fn unknown_fields(
 }
 
 fn to_response(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
-    let text = |filter: &Filter| search_lang::render(filter, signal);
-    let counted = |counted: &CountedFilter| CountedQuery {
-        is_more: counted.is_more,
-        matched: counted.records,
-        q: text(&counted.filter),
-    };
-    let near = |near: &Near| NearMatch {
-        asked: near.asked.clone(),
-        condition: response.conditions.get(near.condition).and_then(|condition| text(&condition.filter)),
-        found: near.found.clone(),
-        q: text(&near.filter),
-    };
     Nothing {
         advice: Vec::new(),
-        conditions: response.conditions.iter().map(counted).collect(),
+        conditions: response.conditions.iter().map(|counted| render_counted(signal, counted)).collect(),
         cut_short: CutShortReason(response.cut_short.map(|reason| reason.name().to_owned())),
         first_after: response.first_after.map(Time::new),
         last_before: response.last_before.map(Time::new),
-        near: response.near.iter().map(near).collect(),
+        near: response.near.iter().map(|near| render_near(response, signal, near)).collect(),
         unknown_fields,
-        without: response.without.iter().map(counted).collect(),
+        without: response.without.iter().map(|counted| render_counted(signal, counted)).collect(),
     }
+}
+
+/// Renders a suggestion together with the condition that it replaces.
+fn render_near(response: &NoResultsReport, signal: Signal, near: &Near) -> NearMatch {
+    NearMatch {
+        asked: near.asked.clone(),
+        condition: response
+            .conditions
+            .get(near.condition)
+            .and_then(|condition| search_lang::render(&condition.filter, signal)),
+        found: near.found.clone(),
+        q: search_lang::render(&near.filter, signal),
+    }
+}
+
+/// Renders a filter as a query, with its number of matches.
+fn render_counted(signal: Signal, counted: &CountedFilter) -> CountedQuery {
+    CountedQuery { is_more: counted.is_more, matched: counted.records, q: search_lang::render(&counted.filter, signal) }
 }

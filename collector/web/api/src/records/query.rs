@@ -41,27 +41,29 @@ const POSTED_EXAMPLE: Example = Example {
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "query");
-    let responses = |operation: Operation, examples| {
-        operation
-            .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
-            .json::<QueryResponse<AnyRecord<'_>, AnyCell<'_>>>(200, "A table (`columns` and `rows`), or records.")
-            .examples(log_examples(signal, examples))
-            .text(
-                200,
-                NDJSON,
-                "As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the \
-                 key `summary`.",
-            )
-            .errors(QUERY_ERRORS)
-    };
     let get = Operation::get(&path, "Records, processed by pipes")
         .named("search", &format!("query_{}", signal.name()))
         .query::<SearchParams>();
-    routes.add(responses(get, &[EXAMPLE]), by_get);
+    routes.add(with_responses(signal, get, &[EXAMPLE]), by_get);
     let post = Operation::post(&path, "A query, with the parameters as a JSON object")
         .named("search", &format!("query_{}_by_post", signal.name()))
         .body::<SearchParams>();
-    routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
+    routes.add(with_responses(signal, post, &[POSTED_EXAMPLE]), by_post);
+}
+
+/// Declares the responses that GET and POST share.
+fn with_responses(signal: Signal, operation: Operation, examples: &[Example]) -> Operation {
+    operation
+        .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
+        .json::<QueryResponse<AnyRecord<'_>, AnyCell<'_>>>(200, "A table (`columns` and `rows`), or records.")
+        .examples(log_examples(signal, examples))
+        .text(
+            200,
+            NDJSON,
+            "As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the \
+                 key `summary`.",
+        )
+        .errors(QUERY_ERRORS)
 }
 
 async fn by_get(
@@ -84,7 +86,8 @@ async fn by_post(
     state.run_query(&access, "query", input, respond).await
 }
 
-fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Result<BufferedResponse, ApiError> {
+fn respond(ctx: &QueryContext<'_>, input: SearchInput) -> Result<BufferedResponse, ApiError> {
+    let (params, accepts_ndjson) = input;
     let guard = ctx.guard;
     let present = ctx.state.present(params.filter.tz.as_deref())?;
     let (filter, pipes) = search_lang::parse_pipeline(&params.filter.q, present)
@@ -107,10 +110,7 @@ fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Res
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let snapshot = ctx.snapshot();
     let result = executor::pipeline(&snapshot, &request, guard)?;
-    let nothing = match wants_reason {
-        true => no_results::diagnose_pipes(&snapshot, &request, &result, ctx)?,
-        false => None,
-    };
+    let nothing = if wants_reason { no_results::diagnose_pipes(&snapshot, &request, &result, ctx)? } else { None };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
     render_result(
@@ -183,11 +183,7 @@ fn render_result(
     let (between, after) = if as_ndjson { ("", "\n") } else { (",", "") };
     let mut is_first = true;
     let mut put = |row: &Row<'_>| -> Result<(), StopReason> {
-        text.piece(|text| {
-            text.write_all(if is_first { "" } else { between }.as_bytes())?;
-            serde_json::to_writer(&mut *text, row)?;
-            text.write_all(after.as_bytes())
-        })?;
+        write_row(&mut text, if is_first { "" } else { between }, row, after)?;
         is_first = false;
         Ok(())
     };
@@ -210,6 +206,15 @@ fn render_result(
     let (content_type, end) =
         if as_ndjson { (NDJSON, json::summary_line(&summary)) } else { (JSON, json::end_after_list(&summary)) };
     Ok(text.finish(content_type, end))
+}
+
+/// Writes a row and its separators as one piece of the response.
+fn write_row(text: &mut ResponseWriter<'_>, before: &str, row: &Row<'_>, after: &str) -> Result<(), StopReason> {
+    text.piece(|text| {
+        text.write_all(before.as_bytes())?;
+        serde_json::to_writer(&mut *text, row)?;
+        text.write_all(after.as_bytes())
+    })
 }
 
 #[cfg(test)]

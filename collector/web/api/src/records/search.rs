@@ -81,21 +81,23 @@ const POSTED_EXAMPLE: Example = Example {
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "search");
-    let responses = |operation: Operation, examples| {
-        operation
-            .json::<SearchResponse<AnyRecord<'_>>>(200, "The records and query statistics.")
-            .examples(log_examples(signal, examples))
-            .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
-            .errors(QUERY_ERRORS)
-    };
     let get = Operation::get(&path, "Records, newest first by (time, sequence)")
         .named("search", &format!("search_{}", signal.name()))
         .query::<SearchParams>();
-    routes.add(responses(get, EXAMPLES), by_get);
+    routes.add(with_responses(signal, get, EXAMPLES), by_get);
     let post = Operation::post(&path, "Records, with the parameters as a JSON object")
         .named("search", &format!("search_{}_by_post", signal.name()))
         .body::<SearchParams>();
-    routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
+    routes.add(with_responses(signal, post, &[POSTED_EXAMPLE]), by_post);
+}
+
+/// Declares the responses that GET and POST share.
+fn with_responses(signal: Signal, operation: Operation, examples: &[Example]) -> Operation {
+    operation
+        .json::<SearchResponse<AnyRecord<'_>>>(200, "The records and query statistics.")
+        .examples(log_examples(signal, examples))
+        .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
+        .errors(QUERY_ERRORS)
 }
 
 async fn by_get(
@@ -137,10 +139,8 @@ pub(crate) async fn search_params(
 /// The parameters, and whether the Accept header asks for NDJSON.
 pub(crate) type SearchInput = (SearchParams, bool);
 
-pub(crate) fn search(
-    ctx: &QueryContext<'_>,
-    (params, accepts_ndjson): SearchInput,
-) -> Result<BufferedResponse, ApiError> {
+pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<BufferedResponse, ApiError> {
+    let (params, accepts_ndjson) = input;
     let guard = ctx.guard;
     let Selection { filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
@@ -164,9 +164,10 @@ pub(crate) fn search(
     }
     let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
     let is_nothing = result.records.is_empty() && result.next.is_none() && result.cut_short.is_none();
-    let nothing = match wants_reason && is_nothing {
-        true => Some(no_results::diagnose(&snapshot, &request.filter, request.range, ctx)?),
-        false => None,
+    let nothing = if wants_reason && is_nothing {
+        Some(no_results::diagnose(&snapshot, &request.filter, request.range, ctx)?)
+    } else {
+        None
     };
     drop(snapshot);
     let output =

@@ -40,20 +40,23 @@ pub(crate) struct ViewPath(Box<str>);
 impl ViewPath {
     pub(crate) fn parse(text: &str) -> Result<ViewPath, ViewError> {
         let (path, parameters) = text.split_once('?').unwrap_or((text, ""));
-        let is_parameter =
-            |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'#' | b'<' | b'>' | b'\\' | b'`');
         let is_good = text.len() <= VIEW_PATH_BYTES_MAX
             && path.len() > PAGE.len()
             && path.starts_with(PAGE)
             && !path.contains("//")
             && path.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'-' | b'_'))
-            && parameters.bytes().all(is_parameter);
+            && parameters.bytes().all(is_query_byte);
         if is_good { Ok(ViewPath(text.into())) } else { Err(ViewError::Path) }
     }
 
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
+}
+
+/// Whether the query string of a view may contain this byte.
+fn is_query_byte(byte: u8) -> bool {
+    byte.is_ascii_graphic() && !matches!(byte, b'"' | b'#' | b'<' | b'>' | b'\\' | b'`')
 }
 
 #[derive(Debug, Clone, PartialEq)]

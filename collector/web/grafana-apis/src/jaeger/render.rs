@@ -86,7 +86,8 @@ pub(super) fn write_trace(id: TraceId, trace: &TraceResult, out: &mut impl Write
     for (index, record) in trace.records.iter().enumerate() {
         out.write_all(if index > 0 { b"," } else { b"" })?;
         let mut span = span(id, record, processes.number(&record.stream, &labels));
-        span.warnings = warnings.as_deref().filter(|_| warned.is_some_and(|warned| std::ptr::eq(warned, record)));
+        let is_warned = warned.is_some_and(|warned| std::ptr::eq(warned, record));
+        span.warnings = if is_warned { warnings.as_deref() } else { None };
         serde_json::to_writer(&mut *out, &span)?;
     }
     out.write_all(b"],\"processes\":{")?;

@@ -15,7 +15,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 use service::ApiError;
-use service::openapi::Operation;
 
 pub(super) const DIALECT: Dialect = Dialect { warnings_key: "@jaeger@warnings", adjust: |_| {} };
 
@@ -110,11 +109,10 @@ impl<'de> Deserialize<'de> for SearchParams {
 }
 
 pub(super) fn declare(routes: &mut Routes) {
-    let get = |path, summary| Operation::get(path, summary).errors(&[503]);
-    let operation =
-        get("/api/v3/services", "Jaeger v3: the services that have spans").named("jaeger", "list_jaeger_services_v3");
+    let operation = super::get_operation("/api/v3/services", "Jaeger v3: the services that have spans")
+        .named("jaeger", "list_jaeger_services_v3");
     routes.add(operation.json::<Services>(200, "The names."), services);
-    let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service")
+    let operation = super::get_operation("/api/v3/operations", "Jaeger v3: the operations of a service")
         .named("jaeger", "list_jaeger_operations_v3");
     let operation = operation.json::<Operations<'_>>(200, "The operations.");
     add_query(routes, operation, "jaeger v3 operations", |ctx, params| {
@@ -122,11 +120,11 @@ pub(super) fn declare(routes: &mut Routes) {
             ctx.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(ctx) })
         })
     });
-    let operation = get("/api/v3/traces", "Jaeger v3: searches traces")
+    let operation = super::get_operation("/api/v3/traces", "Jaeger v3: searches traces")
         .named("jaeger", "search_jaeger_traces_v3")
         .json::<Traces>(200, "The spans of the matching traces.");
     add_query(routes, operation, "jaeger v3 traces", found);
-    let operation = get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace")
+    let operation = super::get_operation("/api/v3/traces/{trace_id}", "Jaeger v3: one trace")
         .named("jaeger", "get_jaeger_trace_v3")
         .json::<Traces>(200, "The spans of the trace.");
     routes.add(operation.errors(&[400, 404]), trace);
@@ -143,17 +141,22 @@ async fn services(State(state): State<QueryState>, access: Access) -> Result<Buf
 
 fn found(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedResponse, ApiError> {
     let SearchParams { service, operation, attributes, start, end, min_duration, max_duration, limit } = params;
-    let time = |name: &'static str, text: Option<String>| {
-        // Grafana does not encode the + of a time zone, so it arrives as a space.
-        let parsed = text.map(|text| Timestamp::parse_rfc3339(&text.replace(' ', "+")).ok_or(())).transpose();
-        parsed.map_err(|()| ApiError::parameter(name, format!("{name} must be a time such as 2026-12-24T18:00:00Z")))
-    };
-    let times = (time("query.start_time_min", start)?, time("query.start_time_max", end)?);
+    let start = parse_time("query.start_time_min", start)?;
+    let end = parse_time("query.start_time_max", end)?;
     let tags = attributes.into_iter().collect();
     let params =
         TracesParams { service, operation, tags, limit, min_duration, max_duration, ..TracesParams::default() };
-    let none = || ctx.json(&Traces { warnings: warnings(ctx), ..Traces::default() });
-    search(ctx, &params, times, Version::V3)?.map_or_else(none, Ok)
+    match search(ctx, &params, start, end, Version::V3)? {
+        Some(response) => Ok(response),
+        None => ctx.json(&Traces { warnings: warnings(ctx), ..Traces::default() }),
+    }
+}
+
+/// Parses an optional parameter in RFC 3339 format.
+fn parse_time(name: &'static str, text: Option<String>) -> Result<Option<Timestamp>, ApiError> {
+    // Grafana does not encode the + of a time zone, so it arrives as a space.
+    let parsed = text.map(|text| Timestamp::parse_rfc3339(&text.replace(' ', "+")).ok_or(())).transpose();
+    parsed.map_err(|()| ApiError::parameter(name, format!("{name} must be a time such as 2026-12-24T18:00:00Z")))
 }
 
 async fn trace(

@@ -97,13 +97,12 @@ pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
     let found = sample(ctx, request, &mut reader, |name, _| *name == *wanted)?;
     let mut values: BTreeSet<&str> = found.values().flat_map(|field| &field.values).map(String::as_str).collect();
     // Levels are counted anyway, so a rare one is offered too.
-    let levels = match *wanted == *logql::DETECTED_LEVEL {
-        true => {
-            let range = request.range(ctx.state.clock.now())?;
-            let by = Grouping::By(vec![logql::DETECTED_LEVEL.into()]);
-            reader.series(&reader.selector(request)?, &by, range)?.series
-        }
-        false => Vec::new(),
+    let levels = if *wanted == *logql::DETECTED_LEVEL {
+        let range = request.range(ctx.state.clock.now())?;
+        let by = Grouping::By(vec![logql::DETECTED_LEVEL.into()]);
+        reader.series(&reader.selector(request)?, &by, range)?.series
+    } else {
+        Vec::new()
     };
     values.extend(levels.iter().filter_map(|(labels, _)| Some(&**labels.value(logql::DETECTED_LEVEL)?)));
     reader.note_cut(values.len(), limit);
@@ -160,9 +159,10 @@ fn sample(
     let mut fields: BTreeMap<String, Field> = BTreeMap::new();
     for record in &newest.records {
         let Some(mut entry) = steps.entry(record, &guard).map_err(stopped)? else { continue };
-        let (parser, change) = match entry.line.trim_start().starts_with('{') {
-            true => ("json", Change::json()),
-            false => ("logfmt", Change::strict_logfmt()),
+        let (parser, change) = if entry.line.trim_start().starts_with('{') {
+            ("json", Change::json())
+        } else {
+            ("logfmt", Change::strict_logfmt())
         };
         change.apply(&mut entry, &|work| guard.spend(work)).map_err(stopped)?;
         guard.spend(entry.bytes()).map_err(stopped)?;

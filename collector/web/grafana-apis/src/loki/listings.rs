@@ -56,9 +56,11 @@ fn list(
     mut items: impl Iterator<Item: Serialize>,
 ) -> Result<BufferedResponse, ApiError> {
     let listed: Vec<_> = items.by_ref().take(LOKI_LIST_MAX).collect();
-    let warning =
-        || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time range");
-    reader.warnings.extend(items.next().map(|_| warning()));
+    if items.next().is_some() {
+        let warning =
+            format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time range");
+        reader.warnings.push(warning);
+    }
     ctx.json(&Success::from_data(listed).warning(reader.warnings))
 }
 

@@ -9,7 +9,7 @@ use api_core::response::BufferedResponse;
 use basics::Timestamp;
 use executor::scanning::Stop;
 use executor::{RangeRequest, SeriesGuard, Windows};
-use logql::{LogqlError, MetricQuery, RangeQuery, RangeResults};
+use logql::{LogqlError, MetricQuery, RangeResults};
 use model::TimeRange;
 use promql::{Engine, PromqlError, Settings, Steps, Value};
 use service::ApiError;
@@ -46,13 +46,7 @@ fn answered(
     memory: &SeriesGuard,
     evaluate: fn(&Engine<'_>, &promql::Query, Steps) -> Result<promql::QueryOutput, PromqlError>,
 ) -> Result<BufferedResponse, ApiError> {
-    let refused = |error| match error {
-        PromqlError::Text { position: Some(index), message } => {
-            invalid(LogqlError::at(&metric.promql, index.offset, message).to_string())
-        }
-        other => PrometheusError::from(other).into(),
-    };
-    let query = promql::Query::parse_under(&metric.promql, memory).map_err(refused)?;
+    let query = promql::Query::parse_under(&metric.promql, memory).map_err(|error| query_error(metric, error))?;
     let mut reader = Reader::from_ctx(ctx);
     let counts = metric
         .ranges
@@ -71,7 +65,7 @@ fn answered(
     let watch = ctx.guard.for_series();
     let source = RangeResults { ranges: counts.iter().map(|counted| &counted.series[..]).collect(), first_ms, step_ms };
     let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
-    let evaluated = evaluate(&engine, &query, steps).map_err(refused)?;
+    let evaluated = evaluate(&engine, &query, steps).map_err(|error| query_error(metric, error))?;
     let series = match &evaluated.value {
         Value::Vector(points) => points.len(),
         Value::Matrix(series) => series.len(),
@@ -85,4 +79,14 @@ fn answered(
         )));
     }
     response::write(&promql::QueryOutput { warnings: reader.warnings, infos: Vec::new(), ..evaluated }, ctx.text())
+}
+
+/// Converts an error of the PromQL engine, reporting a position in LogQL's format.
+fn query_error(metric: &MetricQuery, error: PromqlError) -> ApiError {
+    match error {
+        PromqlError::Text { position: Some(index), message } => {
+            invalid(LogqlError::at(&metric.promql, index.offset, message).to_string())
+        }
+        other => PrometheusError::from(other).into(),
+    }
 }

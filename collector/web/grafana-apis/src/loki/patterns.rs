@@ -46,12 +46,12 @@ pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<Buff
     if found.has_more {
         reader.warnings.push(format!("the list is cut: it shows the {LOKI_PATTERNS_MAX} most frequent patterns"));
     }
-    let pattern = |facts: &PatternFacts| {
+    let patterns = found.patterns.iter().map(|facts| {
         let seconds = found.bucket_starts.iter().map(|start| start.0.div_euclid(1_000_000_000));
         let samples = seconds.zip(facts.trend.iter().copied()).filter(|(_, count)| *count > 0).collect();
         LokiPattern { pattern: line_pattern(facts), samples }
-    };
-    ctx.json(&Success::from_data(found.patterns.iter().map(pattern).collect::<Vec<_>>()).warning(reader.warnings))
+    });
+    ctx.json(&Success::from_data(patterns.collect::<Vec<_>>()).warning(reader.warnings))
 }
 
 /// A pattern describes a message. Where that is only a part of its line, the rest of the line is a placeholder too.

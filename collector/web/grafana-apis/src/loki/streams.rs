@@ -124,7 +124,7 @@ impl Streams {
             None => drop(self.values.insert(labels.clone(), value.clone())),
         }
         self.bytes = bytes;
-        self.lines = self.lines + 1;
+        self.lines += 1;
         Ok(())
     }
 

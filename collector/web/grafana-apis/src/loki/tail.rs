@@ -96,17 +96,8 @@ impl TailProtocol for LokiTail {
     fn begin(&self, snapshot: Snapshot, ctx: &TailContext<'_>) -> TailPoll {
         let TailContext { arrivals, memory, guard } = *ctx;
         let after = ArrivalCursor::at_end(&snapshot, arrivals.now).unwrap_or_default();
-        let message = || {
-            let mut reader = Reader::new(snapshot, guard);
-            let range = TimeRange { start: self.start, end: Timestamp::MAX };
-            let plan = reader.plan(&self.logs, range)?;
-            let found = reader.lines(&LinesRequest { plan: &plan, range, limit: self.limit, is_forward: false })?;
-            let steps = LineSteps::new(&plan)?;
-            let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
-            let added = found.records.iter().rev().try_for_each(|record| streams.add(record, &steps, guard));
-            self.message(Some(&streams), found.cut_short.is_some() || added.is_err(), memory)
-        };
-        TailPoll::Begun { after, text: message().or_else(|_| self.message(None, true, memory)).unwrap_or(None) }
+        let message = self.first_message(snapshot, guard, memory);
+        TailPoll::Begun { after, text: message.or_else(|_| self.message(None, true, memory)).unwrap_or(None) }
     }
 
     /// The next message: the lines that arrived after a cursor.
@@ -179,18 +170,37 @@ impl LokiTail {
         let bytes = ENVELOPE_BYTES + streams.map_or(0, |streams| streams.bytes);
         let reservation = memory.try_reserve(bytes).ok_or_else(|| stopped(Stop::OUT_OF_MEMORY))?;
         let mut text = Vec::with_capacity(usize::try_from(bytes).unwrap_or_default());
-        let mut write = || {
-            write!(text, r#"{{{}"streams":"#, streams.map_or("", Streams::flags))?;
-            match streams {
-                Some(streams) => streams.write(&mut text)?,
-                None => text.write_all(b"[]")?,
-            }
-            if has_dropped {
-                write!(text, r#","dropped_entries":[{{"labels":{{}},"timestamp":"{}"}}]"#, self.clock.now().0)?;
-            }
-            text.write_all(b"}")
-        };
-        write().expect("writing to a Vec does not fail");
+        self.write_message(&mut text, streams, has_dropped).expect("writing to a Vec does not fail");
         Ok(Some(paid(text.into(), reservation)))
+    }
+
+    /// Writes a message as JSON.
+    fn write_message(&self, text: &mut Vec<u8>, streams: Option<&Streams>, has_dropped: bool) -> std::io::Result<()> {
+        write!(text, r#"{{{}"streams":"#, streams.map_or("", Streams::flags))?;
+        match streams {
+            Some(streams) => streams.write(text)?,
+            None => text.write_all(b"[]")?,
+        }
+        if has_dropped {
+            write!(text, r#","dropped_entries":[{{"labels":{{}},"timestamp":"{}"}}]"#, self.clock.now().0)?;
+        }
+        text.write_all(b"}")
+    }
+
+    /// Builds the message that opens a tail, from the newest stored lines.
+    fn first_message(
+        &self,
+        snapshot: Snapshot,
+        guard: &QueryGuard,
+        memory: &MemoryBudget,
+    ) -> Result<Option<Bytes>, ApiError> {
+        let mut reader = Reader::new(snapshot, guard);
+        let range = TimeRange { start: self.start, end: Timestamp::MAX };
+        let plan = reader.plan(&self.logs, range)?;
+        let found = reader.lines(&LinesRequest { plan: &plan, range, limit: self.limit, is_forward: false })?;
+        let steps = LineSteps::new(&plan)?;
+        let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
+        let added = found.records.iter().rev().try_for_each(|record| streams.add(record, &steps, guard));
+        self.message(Some(&streams), found.cut_short.is_some() || added.is_err(), memory)
     }
 }

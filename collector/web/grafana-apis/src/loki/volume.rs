@@ -112,7 +112,7 @@ fn volumes(
         for metric in metrics {
             reader.hold(values.len() * POINT_BYTES)?;
             let sums = volumes.entry(metric).or_default();
-            for (window, bytes) in values.iter() {
+            for (window, bytes) in values {
                 *sums.entry(*window).or_default() += whole(*bytes);
             }
         }

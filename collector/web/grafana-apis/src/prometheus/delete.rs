@@ -93,27 +93,48 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
 pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
     for (prefix, prefix_suffix) in super::PREFIXES {
         for (method, method_suffix) in [(Method::POST, ""), (Method::PUT, "_by_put")] {
-            let operation = |path: &str, id: &str, summary| {
-                Operation::new(method.clone(), &format!("{prefix}/admin/tsdb/{path}"), summary)
-                    .named("prometheus", &format!("{id}{prefix_suffix}{method_suffix}"))
-                    .needs(Scope::Admin)
-                    .empty(204, "Done.")
-                    .json::<PrometheusErrorBody>(503, "The request timed out, or the collector is overloaded.")
-            };
+            let id_suffix = format!("{prefix_suffix}{method_suffix}");
             let summary = "Prometheus: deletes the samples of series";
-            let delete = operation("delete_series", "delete_prometheus_series", summary)
-                .json::<Success<()>>(200, "Done, with warnings about names that are not stored.")
-                .json::<PrometheusErrorBody>(
-                    400,
-                    "A parameter is invalid, or the selector matches only computed series.",
-                );
+            let delete =
+                admin_operation(&method, prefix, &id_suffix, "delete_series", "delete_prometheus_series", summary)
+                    .json::<Success<()>>(200, "Done, with warnings about names that are not stored.")
+                    .json::<PrometheusErrorBody>(
+                        400,
+                        "A parameter is invalid, or the selector matches only computed series.",
+                    );
             let parameters = [super::MATCH, super::START, super::END].into_iter();
             routes
                 .add(parameters.fold(delete, |delete, (name, text)| delete.query_parameter(name, text)), delete_series);
             let summary = "Prometheus: removes deleted samples from disk now";
-            routes.add(operation("clean_tombstones", "clean_prometheus_tombstones", summary), clean_tombstones);
+            routes.add(
+                admin_operation(
+                    &method,
+                    prefix,
+                    &id_suffix,
+                    "clean_tombstones",
+                    "clean_prometheus_tombstones",
+                    summary,
+                ),
+                clean_tombstones,
+            );
         }
     }
+}
+
+/// Declares an operation with the scope and responses of Prometheus's admin API.
+fn admin_operation(
+    method: &Method,
+    prefix: &str,
+    id_suffix: &str,
+    path: &str,
+    id: &str,
+    summary: &'static str,
+) -> Operation {
+    Operation::new(method.clone(), &format!("{prefix}/admin/tsdb/{path}"), summary)
+        .named("prometheus", &format!("{id}{id_suffix}"))
+        .needs(Scope::Admin)
+        .empty(204, "Done.")
+        .json::<PrometheusErrorBody>(503, "The request timed out, or the collector is overloaded.")
 }
 
 async fn by_post(
@@ -127,18 +148,22 @@ async fn by_post(
     let SeriesDeleteParams { q, since, start, end, tz, dry_run } = read_delete_params(&headers, request).await?;
     let started = state.query.clock.monotonic();
     let present = state.query.present(tz.as_deref())?;
-    let range = match since.is_some() || start.is_some() || end.is_some() {
-        true => parse_range(since.as_deref(), start.as_deref(), end.as_deref(), present)?,
-        false => TimeRange::ALL,
+    let range = if since.is_some() || start.is_some() || end.is_some() {
+        parse_range(since.as_deref(), start.as_deref(), end.as_deref(), present)?
+    } else {
+        TimeRange::ALL
     };
     let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
     let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run };
     let (series, notes) = run(&state, &access, deletion).await?;
-    let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     Ok(Json(SeriesDeleteResponse {
         deleted: if dry_run { 0 } else { series.len() },
         dry_run,
-        examples: series.iter().take(DELETE_EXAMPLES_MAX).map(texts).collect(),
+        examples: series
+            .iter()
+            .take(DELETE_EXAMPLES_MAX)
+            .map(|labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())
+            .collect(),
         matched: series.len(),
         notes,
         took_ms: milliseconds(state.query.clock.monotonic().saturating_sub(started)),
@@ -161,9 +186,10 @@ async fn delete_series(
     if series.is_empty() && !notes.is_empty() {
         return Err(PrometheusError::parameter("match[]", notes.join("; ")));
     }
-    match notes.is_empty() {
-        true => Ok(StatusCode::NO_CONTENT.into_response()),
-        false => Ok(Json(Success::from_data(()).warning(notes)).into_response()),
+    if notes.is_empty() {
+        Ok(StatusCode::NO_CONTENT.into_response())
+    } else {
+        Ok(Json(Success::from_data(()).warning(notes)).into_response())
     }
 }
 
@@ -203,16 +229,16 @@ async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Resul
     let is_dry_run = deletion.dry_run;
     let matched = state.query.pool.run(state.query.pool.job_spec(&tenant_name), move |guard: &QueryGuard| {
         let query = deletion.selectors.join(" or ");
-let (first_ms, last_ms) = deletion.range_ms;
+        let (first_ms, last_ms) = deletion.range_ms;
         let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &|error: MetricStoreError| {
             let tenant = name.as_str();
-let causes = error_chain(&error);
+            let causes = error_chain(&error);
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, error = causes, "series could not be deleted");
             refused(&error)
         })?;
         if !is_dry_run {
             let tenant = name.as_str();
-let series = series.len();
+            let series = series.len();
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
         Ok::<_, PrometheusError>((series, notes))
@@ -257,15 +283,25 @@ impl Deletion {
             return Ok((store.matching(&delete, watch)?, notes));
         }
         // The newest values are dropped as the head is frozen: no point comes between the two, and its seal saves the rest.
-        let without_deleted = |newest: &dyn Fn() -> Vec<u8>| {
+        let forget = || {
             for selection in delete.selections() {
                 fleet.forget(tenant, &selection, now);
             }
-            newest()
         };
-        let between_writes =
-            |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
-        Ok((store.delete(&delete, now, &between_writes, watch).map_err(failed)?, notes))
+        let deleted = store.delete(
+            &delete,
+            now,
+            &|freeze: FreezeNow<'_>| {
+                fleet.freeze(|next, newest| {
+                    freeze(next, &|| {
+                        forget();
+                        newest()
+                    })
+                })
+            },
+            watch,
+        );
+        Ok((deleted.map_err(failed)?, notes))
     }
 }
 

@@ -77,12 +77,18 @@ fn shown(exemplar: &model::Exemplar) -> Exemplar<'_> {
 /// Keeps the largest of each few neighbours, so that `count_max` and one for each series are left. False when all fit.
 fn keep_largest(found: &mut ExemplarsBySeries, count_max: usize) -> bool {
     let neighbours = found.values().map(Vec::len).sum::<usize>().div_ceil(count_max);
-    for exemplars in found.values_mut().filter(|_| neighbours > 1) {
-        let largest =
-            |some: &[model::Exemplar]| some.iter().max_by(|left, right| left.value.total_cmp(&right.value)).cloned();
-        *exemplars = exemplars.chunks(neighbours).filter_map(largest).collect();
+    if neighbours <= 1 {
+        return false;
     }
-    neighbours > 1
+    for exemplars in found.values_mut() {
+        *exemplars = exemplars.chunks(neighbours).filter_map(largest_exemplar).collect();
+    }
+    true
+}
+
+/// Picks the exemplar with the highest value.
+fn largest_exemplar(exemplars: &[model::Exemplar]) -> Option<model::Exemplar> {
+    exemplars.iter().max_by(|left, right| left.value.total_cmp(&right.value)).cloned()
 }
 
 #[cfg(test)]

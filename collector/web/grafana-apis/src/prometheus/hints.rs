@@ -16,8 +16,11 @@ pub(crate) fn for_empty_result(ctx: &QueryContext<'_>, selectors: &[&[LabelMatch
     });
     let names: std::collections::BTreeSet<&str> = names.take(ADVICE_SERVICES_MAX).collect();
     let is_counted = names.iter().any(|name| name.starts_with("traces_") || name.starts_with("log_records_"));
-    let advice = series_limit(metrics, tenant).into_iter().chain(overflows(metrics, tenant).filter(|_| is_counted));
-    let mut notes: Vec<String> = advice.map(|advice| format!("{}; {}", advice.message, advice.remedy)).collect();
+    let mut advice = Vec::from_iter(series_limit(metrics, tenant));
+    if is_counted {
+        advice.extend(overflows(metrics, tenant));
+    }
+    let mut notes: Vec<String> = advice.iter().map(|advice| format!("{}; {}", advice.message, advice.remedy)).collect();
     // Names with dots find their series as they are.
     for name in names.into_iter().filter(|name| !name.contains('.')) {
         let stored = sent_names(name, &metrics.families_named(tenant, &|stored| stored.starts_with(name)));

@@ -28,23 +28,25 @@ pub(crate) async fn series(
     access: Access,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
-        let limits = ctx.guard.for_series();
-        let selections = params.selections(ctx.state.clock.now(), &limits)?;
-        if selections.is_empty() {
-            return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
-        }
-        let limit = params.limit()?;
-        let stored = series_source(ctx)?;
-        let source = ClassicView::new(&stored);
-        let mut found = BTreeSet::new();
-        for selection in &selections {
-            found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
-        }
-        found.retain(|labels| ctx.state.shows(labels));
-        response::list(ctx, found.iter().map(|labels| labels_from_pairs(labels.iter())), limit)
-    };
-    run_query(&state, &access, "series", params, work).await
+    run_query(&state, &access, "series", params, list_series).await
+}
+
+/// Lists the label sets that match any of the selectors.
+fn list_series(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse, PrometheusError> {
+    let limits = ctx.guard.for_series();
+    let selections = params.selections(ctx.state.clock.now(), &limits)?;
+    if selections.is_empty() {
+        return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
+    }
+    let limit = params.limit()?;
+    let stored = series_source(ctx)?;
+    let source = ClassicView::new(&stored);
+    let mut found = BTreeSet::new();
+    for selection in &selections {
+        found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
+    }
+    found.retain(|labels| ctx.state.shows(labels));
+    response::list(ctx, found.iter().map(|labels| labels_from_pairs(labels.iter())), limit)
 }
 
 /// `GET` and `POST /api/v1/labels`

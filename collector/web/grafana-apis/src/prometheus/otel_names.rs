@@ -49,12 +49,12 @@ impl NamedSeries<'_> {
         selection: &SeriesSelection,
         watch: &dyn QueryWatch,
     ) -> Result<SeriesSelection, SeriesError> {
-        let translate =
-            |selector| watch.worked(0).map(|()| self.translated(selector).unwrap_or_else(|| selector.clone()));
-        Ok(SeriesSelection {
-            matchers: selection.matchers.iter().map(translate).collect::<Result<_, _>>()?,
-            ..*selection
-        })
+        let mut matchers = Vec::with_capacity(selection.matchers.len());
+        for matcher in &selection.matchers {
+            watch.worked(0)?;
+            matchers.push(self.translated(matcher).unwrap_or_else(|| matcher.clone()));
+        }
+        Ok(SeriesSelection { matchers, ..*selection })
     }
 
     fn translated(&self, matcher: &LabelMatcher) -> Option<LabelMatcher> {
@@ -83,12 +83,14 @@ fn name_pattern(name: &str, families: &[FamilyView]) -> Option<Regex> {
 /// The metrics whose name is `sent` followed only by a unit or a counter suffix.
 pub(crate) fn sent_names(sent: &str, families: &[FamilyView]) -> Vec<String> {
     let begin: String = sent.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect();
-    let is_meant = |family: &&FamilyView| {
-        let Some(rest) = family.name.strip_prefix(&*begin) else { return false };
-        let rest = rest.strip_suffix("_total").unwrap_or(rest);
-        rest.is_empty() || rest == "_ratio" || rest.strip_prefix('_').is_some_and(|unit| *unit == *family.unit)
-    };
-    families.iter().filter(is_meant).map(|family| family.name.to_string()).collect()
+    families.iter().filter(|family| has_stem(&begin, family)).map(|family| family.name.to_string()).collect()
+}
+
+/// Whether the family's name is `stem`, apart from the suffixes for its unit and type.
+fn has_stem(stem: &str, family: &FamilyView) -> bool {
+    let Some(rest) = family.name.strip_prefix(stem) else { return false };
+    let rest = rest.strip_suffix("_total").unwrap_or(rest);
+    rest.is_empty() || rest == "_ratio" || rest.strip_prefix('_').is_some_and(|unit| *unit == *family.unit)
 }
 
 impl SeriesSource for NamedSeries<'_> {

@@ -22,11 +22,6 @@ where
     type Rejection = PrometheusError;
 
     async fn from_request(request: Request, state: &S) -> Result<Params, PrometheusError> {
-        let invalid = |text: String| PrometheusError::new(ErrorClass::Invalid, text);
-        let check_count = |text: &[u8]| match text.split(|byte| *byte == b'&').nth(PARAMETERS_MAX) {
-            Some(_) => Err(invalid(format!("a request can have at most {PARAMETERS_MAX} parameters"))),
-            None => Ok(()),
-        };
         let (mut parts, body) = request.into_parts();
         let has_form = [Method::POST, Method::PUT].contains(&parts.method)
             && parts.headers.contains_key(axum::http::header::CONTENT_TYPE);
@@ -36,18 +31,31 @@ where
         } else {
             None
         };
-        check_count(parts.uri.query().unwrap_or_default().as_bytes())?;
+        check_parameter_count(parts.uri.query().unwrap_or_default().as_bytes())?;
         let Query(mut pairs): Query<Vec<(String, String)>> =
-            Query::try_from_uri(&parts.uri).map_err(|error| invalid(error.body_text()))?;
+            Query::try_from_uri(&parts.uri).map_err(|error| invalid_request(error.body_text()))?;
         if let Some(form) = form {
-            check_count(&form)?;
+            check_parameter_count(&form)?;
             let form =
                 Form::<Vec<(String, String)>>::from_request(Request::from_parts(parts, form.into()), state).await;
-            let Form(more) = form.map_err(|error| invalid(error.body_text()))?;
+            let Form(more) = form.map_err(|error| invalid_request(error.body_text()))?;
             pairs.extend(more);
         }
         Ok(Params(pairs))
     }
+}
+
+/// Refuses a query string or form with too many parameters, before it is parsed.
+fn check_parameter_count(text: &[u8]) -> Result<(), PrometheusError> {
+    match text.split(|byte| *byte == b'&').nth(PARAMETERS_MAX) {
+        Some(_) => Err(invalid_request(format!("a request can have at most {PARAMETERS_MAX} parameters"))),
+        None => Ok(()),
+    }
+}
+
+/// Reports parameters that cannot be read.
+fn invalid_request(text: String) -> PrometheusError {
+    PrometheusError::new(ErrorClass::Invalid, text)
 }
 
 impl Params {
@@ -112,11 +120,10 @@ impl Params {
     /// The maximum number of results; 0 means no limit.
     pub(crate) fn limit(&self) -> Result<usize, PrometheusError> {
         let Some(text) = self.text("limit") else { return Ok(usize::MAX) };
-        let error = |_| PrometheusError::parameter("limit", "expected a whole number, or 0 for no limit");
-        Ok(match text.parse().map_err(error)? {
-            0 => usize::MAX,
-            limit => limit,
-        })
+        let limit: usize = text
+            .parse()
+            .map_err(|_| PrometheusError::parameter("limit", "expected a whole number, or 0 for no limit"))?;
+        Ok(if limit == 0 { usize::MAX } else { limit })
     }
 
     /// The selectors of `match[]`, each with the requested time range. A listing extends to now: some clients send the
@@ -129,8 +136,10 @@ impl Params {
         let now_ms = now.as_millis();
         let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
         let last_ms = self.time("end", now)?.unwrap_or(i64::MAX / 2).max(now_ms);
-        let select = |matchers: Vec<LabelMatcher>| SeriesSelection { matchers, first_ms, last_ms };
-        Ok(promql::matchers(self.selectors(), watch)?.into_iter().map(select).collect())
+        Ok(promql::matchers(self.selectors(), watch)?
+            .into_iter()
+            .map(|matchers: Vec<LabelMatcher>| SeriesSelection { matchers, first_ms, last_ms })
+            .collect())
     }
 
     /// Like [`Params::selections`], but selects everything when there is no selector.

@@ -35,23 +35,25 @@ pub(crate) async fn range(
     access: Access,
     params: Params,
 ) -> Result<BufferedResponse, PrometheusError> {
-    let work = |ctx: &QueryContext<'_>, params: &Params| {
-        let now = ctx.state.clock.now();
-        let first_ms = params.needed_time("start", now)?;
-        let last_ms = params.needed_time("end", now)?;
-        if last_ms < first_ms {
-            return Err(PrometheusError::parameter("end", "end must not be before start"));
-        }
-        let step_ms = params.duration("step")?.unwrap_or_else(|| usual_step(last_ms.saturating_sub(first_ms)));
-        if last_ms.saturating_sub(first_ms) / step_ms > RANGE_STEPS_MAX {
-            let message = format!("a series can have at most {RANGE_STEPS_MAX} points; choose a longer step");
-            return Err(PrometheusError::parameter("step", message));
-        }
-        let steps = Steps { first_ms, last_ms, step_ms };
-        ctx.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
-        answered(ctx, params, Some(step_ms), |engine, query| engine.range(query, steps))
-    };
-    run_query(&state, &access, "range query", params, work).await
+    run_query(&state, &access, "range query", params, evaluate_range).await
+}
+
+/// Validates the range and step, and evaluates the query at each step.
+fn evaluate_range(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse, PrometheusError> {
+    let now = ctx.state.clock.now();
+    let first_ms = params.needed_time("start", now)?;
+    let last_ms = params.needed_time("end", now)?;
+    if last_ms < first_ms {
+        return Err(PrometheusError::parameter("end", "end must not be before start"));
+    }
+    let step_ms = params.duration("step")?.unwrap_or_else(|| usual_step(last_ms.saturating_sub(first_ms)));
+    if last_ms.saturating_sub(first_ms) / step_ms > RANGE_STEPS_MAX {
+        let message = format!("a series can have at most {RANGE_STEPS_MAX} points; choose a longer step");
+        return Err(PrometheusError::parameter("step", message));
+    }
+    let steps = Steps { first_ms, last_ms, step_ms };
+    ctx.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
+    answered(ctx, params, Some(step_ms), |engine, query| engine.range(query, steps))
 }
 
 /// A step that gives as many points as a chart has room for, in whole seconds.

@@ -189,18 +189,20 @@ pub(super) fn list_with_warning(
     let warnings: Vec<String> = warning.map(str::to_owned).into_iter().chain(ctx.lacks().text()).collect();
     let end = if warnings.is_empty() { "]}".to_owned() } else { format!("],\"warnings\":{}}}", value_text(&warnings)) };
     let mut text = ctx.text();
-    let mut write = |before: &str, item: &str| {
-        let written = text.piece(|text| {
-            text.write_all(before.as_bytes())?;
-            text.write_all(item.as_bytes())
-        });
-        written.map_err(ApiError::from)
-    };
-    write("{\"status\":\"success\",\"data\":[", "")?;
+    write_item(&mut text, "{\"status\":\"success\",\"data\":[", "")?;
     for (index, item) in items.enumerate() {
-        write(if index > 0 { "," } else { "" }, &value_text(&item))?;
+        write_item(&mut text, if index > 0 { "," } else { "" }, &value_text(&item))?;
     }
     Ok(text.finish(JSON, end))
+}
+
+/// Writes a list item and what precedes it as one piece of the response.
+fn write_item(text: &mut api_core::response::ResponseWriter<'_>, before: &str, item: &str) -> Result<(), ApiError> {
+    let written = text.piece(|text| {
+        text.write_all(before.as_bytes())?;
+        text.write_all(item.as_bytes())
+    });
+    written.map_err(ApiError::from)
 }
 
 fn begin_series(line: &mut String, index: usize, labels: &LabelSet) {

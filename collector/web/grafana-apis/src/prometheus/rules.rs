@@ -121,19 +121,12 @@ fn shown_rules(
         return Err(PrometheusError::parameter("type", "expected alert or record"));
     }
     let has_alerts = params.text("exclude_alerts") != Some("true");
-    let allows =
-        |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|candidate| candidate == value);
     let watch = ctx.guard.for_series();
     let selectors = promql::matchers(params.selectors(), &watch)?;
-    let is_meant = |RuleView { rule, .. }: &&RuleView| {
-        let other_kind = if matches!(rule.kind, RuleKind::Record(_)) { "alert" } else { "record" };
-        let label = |wanted: &str| rule.labels.iter().find(|(name, _)| name == wanted).map_or("", |(_, of)| of.text());
-        let fits = |selector: &Vec<LabelMatcher>| selector.iter().all(|matcher| matcher.matches(label(&matcher.name)));
-        let has_labels = selectors.is_empty() || selectors.iter().any(fits);
-        kind != Some(other_kind) && allows("rule_name[]", rule.name()) && has_labels
-    };
     let groups = book.groups(tenant);
-    let groups = groups.iter().filter(|group| allows("rule_group[]", &group.name) && allows("file[]", &group.file));
+    let groups = groups
+        .iter()
+        .filter(|group| allows(params, "rule_group[]", &group.name) && allows(params, "file[]", &group.file));
     let groups = groups.map(|group| RuleGroup {
         evaluation_time: group.took.as_secs_f64(),
         file: &group.file,
@@ -144,13 +137,30 @@ fn shown_rules(
         rules: group
             .rules
             .iter()
-            .filter(is_meant)
+            .filter(|view| is_selected(params, kind, &selectors, view))
             .map(|rule| shown(rule, group.evaluated_ms, if has_alerts { &rule.alerts } else { &[] }))
             .collect(),
     });
     let has_all_rules = kind.is_none() && selectors.is_empty() && params.all("rule_name[]").next().is_none();
     let groups = groups.filter(|group| has_all_rules || !group.rules.is_empty());
     response::data(ctx, RuleGroups { groups: groups.collect() })
+}
+
+/// Whether a rule passes the request's filters on type, name and labels.
+fn is_selected(params: &Params, kind: Option<&str>, selectors: &[Vec<LabelMatcher>], view: &RuleView) -> bool {
+    let rule = &view.rule;
+    let other_kind = if matches!(rule.kind, RuleKind::Record(_)) { "alert" } else { "record" };
+    let label = |wanted: &str| rule.labels.iter().find(|(name, _)| name == wanted).map_or("", |(_, of)| of.text());
+    let has_labels = selectors.is_empty()
+        || selectors
+            .iter()
+            .any(|selector: &Vec<LabelMatcher>| selector.iter().all(|matcher| matcher.matches(label(&matcher.name))));
+    kind != Some(other_kind) && allows(params, "rule_name[]", rule.name()) && has_labels
+}
+
+/// Whether a repeatable parameter is absent or lists the value.
+fn allows(params: &Params, name: &'static str, value: &str) -> bool {
+    params.all(name).next().is_none() || params.all(name).any(|candidate| candidate == value)
 }
 
 /// `GET /api/v1/alerts`

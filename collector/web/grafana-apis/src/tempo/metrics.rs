@@ -79,14 +79,9 @@ pub(super) fn declare(routes: &mut Routes) {
 
 impl MetricParams {
     fn range(&self, ctx: &QueryContext<'_>) -> Result<TimeRange, ApiError> {
-        let time = |name: &'static str, text: &Option<String>| {
-            let invalid =
-                || ApiError::parameter(name, format!("{name} must be seconds or nanoseconds since 1970, or RFC 3339"));
-            set(text.as_ref()).map(|text| parse_time(text).filter(|time| time.0 >= 0).ok_or_else(invalid)).transpose()
-        };
-        let end = time("end", &self.end)?.unwrap_or_else(|| ctx.state.clock.now());
+        let end = parse_bound("end", &self.end)?.unwrap_or_else(|| ctx.state.clock.now());
         let since = duration("since", self.since.as_ref())?.unwrap_or(SINCE_DEFAULT);
-        let range = TimeRange { start: time("start", &self.start)?.unwrap_or(end.saturating_sub(since)), end };
+        let range = TimeRange { start: parse_bound("start", &self.start)?.unwrap_or(end.saturating_sub(since)), end };
         ctx.is_about(range);
         if range.is_empty() { Err(ApiError::parameter("end", "end must be after start")) } else { Ok(range) }
     }
@@ -98,18 +93,26 @@ impl MetricParams {
         let first = range.start.0.div_euclid(nanos) + 1;
         let last = (range.end.0 - 1).div_euclid(nanos) + 1;
         let count = u32::try_from((last - first).max(0) + 1).ok().filter(|count| *count <= TEMPO_STEPS_MAX);
-        let too_many = || {
-            ApiError::parameter(
-                "step",
-                format!("a series can have at most {TEMPO_STEPS_MAX} points; use a longer step"),
-            )
-        };
         Ok(Windows {
             first_end: Timestamp(first.saturating_mul(nanos)),
             step,
-            count: count.ok_or_else(too_many)?,
+            count: count.ok_or_else(too_many_steps)?,
             length: step,
         })
+    }
+}
+
+/// Returns the error for a step that is too short for the range.
+fn too_many_steps() -> ApiError {
+    ApiError::parameter("step", format!("a series can have at most {TEMPO_STEPS_MAX} points; use a longer step"))
+}
+
+/// Parses an optional start or end, which must not be before 1970.
+fn parse_bound(name: &'static str, text: &Option<String>) -> Result<Option<Timestamp>, ApiError> {
+    let Some(text) = set(text.as_ref()) else { return Ok(None) };
+    match parse_time(text) {
+        Some(bound) if bound.0 >= 0 => Ok(Some(bound)),
+        _ => Err(ApiError::parameter(name, format!("{name} must be seconds or nanoseconds since 1970, or RFC 3339"))),
     }
 }
 
@@ -132,10 +135,9 @@ fn respond(
     windows: Windows,
     is_range: bool,
 ) -> Result<BufferedResponse, ApiError> {
-    let no_metric =
-        || ApiError::parameter("q", "q must end with a metrics function, as in { status = error } | rate()");
-    let query = compile(ctx, set(params.q.as_ref().or(params.query.as_ref())).ok_or_else(no_metric)?, FILTER_COPIES)?;
-    let metric = query.metric.as_ref().ok_or_else(no_metric)?;
+    let query =
+        compile(ctx, set(params.q.as_ref().or(params.query.as_ref())).ok_or_else(missing_metric)?, FILTER_COPIES)?;
+    let metric = query.metric.as_ref().ok_or_else(missing_metric)?;
     let request = TraceMetricRequest { query: &query.spanset, metric, windows };
     let result = executor::trace_metric(&ctx.snapshot(), request, ctx.guard)?;
     if result.has_too_many {
@@ -145,20 +147,25 @@ fn respond(
     }
     let metrics = progress(ctx, 0, result.cut_short)?;
     let time_ms = |step: u32| windows.first_end.saturating_add(windows.step.saturating_mul(step)).0 / 1_000_000;
-    let shown = |TraceSeries { labels, values }: &TraceSeries| {
+    let series = result.series.iter().map(|TraceSeries { labels, values }| {
         let mut labels: Vec<_> = labels.iter().map(|(name, value)| label(name, value)).collect();
-        labels.extend(
-            labels.is_empty().then(|| label(model::NAME_LABEL, &Value::Str(function_name(&metric.function).into()))),
-        );
+        if labels.is_empty() {
+            labels.push(label(model::NAME_LABEL, &Value::Str(function_name(&metric.function).into())));
+        }
         let sample = |(step, value): (u32, &Option<f64>)| {
             Some(TempoSample { timestamp_ms: Text(time_ms(step)), value: (*value)? })
         };
         let samples = is_range.then(|| (0..).zip(values).filter_map(sample).collect());
         TempoSeries { labels, samples, value: if !is_range { values[0] } else { None } }
-    };
+    });
     let mut text = ctx.text();
-    put_list(&mut text, r#"{"series":["#, result.series.iter().map(shown))?;
+    put_list(&mut text, r#"{"series":["#, series)?;
     Ok(text.finish(JSON, format!(r#"],"metrics":{}}}"#, api_core::json::value_text(&metrics))))
+}
+
+/// Returns the error for a query without a metrics function.
+fn missing_metric() -> ApiError {
+    ApiError::parameter("q", "q must end with a metrics function, as in { status = error } | rate()")
 }
 
 /// The name of a series without labels.

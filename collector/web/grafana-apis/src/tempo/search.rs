@@ -168,27 +168,31 @@ fn tags(text: &str) -> Result<Vec<SpanExpr>, ApiError> {
 }
 
 fn tag(key: &str, value: &str) -> SpanExpr {
-    let contains = |field: Field| {
-        let term = Term { text: value.into(), is_open_start: true, is_open_end: true };
-        // Only a whole value finds a service by its name with its namespace.
-        let equals = Filter::Equals { field: field.clone(), value: value.into() };
-        match value.trim() {
-            "" => Filter::Exists(field),
-            _ => Filter::Or(vec![equals, Filter::Text { target: TextTarget::Field(field), term }]),
-        }
-    };
     let status = Field::Record(RecordField::Status);
     match (super::tags::named_in_v1(key).subject, (key, value)) {
         (_, ("error", "true")) => {
             SpanExpr::Matches(with_sent_status(Filter::Equals { field: status, value: "error".into() }))
         }
         (Subject::Span(field), (_, "unset")) if field == status => SpanExpr::Matches(without_sent_status()),
-        (Subject::Span(field), _) if field == status => SpanExpr::Matches(with_sent_status(contains(field))),
-        (Subject::Span(field), _) => SpanExpr::Matches(contains(field)),
-        (Subject::Root(field), _) => SpanExpr::RootMatches(contains(field)),
+        (Subject::Span(field), _) if field == status => {
+            SpanExpr::Matches(with_sent_status(substring_filter(value, field)))
+        }
+        (Subject::Span(field), _) => SpanExpr::Matches(substring_filter(value, field)),
+        (Subject::Root(field), _) => SpanExpr::RootMatches(substring_filter(value, field)),
         (Subject::TraceDuration | Subject::ChildCount | Subject::NestedSetParent, _) => {
             SpanExpr::Matches(Filter::Or(Vec::new()))
         }
+    }
+}
+
+/// Builds a filter for fields that contain `value`. A blank value only requires the field to exist.
+fn substring_filter(value: &str, field: Field) -> Filter {
+    let term = Term { text: value.into(), is_open_start: true, is_open_end: true };
+    // Only a whole value finds a service by its name with its namespace.
+    let equals = Filter::Equals { field: field.clone(), value: value.into() };
+    match value.trim() {
+        "" => Filter::Exists(field),
+        _ => Filter::Or(vec![equals, Filter::Text { target: TextTarget::Field(field), term }]),
     }
 }
 
@@ -198,21 +202,6 @@ fn shown<'a>(
     attributes: &[Attribute],
     labels: &ServiceLabels,
 ) -> TempoTrace<'a> {
-    let span = |record: &Record| TempoSpan {
-        span_id: record.span_id.as_ref().map_or_else(String::new, SpanId::to_string),
-        name: record.message().into_owned(),
-        start_time_unix_nano: record.position.time.0.to_string(),
-        duration_nanos: record.span.map_or(0, |span| span.duration_nanos.max(0)).to_string(),
-        attributes: attributes
-            .iter()
-            .filter_map(|of| Some(attribute(&of.key, &record_value(record, &of.subject, labels)?)))
-            .collect(),
-    };
-    let span_set = |set: &MatchedSet| TempoSpanSet {
-        spans: set.spans.iter().map(span).collect(),
-        matched: set.matched,
-        attributes: set.attributes.iter().map(|(name, value)| label(name, value)).collect(),
-    };
     let root = trace.root.as_ref().or(trace.first.as_ref());
     let stats = trace
         .services
@@ -224,9 +213,32 @@ fn shown<'a>(
         root_trace_name: root.map_or("", |root| &root.name),
         start_time_unix_nano: Text(trace.start.0),
         duration_ms: u32::try_from(trace.end.since(trace.start).as_millis()).unwrap_or(u32::MAX),
-        span_set: sets.first().map(span_set),
-        span_sets: sets.iter().map(span_set).collect(),
+        span_set: sets.first().map(|set| render_span_set(attributes, labels, set)),
+        span_sets: sets.iter().map(|set| render_span_set(attributes, labels, set)).collect(),
         service_stats: stats.collect(),
+    }
+}
+
+/// Converts a set of matching spans to Tempo's format.
+fn render_span_set(attributes: &[Attribute], labels: &ServiceLabels, set: &MatchedSet) -> TempoSpanSet {
+    TempoSpanSet {
+        spans: set.spans.iter().map(|record| render_span(attributes, labels, record)).collect(),
+        matched: set.matched,
+        attributes: set.attributes.iter().map(|(name, value)| label(name, value)).collect(),
+    }
+}
+
+/// Converts a span to Tempo's format, with the requested attributes.
+fn render_span(attributes: &[Attribute], labels: &ServiceLabels, record: &Record) -> TempoSpan {
+    TempoSpan {
+        span_id: record.span_id.as_ref().map_or_else(String::new, SpanId::to_string),
+        name: record.message().into_owned(),
+        start_time_unix_nano: record.position.time.0.to_string(),
+        duration_nanos: record.span.map_or(0, |span| span.duration_nanos.max(0)).to_string(),
+        attributes: attributes
+            .iter()
+            .filter_map(|of| Some(attribute(&of.key, &record_value(record, &of.subject, labels)?)))
+            .collect(),
     }
 }
 
@@ -242,8 +254,10 @@ fn record_value(record: &Record, subject: &Subject, labels: &ServiceLabels) -> O
     let span = record.span?;
     let text = match field {
         Field::Attribute(key) => {
-            let in_lists = || model::path::in_entries(&record.attributes, key).first().copied();
-            return record.attribute(key).or_else(in_lists).cloned();
+            return record
+                .attribute(key)
+                .or_else(|| model::path::in_entries(&record.attributes, key).first().copied())
+                .cloned();
         }
         Field::Scoped(scope, key) => return scope.values(record, key).first().copied().cloned(),
         Field::Service => labels.get(stream).or(stream.service())?.to_owned(),

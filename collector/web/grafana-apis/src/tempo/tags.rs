@@ -155,12 +155,6 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
         .filter_map(|facts| if let Field::Attribute(key) = &facts.field { Some(&**key) } else { None });
     let sampled: BTreeSet<&str> = keys.chain((sample.records > 0).then_some("service.name")).collect();
     let mut scopes: BTreeMap<&str, BTreeSet<Box<str>>> = BTreeMap::new();
-    let mut add = |scope, key: &str| {
-        let keys = scopes.entry(scope).or_default();
-        if keys.len() < FIELDS_MAX && key.len() <= KEY_BYTES_MAX && !keys.contains(key) {
-            keys.insert(key.into());
-        }
-    };
     let mut of_senders = BTreeSet::new();
     insights::for_each_stream(&snapshot, range, ctx.guard, &mut |stream| {
         let resource =
@@ -168,15 +162,15 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
         for (scope, key) in resource.chain(stream.scope.iter().map(|(key, _)| ("instrumentation", &**key))) {
             of_senders.extend(sampled.get(key).copied());
             if !is_filtered || sampled.contains(key) {
-                add(scope, key);
+                add_key(&mut scopes, scope, key);
             }
         }
     });
     for (scope, key) in sampled.difference(&of_senders).filter_map(|key| scoped(key)) {
-        add(scope, key);
+        add_key(&mut scopes, scope, key);
     }
     for name in INTRINSICS.into_iter().chain(["traceDuration"]) {
-        add("intrinsic", name);
+        add_key(&mut scopes, "intrinsic", name);
     }
     let shown = SCOPES.into_iter().filter(|name| wanted.is_none_or(|wanted| wanted == *name));
     let is_cut = shown.clone().filter_map(|name| scopes.get(name)).any(|tags| tags.len() > limit.min(FIELDS_MAX - 1));
@@ -186,31 +180,40 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
     Ok(Scopes { metrics: progress(ctx, scopes.len(), sample.cut_short)?.cut_if(is_cut), scopes })
 }
 
+/// Adds a key to a scope, unless the key is too long or the scope is full.
+fn add_key<'s>(scopes: &mut BTreeMap<&'s str, BTreeSet<Box<str>>>, scope: &'s str, key: &str) {
+    let keys = scopes.entry(scope).or_default();
+    if keys.len() < FIELDS_MAX && key.len() <= KEY_BYTES_MAX && !keys.contains(key) {
+        keys.insert(key.into());
+    }
+}
+
 /// The scope of one of our fields, and its key there; `None` for what is no attribute in TraceQL.
 fn scoped(field: &str) -> Option<(&'static str, &str)> {
-    let within = |scope, path| Some((scope, field.strip_prefix(path)?));
+    if let Some(key) = field.strip_prefix("events.attributes.") {
+        return Some(("event", key));
+    }
+    if let Some(key) = field.strip_prefix("links.attributes.") {
+        return Some(("link", key));
+    }
     let is_added = AddedAttribute::ALL.iter().any(|added| field.split('.').next() == Some(added.key()));
-    within("event", "events.attributes.")
-        .or(within("link", "links.attributes."))
-        .or((!is_added).then_some(("span", field)))
+    (!is_added).then_some(("span", field))
 }
 
 fn values(ctx: &QueryContext<'_>, attribute: &Attribute, params: &TagParams) -> Result<Values<TempoValue>, ApiError> {
     let limit = parse_count("limit", params.limit.as_ref(), VALUES_DEFAULT, ROWS_MAX)?;
     let (filter, range) = selection(ctx, params)?;
-    let keywords =
-        |names: &[&str]| names.iter().map(|name| TempoValue { kind: "keyword", value: (*name).into() }).collect();
     let (mut found, cut_short) = match &attribute.subject {
-        Subject::Span(Field::Record(RecordField::Status)) => (keywords(&SpanStatus::ALL.map(status_name)), None),
-        Subject::Span(Field::Record(RecordField::Kind)) => (keywords(&SpanKind::ALL.map(kind_name)), None),
+        Subject::Span(Field::Record(RecordField::Status)) => (keyword_values(&SpanStatus::ALL.map(status_name)), None),
+        Subject::Span(Field::Record(RecordField::Kind)) => (keyword_values(&SpanKind::ALL.map(kind_name)), None),
         Subject::Span(Field::Record(RecordField::Duration))
         | Subject::TraceDuration
         | Subject::ChildCount
         | Subject::NestedSetParent => (Vec::new(), None),
-        Subject::Span(field) => stored_values(ctx, field, (filter, range), limit + 1)?,
+        Subject::Span(field) => stored_values(ctx, field, filter, range, limit + 1)?,
         Subject::Root(field) => {
             let is_root = Filter::Not(Box::new(Filter::Exists(Field::Record(RecordField::ParentSpanId))));
-            stored_values(ctx, field, (is_root, range), limit + 1)?
+            stored_values(ctx, field, is_root, range, limit + 1)?
         }
     };
     let is_cut = found.len() > limit;
@@ -221,10 +224,16 @@ fn values(ctx: &QueryContext<'_>, attribute: &Attribute, params: &TagParams) -> 
     })
 }
 
+/// Lists the values of an enumeration, which TraceQL writes without quotes.
+fn keyword_values(names: &[&str]) -> Vec<TempoValue> {
+    names.iter().map(|name| TempoValue { kind: "keyword", value: (*name).into() }).collect()
+}
+
 fn stored_values(
     ctx: &QueryContext<'_>,
     field: &Field,
-    (filter, range): (Filter, TimeRange),
+    filter: Filter,
+    range: TimeRange,
     limit: usize,
 ) -> Result<(Vec<TempoValue>, Option<CutShort>), ApiError> {
     let snapshot = ctx.snapshot();

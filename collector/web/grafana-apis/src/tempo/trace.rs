@@ -104,9 +104,9 @@ fn write(
             Version::V1 => (r#"{"batches":["#, "}".to_owned()),
             Version::V2 => (r#"{"trace":{"resourceSpans":["#, format!("}}{status}}}")),
         };
-        return Ok(json(ctx, id, &trace, (begin, "]"), Dialect { adjust: as_tempo, ..OTLP })?.finish(JSON, end));
+        return Ok(json(ctx, id, &trace, begin, "]", Dialect { adjust: as_tempo, ..OTLP })?.finish(JSON, end));
     }
-    let otlp = json(ctx, id, &trace, (r#"{"resourceSpans":["#, "]}"), OTLP)?;
+    let otlp = json(ctx, id, &trace, r#"{"resourceSpans":["#, "]}", OTLP)?;
     drop(trace);
     // The text in one piece, and its protobuf, which is shorter but grows by doubling.
     let _memory = ctx.guard.reserve(3 * otlp.len() as u64).map_err(|_| StopReason::Memory)?;
@@ -120,7 +120,8 @@ fn json<'g>(
     ctx: &QueryContext<'g>,
     id: TraceId,
     trace: &TraceResult,
-    (begin, end): (&str, &str),
+    begin: &str,
+    end: &str,
     dialect: Dialect,
 ) -> Result<ResponseWriter<'g>, StopReason> {
     let mut text = ctx.text();
@@ -165,12 +166,20 @@ fn protobuf(json: &[u8], version: Version, missing: Option<&str>) -> Result<Vec<
 
 fn as_tempo(span: &mut Json) {
     ids_in_base64(span);
-    span.get_mut("links").and_then(Json::as_array_mut).into_iter().flatten().for_each(ids_in_base64);
-    let number = |value: &Json| value.as_u64().and_then(|number| u32::try_from(number).ok()).unwrap_or(0);
-    let kind = super::search::kind_name(SpanKind::from_number(number(&span["kind"])));
+    if let Some(links) = span.get_mut("links").and_then(Json::as_array_mut) {
+        for link in links {
+            ids_in_base64(link);
+        }
+    }
+    let kind = super::search::kind_name(SpanKind::from_number(enum_number(&span["kind"])));
     span["kind"] = format!("SPAN_KIND_{}", kind.to_ascii_uppercase()).into();
-    let status = super::search::status_name(SpanStatus::from_number(number(&span["status"]["code"])));
+    let status = super::search::status_name(SpanStatus::from_number(enum_number(&span["status"]["code"])));
     span["status"]["code"] = format!("STATUS_CODE_{}", status.to_ascii_uppercase()).into();
+}
+
+/// Reads the number of a protobuf enum, which is zero by default.
+fn enum_number(value: &Json) -> u32 {
+    value.as_u64().and_then(|number| u32::try_from(number).ok()).unwrap_or(0)
 }
 
 fn ids_in_base64(holder: &mut Json) {

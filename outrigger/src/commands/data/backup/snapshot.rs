@@ -110,7 +110,7 @@ impl Snapshot {
     /// Its folders and files, named as in a data directory.
     pub(super) fn entries(&self) -> io::Result<Vec<Entry>> {
         let mut entries = files::list(&self.dir, Path::new(self.folder), &files::BRIDGE_FOLDERS)?;
-        for entry in entries.iter_mut() {
+        for entry in &mut entries {
             entry.may_link |= self.is_temporary;
         }
         Ok(entries)
@@ -130,7 +130,7 @@ fn cannot_back_up(dir: &Path, error: &io::Error) -> Failure {
 }
 
 fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
-    for name in files::names(from)?.iter() {
+    for name in &files::names(from)? {
         fs::rename(from.join(name), to.join(name))?;
     }
     fs::remove_dir(from)
@@ -146,9 +146,13 @@ fn copy_running(live: &Path, folder: &str, to: &Path) -> io::Result<()> {
         let copy_wal = if folder == "queue" { queue_bridge::copy_wal } else { cache_proxy::copy_wal };
         copy_wal(&disk, &live.join(WAL), &to.join(WAL)).map_err(|error| io::Error::other(error_chain(&error)))?;
     }
-    let inode = |metadata: io::Result<fs::Metadata>| metadata.ok().map(|metadata| metadata.ino());
     if state.and_then(|state| inode(state.metadata())) != inode(fs::metadata(live.join(STATE))) {
         return Err(io::Error::other("a checkpoint ran during the backup; try again"));
     }
     Ok(())
+}
+
+/// Returns the inode number, if the metadata could be read.
+fn inode(metadata: io::Result<fs::Metadata>) -> Option<u64> {
+    metadata.ok().map(|metadata| metadata.ino())
 }

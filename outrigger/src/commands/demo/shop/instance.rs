@@ -50,15 +50,22 @@ impl Instance {
 
     /// A name like those that a Deployment gives: each release has new pods.
     pub(in super::super) fn pod(&self) -> String {
-        const LETTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
-        let word = |seed: u64, length: usize| {
-            let mut rng = Rng::with_seed(seed);
-            (0..length).map(|_| char::from(LETTERS[rng.usize(..LETTERS.len())])).collect::<String>()
-        };
         let release =
             self.version.bytes().fold(self.service as u64, |seed, byte| seed.wrapping_mul(131) ^ u64::from(byte));
-        format!("{}-{}-{}", self.service.name(), word(release, 9), word(!release ^ u64::from(self.host), 5))
+        format!(
+            "{}-{}-{}",
+            self.service.name(),
+            random_suffix(release, 9),
+            random_suffix(!release ^ u64::from(self.host), 5)
+        )
     }
+}
+
+/// Generates a part of a pod's name. The same seed gives the same text.
+fn random_suffix(seed: u64, length: usize) -> String {
+    const LETTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
+    let mut rng = Rng::with_seed(seed);
+    (0..length).map(|_| char::from(LETTERS[rng.usize(..LETTERS.len())])).collect::<String>()
 }
 
 impl Reading {

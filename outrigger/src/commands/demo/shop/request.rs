@@ -245,13 +245,12 @@ impl<'s> Request<'s> {
         let price = format!("{},{:03} KRW", self.rng.u32(9..240), self.rng.u32(1..10) * 100);
         self.serve("POST /checkout", "/checkout", "POST /checkout", at, |request, root, at| {
             request.call(root, &CHECKOUT, at, |request, span, at| {
-                let about = || vec![("order.id", json!(order))];
                 request.log(
                     span,
                     at,
                     Severity::Info,
                     format!("order {order} opened with {items} items, {price}"),
-                    about(),
+                    order_attributes(order),
                 );
                 let read =
                     request.call(span, &GET_CART, at + LATENCY, |request, span, at| request.read_cart(span, at, cart));
@@ -271,12 +270,18 @@ impl<'s> Request<'s> {
                     ended.failed = ended.failed.map(|(status, _)| (502, format!("{name} answered {status}")));
                 }
                 if let Some((_, why)) = &ended.failed {
-                    request.log(span, ended.at, Severity::Error, format!("order {order} not placed: {why}"), about());
+                    request.log(
+                        span,
+                        ended.at,
+                        Severity::Error,
+                        format!("order {order} not placed: {why}"),
+                        order_attributes(order),
+                    );
                     return ended;
                 }
                 let written = request.call_peer(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
                 let published = request.publish(span, written + LATENCY, order);
-                request.log(span, published, Severity::Info, format!("order {order} placed"), about());
+                request.log(span, published, Severity::Info, format!("order {order} placed"), order_attributes(order));
                 WorkOutcome::well(published + LATENCY)
             })
         });
@@ -343,7 +348,7 @@ impl<'s> Request<'s> {
     fn record_call(&mut self, parent: SpanIndex, peer: &Peer, at: i64, end: i64, error: Option<String>) -> SpanIndex {
         let service = self.emitted.spans[parent].service;
         let span = self.open(service, SpanKind::Client, peer.name, Some(parent), at);
-        for (key, value) in peer.attributes.iter() {
+        for (key, value) in peer.attributes {
             self.set(span, key, *value);
         }
         self.close(span, end, error);
@@ -372,13 +377,14 @@ impl<'s> Request<'s> {
         let is_slow = database == 1 && self.incidents.is_on(Incident::SlowDatabase, at);
         let took = if is_slow { self.rng.i64(900..1_400) * MILLISECOND } else { self.about(usual) };
         let call = self.record_call(span, peer, at, at + took, None);
-        let server = || vec![("server.address", json!(STOCK_DATABASES[database]))];
+        let server = vec![("server.address", json!(STOCK_DATABASES[database]))];
         self.set(call, "server.address", STOCK_DATABASES[database]);
-        let (severity, text) = match is_slow {
-            true => (Severity::Warn, format!("{} took {} ms, more than 500", peer.name, milliseconds(took))),
-            false => (Severity::Debug, format!("{} took {} ms", peer.name, milliseconds(took))),
+        let (severity, text) = if is_slow {
+            (Severity::Warn, format!("{} took {} ms, more than 500", peer.name, milliseconds(took)))
+        } else {
+            (Severity::Debug, format!("{} took {} ms", peer.name, milliseconds(took)))
         };
-        self.log(span, at + took, severity, text, server());
+        self.log(span, at + took, severity, text, server);
         at + took
     }
 
@@ -399,11 +405,10 @@ impl<'s> Request<'s> {
     }
 
     fn charge(&mut self, span: SpanIndex, at: i64, order: u64, price: &str) -> WorkOutcome {
-        let about = || vec![("order.id", json!(order))];
         if self.incidents.is_on(Incident::FailingRelease, at) && self.happens(900) {
             let end = at + self.about(3 * MILLISECOND);
             let why = "no rounding rule for KRW";
-            let mut attributes = about();
+            let mut attributes = order_attributes(order);
             attributes.push(("exception.type", json!("UnknownCurrency")));
             attributes.push(("exception.stacktrace", json!(STACK)));
             let text = format!("charge of {price} for order {order} failed: {why}");
@@ -415,7 +420,7 @@ impl<'s> Request<'s> {
             let end = at + 400 * MILLISECOND;
             self.record_call(span, &CARDS, at, end, Some("no answer in 400 ms".to_owned()));
             let text = format!("cards.example gave no answer for order {order} in 400 ms, asked again");
-            self.log(span, end, Severity::Warn, text, about());
+            self.log(span, end, Severity::Warn, text, order_attributes(order));
             at = end + LATENCY;
         }
         let end = self.call_peer(span, &CARDS, at, 48 * MILLISECOND);
@@ -425,10 +430,10 @@ impl<'s> Request<'s> {
                 end,
                 Severity::Warn,
                 format!("first card of order {order} declined, second one taken"),
-                about(),
+                order_attributes(order),
             );
         }
-        self.log(span, end, Severity::Info, format!("charged {price} for order {order}"), about());
+        self.log(span, end, Severity::Info, format!("charged {price} for order {order}"), order_attributes(order));
         WorkOutcome::well(end + LATENCY)
     }
 
@@ -498,7 +503,7 @@ impl<'s> Request<'s> {
         let parent = parent.map(|parent| self.emitted.spans[parent].id);
         let Instance { version, host, .. } = Instance::at(at, service, self.host(service), self.incidents);
         // A service names the tenant where it takes a request or a message.
-        let tenant = self.tenant.filter(|_| matches!(kind, SpanKind::Server | SpanKind::Consumer));
+        let tenant = if matches!(kind, SpanKind::Server | SpanKind::Consumer) { self.tenant } else { None };
         self.emitted.spans.push(Span {
             service,
             host,
@@ -559,6 +564,11 @@ impl<'s> Request<'s> {
         let slower = if self.happens(40) { 5 } else { 2 };
         usual * self.rng.i64(70..130) * slower / 200
     }
+}
+
+/// Returns the attributes of a record about an order.
+fn order_attributes(order: u64) -> Vec<(&'static str, Value)> {
+    vec![("order.id", json!(order))]
 }
 
 const STACK: &str = "UnknownCurrency: no rounding rule for KRW\n  at Money.round (payment/money.ts:41)\n  at \

@@ -116,7 +116,7 @@ fn calls_fail_while_an_instance_that_ran_out_of_memory_restarts() {
         .iter()
         .filter(|reading| (reading.instance.service, reading.instance.host) == (Service::Thumbs, 0))
         .collect();
-    let kills = readings.windows(2).filter_map(|pair| pair[0].process.filter(|_| pair[1].process.is_none()));
+    let kills = readings.windows(2).filter(|pair| pair[1].process.is_none()).filter_map(|pair| pair[0].process);
     let fullness: Vec<i64> = kills.map(|process| process.memory_bytes * 100 / MEMORY_LIMIT_BYTES).collect();
     assert!(fullness.len() == 4 && fullness.iter().all(|share| (95..=100).contains(share)), "{fullness:?}");
     assert_eq!(readings.last().unwrap().restarts, 4);

@@ -76,7 +76,7 @@ fn a_message_fits_its_chat_and_counts_what_it_leaves_out() {
     for (name, link_bytes) in FORMATS.into_iter().flat_map(|name| [(name, 10), (name, 20_000)]) {
         let (format, body) = ready(name);
         let mut alerts: Vec<Alert> = (0..300).map(|number| alert(&format!("{number}{}", "<한&".repeat(900)))).collect();
-        for alert in alerts.iter_mut() {
+        for alert in &mut alerts {
             alert.link = Some(format!("/ui/{}", "x".repeat(link_bytes)));
         }
         let body = body.render(&alerts, URL).unwrap();

@@ -58,17 +58,21 @@ impl<'a> Column<'a> {
 }
 
 fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
-    let inherited = |rows: &[usize]| stream_column(batch, rows, |stream| stream_attribute(stream, key));
     match batch.key_location(key) {
         Some(KeyLocation::Column(number)) => typed(batch.typed_column(number), rows),
-        Some(KeyLocation::Streams) => inherited(rows),
+        Some(KeyLocation::Streams) => inherited_attribute(batch, key, rows),
         Some(KeyLocation::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
             .or(rows, |rows| {
                 let rest = batch.rest();
                 Column::plain(rows.iter().map(|row| rest_attribute(&rest, key, *row)))
             })
-            .or(rows, inherited),
+            .or(rows, |rows| inherited_attribute(batch, key, rows)),
     }
+}
+
+/// Reads an attribute from the stream of each row.
+fn inherited_attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
+    stream_column(batch, rows, |stream| stream_attribute(stream, key))
 }
 
 fn rest_attribute<'a>(rest: &RestColumn<'a>, key: &str, row: usize) -> Option<CellRef<'a>> {
@@ -110,13 +114,16 @@ pub(in crate::pipeline) fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]
             let text = |row| (code(row) < values.len()).then(|| CellRef::Str(values.value(code(row))));
             (Column::coded(rows, |row| code(row) as u64, text), numbers.nulls())
         }
-        AttributeColumn::Bool(flags) => {
-            let flag = |row| flags.value(row);
-            (Column::coded(rows, |row| flag(row).into(), |row| Some(CellRef::Bool(flag(row)))), flags.nulls())
-        }
+        AttributeColumn::Bool(flags) => (
+            Column::coded(rows, |row| flags.value(row).into(), |row| Some(CellRef::Bool(flags.value(row)))),
+            flags.nulls(),
+        ),
         AttributeColumn::Int(ints) => {
-            let int = |row: usize| ints.values()[row];
-            (Column::coded(rows, |row| int(row).cast_unsigned(), |row| Some(CellRef::Int(int(row)))), ints.nulls())
+            let values = ints.values();
+            (
+                Column::coded(rows, |row| values[row].cast_unsigned(), |row| Some(CellRef::Int(values[row]))),
+                ints.nulls(),
+            )
         }
         AttributeColumn::Double(doubles) => (numbers(doubles.values(), rows, CellRef::Double), doubles.nulls()),
     };
@@ -133,12 +140,12 @@ pub(in crate::pipeline) fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]
 fn bodies<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
     let bodies = columns.bodies(covering_range(rows));
     let kinds = columns.body_kinds();
-    let is_text = |row: usize| kinds.is_none_or(|kinds| kinds[row] == ValueKind::Str as u8);
     let mut column = Column { values: Vec::new(), indexes: Vec::with_capacity(rows.len()) };
     let mut last = None;
     // Parts keep similar bodies together, so the names of spans come in runs.
     for row in rows {
-        let text = is_text(*row).then(|| bodies.texts.value(row - bodies.first));
+        let is_text = kinds.is_none_or(|kinds| kinds[*row] == ValueKind::Str as u8);
+        let text = is_text.then(|| bodies.texts.value(row - bodies.first));
         if last.replace(text) != Some(text) {
             column.values.push(text.map(CellRef::Str));
         }

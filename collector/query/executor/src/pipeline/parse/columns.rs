@@ -26,15 +26,10 @@ impl Parse {
         wanted: &'a [Field],
         guard: &QueryGuard,
     ) -> Result<Option<ParsedFields<'a>>, Stop> {
-        let has_no_maps =
-            || columns.body_kinds().is_none_or(|kinds| rows.iter().all(|row| kinds[*row] != ValueKind::Map as u8));
-        // The deepest objects of a line are not shredded.
-        let is_too_deep =
-            |field: &Field| matches!(field, Field::Attribute(name) if name.matches('.').count() >= BODY_PATH_NAMES_MAX);
         match (&self.how, columns.batch().shredded()) {
             (How::Regex(regex, named), _) => self.by_regex(regex, named, columns, rows, guard).map(Some),
             (How::Json | How::Logfmt, Some(lines))
-                if self.from == Field::Body && has_no_maps() && !wanted.iter().any(is_too_deep) =>
+                if self.from == Field::Body && has_no_maps(columns, rows) && !wanted.iter().any(is_too_deep) =>
             {
                 self.by_skeleton(lines, rows, wanted, guard).map(Some)
             }
@@ -106,7 +101,7 @@ impl Parse {
             let first = *first_rows[*index].get_or_insert(row);
             match texts.values[*index] {
                 _ if first < row => {
-                    for (_, column) in made.iter_mut() {
+                    for (_, column) in &mut made {
                         column.indexes[row] = column.indexes[first];
                     }
                 }
@@ -122,7 +117,7 @@ impl Parse {
                 }
                 // Its text would have to be built.
                 _ => {
-                    for (_, column) in made.iter_mut() {
+                    for (_, column) in &mut made {
                         column.set(row, None);
                     }
                 }
@@ -139,15 +134,11 @@ impl Parse {
         rows: &[usize],
         guard: &QueryGuard,
     ) -> Result<Vec<usize>, Stop> {
-        let compile = || {
-            let target = TextTarget::Field(Field::Body);
-            let filter = Filter::Regex { target, regex: regex.plain().as_str().into() };
-            CompiledFilter::for_worker(&filter, &self.verdicts).ok().map(Box::new)
-        };
         // A filter reads other bodies than strings in its own way.
         let is_indexed =
             self.from == Field::Body && columns.batch().group().is_some_and(|group| !group.has_other_messages());
-        let Some(Some(filter)) = is_indexed.then(|| self.prefilter.get_or_init(compile)) else {
+        let Some(Some(filter)) = is_indexed.then(|| self.prefilter.get_or_init(|| self.compile_prefilter(regex)))
+        else {
             return Ok((0..rows.len()).collect());
         };
         let span = covering_range(rows);
@@ -159,4 +150,23 @@ impl Parse {
         let matches = filter.matches(Slice::new(columns, span.clone()), wanted, guard)?;
         Ok(matches.rows_backwards().filter_map(index_of).collect())
     }
+
+    /// Compiles a filter for the bodies that match the regular expression.
+    fn compile_prefilter(&self, regex: &InterruptibleRegex) -> Option<Box<CompiledFilter>> {
+        let target = TextTarget::Field(Field::Body);
+        let filter = Filter::Regex { target, regex: regex.plain().as_str().into() };
+        CompiledFilter::for_worker(&filter, &self.verdicts).ok().map(Box::new)
+    }
+}
+
+/// Whether an attribute's name has more parts than a body path may have.
+///
+/// The deepest objects of a line are not shredded.
+fn is_too_deep(field: &Field) -> bool {
+    matches!(field, Field::Attribute(name) if name.matches('.').count() >= BODY_PATH_NAMES_MAX)
+}
+
+/// Whether none of the rows has a map as its body.
+fn has_no_maps(columns: RecordColumns<'_>, rows: &[usize]) -> bool {
+    columns.body_kinds().is_none_or(|kinds| rows.iter().all(|row| kinds[*row] != ValueKind::Map as u8))
 }

@@ -87,7 +87,8 @@ impl Aggregate {
     pub(super) fn absorb(
         &mut self,
         group: usize,
-        (other, from): (&Aggregate, usize),
+        other: &Aggregate,
+        from: usize,
         held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match (self, other) {

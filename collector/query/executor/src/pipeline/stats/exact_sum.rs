@@ -108,7 +108,7 @@ impl ExactSum {
         }
         let mut scaled = Expansion(self.huge.0.clone());
         // What is lost of these is far below the last digit of the result.
-        for part in all.0.iter() {
+        for part in &all.0 {
             scaled.grow(part / SCALE);
         }
         scaled.rounded() * SCALE

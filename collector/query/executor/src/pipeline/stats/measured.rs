@@ -148,8 +148,13 @@ impl RunningStat {
         if self.amounts.is_none() {
             held.take(size_of::<[OfKind; 2]>() as u64)?;
         }
-        let new = |kind| OfKind { kind, statistic: empty.clone(), count: 0 };
-        let amounts = self.amounts.get_or_insert_with(|| Box::new([AmountKind::Duration, AmountKind::Size].map(new)));
+        let amounts = self.amounts.get_or_insert_with(|| {
+            Box::new([AmountKind::Duration, AmountKind::Size].map(|kind| OfKind {
+                kind,
+                statistic: empty.clone(),
+                count: 0,
+            }))
+        });
         Ok(&mut amounts[usize::from(kind == AmountKind::Size)])
     }
 }

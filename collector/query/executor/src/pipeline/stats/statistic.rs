@@ -89,21 +89,25 @@ fn quantile([ints, doubles]: &mut [Vec<i64>; 2], share: f64) -> Option<Number> {
     )]
     let rank = (share * count as f64).ceil() as usize;
     let index = rank.saturating_sub(1).min(last);
-    let double = |bits: i64| Number::Double(f64::from_bits(sortable(bits).cast_unsigned()));
     if doubles.is_empty() {
         return Some(Number::Int(*ints.select_nth_unstable(index).1));
     }
     if ints.is_empty() {
-        return Some(double(*doubles.select_nth_unstable(index).1));
+        return Some(decode_double(*doubles.select_nth_unstable(index).1));
     }
     // The result is among the greatest of each list, which are few for the usual shares.
     let above = last - index;
     let mut ints = descending(ints, above).map(Number::Int).peekable();
-    let mut doubles = descending(doubles, above).map(double).peekable();
+    let mut doubles = descending(doubles, above).map(decode_double).peekable();
     std::iter::from_fn(|| {
         ints.next_if(|int| doubles.peek().is_none_or(|double| order(*int, *double).is_gt())).or_else(|| doubles.next())
     })
     .nth(above)
+}
+
+/// Restores a double from its sortable bits.
+fn decode_double(bits: i64) -> Number {
+    Number::Double(f64::from_bits(sortable(bits).cast_unsigned()))
 }
 
 /// The greatest of at least one number, and the `more` next ones.
@@ -122,11 +126,10 @@ fn sortable(bits: i64) -> i64 {
 /// By value; among equal ones the integer first, then minus zero. The order is total, since NaN never occurs.
 #[inline]
 fn order(left: Number, right: Number) -> Ordering {
-    let by_value = || left.compare(right).unwrap_or(Ordering::Equal);
     match (left, right) {
         (Number::Int(left), Number::Int(right)) => left.cmp(&right),
         (Number::Double(left), Number::Double(right)) => left.total_cmp(&right),
-        (Number::Int(_), Number::Double(_)) => by_value().then(Ordering::Less),
-        (Number::Double(_), Number::Int(_)) => by_value().then(Ordering::Greater),
+        (Number::Int(_), Number::Double(_)) => left.compare(right).unwrap_or(Ordering::Equal).then(Ordering::Less),
+        (Number::Double(_), Number::Int(_)) => left.compare(right).unwrap_or(Ordering::Equal).then(Ordering::Greater),
     }
 }

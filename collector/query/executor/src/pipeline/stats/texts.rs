@@ -21,7 +21,7 @@ impl Stats {
             let cells: Vec<Cell> = decode(key).map(|cell| as_text(&cell).unwrap_or(cell)).collect();
             let group = self.group_with(&cells, guard, held)?;
             for (aggregate, old) in self.aggregates.iter_mut().zip(&aggregates) {
-                aggregate.absorb(group, (old, from), held)?;
+                aggregate.absorb(group, old, from, held)?;
             }
         }
         Ok(())
@@ -29,13 +29,14 @@ impl Stats {
 
     /// The first groups, after [`Stats::merge_by_text`].
     pub(crate) fn group_texts(&self, count: usize, held: &mut HeldMemory<'_>) -> Result<Vec<GroupTexts>, Stop> {
-        let text = |cell| if let Cell::Value(Value::Str(text)) = cell { text } else { Box::default() };
         if count == 0 {
             Ok(Vec::new())
         } else {
             by_number(&self.keys)
                 .take(count)
-                .map(|(_, key)| held.take(ENTRY_BYTES + key.len() as u64).map(|()| decode(key).map(text).collect()))
+                .map(|(_, key)| {
+                    held.take(ENTRY_BYTES + key.len() as u64).map(|()| decode(key).map(into_text).collect())
+                })
                 .collect()
         }
     }
@@ -62,6 +63,11 @@ impl Stats {
         in_batches(0..1, |_| &borrowed, |keys| self.group(keys[0].1, guard, held).map(|found| group = found))?;
         Ok(group)
     }
+}
+
+/// Takes the string out of a cell; any other cell gives an empty one.
+fn into_text(cell: Cell) -> Box<str> {
+    if let Cell::Value(Value::Str(text)) = cell { text } else { Box::default() }
 }
 
 fn cell_from_text(text: &str) -> Cell {

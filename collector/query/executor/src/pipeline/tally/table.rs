@@ -120,13 +120,19 @@ impl Key {
     #[inline]
     fn from_short(bytes: &[u8]) -> Option<Key> {
         let length = bytes.len();
-        let word = |bytes: Option<&[u8; 8]>| bytes.map(|bytes| u64::from_le_bytes(*bytes));
-        let half = |bytes: Option<&[u8; 4]>| bytes.map(|bytes| u64::from(u32::from_le_bytes(*bytes)));
         // The last bytes may overlap the first ones, which are the same then.
         let (low, high) = match length {
-            8 => (word(bytes.first_chunk())?, 0),
-            9..=SHORT_BYTES_MAX => (word(bytes.first_chunk())?, word(bytes.last_chunk())? >> ((16 - length) * 8)),
-            4..8 => (half(bytes.first_chunk())? | half(bytes.last_chunk())? << ((length - 4) * 8), 0),
+            8 => (u64::from_le_bytes(*bytes.first_chunk()?), 0),
+            9..=SHORT_BYTES_MAX => {
+                let first = u64::from_le_bytes(*bytes.first_chunk()?);
+                let last = u64::from_le_bytes(*bytes.last_chunk()?);
+                (first, last >> ((16 - length) * 8))
+            }
+            4..8 => {
+                let first = u64::from(u32::from_le_bytes(*bytes.first_chunk()?));
+                let last = u64::from(u32::from_le_bytes(*bytes.last_chunk()?));
+                (first | last << ((length - 4) * 8), 0)
+            }
             1..4 => {
                 let at = |index: usize| u64::from(bytes[index]) << (index * 8);
                 (at(0) | at(length / 2) | at(length - 1), 0)

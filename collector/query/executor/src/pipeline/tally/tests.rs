@@ -89,12 +89,12 @@ proptest! {
             let mut known: HashMap<String, u64> = HashMap::new();
             for numbers in &turns {
                 let texts: Vec<String> = numbers.iter().map(|number| number_text(*number)).collect();
-                for text in texts.iter() {
-*known.entry(text.clone()).or_default() += 1;
-}
-                for text in texts.iter() {
-tally.add(text, 1, guard, held).unwrap();
-}
+                for text in &texts {
+                    *known.entry(text.clone()).or_default() += 1;
+                }
+                for text in &texts {
+                    tally.add(text, 1, guard, held).unwrap();
+                }
             }
             tally.settle(guard, held).unwrap();
             assert_eq!(counted(&tally), known);
@@ -179,7 +179,7 @@ fn what_was_counted_before_the_memory_ended_is_not_counted_again() {
             let mut table = Table::default();
             let mut waiting = PendingTexts::default();
             let (known, new) = texts.split_at(40);
-            for text in known.iter() {
+            for text in known {
                 table.add(hash.hash(text).unwrap(), 1, &hash, held).unwrap();
             }
             waiting.count_and_put(hash.hash(&new[0]).unwrap(), 1, &mut table, &hash, held).unwrap();
@@ -217,7 +217,7 @@ fn a_bin_that_is_counted_makes_room_for_the_table_of_another() {
     with_memory(1 << 22, |held, guard, _| {
         let mut tally = Tally::default();
         let known: Vec<String> = (0..9_000).map(|number| format!("text-{number}")).collect();
-        for text in known.iter() {
+        for text in &known {
             tally.add(text, 1, guard, held).unwrap();
         }
         tally.settle(guard, held).unwrap();
@@ -229,11 +229,11 @@ fn a_bin_that_is_counted_makes_room_for_the_table_of_another() {
         let turn = |text: &str| (tables.0.hash.hash(text).unwrap().bin() + BINS - first) % BINS;
         let new = (0..100_000).map(|number| format!("new-{number}")).filter(|text| turn(text) == 0);
         let new: Vec<String> = new.take(20).collect();
-        for text in new.iter() {
+        for text in &new {
             tally.add(text, 1, guard, held).unwrap();
         }
         let old: Vec<&String> = known.iter().filter(|text| turn(text) >= BINS - 40).take(200).collect();
-        for text in old.iter() {
+        for text in &old {
             tally.add(text, 1, guard, held).unwrap();
         }
         let waiting: usize = tally.waiting.iter().map(PendingTexts::len).sum();

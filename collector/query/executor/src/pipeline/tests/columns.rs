@@ -77,7 +77,7 @@ proptest! {
         queries in vec((proptest::option::of(parse()), [field(), field()]), 4),
     ) {
         for (parse, fields) in queries {
-            let steps = parse.unwrap_or_else(|| Vec::from_iter(choice(&fields).filter(|_| are_chosen)));
+            let steps = parse.unwrap_or_else(|| if are_chosen { Vec::from_iter(choice(&fields)) } else { Vec::new() });
             check(&dataset.snapshot, steps, fields, slice_records);
         }
     }

@@ -9,7 +9,7 @@ const MILLI: i64 = 1_000_000;
 const HOUR: i64 = 3_600_000;
 
 /// A span of trace 1 that is named after its service. Times are milliseconds.
-fn at(service: &str, kind: SpanKind, (id, parent): (u8, u8), start: i64, millis: i64) -> Record {
+fn at(service: &str, kind: SpanKind, id: u8, parent: u8, start: i64, millis: i64) -> Record {
     with_kind(kind, span(service, service, (1, id, parent), (HOUR + start) * MILLI, millis * MILLI))
 }
 
@@ -55,8 +55,8 @@ fn named(name: &str, record: Record) -> Record {
 
 #[test]
 fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
-    let root = at("shop", Server, (1, 0), 0, 9);
-    let child = at("pay", Server, (2, 1), 1, 5);
+    let root = at("shop", Server, 1, 0, 0, 9);
+    let child = at("pay", Server, 2, 1, 1, 5);
     let (whole, listed) =
         read(&[root.clone(), failed(child.clone()), failed(child.clone()), root.clone(), root.clone()]);
     assert_eq!((whole.records.len(), listed.spans, listed.errors), (2, 2, 1));
@@ -64,7 +64,7 @@ fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
     // The last copy counts.
     assert_eq!(read(&[root.clone(), child.clone(), failed(child.clone())]).1.errors, 1);
     // Spans without an id are never copies.
-    let nameless = at("pay", Internal, (0, 1), 1, 5);
+    let nameless = at("pay", Internal, 0, 1, 1, 5);
     assert_eq!(read(&[root.clone(), nameless.clone(), nameless]).1.spans, 3);
     // Copies do not make a trace too long.
     let twice = build_snapshot(&[vec![root.clone(), child.clone()], vec![root, child]]);
@@ -74,22 +74,22 @@ fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
 
 #[test]
 fn a_server_that_shares_the_id_of_its_client_becomes_its_child() {
-    let root = at("shop", Server, (1, 0), 0, 90);
-    let call = named("call", at("shop", Client, (2, 1), 1, 80));
-    let result = at("pay", Server, (2, 1), 2, 30);
-    let query = named("query", at("pay", Client, (3, 2), 3, 5));
+    let root = at("shop", Server, 1, 0, 0, 90);
+    let call = named("call", at("shop", Client, 2, 1, 1, 80));
+    let result = at("pay", Server, 2, 1, 2, 30);
+    let query = named("query", at("pay", Client, 3, 2, 3, 5));
     let spans = [root.clone(), call.clone(), result.clone(), query.clone(), result.clone()];
     assert_eq!(paths(&spans), ["shop", "shop>call", "shop>call>pay", "shop>call>pay>query"]);
 
     // A retry by a proxy reaches the server twice, and the client has a child of its own.
-    let again = named("again", at("pay", Server, (2, 1), 40, 30));
-    let lookup = named("dns", at("shop", Internal, (5, 2), 4, 1));
-    let second = named("query", at("pay", Client, (4, 2), 41, 5));
+    let again = named("again", at("pay", Server, 2, 1, 40, 30));
+    let lookup = named("dns", at("shop", Internal, 5, 2, 4, 1));
+    let second = named("query", at("pay", Client, 4, 2, 41, 5));
     let found = paths(&[root, call, result, query, lookup, again, second]);
     assert_eq!(found[3..], ["shop>call>pay>query", "shop>call>dns", "shop>call>again", "shop>call>again>query"]);
 
     // The shared id is the root's, and the server's clock is behind.
-    let spans = [at("pay", Server, (1, 0), -4_980, 160), at("app", Client, (1, 0), 0, 200)];
+    let spans = [at("pay", Server, 1, 0, -4_980, 160), at("app", Client, 1, 0, 0, 200)];
     assert_eq!(paths(&spans), ["app>pay", "app"]);
     let (whole, listed) = read(&spans);
     assert_eq!((&*listed.root.unwrap().name, listed.end.0 - listed.start.0), ("app", 200 * MILLI));
@@ -112,11 +112,11 @@ fn check_clocks(spans: &[Record], wanted: &[&str], millis: i64) {
 fn a_wrong_clock_is_named_and_does_not_lengthen_its_trace() {
     let request = |stock: i64, bank: i64| {
         [
-            at("shop", Server, (1, 0), 0, 200),
-            at("shop", Client, (2, 1), 10, 180),
-            at("stock", Server, (3, 2), 20 + stock, 160),
-            at("stock", Client, (4, 3), 30 + stock, 100),
-            at("bank", Server, (5, 4), 31 + bank, 98),
+            at("shop", Server, 1, 0, 0, 200),
+            at("shop", Client, 2, 1, 10, 180),
+            at("stock", Server, 3, 2, 20 + stock, 160),
+            at("stock", Client, 4, 3, 30 + stock, 100),
+            at("bank", Server, 5, 4, 31 + bank, 98),
         ]
     };
     check_clocks(&request(0, 0), &[], 200);
@@ -129,7 +129,7 @@ fn a_wrong_clock_is_named_and_does_not_lengthen_its_trace() {
         200,
     );
     // The caller has no span for its call.
-    let direct = [at("shop", Server, (1, 0), 0, 200), at("stock", Server, (2, 1), -4_980, 160)];
+    let direct = [at("shop", Server, 1, 0, 0, 200), at("stock", Server, 2, 1, -4_980, 160)];
     check_clocks(&direct, &["the clock of stock is 5 s behind"], 200);
 }
 
@@ -141,31 +141,31 @@ fn one_instance_of_a_service_may_have_a_wrong_clock() {
         Record { stream: Arc::new(stream), ..record }
     };
     let spans = [
-        at("shop", Client, (1, 0), 0, 200),
-        on("a", at("stock", Server, (2, 1), 10, 180)),
-        on("a", at("stock", Client, (3, 2), 20, 100)),
-        on("b", at("stock", Server, (4, 3), 2_025, 90)),
+        at("shop", Client, 1, 0, 0, 200),
+        on("a", at("stock", Server, 2, 1, 10, 180)),
+        on("a", at("stock", Client, 3, 2, 20, 100)),
+        on("b", at("stock", Server, 4, 3, 2_025, 90)),
     ];
     check_clocks(&spans, &["the clock of stock is 2 s ahead"], 200);
 }
 
 #[test]
 fn late_work_that_nothing_waited_for_is_no_wrong_clock() {
-    let root = at("shop", Server, (1, 0), 0, 200);
+    let root = at("shop", Server, 1, 0, 0, 200);
     let check = |call: Record, child: Record, millis| check_clocks(&[root.clone(), call, child], &[], millis);
-    let send = at("shop", Producer, (2, 1), 10, 20);
-    let call = at("shop", Client, (2, 1), 10, 20);
-    check(send.clone(), at("mail", Consumer, (3, 2), 5_000, 10), 5_010);
+    let send = at("shop", Producer, 2, 1, 10, 20);
+    let call = at("shop", Client, 2, 1, 10, 20);
+    check(send.clone(), at("mail", Consumer, 3, 2, 5_000, 10), 5_010);
     // The consumer was already waiting.
-    check(send, at("mail", Consumer, (3, 2), -3_000, 3_100), 3_200);
+    check(send, at("mail", Consumer, 3, 2, -3_000, 3_100), 3_200);
     // Fire and forget, and a call that timed out in the server's backlog.
-    check(call.clone(), at("mail", Server, (3, 2), 500, 3_000), 3_500);
-    check(call.clone(), at("mail", Internal, (3, 2), 5_000, 10), 5_010);
-    check(failed(call.clone()), at("mail", Server, (3, 2), 5_000, 10), 5_010);
+    check(call.clone(), at("mail", Server, 3, 2, 500, 3_000), 3_500);
+    check(call.clone(), at("mail", Internal, 3, 2, 5_000, 10), 5_010);
+    check(failed(call.clone()), at("mail", Server, 3, 2, 5_000, 10), 5_010);
     // Another call shows that the clock is right.
-    let late = at("mail", Server, (3, 2), 5_000, 10);
-    let other = at("shop", Client, (4, 1), 50, 20);
-    check_clocks(&[root.clone(), call, late, other, at("mail", Server, (5, 4), 55, 10)], &[], 5_010);
+    let late = at("mail", Server, 3, 2, 5_000, 10);
+    let other = at("shop", Client, 4, 1, 50, 20);
+    check_clocks(&[root.clone(), call, late, other, at("mail", Server, 5, 4, 55, 10)], &[], 5_010);
 }
 
 #[test]
@@ -202,7 +202,7 @@ proptest::proptest! {
         sent in proptest::collection::vec((0..3usize, 0..6u32, 1..4u8, 0..4u8, 0..4i64, 0..4usize), 1..12),
     ) {
         let build_span = |(service, kind, id, parent, start, length): (usize, u32, u8, u8, i64, usize)| {
-            let mut record = at(["a", "b", "c"][service], SpanKind::from_number(kind), (id, parent), start * 900, 0);
+            let mut record = at(["a", "b", "c"][service], SpanKind::from_number(kind), id, parent, start * 900, 0);
             record.span.as_mut().unwrap().duration_nanos = [i64::MIN, 0, 700 * MILLI, i64::MAX][length];
             record
         };

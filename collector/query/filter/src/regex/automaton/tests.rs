@@ -118,7 +118,7 @@ proptest! {
     ) {
         let mut splitter = Splitter::new();
         let mut shapes: Vec<String> = Vec::new();
-let mut forms: ShapeForms = ShapeForms::default();
+        let mut forms: ShapeForms = ShapeForms::default();
         let mut numbers = Vec::new();
         for text in &texts {
             let split = splitter.split(text).unwrap();

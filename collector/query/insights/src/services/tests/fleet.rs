@@ -55,7 +55,7 @@ proptest! {
     ) {
         let fleet = Fleet::new(seed, 200);
         let read = in_memory(&fleet.spans);
-let store = in_parts(&FaultyDisk::new(1), &fleet.spans, per_part, lag_seconds);
+        let store = in_parts(&FaultyDisk::new(1), &fleet.spans, per_part, lag_seconds);
         let range = TimeRange { start: Timestamp(START + from * SECOND + 5 * MILLISECOND), end: Timestamp(START + until * SECOND) };
         prop_assert_eq!(&read_counts(&read, TimeRange::ALL, 64 << 20), &fleet.counts);
         for _ in 0..2 {
@@ -116,12 +116,12 @@ fn a_call_whose_attempts_are_spans_counts_once_with_its_last_outcome() {
     fleet.trace = 1;
     fleet.time = START;
     let record = fleet.span(SpanKind::Server, "ingress", false);
-    let request = fleet.add(("gateway", ""), "gateway", 0, record);
+    let request = fleet.add("gateway", "", "gateway", 0, record);
     for (retries, is_error) in [("0", true), ("1", true), ("2", false)] {
         let record = with(fleet.span(SpanKind::Client, "egress", is_error), "retry.count", retries);
-        let attempt = fleet.add(("gateway", ""), "gateway", request, record);
+        let attempt = fleet.add("gateway", "", "gateway", request, record);
         let record = fleet.span(SpanKind::Server, "GET /", is_error);
-        fleet.add(("pay", ""), "", attempt, record);
+        fleet.add("pay", "", "", attempt, record);
     }
     let wanted = [("gateway", [1, 0, 0]), ("gateway > pay", [1, 0, 0]), ("pay", [3, 2, 0])];
     assert_eq!(
@@ -154,9 +154,9 @@ fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
         fleet.trace = trace;
         fleet.time = START + trace.cast_signed() * 60 * SECOND;
         let record = fleet.span(SpanKind::Server, "in", false);
-        let inbound = fleet.add(("pay", namespace), "inbound", 0, record);
+        let inbound = fleet.add("pay", namespace, "inbound", 0, record);
         let record = fleet.span(SpanKind::Server, "GET /", false);
-        fleet.add(("pay", namespace), "", inbound, record);
+        fleet.add("pay", namespace, "", inbound, record);
     }
     let store = in_parts(&FaultyDisk::new(1), &fleet.spans, 100, 0);
     store.seal_all().unwrap();

@@ -178,10 +178,10 @@ proptest! {
     #[test]
     fn numbers_change_no_normal_form_that_has_none(statement in r#"(SAVEPOINT |[ ,()\[\]'"`\\$%:@?{*/.=e11é-]|\)s){0,20}"#) {
         let normal = normal_form(&statement, Dialect::Other).text;
-let mut other = statement.clone();
+        let mut other = statement.clone();
         for number in Vec::from_iter(numbers_in(&statement)).into_iter().rev() {
-other.replace_range(number, "472");
-}
+            other.replace_range(number, "472");
+        }
         prop_assert!(numbers_in(&normal).next().is_some() || normal_form(&other, Dialect::Other).text == normal, "{other}");
     }
 

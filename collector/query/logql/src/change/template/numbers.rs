@@ -5,30 +5,28 @@ use crate::change::Conversion;
 use go_template::{RunError, Value};
 
 pub(super) fn call(name: &str, arguments: &[Value]) -> CallResult {
-    let integers = |join: fn(i64, i64) -> i64| arguments.iter().map(integer).reduce(join).map(Value::Int);
-    let floats = |join: fn(f64, f64) -> f64| arguments.iter().map(float).reduce(join).map(Value::Float);
     Ok(match (name, arguments) {
         ("int", [value]) => Some(Value::Int(integer(value))),
         ("float64", [value]) => Some(Value::Float(float(value))),
-        ("add", _) => integers(i64::wrapping_add),
-        ("sub", [_, _]) => integers(i64::wrapping_sub),
-        ("mul", _) => integers(i64::wrapping_mul),
+        ("add", _) => reduce_integers(arguments, i64::wrapping_add),
+        ("sub", [_, _]) => reduce_integers(arguments, i64::wrapping_sub),
+        ("mul", _) => reduce_integers(arguments, i64::wrapping_mul),
         ("div" | "mod", [_, divisor]) if integer(divisor) == 0 => {
             return Err(RunError::Invalid("division by zero".to_owned()));
         }
-        ("div", [_, _]) => integers(i64::wrapping_div),
-        ("mod", [_, _]) => integers(i64::wrapping_rem),
-        ("max", _) => integers(i64::max),
-        ("min", _) => integers(i64::min),
-        ("addf", _) => floats(|left, right| decimal(left + right, left.abs().max(right.abs()))),
-        ("subf", _) => floats(|left, right| decimal(left - right, left.abs().max(right.abs()))),
-        ("mulf", _) => floats(|left, right| decimal(left * right, left * right)),
+        ("div", [_, _]) => reduce_integers(arguments, i64::wrapping_div),
+        ("mod", [_, _]) => reduce_integers(arguments, i64::wrapping_rem),
+        ("max", _) => reduce_integers(arguments, i64::max),
+        ("min", _) => reduce_integers(arguments, i64::min),
+        ("addf", _) => reduce_floats(arguments, |left, right| decimal(left + right, left.abs().max(right.abs()))),
+        ("subf", _) => reduce_floats(arguments, |left, right| decimal(left - right, left.abs().max(right.abs()))),
+        ("mulf", _) => reduce_floats(arguments, |left, right| decimal(left * right, left * right)),
         ("divf", [_, divisors @ ..]) if divisors.iter().any(|divisor| float(divisor) == 0.0) => {
             return Err(RunError::Invalid("division by zero".to_owned()));
         }
-        ("divf", _) => floats(|left, right| left / right),
-        ("maxf", _) => floats(f64::max),
-        ("minf", _) => floats(f64::min),
+        ("divf", _) => reduce_floats(arguments, |left, right| left / right),
+        ("maxf", _) => reduce_floats(arguments, f64::max),
+        ("minf", _) => reduce_floats(arguments, f64::min),
         ("ceil", [value]) => Some(Value::Float(float(value).ceil())),
         ("floor", [value]) => Some(Value::Float(float(value).floor())),
         ("round", [value, digits, threshold @ ..]) if threshold.len() < 2 => {
@@ -46,6 +44,16 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> CallResult {
         }
         _ => None,
     })
+}
+
+/// Combines the arguments as floats, from left to right.
+fn reduce_floats(arguments: &[Value], join: fn(f64, f64) -> f64) -> Option<Value> {
+    arguments.iter().map(float).reduce(join).map(Value::Float)
+}
+
+/// Combines the arguments as integers, from left to right.
+fn reduce_integers(arguments: &[Value], join: fn(i64, i64) -> i64) -> Option<Value> {
+    arguments.iter().map(integer).reduce(join).map(Value::Int)
 }
 
 /// Loki calculates in decimals, so 0.1 and 0.2 make 0.3. This keeps 15 digits of a number of this size.

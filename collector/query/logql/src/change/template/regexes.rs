@@ -73,16 +73,15 @@ impl Regexes {
         if let Some(known) = self.compiled.lock().get(pattern) {
             return Ok(known.clone());
         }
-        let invalid = || RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"));
         if pattern.len() > REGEX_BYTES_MAX {
-            return Err(invalid());
+            return Err(invalid_regex(pattern));
         }
         let expression = (self.re2)(pattern).map_err(|error| RunError::Invalid(error.to_string()))?;
         spend(TEMPLATE_REGEX_BYTES_MAX)?;
         let mut builder = RegexBuilder::new(&expression);
         builder.size_limit(TEMPLATE_REGEX_BYTES_MAX).dfa_size_limit(REGEX_CACHE_BYTES);
-        let regex = (model::regex_cost(&expression) <= REGEX_COST_MAX).then(|| builder.build().ok()).flatten();
-        let regex = Arc::new(InterruptibleRegex::new(regex.ok_or_else(invalid)?));
+        let regex = if model::regex_cost(&expression) <= REGEX_COST_MAX { builder.build().ok() } else { None };
+        let regex = Arc::new(InterruptibleRegex::new(regex.ok_or_else(|| invalid_regex(pattern))?));
         let mut compiled = self.compiled.lock();
         if compiled.len() == TEMPLATE_REGEXES_MAX {
             compiled.clear();
@@ -90,4 +89,9 @@ impl Regexes {
         compiled.insert(pattern.to_owned(), regex.clone());
         Ok(regex)
     }
+}
+
+/// Builds the error for a pattern that does not compile.
+fn invalid_regex(pattern: &str) -> RunError {
+    RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"))
 }

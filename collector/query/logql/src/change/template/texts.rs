@@ -25,21 +25,12 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
     let texts = arguments.iter().map(value_text).collect::<Result<Vec<_>, _>>()?;
     let texts: Vec<&str> = texts.iter().map(|text| &**text).collect();
     let number = |index: usize| isize::try_from(integer(&arguments[index])).unwrap_or(isize::MAX);
-    let repeated = |text: &str, count: isize| {
-        let count = usize::try_from(count).map_err(|_| RunError::Invalid("the count is negative".to_owned()))?;
-        TextBuffer::new(bytes_max).check_space(text.len().saturating_mul(count)).map(|()| text.repeat(count))
-    };
-    let replaced = |text: &str, old: &str, new: &str, count: usize| {
-        let added = text.matches(old).take(count).count().saturating_mul(new.len().saturating_sub(old.len()));
-        TextBuffer::new(bytes_max).check_space(added).map(|()| text.replacen(old, new, count))
-    };
-    let truth = |holds| Ok(Some(Value::Bool(holds)));
     let text: String = match (name, &texts[..]) {
-        ("contains", [part, text]) => return truth(text.contains(part)),
-        ("hasPrefix", [prefix, text]) => return truth(text.starts_with(prefix)),
-        ("hasSuffix", [suffix, text]) => return truth(text.ends_with(suffix)),
-        ("eq", [first, others @ ..]) if !others.is_empty() => return truth(others.contains(first)),
-        ("ne", [left, right]) => return truth(left != right),
+        ("contains", [part, text]) => return bool_result(text.contains(part)),
+        ("hasPrefix", [prefix, text]) => return bool_result(text.starts_with(prefix)),
+        ("hasSuffix", [suffix, text]) => return bool_result(text.ends_with(suffix)),
+        ("eq", [first, others @ ..]) if !others.is_empty() => return bool_result(others.contains(first)),
+        ("ne", [left, right]) => return bool_result(left != right),
         ("fromJson", [text]) => {
             let value = Some(text.trim()).filter(|text| model::json::is_value(text)).and_then(model::json::build);
             return Ok(Some(value.as_ref().map_or(Value::text(""), from_json)));
@@ -57,8 +48,10 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
         ("trimSuffix", [suffix, text]) | ("TrimSuffix", [text, suffix]) => {
             text.strip_suffix(suffix).unwrap_or(text).into()
         }
-        ("replace", [old, new, text]) => replaced(text, old, new, usize::MAX)?,
-        ("Replace", [text, old, new, _]) => replaced(text, old, new, usize::try_from(number(3)).unwrap_or(usize::MAX))?,
+        ("replace", [old, new, text]) => replace_within(bytes_max, text, old, new, usize::MAX)?,
+        ("Replace", [text, old, new, _]) => {
+            replace_within(bytes_max, text, old, new, usize::try_from(number(3)).unwrap_or(usize::MAX))?
+        }
         ("trunc", [_, text]) => truncated(text, number(0)),
         ("substr", [_, _, text]) => {
             let end = usize::try_from(number(1)).unwrap_or(usize::MAX);
@@ -66,17 +59,22 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
         }
         ("alignLeft" | "alignRight", [_, text]) if number(0) < 0 => (*text).into(),
         ("alignLeft" | "alignRight", [_, text]) => {
-            let padding = repeated(" ", number(0).saturating_sub_unsigned(text.chars().count()).max(0))?;
+            let padding =
+                repeat_within(bytes_max, " ", number(0).saturating_sub_unsigned(text.chars().count()).max(0))?;
             if name == "alignLeft" {
                 truncated(text, number(0)) + &padding
             } else {
                 padding + &truncated(text, -number(0))
             }
         }
-        ("repeat", [_, text]) => repeated(text, number(0))?,
+        ("repeat", [_, text]) => repeat_within(bytes_max, text, number(0))?,
         ("indent" | "nindent", [_, text]) => {
-            let start = format!("\n{}", repeated(" ", number(0))?);
-            format!("{}{}", &start[usize::from(name == "indent")..], replaced(text, "\n", &start, usize::MAX)?)
+            let start = format!("\n{}", repeat_within(bytes_max, " ", number(0))?);
+            format!(
+                "{}{}",
+                &start[usize::from(name == "indent")..],
+                replace_within(bytes_max, text, "\n", &start, usize::MAX)?
+            )
         }
         ("b64enc", [text]) => STANDARD.encode(text),
         ("b64dec", [text]) => {
@@ -92,6 +90,23 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
         _ => return Ok(None),
     };
     Ok(Some(Value::Text(text.into())))
+}
+
+/// Wraps the outcome of a test as the result of a call.
+fn bool_result(holds: bool) -> CallResult {
+    Ok(Some(Value::Bool(holds)))
+}
+
+/// Replaces up to `count` matches, unless that would add more than `bytes_max`.
+fn replace_within(bytes_max: usize, text: &str, old: &str, new: &str, count: usize) -> Result<String, RunError> {
+    let added = text.matches(old).take(count).count().saturating_mul(new.len().saturating_sub(old.len()));
+    TextBuffer::new(bytes_max).check_space(added).map(|()| text.replacen(old, new, count))
+}
+
+/// Repeats a text, unless the result would exceed `bytes_max`.
+fn repeat_within(bytes_max: usize, text: &str, count: isize) -> Result<String, RunError> {
+    let count = usize::try_from(count).map_err(|_| RunError::Invalid("the count is negative".to_owned()))?;
+    TextBuffer::new(bytes_max).check_space(text.len().saturating_mul(count)).map(|()| text.repeat(count))
 }
 
 /// The first characters of a text or, for a negative count, the last.

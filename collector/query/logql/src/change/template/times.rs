@@ -8,8 +8,6 @@ use model::Zone;
 const SECOND: i64 = 1_000_000_000;
 
 pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallResult {
-    let in_units =
-        |time: &Value, unit: i64| Ok::<_, RunError>(Value::text(&to_nanos(time)?.div_euclid(unit).to_string()));
     Ok(Some(match (name, arguments) {
         ("date", [layout, time]) => {
             Value::text(&go_template::format_time(to_nanos(time)?, layout.as_text()?, bytes_max)?)
@@ -20,9 +18,9 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
             let zone = if matches!(name, "" | "Local") { Some(Zone::Utc) } else { Zone::parse(name) };
             parsed(layout, zone.ok_or_else(|| RunError::Invalid(format!("unknown time zone {name:?}")))?, text)?
         }
-        ("unixEpoch", [time]) => in_units(time, SECOND)?,
-        ("unixEpochMillis", [time]) => in_units(time, 1_000_000)?,
-        ("unixEpochNanos", [time]) => in_units(time, 1)?,
+        ("unixEpoch", [time]) => format_epoch(time, SECOND)?,
+        ("unixEpochMillis", [time]) => format_epoch(time, 1_000_000)?,
+        ("unixEpochNanos", [time]) => format_epoch(time, 1)?,
         ("unixToTime", [text]) => {
             let text = value_text(text)?;
             // The number of digits tells the unit.
@@ -33,6 +31,11 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> CallRes
         }
         _ => return Ok(None),
     }))
+}
+
+/// Writes a time as the number of whole units since 1970. `unit` is in nanoseconds.
+fn format_epoch(time: &Value, unit: i64) -> Result<Value, RunError> {
+    Ok(Value::text(&to_nanos(time)?.div_euclid(unit).to_string()))
 }
 
 /// An integer is seconds since 1970.

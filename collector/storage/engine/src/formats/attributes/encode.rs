@@ -109,13 +109,13 @@ fn plan(entries: &AttributeEntries<'_>) -> Plan {
     for (row, record) in entries.records().enumerate() {
         for entry in record {
             let is_first = firsts.is_first(row, entry.key);
-            match scalar(entry.kind).filter(|_| is_first) {
-                Some(scalar) => {
+            match scalar(entry.kind) {
+                Some(scalar) if is_first => {
                     let (count, bytes) = &mut counts[entry.key as usize][scalar];
                     *count += 1;
                     *bytes += entry.text.len();
                 }
-                None => plan.add_to_rest(entries.keys[entry.key as usize], 1, entry.text.len()),
+                _ => plan.add_to_rest(entries.keys[entry.key as usize], 1, entry.text.len()),
             }
         }
     }

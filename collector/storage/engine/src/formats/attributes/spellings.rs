@@ -40,24 +40,26 @@ impl Spellings {
     /// Returns the first `count_max` of these keys that may have columns, and registers their spelling.
     pub(crate) fn keep(&self, typed: Vec<TypedKey>, count_max: usize) -> Vec<TypedKey> {
         let mut kept = self.kept.lock();
-        let mut may_have_column = |typed: &TypedKey| {
-            let small: Box<str> = typed.key.to_lowercase().into();
-            match kept.get(&small) {
-                Some(spelling) => *spelling == typed.key,
-                None if kept.len() >= KEYS_MAX => small == typed.key,
-                None => {
-                    kept.insert(small, typed.key.clone());
-                    true
-                }
-            }
-        };
         let mut columns = Vec::new();
         for typed in typed {
-            if columns.len() < count_max && may_have_column(&typed) {
+            if columns.len() < count_max && claim_spelling(&mut kept, &typed) {
                 columns.push(typed);
             }
         }
         columns
+    }
+}
+
+/// Whether this spelling of a key may have a column. The first spelling is remembered while there is capacity.
+fn claim_spelling(kept: &mut HashMap<Box<str>, Box<str>>, typed: &TypedKey) -> bool {
+    let small: Box<str> = typed.key.to_lowercase().into();
+    match kept.get(&small) {
+        Some(spelling) => *spelling == typed.key,
+        None if kept.len() >= KEYS_MAX => small == typed.key,
+        None => {
+            kept.insert(small, typed.key.clone());
+            true
+        }
     }
 }
 

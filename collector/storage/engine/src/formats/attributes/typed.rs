@@ -24,11 +24,16 @@ const PROBES_MAX: usize = 12;
 
 /// The column of `records` records. The rows of the cells ascend.
 pub(crate) fn typed_column(kind: ValueKind, records: usize, cells: &[Cell<'_>]) -> ArrayRef {
-    let nulls = || nulls(records, cells);
     match kind {
-        ValueKind::Bool => Arc::new(BooleanArray::new(spread(records, cells, |bits| bits != 0).into(), nulls())),
-        ValueKind::Int => Arc::new(Int64Array::new(spread(records, cells, u64::cast_signed).into(), nulls())),
-        ValueKind::Double => Arc::new(Float64Array::new(spread(records, cells, f64::from_bits).into(), nulls())),
+        ValueKind::Bool => {
+            Arc::new(BooleanArray::new(spread(records, cells, |bits| bits != 0).into(), nulls(records, cells)))
+        }
+        ValueKind::Int => {
+            Arc::new(Int64Array::new(spread(records, cells, u64::cast_signed).into(), nulls(records, cells)))
+        }
+        ValueKind::Double => {
+            Arc::new(Float64Array::new(spread(records, cells, f64::from_bits).into(), nulls(records, cells)))
+        }
         ValueKind::Str | ValueKind::Empty | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => {
             with_dictionary(records, cells).unwrap_or_else(|| plain(records, cells))
         }
@@ -39,7 +44,7 @@ fn nulls(records: usize, cells: &[Cell<'_>]) -> Option<NullBuffer> {
     (cells.len() < records).then(|| {
         let mut valid = BooleanBufferBuilder::new(records);
         valid.append_n(records, false);
-        for (row, _) in cells.iter() {
+        for (row, _) in cells {
             valid.set_bit(*row, true);
         }
         NullBuffer::new(valid.finish())
@@ -48,7 +53,7 @@ fn nulls(records: usize, cells: &[Cell<'_>]) -> Option<NullBuffer> {
 
 fn spread<T: Copy + Default>(records: usize, cells: &[Cell<'_>], of_bits: impl Fn(u64) -> T) -> Vec<T> {
     let mut values = vec![T::default(); records];
-    for (row, entry) in cells.iter() {
+    for (row, entry) in cells {
         values[*row] = of_bits(entry.bits);
     }
     values
@@ -56,17 +61,19 @@ fn spread<T: Copy + Default>(records: usize, cells: &[Cell<'_>], of_bits: impl F
 
 fn plain(records: usize, cells: &[Cell<'_>]) -> ArrayRef {
     let mut texts = StringBuilder::with_capacity(records, cells.iter().map(|(_, entry)| entry.text.len()).sum());
-    let pad_to = |texts: &mut StringBuilder, row: usize| {
-        if texts.len() < row {
-            texts.append_nulls(row - texts.len());
-        }
-    };
     for (row, entry) in cells {
         pad_to(&mut texts, *row);
         texts.append_value(entry.text);
     }
     pad_to(&mut texts, records);
     Arc::new(texts.finish())
+}
+
+/// Appends nulls until `row` is the next row.
+fn pad_to(texts: &mut StringBuilder, row: usize) {
+    if texts.len() < row {
+        texts.append_nulls(row - texts.len());
+    }
 }
 
 /// `None` when the strings are few, or too many of them differ.
@@ -82,14 +89,14 @@ fn with_dictionary(records: usize, cells: &[Cell<'_>]) -> Option<ArrayRef> {
     for (seen, (row, entry)) in cells.iter().enumerate() {
         let text = entry.text;
         let ends = Ends::from_text(entry.text.as_bytes());
-        let is_free_or_same = |slot: &usize| {
-            slots[*slot].checked_sub(1).is_none_or(|number| {
-                let (known_ends, known) = &distinct[usize::from(number)];
-                *known_ends == ends && (ends.are_all() || *known == text)
-            })
-        };
         let first = ends.hash_with_middle(text.as_bytes());
-        let slot = (0..PROBES_MAX).map(|probe| (first + probe * (probe + 1) / 2) & mask).find(is_free_or_same)?;
+        let mut probes = (0..PROBES_MAX).map(|probe| (first + probe * (probe + 1) / 2) & mask);
+        // Probing ends at a free slot, or at the slot of the same text.
+        let slot = probes.find(|slot| {
+            let Some(number) = slots[*slot].checked_sub(1) else { return true };
+            let (known_ends, known) = &distinct[usize::from(number)];
+            *known_ends == ends && (ends.are_all() || *known == text)
+        })?;
         if slots[slot] == 0 {
             if distinct.len() >= DISTINCT_AT_FIRST + seen / 3 {
                 return None;
@@ -100,7 +107,7 @@ fn with_dictionary(records: usize, cells: &[Cell<'_>]) -> Option<ArrayRef> {
         numbers[*row] = i32::from(slots[slot]) - 1;
     }
     let mut values = StringBuilder::with_capacity(distinct.len(), distinct.iter().map(|(_, text)| text.len()).sum());
-    for (_, text) in distinct.iter() {
+    for (_, text) in &distinct {
         values.append_value(text);
     }
     let numbers = Int32Array::new(numbers.into(), nulls(records, cells));

@@ -1,7 +1,7 @@
 //! Reads the attributes of a batch. How they are stored is described in [`crate::formats::attributes`].
 
 use super::Batch;
-use crate::formats::attributes::{AttributeColumn, IN_REST, RestColumn, Strings, TypedKey, downcast};
+use crate::formats::attributes::{AttributeColumn, IN_REST, RestColumn, Strings, downcast};
 use arrow_array::BinaryArray;
 use model::{Attributes, ValueKind};
 
@@ -28,8 +28,11 @@ impl Batch {
 
     /// All columns of integers and doubles, whatever their key.
     pub fn number_attribute_columns(&self) -> impl Iterator<Item = AttributeColumn<'_>> {
-        let is_number = |typed: &TypedKey| matches!(typed.kind, ValueKind::Int | ValueKind::Double);
-        let numbers = self.typed_keys().iter().enumerate().filter(move |(_, typed)| is_number(typed));
+        let numbers = self
+            .typed_keys()
+            .iter()
+            .enumerate()
+            .filter(|(_, typed)| matches!(typed.kind, ValueKind::Int | ValueKind::Double));
         numbers.map(|(number, _)| self.typed_column(number))
     }
 

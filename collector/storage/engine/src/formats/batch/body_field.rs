@@ -44,7 +44,6 @@ impl Batch {
         let mut numbers = Vec::new();
         let mut json = None;
         let mut related = 0;
-        let is_within = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
         if let Some(lines) = self.shredded() {
             for (number, key) in lines.keys().iter().enumerate() {
                 // A column below the path is part of an object at the path. A column above it may hold a list that the
@@ -62,6 +61,11 @@ impl Batch {
         }
         BodyField { batch: self, path, numbers, json, related, others: OnceCell::new(), renderer: RefCell::default() }
     }
+}
+
+/// Whether one dotted path lies below another.
+fn is_within(inner: &str, outer: &str) -> bool {
+    inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'))
 }
 
 impl<'a> BodyField<'a> {
@@ -108,7 +112,9 @@ impl<'a> BodyField<'a> {
     pub fn load_others(&self, lines: ShreddedLines<'_>) {
         if !self.is_covered() {
             let related = (0..lines.keys().len()).filter(|column| self.related >> column & 1 == 1);
-            related.map(|column| lines.written(column)).for_each(drop);
+            for column in related {
+                lines.written(column);
+            }
             lines.skeletons();
             lines.all_kept();
         }
@@ -162,9 +168,10 @@ impl<'a> ShreddedLines<'a> {
                     let AttributeColumn::Str(strings) = self.values(column) else { return None };
                     let are_plain: Vec<bool> =
                         strings.texts().iter().map(|text| text.is_some_and(is_sentence)).collect();
-                    let has_it =
-                        |row| by_row[row] == Some(column) && strings.is_valid(row) && are_plain[strings.code(row)];
-                    Some((column, BooleanBuffer::collect_bool(by_row.len(), has_it)))
+                    let rows = BooleanBuffer::collect_bool(by_row.len(), |row| {
+                        by_row[row] == Some(column) && strings.is_valid(row) && are_plain[strings.code(row)]
+                    });
+                    Some((column, rows))
                 })
                 .collect()
         })

@@ -54,8 +54,11 @@ impl<'a> PartColumns<'a> {
         let positions: Vec<u8> =
             batch.typed_keys().iter().map(|typed_key| self.find(&typed_key.key, typed_key.kind).1).collect();
         let rest = batch.rest();
-        let stays = |entry: usize| self.find(rest.key(entry), rest.kind(entry)).1 == IN_REST;
-        (!positions.contains(&IN_REST) && (0..rest.len()).all(stays)).then_some(positions)
+        if positions.contains(&IN_REST) {
+            return None;
+        }
+        let is_rest_unchanged = (0..rest.len()).all(|entry| self.find(rest.key(entry), rest.kind(entry)).1 == IN_REST);
+        is_rest_unchanged.then_some(positions)
     }
 }
 
@@ -230,8 +233,7 @@ fn most_frequent(
     let enough = records.div_ceil(records_per_value_max.max(1)).max(1);
     let mut frequent: Vec<(TypedKey, usize)> = counts.filter(|(_, count)| *count >= enough).collect();
     frequent.sort_unstable_by(|(left, left_count), (right, right_count)| {
-        let order = |typed: &'_ TypedKey| (typed.key.clone(), typed.kind);
-        right_count.cmp(left_count).then_with(|| order(left).cmp(&order(right)))
+        right_count.cmp(left_count).then_with(|| (&left.key, left.kind).cmp(&(&right.key, right.kind)))
     });
     frequent.into_iter().map(|(typed, _)| typed).collect()
 }
@@ -272,7 +274,7 @@ impl KeyCounts {
     pub(crate) fn add(&mut self, batch: &Batch) {
         let mut by_column = [0_usize; 1 << u8::BITS];
         for row in 0..batch.len() {
-            for number in batch.attribute_order(row).iter() {
+            for number in batch.attribute_order(row) {
                 by_column[usize::from(*number)] += 1;
             }
         }

@@ -23,9 +23,6 @@ pub(super) fn shared(column: &ArrayRef, times: &ArrayRef) -> Option<ArrayRef> {
     if records < RECORDS_MIN || column.null_count() > 0 {
         return None;
     }
-    let zeros = |bytes: usize| Some(Buffer::from(bytes::Bytes::from_static(ZEROS.0.get(..bytes)?)));
-    let if_zero = |bytes: &[u8]| zeros(bytes.len()).filter(|zeros| zeros.as_slice() == bytes);
-    let empty_offsets = || Some(OffsetBuffer::new(ScalarBuffer::<i32>::from(zeros((records + 1) * size_of::<i32>())?)));
     Some(match column.data_type() {
         DataType::Int64
             if column.as_primitive::<Int64Type>().values() == times.as_primitive::<Int64Type>().values() =>
@@ -33,18 +30,38 @@ pub(super) fn shared(column: &ArrayRef, times: &ArrayRef) -> Option<ArrayRef> {
             times.clone()
         }
         DataType::UInt32 => {
-            let values = if_zero(column.as_primitive::<UInt32Type>().values().inner().as_slice())?;
+            let values = share_if_zero(column.as_primitive::<UInt32Type>().values().inner().as_slice())?;
             Arc::new(UInt32Array::new(values.into(), None))
         }
-        DataType::FixedSizeBinary(width) => {
-            Arc::new(FixedSizeBinaryArray::new(*width, if_zero(column.as_fixed_size_binary().value_data())?, None))
-        }
+        DataType::FixedSizeBinary(width) => Arc::new(FixedSizeBinaryArray::new(
+            *width,
+            share_if_zero(column.as_fixed_size_binary().value_data())?,
+            None,
+        )),
         DataType::Utf8 if column.as_string::<i32>().value_data().is_empty() => {
-            Arc::new(StringArray::new(empty_offsets()?, zeros(0)?, None))
+            Arc::new(StringArray::new(empty_offsets(records)?, shared_zeros(0)?, None))
         }
-        DataType::List(entry) if column.as_list::<i32>().values().is_empty() => {
-            Arc::new(ListArray::new(entry.clone(), empty_offsets()?, column.as_list::<i32>().values().clone(), None))
-        }
+        DataType::List(entry) if column.as_list::<i32>().values().is_empty() => Arc::new(ListArray::new(
+            entry.clone(),
+            empty_offsets(records)?,
+            column.as_list::<i32>().values().clone(),
+            None,
+        )),
         _ => return None,
     })
+}
+
+/// Returns static offsets for a column whose values are all empty.
+fn empty_offsets(records: usize) -> Option<OffsetBuffer<i32>> {
+    Some(OffsetBuffer::new(ScalarBuffer::<i32>::from(shared_zeros((records + 1) * size_of::<i32>())?)))
+}
+
+/// Returns a static buffer that can replace these bytes, if all are zero.
+fn share_if_zero(bytes: &[u8]) -> Option<Buffer> {
+    shared_zeros(bytes.len()).filter(|zeros| zeros.as_slice() == bytes)
+}
+
+/// Returns a buffer of static zeros, if there are that many.
+fn shared_zeros(bytes: usize) -> Option<Buffer> {
+    Some(Buffer::from(bytes::Bytes::from_static(ZEROS.0.get(..bytes)?)))
 }

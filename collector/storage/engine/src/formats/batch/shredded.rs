@@ -132,22 +132,20 @@ impl<'a> ShreddedLines<'a> {
 
     /// Calls `each` with the records whose number or bool in a column may be spelled with this lower-case piece.
     pub fn scalars_with(self, column: usize, piece: &str, each: &mut dyn FnMut(usize)) {
-        let is_numeric = |points_max: usize| {
-            let mut runs = piece.strip_prefix('-').unwrap_or(piece).splitn(points_max + 1, '.');
-            runs.all(|run| run.bytes().all(|byte| byte.is_ascii_digit()))
-        };
         let is_possible = match self.keys()[column].kind {
             BodyKind::Bool => "true false".contains(piece),
-            BodyKind::Int => is_numeric(0),
-            BodyKind::Double => is_numeric(1),
+            BodyKind::Int => is_numeric(piece, 0),
+            BodyKind::Double => is_numeric(piece, 1),
             BodyKind::Str | BodyKind::Json => false,
         };
         if is_possible {
             let values = self.written(column);
             let mut text = Vec::new();
-            (0..self.batch.len())
-                .filter(|row| values.is_present(*row) && may_spell(&values, *row, piece, &mut text))
-                .for_each(each);
+            for row in 0..self.batch.len() {
+                if values.is_present(row) && may_spell(&values, row, piece, &mut text) {
+                    each(row);
+                }
+            }
         }
     }
 
@@ -155,17 +153,21 @@ impl<'a> ShreddedLines<'a> {
     pub fn render(self, rows: impl ExactSizeIterator<Item = usize>) -> StringArray {
         let mut renderer = Renderer::new(self);
         let skeletons = self.skeletons();
-        self.texts(rows, None, |row, out| match skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
-            true => renderer.put(row, out, |_| true),
-            false => out.extend_from_slice(self.kept(row).as_bytes()),
+        self.texts(rows, None, |row, out| {
+            if skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
+                renderer.put(row, out, |_| true)
+            } else {
+                out.extend_from_slice(self.kept(row).as_bytes())
+            }
         })
     }
 
     /// The body of one record. If it is shredded, its whole page is rendered and cached.
     pub fn line(self, row: usize) -> &'a str {
-        match self.is_shredded(row) {
-            true => self.page(row / MESSAGE_PAGE_RECORDS).value(row % MESSAGE_PAGE_RECORDS),
-            false => self.kept(row),
+        if self.is_shredded(row) {
+            self.page(row / MESSAGE_PAGE_RECORDS).value(row % MESSAGE_PAGE_RECORDS)
+        } else {
+            self.kept(row)
         }
     }
 
@@ -247,9 +249,11 @@ impl<'a> ShreddedLines<'a> {
         if let Some(all) = self.stored.columns[self.shreds.body].get() {
             return all.as_string::<i32>().value(row);
         }
-        let pages = self.stored.text_pages.as_ref().filter(|_| self.shreds.kept.get().is_none());
         // Reading the whole column reports an error.
-        if let Some(Ok(Some((texts, first)))) = pages.map(|pages| pages.page_for(&(row..row + 1))) {
+        if let Some(pages) = &self.stored.text_pages
+            && self.shreds.kept.get().is_none()
+            && let Ok(Some((texts, first))) = pages.page_for(&(row..row + 1))
+        {
             return texts.value(row - first);
         }
         self.all_kept().value(row)
@@ -286,9 +290,9 @@ impl<'a> ShreddedLines<'a> {
         }
         let batch = self.batch;
         let layout = self.stored.group.layout();
-let times = || batch.times();
-let ids = |width| layout.ids(width, |column| batch.own_column(column));
-let mut referenced = ReferencedColumns::new(&times, &ids);
+        let times = || batch.times();
+        let ids = |width| layout.ids(width, |column| batch.own_column(column));
+        let mut referenced = ReferencedColumns::new(&times, &ids);
         Some(Arc::new(self.texts(0..batch.len(), strings.nulls().cloned(), |row, out| {
             if strings.is_valid(row) {
                 referenced.expand(row, strings.value(row), out);
@@ -329,6 +333,12 @@ let mut referenced = ReferencedColumns::new(&times, &ids);
     fn note_malformed(self, what: &str) {
         self.stored.note(self.stored.group.malformed(what));
     }
+}
+
+/// Whether a text could be part of a number with at most `points_max` decimal points.
+fn is_numeric(piece: &str, points_max: usize) -> bool {
+    let mut runs = piece.strip_prefix('-').unwrap_or(piece).splitn(points_max + 1, '.');
+    runs.all(|run| run.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 fn has_backslash(texts: &StringArray) -> bool {

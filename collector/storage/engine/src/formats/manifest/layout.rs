@@ -82,7 +82,7 @@ pub(super) fn put_edit(out: &mut Vec<u8>, edit: &Edit) {
         Edit::NextIds { part, tombstone, open_parts } => {
             put_u64(out, *part);
             put_u64(out, *tombstone);
-            for id in open_parts.iter() {
+            for id in open_parts {
                 put_u64(out, *id);
             }
             NEXT_IDS

@@ -278,19 +278,13 @@ impl ManifestState {
 
     fn expect_used(&self, id: PartId) -> Result<(), BrokenRule> {
         let is_used = (1..self.next_part_id).contains(&id.0) && !self.open_part_ids.contains(&id.0);
-        match is_used && !self.parts.contains_key(&id) {
-            true => Ok(()),
-            false => Err(BrokenRule::PartIdUsed(id)),
-        }
+        if is_used && !self.parts.contains_key(&id) { Ok(()) } else { Err(BrokenRule::PartIdUsed(id)) }
     }
 
     /// Seals and merges may finish out of order, so ids are not used in order.
     fn use_part_id(&mut self, id: PartId) -> Result<(), BrokenRule> {
         if id.0 < self.next_part_id {
-            return match self.open_part_ids.remove(&id.0) {
-                true => Ok(()),
-                false => Err(BrokenRule::PartIdUsed(id)),
-            };
+            return if self.open_part_ids.remove(&id.0) { Ok(()) } else { Err(BrokenRule::PartIdUsed(id)) };
         }
         let Some(next) = id.0.checked_add(1) else { return Err(BrokenRule::PartIdUsed(id)) };
         let first_open = self.next_part_id.max(id.0.saturating_sub(OPEN_IDS_MAX as u64));
@@ -382,8 +376,8 @@ fn rise(what: &'static str, number: &mut u64, to: u64) -> Result<(), BrokenRule>
 }
 
 fn what_is_wrong_with(part: &PartEntry) -> Option<&'static str> {
-    let kind_of = |at: usize| part.files.get(at).map(|file| file.kind);
-    let has_twins = (1..part.files.len()).any(|at| (0..at).any(|before| kind_of(before) == kind_of(at)));
+    let has_twins =
+        (1..part.files.len()).any(|at| (0..at).any(|before| part.files[before].kind == part.files[at].kind));
     match part {
         _ if part.time_min > part.time_max => Some("its time range is reversed"),
         _ if part.sequence_min > part.sequence_max => Some("its sequence range is reversed"),

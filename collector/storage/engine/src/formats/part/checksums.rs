@@ -48,7 +48,7 @@ impl ChunkChecksums {
 
     pub(crate) fn entry(&self) -> KeyValue {
         let mut text = String::with_capacity(self.sums.len() * DIGITS);
-        for sum in self.sums.iter() {
+        for sum in &self.sums {
             text.push_str(&format!("{sum:08x}"));
         }
         KeyValue { key: KEY.to_owned(), value: Some(text) }
@@ -88,10 +88,9 @@ pub(crate) fn repair_chunk_checksums(records: &mut [u8]) {
     let entries = metadata.file_metadata().key_value_metadata();
     let old = entries.and_then(|entries| entries.iter().find(|entry| entry.key == KEY)?.value.as_deref());
     let Some(old) = old else { return };
-    let index = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
     let sums = metadata.row_groups().iter().flat_map(RowGroupMetaData::columns).map(|column| {
         let (start, length) = column.byte_range();
-        let chunk = bytes.get(index(start)..).and_then(|rest| rest.get(..index(length)));
+        let chunk = bytes.get(saturating_index(start)..).and_then(|rest| rest.get(..saturating_index(length)));
         format!("{:08x}", chunk.map_or(0, crc32c::crc32c))
     });
     let new: String = sums.collect();
@@ -101,6 +100,11 @@ pub(crate) fn repair_chunk_checksums(records: &mut [u8]) {
     {
         records[at..at + new.len()].copy_from_slice(new.as_bytes());
     }
+}
+
+/// Converts an offset; one that is too large stays out of bounds.
+fn saturating_index(number: u64) -> usize {
+    usize::try_from(number).unwrap_or(usize::MAX)
 }
 
 /// The bytes that the end of a file designates as its footer.

@@ -195,11 +195,6 @@ impl Header {
             }
             Ok(())
         })?;
-        // All of them have 32 bits in Parquet.
-        let count = |number: Option<i64>| {
-            let number = number.and_then(|number| i32::try_from(number).ok()).ok_or(Unfamiliar)?;
-            usize::try_from(number).map_err(|_| Unfamiliar)
-        };
         Ok(Header {
             kind: match kind {
                 Some(DATA_PAGE) => PageKind::Data,
@@ -215,11 +210,19 @@ impl Header {
                 Some(9) => Layout::Split,
                 _ => return Err(Unfamiliar),
             },
-            values: count(values)?,
-            packed_bytes: count(packed)?,
-            unpacked_bytes: count(unpacked)?,
+            values: checked_count(values)?,
+            packed_bytes: checked_count(packed)?,
+            unpacked_bytes: checked_count(unpacked)?,
         })
     }
+}
+
+/// Checks that a header field is present, fits 32 bits and is not negative.
+///
+/// All of them have 32 bits in Parquet.
+fn checked_count(number: Option<i64>) -> Result<usize, Unfamiliar> {
+    let number = number.and_then(|number| i32::try_from(number).ok()).ok_or(Unfamiliar)?;
+    usize::try_from(number).map_err(|_| Unfamiliar)
 }
 
 #[cfg(test)]

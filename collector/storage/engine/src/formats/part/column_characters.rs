@@ -64,8 +64,12 @@ impl ColumnCharacters {
 /// The characters of a column's texts, which are contiguous in memory.
 fn texts(column: &StringArray) -> CharacterSet {
     let ends = column.value_offsets();
-    let index = |end: Option<&i32>| end.and_then(|end| usize::try_from(*end).ok()).unwrap_or_default();
-    CharacterSet::from_bytes(&column.value_data()[index(ends.first())..index(ends.last())])
+    CharacterSet::from_bytes(&column.value_data()[offset_index(ends.first())..offset_index(ends.last())])
+}
+
+/// Converts an Arrow offset to an index. A missing offset is zero.
+fn offset_index(end: Option<&i32>) -> usize {
+    end.and_then(|end| usize::try_from(*end).ok()).unwrap_or_default()
 }
 
 /// A typed column of strings, which is read on first use.
@@ -102,10 +106,10 @@ impl<'a> StringColumn<'a> {
 impl Batch {
     /// The columns of strings in which each of these folded characters occurs, as far as that is known.
     pub fn string_columns_with(&self, folded: CharacterSet) -> impl Iterator<Item = StringColumn<'_>> {
-        let may_hold =
-            move |number: &usize| self.group().is_none_or(|group| group.may_hold_characters(Some(*number), folded));
         let strings = self.typed_keys().iter().enumerate().filter(|(_, typed)| typed.kind == ValueKind::Str);
-        let numbers = strings.map(|(number, _)| number).filter(may_hold);
+        let numbers = strings.map(|(number, _)| number).filter(move |number: &usize| {
+            self.group().is_none_or(|group| group.may_hold_characters(Some(*number), folded))
+        });
         numbers.map(|number| StringColumn { batch: self, number })
     }
 

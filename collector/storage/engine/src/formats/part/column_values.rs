@@ -196,7 +196,7 @@ impl Nulls {
             (Some(valid), None, _) => valid.append_n(rows.len(), true),
             (Some(valid), Some(nulls), None) => valid.append_buffer(nulls.inner()),
             (Some(valid), Some(nulls), Some(only)) => {
-                for row in only.iter() {
+                for row in only {
                     valid.append(nulls.is_valid(row - rows.first));
                 }
             }
@@ -260,32 +260,37 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
     /// Adds only the wanted values.
     fn take_only(&mut self, values: &PageValues<'_>, positions: &[Option<usize>]) -> Result<(), Unfamiliar> {
         let bytes = values.bytes;
-        let of = self.of;
         let width = Self::WIDTH;
-        let mut take = |at: &dyn Fn(usize) -> Result<u64, Unfamiliar>| {
-            for index in positions {
-                let number = index.map(at).transpose()?;
-                self.numbers.push(number.map(of).unwrap_or_default());
-            }
-            Ok(())
-        };
         match values.page.layout {
-            Layout::Plain => take(&|index| plain_number(bytes, width, index)),
+            Layout::Plain => self.push_at(positions, &|index| plain_number(bytes, width, index)),
             Layout::Delta if width == 8 => {
                 let numbers = read_deltas(bytes, values.there)?;
-                take(&|index| numbers.get(index).copied().ok_or(Unfamiliar))
+                self.push_at(positions, &|index| numbers.get(index).copied().ok_or(Unfamiliar))
             }
             Layout::Split => {
                 let numbers = SplitNumbers::new(bytes, values.there, width)?;
-                take(&|index| Ok(numbers.get(index)))
+                self.push_at(positions, &|index| Ok(numbers.get(index)))
             }
             Layout::Delta | Layout::Prefixed => Err(Unfamiliar),
             Layout::Numbers => {
                 let (_, distinct) = values.dictionary()?.values()?;
                 let numbers = read_positions(bytes, values.there)?;
-                take(&|index| plain_number(distinct, width, to_index(numbers.get(index))?))
+                self.push_at(positions, &|index| plain_number(distinct, width, to_index(numbers.get(index))?))
             }
         }
+    }
+
+    /// Appends the number at each position, and a default for each null.
+    fn push_at(
+        &mut self,
+        positions: &[Option<usize>],
+        at: &dyn Fn(usize) -> Result<u64, Unfamiliar>,
+    ) -> Result<(), Unfamiliar> {
+        for index in positions {
+            let number = index.map(at).transpose()?;
+            self.numbers.push(number.map(self.of).unwrap_or_default());
+        }
+        Ok(())
     }
 }
 
@@ -358,11 +363,7 @@ impl Gather for FixedValues {
             let numbers = read_positions(bytes, rows.count)?;
             let mut take = |index: usize| {
                 let number = to_index(numbers.get(index)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
-                // Trace ids have this width, and a copy of a known length needs no call.
-                match distinct[number * width..].first_chunk::<16>() {
-                    Some(id) if width == id.len() => self.bytes.extend_from_slice(id),
-                    _ => self.bytes.extend_from_slice(&distinct[number * width..][..width]),
-                }
+                push_fixed(&mut self.bytes, &distinct[number * width..], width);
                 Ok(())
             };
             return match rows.only {
@@ -377,9 +378,8 @@ impl Gather for FixedValues {
         match rows.only {
             None => self.bytes.extend_from_slice(bytes),
             Some(only) => {
-                let index = |row: &usize| (row - rows.first) * width;
-                for row in only.iter() {
-                    self.bytes.extend_from_slice(&bytes[index(row)..][..width]);
+                for row in only {
+                    self.bytes.extend_from_slice(&bytes[(row - rows.first) * width..][..width]);
                 }
             }
         }
@@ -390,6 +390,16 @@ impl Gather for FixedValues {
         let width = i32::try_from(self.width).map_err(|_| Unfamiliar)?;
         let ids = FixedSizeBinaryArray::try_new(width, Buffer::from_vec(self.bytes), None);
         Ok(Arc::new(ids.map_err(|_| Unfamiliar)?))
+    }
+}
+
+/// Appends the first `width` bytes of `values`.
+#[inline]
+fn push_fixed(out: &mut Vec<u8>, values: &[u8], width: usize) {
+    // Trace ids have this width, and a copy of a known length needs no call.
+    match values.first_chunk::<16>() {
+        Some(id) if width == id.len() => out.extend_from_slice(id),
+        _ => out.extend_from_slice(&values[..width]),
     }
 }
 
@@ -457,9 +467,10 @@ fn spread<V: Copy + Default>(
         return Err(Unfamiliar);
     }
     let Some(nulls) = nulls else {
-        match all.is_empty() {
-            true => *all = dense,
-            false => all.extend_from_slice(&dense),
+        if all.is_empty() {
+            *all = dense;
+        } else {
+            all.extend_from_slice(&dense);
         }
         return Ok(());
     };

@@ -68,8 +68,9 @@ impl FlatColumn<'_> {
             }
             let end = first.checked_add(page.values).filter(|end| *end <= self.records).ok_or(Unfamiliar)?;
             let only = self.only.map(|only| {
-                let index = |row: usize| only.partition_point(|wanted| *wanted < row);
-                &only[index(first)..index(end)]
+                let from = only.partition_point(|wanted| *wanted < first);
+                let to = only.partition_point(|wanted| *wanted < end);
+                &only[from..to]
             });
             let rows = Rows { first, count: page.values, only };
             first = end;
@@ -78,10 +79,7 @@ impl FlatColumn<'_> {
                 values.take(&page_values(&page, &unpacked, is_nullable, dictionary.as_ref())?, rows)?;
             }
         }
-        match first == self.records {
-            true => values.finish(),
-            false => Err(Unfamiliar),
-        }
+        if first == self.records { values.finish() } else { Err(Unfamiliar) }
     }
 
     /// The distinct strings of all records, without reading which record has which; `None` when some are stored outside
@@ -112,12 +110,11 @@ fn page_values<'a>(
     is_nullable: bool,
     dictionary: Option<&'a Dictionary<'a>>,
 ) -> Result<PageValues<'a>, Unfamiliar> {
-    let (nulls, bytes) = match is_nullable {
-        true => {
-            let (levels, bytes) = read_levels(unpacked, page.values)?;
-            (Some(NullBuffer::new(levels)).filter(|nulls| nulls.null_count() > 0), bytes)
-        }
-        false => (None, unpacked),
+    let (nulls, bytes) = if is_nullable {
+        let (levels, bytes) = read_levels(unpacked, page.values)?;
+        (Some(NullBuffer::new(levels)).filter(|nulls| nulls.null_count() > 0), bytes)
+    } else {
+        (None, unpacked)
     };
     let there = page.values - nulls.as_ref().map_or(0, NullBuffer::null_count);
     Ok(PageValues { page, bytes, there, nulls, dictionary })

@@ -185,7 +185,7 @@ impl UsedBatches {
         let mut values = vec![T::default(); self.positions.len()];
         for (batch, moves) in self.moves.iter().enumerate() {
             let column = column_of(batch);
-            for at in moves.iter() {
+            for at in moves {
                 values[at.to as usize] = column[at.from as usize];
             }
         }
@@ -262,17 +262,7 @@ fn distinct_strings<'c>(
     records: usize,
     count: usize,
 ) -> Option<(ArrayRef, u64)> {
-    let mut known = TextNumbers::default();
-    let mut distinct = Vec::new();
-    let mut distinct_bytes = 0;
-    let mut number_of = |text: &'c str| {
-        let (number, is_new) = known.number(text.as_bytes());
-        if is_new {
-            distinct.push(text);
-            distinct_bytes += text.len() + size_of::<i32>();
-        }
-        if distinct_bytes <= DICTIONARY_BYTES { i32::try_from(number).ok() } else { None }
-    };
+    let mut distinct = DistinctStrings::default();
     let mut numbers = vec![0; records];
     let mut bytes = (records + 1) * size_of::<i32>();
     for (column, moves) in columns {
@@ -281,7 +271,7 @@ fn distinct_strings<'c>(
                 for at in moves.iter() {
                     let text = texts.value(at.from as usize);
                     bytes += text.len();
-                    numbers[at.to as usize] = number_of(text)?;
+                    numbers[at.to as usize] = distinct.number(text)?;
                 }
             }
             Strings::Distinct { numbers: source_numbers, values } => {
@@ -292,7 +282,7 @@ fn distinct_strings<'c>(
                     let (number, length) = match renumbered[source_number] {
                         Some(known) => known,
                         None => *renumbered[source_number]
-                            .insert((number_of(values.value(source_number))?, values.value(source_number).len())),
+                            .insert((distinct.number(values.value(source_number))?, values.value(source_number).len())),
                     };
                     bytes += length;
                     numbers[at.to as usize] = number;
@@ -300,6 +290,7 @@ fn distinct_strings<'c>(
             }
         }
     }
+    let distinct = distinct.texts;
     let nulls = (count < records).then(|| {
         let mut valid = BooleanBufferBuilder::new(records);
         valid.append_n(records, false);
@@ -312,12 +303,32 @@ fn distinct_strings<'c>(
     Some((Arc::new(DictionaryArray::<Int32Type>::new(Int32Array::new(numbers.into(), nulls), values)), bytes as u64))
 }
 
+/// The dictionary of a column while it is being gathered.
+#[derive(Default)]
+struct DistinctStrings<'c> {
+    known: TextNumbers<'c>,
+    texts: Vec<&'c str>,
+    bytes: usize,
+}
+
+impl<'c> DistinctStrings<'c> {
+    /// Returns the number of a text, or `None` once the dictionary is too large.
+    fn number(&mut self, text: &'c str) -> Option<i32> {
+        let (number, is_new) = self.known.number(text.as_bytes());
+        if is_new {
+            self.texts.push(text);
+            self.bytes += text.len() + size_of::<i32>();
+        }
+        if self.bytes <= DICTIONARY_BYTES { i32::try_from(number).ok() } else { None }
+    }
+}
+
 fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &mut StreamNumbers) -> Vec<u32> {
     let mut numbers = vec![0; used.positions.len()];
     for (batch, moves) in batches.iter().zip(&used.moves) {
         let map: Vec<u32> = batch.streams().iter().map(|stream| streams.number(stream)).collect();
         let indexes = batch.stream_indexes();
-        for at in moves.iter() {
+        for at in moves {
             numbers[at.to as usize] = map[indexes[at.from as usize] as usize];
         }
     }
@@ -349,10 +360,16 @@ fn describe(numbers: &[u32], streams: &StreamNumbers) -> [ArrayRef; 3] {
     let with_service = |key: &i32| usize::try_from(*key).is_ok_and(|key| has_service[key]);
     let service_keys: Int32Array = keys.iter().map(|key| Some(*key).filter(with_service)).collect();
     let keys = Int32Array::from(keys);
-    let column = |keys: Int32Array, mut values: StringBuilder| -> ArrayRef {
-        Arc::new(DictionaryArray::<Int32Type>::new(keys, Arc::new(values.finish())))
-    };
-    [column(service_keys, services), column(keys.clone(), resources), column(keys, scopes)]
+    [
+        dictionary_column(service_keys, services),
+        dictionary_column(keys.clone(), resources),
+        dictionary_column(keys, scopes),
+    ]
+}
+
+/// Builds a column whose keys are indexes into `values`.
+fn dictionary_column(keys: Int32Array, mut values: StringBuilder) -> ArrayRef {
+    Arc::new(DictionaryArray::<Int32Type>::new(keys, Arc::new(values.finish())))
 }
 
 /// Bytes of texts in a column.

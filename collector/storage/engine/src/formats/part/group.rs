@@ -124,8 +124,7 @@ impl StoredGroup {
 
     /// True when all values of a key are strings in one column, so that the word set of values covers them.
     pub fn has_strings_in_column_only(&self, key: &str) -> bool {
-        let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
-        matches!(self.key_location(key), KeyLocation::Column(number) if is_of_strings(number))
+        matches!(self.key_location(key), KeyLocation::Column(number) if self.contents.typed[number].kind == ValueKind::Str)
     }
 
     /// For each record the number of its message's shape; null when it has none.
@@ -152,7 +151,7 @@ impl StoredGroup {
     pub fn find_shapes(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> Result<ShapeResult, PartError> {
         let shapes = self.contents.shapes()?;
         // If the forms cannot be read, more shapes remain candidates.
-        let forms = shapes.needs_forms(matcher, escaped).then(|| self.contents.forms().ok()).flatten();
+        let forms = if shapes.needs_forms(matcher, escaped) { self.contents.forms().ok() } else { None };
         let forms = forms.as_ref().and_then(|forms| forms.as_ref().as_ref());
         self.contents.stored(shapes.find(matcher, escaped, forms))
     }
@@ -249,30 +248,25 @@ impl StoredGroup {
 
     /// False when a column of the right type refers to streams, attribute columns or kinds of values that do not exist.
     fn has_sense(&self, index: usize, column: &dyn Array) -> bool {
-        let are_kinds = |kinds: &dyn Array| {
-            let kinds = kinds.as_any().downcast_ref::<UInt8Array>();
-            kinds.is_none_or(|kinds| kinds.values().iter().all(|kind| ValueKind::from_byte(*kind).is_some()))
-        };
         let kind = self.layout.message().and_then(|message| message.kind).map(|kind| COMMON_COLUMNS + kind);
         if index == STREAM {
             let count = self.contents.streams.len();
             let numbers = column.as_any().downcast_ref::<UInt32Array>();
-            // A loop without an early exit is several times faster.
-            let highest = |numbers: &UInt32Array| numbers.values().iter().fold(0, |high, number| high.max(*number));
-            return numbers.is_none_or(|numbers| (highest(numbers) as usize) < count);
+            return numbers.is_none_or(|numbers| (highest_number(numbers) as usize) < count);
         }
         if index == self.layout.attribute_layout().order {
             let count = self.contents.typed.len();
             let orders = column.as_any().downcast_ref::<BinaryArray>();
-            let is_column = |number: &u8| *number == IN_REST || usize::from(*number) < count;
-            return orders.is_none_or(|orders| orders.value_data().iter().all(is_column));
+            return orders.is_none_or(|orders| {
+                orders.value_data().iter().all(|number: &u8| *number == IN_REST || usize::from(*number) < count)
+            });
         }
         if index == self.layout.attribute_layout().rest {
             let entries = column.as_any().downcast_ref::<ListArray>().map(|lists| lists.values().clone());
             let entries = entries.and_then(|entries| entries.as_any().downcast_ref::<StructArray>().cloned());
-            return entries.is_none_or(|entries| entries.columns().iter().all(|column| are_kinds(&**column)));
+            return entries.is_none_or(|entries| entries.columns().iter().all(|column| are_valid_kinds(&**column)));
         }
-        kind != Some(index) || are_kinds(column)
+        kind != Some(index) || are_valid_kinds(column)
     }
 
     /// Its metadata from the index.
@@ -365,6 +359,19 @@ impl StoredGroup {
             None => Err(PartError::malformed(&contents.path, "a row group has no records")),
         }
     }
+}
+
+/// Returns the maximum of a column, or zero if it is empty.
+///
+/// A loop without an early exit is several times faster.
+fn highest_number(numbers: &UInt32Array) -> u32 {
+    numbers.values().iter().fold(0, |high, number| high.max(*number))
+}
+
+/// Whether every byte of a column is a kind of value. Columns of other types pass.
+fn are_valid_kinds(kinds: &dyn Array) -> bool {
+    let kinds = kinds.as_any().downcast_ref::<UInt8Array>();
+    kinds.is_none_or(|kinds| kinds.values().iter().all(|kind| ValueKind::from_byte(*kind).is_some()))
 }
 
 /// The columns of shredded lines. They are numbered as in [`StoredGroup::body_keys`].

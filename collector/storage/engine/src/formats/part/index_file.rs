@@ -174,12 +174,11 @@ impl IndexReader {
         if length != facts.bytes {
             return Err(PartError::malformed(path, format!("it has {length} bytes, expected {}", facts.bytes)));
         }
-        let read = |offset, bytes: usize| read_at(&*file, path, offset, bytes);
         let too_short = || PartError::malformed(path, "it is shorter than an empty index");
         if length < HEADER_BYTES {
             return Err(too_short());
         }
-        let header = read(0, usize::try_from(HEADER_BYTES).unwrap_or(0))?;
+        let header = read_at(&*file, path, 0, usize::try_from(HEADER_BYTES).unwrap_or(0))?;
         if header.first_chunk::<8>() != Some(MAGIC) {
             return Err(PartError::malformed(path, "it does not begin with the magic bytes of an index"));
         }
@@ -192,7 +191,7 @@ impl IndexReader {
         }
         let trailer_at = length.checked_sub(TRAILER_BYTES as u64).filter(|at| *at >= HEADER_BYTES);
         let trailer_at = trailer_at.ok_or_else(too_short)?;
-        let trailer = read(trailer_at, TRAILER_BYTES)?;
+        let trailer = read_at(&*file, path, trailer_at, TRAILER_BYTES)?;
         if trailer.last_chunk::<8>() != Some(MAGIC) {
             return Err(PartError::malformed(path, "it does not end with the magic bytes of an index"));
         }
@@ -201,7 +200,7 @@ impl IndexReader {
         let bytes = u64::from(count) * ENTRY_BYTES as u64;
         let offset = trailer_at.checked_sub(bytes).filter(|at| *at >= HEADER_BYTES);
         let offset = offset.ok_or_else(|| PartError::malformed(path, "its directory is longer than the file"))?;
-        let directory = read(offset, usize::try_from(bytes).unwrap_or(usize::MAX))?;
+        let directory = read_at(&*file, path, offset, usize::try_from(bytes).unwrap_or(usize::MAX))?;
         check(path, "directory", offset, &directory, expected)?;
         // The directory of another index would pass its own checksum too.
         check(path, "directory", offset, &[&directory[..], &trailer[..]].concat(), facts.tail_crc32c)?;
@@ -280,9 +279,8 @@ pub(crate) fn repair_index_checksums(bytes: &mut [u8]) {
         return;
     };
     for at in (directory_at..trailer_at).step_by(ENTRY_BYTES) {
-        let index = |at: usize| usize::try_from(wide(bytes, at)).unwrap_or(usize::MAX);
-        let offset = index(at + 8);
-        let length = index(at + 16);
+        let offset = usize::try_from(wide(bytes, at + 8)).unwrap_or(usize::MAX);
+        let length = usize::try_from(wide(bytes, at + 16)).unwrap_or(usize::MAX);
         let section = bytes.get(offset..).and_then(|rest| rest.get(..length));
         if let Some(sum) = section.map(crc32c::crc32c) {
             bytes[at + 24..at + 28].copy_from_slice(&sum.to_le_bytes());
@@ -300,9 +298,10 @@ pub(crate) fn check(
     expected: u32,
 ) -> Result<(), PartError> {
     let found = crc32c::crc32c(bytes);
-    match found == expected {
-        true => Ok(()),
-        false => Err(PartError::Checksum { what, path: path.to_path_buf(), offset, expected, found }),
+    if found == expected {
+        Ok(())
+    } else {
+        Err(PartError::Checksum { what, path: path.to_path_buf(), offset, expected, found })
     }
 }
 

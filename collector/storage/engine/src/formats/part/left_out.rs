@@ -75,9 +75,9 @@ impl DeletedRecords {
 
 fn mark_shapes(batch: &Batch, stays: Option<Vec<bool>>, used: &mut Vec<bool>, left: &mut Vec<bool>) {
     let Some(shapes) = batch.shapes() else { return };
-    let stays = |row: usize| stays.as_ref().is_none_or(|stays| stays[row]);
     for row in (0..shapes.len()).filter(|row| shapes.is_valid(*row)) {
-        let marked = if stays(row) { &mut *used } else { &mut *left };
+        let is_kept = stays.as_ref().is_none_or(|stays| stays[row]);
+        let marked = if is_kept { &mut *used } else { &mut *left };
         let number = shapes.value(row) as usize;
         if marked.len() <= number {
             marked.resize(number + 1, false);

@@ -286,7 +286,10 @@ fn join_forms(
             if let Some(mapped) = *mapped
                 && left_out[number].has_shape(shape as usize)
             {
-                let forms = forms.as_ref().as_ref().filter(|_| !left_out[number].had_shape(shape as usize));
+                let forms = match forms.as_ref() {
+                    Some(forms) if !left_out[number].had_shape(shape as usize) => Some(forms),
+                    _ => None,
+                };
                 table.join_forms(mapped, forms.and_then(|forms| forms.get(shape)));
             }
         }
@@ -424,7 +427,7 @@ impl ActiveMerge<'_> {
     /// Releases the row groups whose records are all written.
     fn close_written(&mut self) {
         let mut is_left = vec![false; self.open.len()];
-        for (_, _, at) in self.rows.iter() {
+        for (_, _, at) in &self.rows {
             is_left[at.batch()] = true;
         }
         let numbers: Vec<usize> =

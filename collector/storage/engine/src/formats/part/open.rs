@@ -132,8 +132,9 @@ impl Part {
         let count = contents.groups.len();
         // They share one file handle, for callers that read them in turn.
         let file = Arc::<OpenFile>::default();
-        let group = |number| StoredGroup::new(contents.clone(), self.layout.clone(), number, file.clone());
-        Ok((0..count).map(group).collect())
+        Ok((0..count)
+            .map(|number| StoredGroup::new(contents.clone(), self.layout.clone(), number, file.clone()))
+            .collect())
     }
 
     /// The names of the columns of its Parquet file, in order.
@@ -169,7 +170,9 @@ impl Part {
     /// Like [`Part::for_each_key`], for the keys that some record has outside of the typed columns.
     pub fn for_each_rest_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
         let others = self.contents()?.other_keys()?;
-        others.iter().flat_map(OtherKeys::iter).for_each(each);
+        for key in others.iter().flat_map(OtherKeys::iter) {
+            each(key);
+        }
         Ok(others.is_some())
     }
 
@@ -269,8 +272,7 @@ impl Part {
     /// How many records each row group has, by the records' own footer.
     pub(crate) fn record_counts(&self) -> Result<Vec<u32>, PartError> {
         let (_, metadata) = self.read_metadata(&self.dir.join(RECORDS_FILE))?;
-        let count = |rows: i64| u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX);
-        let counts = metadata.metadata().row_groups().iter().map(|group| count(group.num_rows()));
+        let counts = metadata.metadata().row_groups().iter().map(|group| checked_group_length(group.num_rows()));
         counts
             .collect::<Option<Vec<u32>>>()
             .ok_or_else(|| PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length"))
@@ -360,6 +362,11 @@ impl Part {
     }
 }
 
+/// Returns the length of a row group if it is within the limit.
+fn checked_group_length(rows: i64) -> Option<u32> {
+    u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX)
+}
+
 /// False when a chunk's offset or length is negative, which the library cannot handle.
 pub(crate) fn has_possible_positions(group: &RowGroupMetaData) -> bool {
     group.columns().iter().all(|column| {
@@ -443,8 +450,8 @@ impl Contents {
             let bytes = self.index.section(Section::Characters, u32::try_from(group).unwrap_or(u32::MAX));
             let Some(bytes) = self.note_damage(bytes)? else { return Ok((None, 0)) };
             let characters = ColumnCharacters::decode(&bytes, self.typed.len());
-            let malformed = || PartError::malformed(self.index.path(), "its character sets do not match its columns");
-            Ok((Some(self.note_damage(characters.ok_or_else(malformed))?), bytes.len() as u64))
+            let characters = self.require_decoded(characters, "its character sets do not match its columns")?;
+            Ok((Some(characters), bytes.len() as u64))
         })
     }
 
@@ -487,8 +494,8 @@ impl Contents {
             let Some(bytes) = self.note_damage(self.index.section(Section::SummaryPieces, 0))? else {
                 return Ok((Vec::new(), 0));
             };
-            let malformed = || PartError::malformed(self.index.path(), "its summaries do not match its row groups");
-            let pieces = self.note_damage(decode_pieces(&bytes, self.groups.len()).ok_or_else(malformed))?;
+            let pieces = decode_pieces(&bytes, self.groups.len());
+            let pieces = self.require_decoded(pieces, "its summaries do not match its row groups")?;
             let bytes = size_of_val(pieces.as_slice()) as u64;
             Ok((pieces, bytes))
         })
@@ -518,9 +525,7 @@ impl Contents {
             let Some(bytes) = bytes else { return Ok((None, 0)) };
             let typed = typed.and_then(|typed| self.typed.get(typed));
             let rollup = Rollup::decode(&bytes, layout, typed, &self.streams, &self.groups);
-            let malformed =
-                || PartError::malformed(self.index.path(), "its counts of records do not match its row groups");
-            let rollup = self.note_damage(rollup.ok_or_else(malformed))?;
+            let rollup = self.require_decoded(rollup, "its counts of records do not match its row groups")?;
             let bytes = rollup.memory_bytes();
             Ok((Some(rollup), bytes))
         })
@@ -533,13 +538,18 @@ impl Contents {
         }
         let other_keys = self.other_keys()?;
         let is_elsewhere = other_keys.as_ref().as_ref().is_none_or(|keys| keys.may_name(key));
-        let has_it = |stream: &Arc<Stream>| stream.attribute(key).is_some() || !stream.values_at(key).is_empty();
         let mut columns =
             self.typed.iter().enumerate().filter(|(_, typed)| *typed.key == *key).map(|(number, _)| number);
         let index = match (columns.next(), columns.next()) {
             _ if is_elsewhere => KeyLocation::Anywhere,
             (None, _) => KeyLocation::Streams,
-            (Some(number), None) if !self.streams.iter().any(has_it) => KeyLocation::Column(number),
+            (Some(number), None)
+                if !self.streams.iter().any(|stream: &Arc<Stream>| {
+                    stream.attribute(key).is_some() || !stream.values_at(key).is_empty()
+                }) =>
+            {
+                KeyLocation::Column(number)
+            }
             (Some(_), _) => KeyLocation::Anywhere,
         };
         let mut known = self.key_locations.lock();
@@ -556,11 +566,15 @@ impl Contents {
             let Some(bytes) = self.note_damage(self.index.section(Section::OtherKeys, 0))? else {
                 return Ok((None, 0));
             };
-            let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
-            let keys = self.note_damage(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
+            let keys = self.require_decoded(OtherKeys::decode(&bytes), "its keys without a column cannot be read")?;
             let bytes = keys.memory_bytes();
             Ok((Some(keys), bytes))
         })
+    }
+
+    /// Returns a decoded section of the index, or notes the damage if decoding failed.
+    fn require_decoded<T>(&self, decoded: Option<T>, reason: &str) -> Result<T, PartError> {
+        self.note_damage(decoded.ok_or_else(|| PartError::malformed(self.index.path(), reason)))
     }
 
     /// Its memory, without the cached sections of its index.
@@ -657,9 +671,10 @@ impl ChunkReader for Ranges {
 
     fn get_bytes(&self, start: u64, length: usize) -> parquet::errors::Result<Bytes> {
         let bytes = self.behind(start)?;
-        match length <= bytes.len() {
-            true => Ok(bytes.slice(..length)),
-            false => Err(ParquetError::EOF(format!("{length} bytes at {start} are more than were read"))),
+        if length <= bytes.len() {
+            Ok(bytes.slice(..length))
+        } else {
+            Err(ParquetError::EOF(format!("{length} bytes at {start} are more than were read")))
         }
     }
 }

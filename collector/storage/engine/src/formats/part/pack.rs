@@ -99,26 +99,11 @@ impl ColumnPacker {
             .ok_or_else(|| refused("its encoding is not supported for these values"))?;
         self.compressor.set_compression_level(level.compression_level())?;
         let records = column.len() as u64;
-        let mut pack = |form: Form| -> Result<(PackedBytes, usize)> {
-            for parameter in form.repeats.parameters() {
-                self.compressor.set_parameter(parameter)?;
-            }
-            let page_records = properties.column_data_page_row_count_limit(path).max(1);
-            let packing = PackState {
-                values,
-                is_nullable,
-                page_records: if form.repeats == Repeats::Distant { usize::MAX } else { page_records },
-                dictionary_bytes_max: properties.dictionary_page_size_limit(),
-                page: &mut self.page,
-                chunk: Chunk::new(&mut self.compressor),
-            };
-            let packed = packing.pack(form)?.end(described.clone(), records)?;
-            let bytes = packed.bytes.len();
-            Ok((packed, bytes))
-        };
         let PackedBytes { bytes, mut builder } = match choice {
-            Some(choice) => choice.pack(&values, usual, pack)?,
-            None => pack(usual)?.0,
+            Some(choice) => {
+                choice.pack(&values, usual, |form| self.pack_as(values, records, described, properties, form))?
+            }
+            None => self.pack_as(values, records, described, properties, usual)?.0,
         };
         builder = builder.set_statistics(match values.bounds() {
             Some((least, most)) if properties.statistics_enabled(path) != EnabledStatistics::None => {
@@ -128,6 +113,32 @@ impl ColumnPacker {
         });
         let bytes = Ranges { file_bytes: bytes.len() as u64, ranges: vec![(0, bytes)] };
         Ok(PackedChunk { bytes, metadata: builder.build()?, records })
+    }
+
+    /// Packs values in one form. Also returns the packed size, by which forms are compared.
+    fn pack_as(
+        &mut self,
+        values: Values<'_>,
+        records: u64,
+        described: &ColumnDescPtr,
+        properties: &WriterProperties,
+        form: Form,
+    ) -> Result<(PackedBytes, usize)> {
+        for parameter in form.repeats.parameters() {
+            self.compressor.set_parameter(parameter)?;
+        }
+        let page_records = properties.column_data_page_row_count_limit(described.path()).max(1);
+        let packing = PackState {
+            values,
+            is_nullable: described.max_def_level() > 0,
+            page_records: if form.repeats == Repeats::Distant { usize::MAX } else { page_records },
+            dictionary_bytes_max: properties.dictionary_page_size_limit(),
+            page: &mut self.page,
+            chunk: Chunk::new(&mut self.compressor),
+        };
+        let packed = packing.pack(form)?.end(described.clone(), records)?;
+        let bytes = packed.bytes.len();
+        Ok((packed, bytes))
     }
 }
 
@@ -240,7 +251,7 @@ fn put_prefixed(page: &mut Vec<u8>, texts: &[&[u8]]) -> usize {
     put_aligned_deltas(page, &lengths);
     let start = page.len();
     page.extend_from_slice(&first[..shared]);
-    for text in texts.iter() {
+    for text in texts {
         page.extend_from_slice(&text[shared..]);
     }
     page.len() - start

@@ -32,14 +32,14 @@ fn each_piece(
             let length = length.min(left);
             each(HybridPiece::Run(little_endian(number), length))?;
             bytes = rest;
-            left = left - length;
+            left -= length;
         } else {
             let packed = length.checked_mul(width).ok_or(Unfamiliar)?;
             let (packed, rest) = rest.split_at_checked(packed).ok_or(Unfamiliar)?;
             let length = length.checked_mul(GROUP).ok_or(Unfamiliar)?.min(left);
             each(HybridPiece::Bits(packed, length))?;
             bytes = rest;
-            left = left - length;
+            left -= length;
         }
     }
     Ok(())

@@ -161,8 +161,9 @@ fn take_streams(
 ) -> Result<(), PartError> {
     let malformed = |what: &str| PartError::malformed(part.dir(), what);
     let columns = [group.read(RESOURCE, None)?, group.read(SCOPE, None)?];
-    let texts = |column: usize| columns[column].as_any().downcast_ref::<StringArray>();
-    let (Some(resources), Some(scopes)) = (texts(0), texts(1)) else {
+    let resources = columns[0].as_any().downcast_ref::<StringArray>();
+    let scopes = columns[1].as_any().downcast_ref::<StringArray>();
+    let Some((resources, scopes)) = resources.zip(scopes) else {
         return Err(malformed("its streams are not stored as text"));
     };
     if resources.len() != numbers.len() || scopes.len() != numbers.len() {
@@ -186,21 +187,25 @@ fn take_streams(
 }
 
 fn group_facts(batch: &Batch, layout: &Layout, [message_keys, value_keys]: [usize; 2]) -> GroupFacts {
-    let narrow = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
     let times = batch.times();
     let sequences = batch.sequences();
     GroupFacts {
-        records: narrow(batch.len()),
+        records: saturating_u32(batch.len()),
         first_time: times.iter().copied().min().unwrap_or_default(),
         last_time: times.iter().copied().max().unwrap_or_default(),
         overhang: layout.overhang(times, |column| batch.own_column(column)),
         first_sequence: sequences.iter().copied().min().unwrap_or_default(),
         last_sequence: sequences.iter().copied().max().unwrap_or_default(),
         text_bytes: text_bytes(batch, layout),
-        message_keys: narrow(message_keys),
-        value_keys: narrow(value_keys),
+        message_keys: saturating_u32(message_keys),
+        value_keys: saturating_u32(value_keys),
         ..GroupFacts::default()
     }
+}
+
+/// Converts a count to the width that the index stores.
+fn saturating_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }
 
 /// Bytes of texts: a merge cuts row groups by it.

@@ -31,7 +31,7 @@ use basics::Timestamp;
 use model::{Stream, TimeRange, ValueKind};
 use std::ops::Range;
 use std::sync::Arc;
-use stored::{Row, StoredPiece, StoredRollup, StoredSlot};
+use stored::{StoredPiece, StoredRollup, StoredSlot};
 
 pub(crate) use count::{CountedColumns, RollupCounter, StoredCounts};
 pub(crate) use keys::OtherKeys;
@@ -86,9 +86,9 @@ impl Rollup {
 
     /// What it takes in memory.
     pub fn memory_bytes(&self) -> u64 {
-        let slots = || self.pieces.iter().filter_map(|piece| piece.slots.as_ref()).flatten();
-        let entries: usize = slots().map(|slot| slot.counts.len()).sum();
-        let lists = self.pieces.len() * size_of::<RollupPiece>() + slots().count() * size_of::<RollupSlot>();
+        let slots = self.pieces.iter().filter_map(|piece| piece.slots.as_ref()).flatten();
+        let entries: usize = slots.clone().map(|slot| slot.counts.len()).sum();
+        let lists = self.pieces.len() * size_of::<RollupPiece>() + slots.count() * size_of::<RollupSlot>();
         self.batch.memory_bytes() + (entries * size_of::<(u32, u32)>() + lists) as u64
     }
 
@@ -137,20 +137,28 @@ impl Rollup {
 /// The slots of a piece of these row groups; `None` unless their counts add up to the number of records.
 fn piece_slots(piece: &StoredPiece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
     let records: u64 = groups.iter().map(|group| u64::from(group.records)).sum();
-    let counts = || piece.slots.iter().flat_map(|slot| &slot.counts);
-    if counts().map(|(_, count)| u64::from(*count)).sum::<u64>() != records {
+    let counts = piece.slots.iter().flat_map(|slot| &slot.counts);
+    if counts.map(|(_, count)| u64::from(*count)).sum::<u64>() != records {
         return None;
     }
     let (all, _) = group_facts::ranges(groups)?;
     let nanos = i64::from(piece.slot_seconds) * NANOS_PER_SECOND;
-    let times = |slot: &StoredSlot| match nanos {
+    piece
+        .slots
+        .iter()
+        .map(|slot| Some(RollupSlot { times: slot_times(all, nanos, slot)?, counts: slot.counts.clone() }))
+        .collect()
+}
+
+/// Returns the part of `all` that a slot covers. A width of zero means a single slot.
+fn slot_times(all: TimeRange, nanos: i64, slot: &StoredSlot) -> Option<TimeRange> {
+    match nanos {
         0 => Some(all),
         _ => {
             let start = all.start.0.div_euclid(nanos).checked_add(i64::from(slot.number))?.checked_mul(nanos)?;
             Some(TimeRange { start: Timestamp(start), end: Timestamp(start.saturating_add(nanos)) }.intersect(all))
         }
-    };
-    piece.slots.iter().map(|slot| Some(RollupSlot { times: times(slot)?, counts: slot.counts.clone() })).collect()
+    }
 }
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
@@ -159,8 +167,8 @@ const NANOS_PER_SECOND: i64 = 1_000_000_000;
 fn own_column<'a>(layout: &Layout, column: usize, mut values: impl Iterator<Item = &'a [u8]>) -> Option<ArrayRef> {
     Some(match layout.own().nth(column)?.0.data_type() {
         DataType::UInt8 => {
-            let byte = |value: &[u8]| if let [byte] = value { Some(*byte) } else { None };
-            Arc::new(UInt8Array::from(values.map(byte).collect::<Option<Vec<u8>>>()?))
+            let bytes = values.map(|value| if let [byte] = value { Some(*byte) } else { None });
+            Arc::new(UInt8Array::from(bytes.collect::<Option<Vec<u8>>>()?))
         }
         DataType::Utf8 => {
             let texts: Option<Vec<&str>> = values.by_ref().map(|value| std::str::from_utf8(value).ok()).collect();
@@ -172,8 +180,7 @@ fn own_column<'a>(layout: &Layout, column: usize, mut values: impl Iterator<Item
 
 /// The column of the attribute.
 fn typed_column(kind: ValueKind, table: &StoredRollup) -> Option<ArrayRef> {
-    let values = || table.rows.iter().map(|row| row.value.checked_sub(1).map(|number| &*table.values[number as usize]));
-    let bits = |value: &[u8]| value.try_into().ok().map(u64::from_le_bytes);
+    let values = table.rows.iter().map(|row| row.value.checked_sub(1).map(|number| &*table.values[number as usize]));
     Some(match kind {
         ValueKind::Str => {
             // With a dictionary, because a value has a row for each service and level.
@@ -185,23 +192,26 @@ fn typed_column(kind: ValueKind, table: &StoredRollup) -> Option<ArrayRef> {
                 .collect();
             Arc::new(DictionaryArray::<Int32Type>::try_new(numbers, Arc::new(StringArray::from(texts?))).ok()?)
         }
-        ValueKind::Int => {
-            let number = |value: Option<&[u8]>| match value {
-                None => Some(None),
-                Some(value) => bits(value).map(|bits| Some(bits.cast_signed())),
-            };
-            Arc::new(Int64Array::from(values().map(number).collect::<Option<Vec<_>>>()?))
-        }
-        ValueKind::Double => {
-            let number = |value: Option<&[u8]>| match value {
-                None => Some(None),
-                Some(value) => bits(value).map(|bits| Some(f64::from_bits(bits))),
-            };
-            Arc::new(Float64Array::from(values().map(number).collect::<Option<Vec<_>>>()?))
-        }
-        ValueKind::Bool => Arc::new(BooleanArray::from_iter(values().map(|value| value.map(|value| value == [1])))),
+        ValueKind::Int => Arc::new(Int64Array::from(decode_numbers(values, i64::from_le_bytes)?)),
+        ValueKind::Double => Arc::new(Float64Array::from(decode_numbers(values, f64::from_le_bytes)?)),
+        ValueKind::Bool => Arc::new(BooleanArray::from_iter(values.map(|value| value.map(|value| value == [1])))),
         ValueKind::Empty | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => return None,
     })
+}
+
+/// Decodes nullable numbers of eight bytes. Returns `None` if a value has another length.
+fn decode_numbers<'a, T>(
+    values: impl Iterator<Item = Option<&'a [u8]>>,
+    decode: fn([u8; 8]) -> T,
+) -> Option<Vec<Option<T>>> {
+    let mut numbers = Vec::new();
+    for value in values {
+        match value {
+            Some(bytes) => numbers.push(Some(decode(bytes.try_into().ok()?))),
+            None => numbers.push(None),
+        }
+    }
+    Some(numbers)
 }
 
 #[cfg(test)]

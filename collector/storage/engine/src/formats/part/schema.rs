@@ -94,17 +94,13 @@ impl ColumnKeys {
 
 /// The schema of a file with these keys.
 pub(crate) fn arrow_schema(layout: &Layout, keys: &ColumnKeys) -> Schema {
-    let words = |name: &str, is_nullable| {
-        let data_type = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
-        Arc::new(Field::new(name, data_type, is_nullable))
-    };
     let mut fields: Vec<FieldRef> = vec![
         Arc::new(Field::new("time", DataType::Timestamp(TimeUnit::Nanosecond, Some("UTC".into())), false)),
         Arc::new(Field::new("sequence", DataType::UInt64, false)),
         Arc::new(Field::new("stream", DataType::UInt32, false)),
-        words("service", true),
-        words("resource", false),
-        words("scope", false),
+        dictionary_field("service", true),
+        dictionary_field("resource", false),
+        dictionary_field("scope", false),
     ];
     fields.extend(layout.own().map(|(field, _)| field.clone()));
     if layout.message().is_some() {
@@ -115,16 +111,32 @@ pub(crate) fn arrow_schema(layout: &Layout, keys: &ColumnKeys) -> Schema {
     Schema::new(fields)
 }
 
+/// Defines a column of strings with a dictionary.
+fn dictionary_field(name: &str, is_nullable: bool) -> FieldRef {
+    let data_type = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
+    Arc::new(Field::new(name, data_type, is_nullable))
+}
+
 /// The schema that a file is read with: typed strings are dictionary arrays, as they are stored.
 pub(crate) fn reading_schema(file: &Schema, first_typed: usize) -> Schema {
-    let read = |(index, field): (usize, &FieldRef)| match field.data_type() {
+    Schema::new(
+        file.fields()
+            .iter()
+            .enumerate()
+            .map(|(index, field)| reading_field(first_typed, index, field))
+            .collect::<Vec<FieldRef>>(),
+    )
+}
+
+/// Returns a field as it is read: typed string columns get a dictionary.
+fn reading_field(first_typed: usize, index: usize, field: &FieldRef) -> FieldRef {
+    match field.data_type() {
         DataType::Utf8 if index >= first_typed => {
             let data_type = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
             Arc::new(field.as_ref().clone().with_data_type(data_type))
         }
         _ => field.clone(),
-    };
-    Schema::new(file.fields().iter().enumerate().map(read).collect::<Vec<FieldRef>>())
+    }
 }
 
 /// How each column is packed, unless another form suits its values better ([`form`]).
@@ -132,7 +144,6 @@ pub(crate) fn reading_schema(file: &Schema, first_typed: usize) -> Schema {
 /// [`form`]: crate::formats::part::pack::form
 pub(crate) fn properties(layout: &Layout, keys: &ColumnKeys, zstd_level: i32) -> WriterProperties {
     let level = ZstdLevel::try_new(zstd_level).unwrap_or_default();
-    let path = |name: &str| ColumnPath::new(vec![name.to_owned()]);
     let mut builder = WriterProperties::builder()
         .set_writer_version(WriterVersion::PARQUET_1_0)
         .set_created_by(CREATED_BY.to_owned())
@@ -146,12 +157,12 @@ pub(crate) fn properties(layout: &Layout, keys: &ColumnKeys, zstd_level: i32) ->
         .set_bloom_filter_enabled(false);
     for name in ["time", "sequence"] {
         builder = builder
-            .set_column_dictionary_enabled(path(name), false)
-            .set_column_encoding(path(name), Encoding::DELTA_BINARY_PACKED)
-            .set_column_statistics_enabled(path(name), EnabledStatistics::Chunk);
+            .set_column_dictionary_enabled(column_path(name), false)
+            .set_column_encoding(column_path(name), Encoding::DELTA_BINARY_PACKED)
+            .set_column_statistics_enabled(column_path(name), EnabledStatistics::Chunk);
     }
     for (field, storage) in layout.own() {
-        let path = path(field.name());
+        let path = column_path(field.name());
         builder = match storage {
             Storage::Near => builder
                 .set_column_dictionary_enabled(path.clone(), false)
@@ -166,11 +177,16 @@ pub(crate) fn properties(layout: &Layout, keys: &ColumnKeys, zstd_level: i32) ->
                 .set_column_data_page_row_count_limit(path, PAGE_RECORDS),
         };
     }
-    builder = builder.set_column_data_page_row_count_limit(path("order"), PAGE_RECORDS);
+    builder = builder.set_column_data_page_row_count_limit(column_path("order"), PAGE_RECORDS);
     for field in keys.fields() {
-        builder = builder.set_column_data_page_row_count_limit(path(field.name()), PAGE_RECORDS);
+        builder = builder.set_column_data_page_row_count_limit(column_path(field.name()), PAGE_RECORDS);
     }
     builder.build()
+}
+
+/// Returns the path of a top-level column, whose name may contain dots.
+fn column_path(name: &str) -> ColumnPath {
+    ColumnPath::new(vec![name.to_owned()])
 }
 
 /// The typed attributes that a file's columns name; `None` when a name is not one that this program writes.

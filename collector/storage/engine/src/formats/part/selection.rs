@@ -32,11 +32,12 @@ impl Selection<'_> {
     /// For each record whether it is written; `None` when all are. Reads columns only where the ranges of the batch do not decide.
     pub(crate) fn staying(&self, layout: &Layout, batch: &Batch) -> Option<Vec<bool>> {
         let window = self.window.filter(|window| !window.holds_all(batch.time_range()));
-        let mut stays = window.map(|window| match window.may_hold_any(batch.time_range()) {
-            false => vec![false; batch.len()],
-            true => {
+        let mut stays = window.map(|window| {
+            if window.may_hold_any(batch.time_range()) {
                 let records = batch.times().iter().zip(row_retentions(layout, batch, window.retention));
                 records.map(|(time, keep)| window.expiries.contains(expiry_time(Timestamp(*time), keep))).collect()
+            } else {
+                vec![false; batch.len()]
             }
         });
         if self.hidden.meets(batch.sequence_range()) {

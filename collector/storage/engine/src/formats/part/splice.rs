@@ -184,11 +184,11 @@ fn in_new_numbers(numbers: &UInt32Array, shapes: &[Option<u32>]) -> Option<Array
 /// Only the streams of these records get a number.
 fn stream_column(batch: &Batch, streams: &mut StreamNumbers) -> ArrayRef {
     let mut numbers: Vec<Option<u32>> = vec![None; batch.streams().len()];
-    let of = |source_index: &u32| {
+    let renumbered = batch.stream_indexes().iter().map(|source_index| {
         let index = *source_index as usize;
         *numbers[index].get_or_insert_with(|| streams.number(&batch.streams()[index]))
-    };
-    Arc::new(UInt32Array::from_iter_values(batch.stream_indexes().iter().map(of)))
+    });
+    Arc::new(UInt32Array::from_iter_values(renumbered))
 }
 
 const _: () = assert!(STREAM < COMMON_COLUMNS);

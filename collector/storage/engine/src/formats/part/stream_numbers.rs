@@ -87,12 +87,16 @@ impl StreamNumbers {
                 plain.extend(text.as_bytes());
             }
         }
-        let narrow = |length| u32::try_from(length).expect("a part's streams are shorter than 4 GiB");
-        let mut out = narrow(self.texts.len()).to_le_bytes().to_vec();
-        out.extend(narrow(plain.len()).to_le_bytes());
+        let mut out = stored_length(self.texts.len()).to_le_bytes().to_vec();
+        out.extend(stored_length(plain.len()).to_le_bytes());
         out.extend(zstd::bulk::compress(&plain, zstd_level).expect("packing into memory does not fail"));
         out
     }
+}
+
+/// Converts a length to the width of the section's header.
+fn stored_length(length: usize) -> u32 {
+    u32::try_from(length).expect("a part's streams are shorter than 4 GiB")
 }
 
 /// Decodes streams, or says what is wrong with the bytes.
@@ -114,9 +118,10 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<Arc<Stream>>, &'static str> {
         let stream = stream_text::read(resource, scope).ok_or("the text of a stream cannot be parsed")?;
         streams.push(Arc::new(stream));
     }
-    match streams.len() == number(bytes, 0) as usize {
-        true => Ok(streams),
-        false => Err("the number of streams does not match the list"),
+    if streams.len() == number(bytes, 0) as usize {
+        Ok(streams)
+    } else {
+        Err("the number of streams does not match the list")
     }
 }
 

@@ -24,31 +24,43 @@ const ENTITIES: &str = "entities";
 /// Writes a stream. What is empty is left out.
 pub fn write(stream: &Stream) -> StreamTexts {
     let mut scope = Attributes::new();
-    let text = |text: &str| Some(Value::Str(text.into())).filter(|_| !text.is_empty());
-    let number = |number: u32| Some(Value::Int(i64::from(number))).filter(|_| number != 0);
     let entities: Vec<Value> = stream.entity_refs.iter().map(entity).collect();
     let fields = [
-        (NAME, text(&stream.scope_name)),
-        (VERSION, text(&stream.scope_version)),
-        (ATTRIBUTES, Some(Value::Map(stream.scope.clone())).filter(|_| !stream.scope.is_empty())),
-        (DROPPED, number(stream.scope_dropped_attributes)),
-        (SCHEMA, text(&stream.scope_schema_url)),
-        (RESOURCE_DROPPED, number(stream.resource_dropped_attributes)),
-        (RESOURCE_SCHEMA, text(&stream.resource_schema_url)),
-        (ENTITIES, Some(Value::Array(entities)).filter(|_| !stream.entity_refs.is_empty())),
+        (NAME, optional_text(&stream.scope_name)),
+        (VERSION, optional_text(&stream.scope_version)),
+        (ATTRIBUTES, if stream.scope.is_empty() { None } else { Some(Value::Map(stream.scope.clone())) }),
+        (DROPPED, optional_number(stream.scope_dropped_attributes)),
+        (SCHEMA, optional_text(&stream.scope_schema_url)),
+        (RESOURCE_DROPPED, optional_number(stream.resource_dropped_attributes)),
+        (RESOURCE_SCHEMA, optional_text(&stream.resource_schema_url)),
+        (ENTITIES, if stream.entity_refs.is_empty() { None } else { Some(Value::Array(entities)) }),
     ];
     scope.extend(fields.into_iter().filter_map(|(name, value)| Some((name.into(), value?))));
     StreamTexts { resource: Value::Map(stream.resource.clone()).to_string(), scope: Value::Map(scope).to_string() }
 }
 
+/// Returns a number as a value, unless it is zero.
+fn optional_number(number: u32) -> Option<Value> {
+    if number == 0 { None } else { Some(Value::Int(i64::from(number))) }
+}
+
+/// Returns a text as a value, unless it is empty.
+fn optional_text(text: &str) -> Option<Value> {
+    if text.is_empty() { None } else { Some(Value::Str(text.into())) }
+}
+
 fn entity(entity: &EntityRef) -> Value {
-    let texts = |texts: &[Box<str>]| Value::Array(texts.iter().map(|text| Value::Str(text.clone())).collect());
     Value::Array(vec![
         Value::Str(entity.schema_url.clone()),
         Value::Str(entity.entity_type.clone()),
-        texts(&entity.id_keys),
-        texts(&entity.description_keys),
+        text_array(&entity.id_keys),
+        text_array(&entity.description_keys),
     ])
+}
+
+/// Copies texts into an array value.
+fn text_array(texts: &[Box<str>]) -> Value {
+    Value::Array(texts.iter().map(|text| Value::Str(text.clone())).collect())
 }
 
 /// Parses a stream; `None` for texts that [`write`] cannot produce.
@@ -73,13 +85,17 @@ pub fn read(resource: &str, scope: &str) -> Option<Stream> {
 
 fn read_entity(value: Value) -> Option<EntityRef> {
     let [schema_url, entity_type, id_keys, description_keys] = <[Value; 4]>::try_from(list(value)?).ok()?;
-    let texts = |value| list(value)?.into_iter().map(text).collect::<Option<Vec<_>>>();
     Some(EntityRef {
         schema_url: text(schema_url)?,
         entity_type: text(entity_type)?,
-        id_keys: texts(id_keys)?,
-        description_keys: texts(description_keys)?,
+        id_keys: read_text_array(id_keys)?,
+        description_keys: read_text_array(description_keys)?,
     })
+}
+
+/// Returns the elements of an array that has only strings.
+fn read_text_array(value: Value) -> Option<Vec<Box<str>>> {
+    list(value)?.into_iter().map(text).collect::<Option<Vec<_>>>()
 }
 
 fn map(value: Value) -> Option<Attributes> {

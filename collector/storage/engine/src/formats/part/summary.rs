@@ -158,8 +158,9 @@ impl Part {
     pub fn summaries(&self) -> Result<Vec<PieceSummary>, PartError> {
         let contents = self.contents()?;
         let pieces = contents.summary_pieces()?;
-        let summary = |number| PieceSummary { contents: contents.clone(), pieces: pieces.clone(), number };
-        Ok((0..pieces.len()).map(summary).collect())
+        Ok((0..pieces.len())
+            .map(|number| PieceSummary { contents: contents.clone(), pieces: pieces.clone(), number })
+            .collect())
     }
 }
 
@@ -210,8 +211,12 @@ impl PieceSummary {
             }
             None => contents.stored(contents.shapes()?.for_some(numbers, &mut each))?,
         }
-        let missing = || PartError::malformed(contents.index.path(), "a summary names a shape that it does not have");
-        contents.note_damage((found == numbers.len()).then_some(()).ok_or_else(missing))
+        let result = if found == numbers.len() {
+            Ok(())
+        } else {
+            Err(PartError::malformed(contents.index.path(), "a summary names a shape that it does not have"))
+        };
+        contents.note_damage(result)
     }
 
     /// Finds the record that the summarizer saw at this index: its row group, counted from the first of the piece, and
@@ -237,7 +242,7 @@ impl PieceSummary {
         let bytes =
             self.contents.note_damage(index.required(Section::SummaryTable, section_number(self.number, table)))?;
         let is_as_listed = self.table_bytes(table) == Some(u64::from(number(&bytes, 0)));
-        let plain = is_as_listed.then(|| unpacked(&bytes)).flatten();
+        let plain = if is_as_listed { unpacked(&bytes) } else { None };
         self.contents
             .note_damage(plain.ok_or_else(|| PartError::malformed(index.path(), "a summary cannot be decompressed")))
     }

@@ -34,7 +34,7 @@ pub(super) fn message_layout() -> Arc<Layout> {
 /// A record for each message, with times and sequences from `first` on.
 pub(super) fn message_batch(layout: &Layout, first: i64, said: &[(String, ValueKind)]) -> Arc<Batch> {
     let mut attributes = AttributeEntries::default();
-    for _ in said.iter() {
+    for _ in said {
         attributes.end_record();
     }
     let times: Vec<i64> = (first..).take(said.len()).collect();
@@ -192,7 +192,7 @@ fn a_message_has_a_shape_and_its_words_are_known() {
     let texts = ["user 5 left", "user 17 left", "disk full"];
     let entries = {
         let mut entries = crate::AttributeEntries::default();
-        for _ in texts.iter() {
+        for _ in &texts {
             entries.end_record();
         }
         entries

@@ -91,8 +91,11 @@ impl TextPages {
     pub(crate) fn passed_page(&self, rows: &Range<usize>) -> Result<Option<PassedPage>, PartError> {
         let number = rows.start / MESSAGE_PAGE_RECORDS;
         let is_inside = !rows.is_empty() && (rows.end - 1) / MESSAGE_PAGE_RECORDS == number;
-        let is_new = |page: &OnceLock<_>| page.get().is_none() && !self.passed[number].swap(true, Ordering::Relaxed);
-        if !is_inside || !self.pages.get(number).is_some_and(is_new) {
+        if !is_inside || self.pages.get(number).is_none_or(|page| page.get().is_some()) {
+            return Ok(None);
+        }
+        let was_passed = self.passed[number].swap(true, Ordering::Relaxed);
+        if was_passed {
             return Ok(None);
         }
         let Chunk { bytes, pages } = self.chunk()?;

@@ -54,16 +54,7 @@ pub(crate) struct LetteredShapes(Vec<bool>);
 impl LetteredShapes {
     pub(crate) fn from_forms(forms: &ShapeForms) -> LetteredShapes {
         let letters = CharacterSet::from_bytes(b"abcdefghijklmnopqrstuvwxyz");
-        let is_lettered = |shape| {
-            let forms = forms.get(shape);
-            // A single value does not show which of its characters are fixed.
-            let open = |form: &VariableForm| match form.between().is_empty() {
-                true => form.characters(),
-                false => form.between(),
-            };
-            forms.is_none_or(|forms| forms.iter().any(|form| open(form).meets(letters)))
-        };
-        LetteredShapes((0..forms.count()).map(is_lettered).collect())
+        LetteredShapes((0..forms.count()).map(|shape| varies_in(forms, letters, shape)).collect())
     }
 
     /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
@@ -72,19 +63,36 @@ impl LetteredShapes {
         if words.shapes.is_empty() {
             return rows;
         }
-        let is_lettered = |shape: u32| self.0.get(shape as usize).copied().unwrap_or(true);
         let of_class = |class: bool| {
             let pairs = rows.iter().zip(&words.shapes);
-            pairs.filter(move |(_, shape)| is_lettered(**shape) == class).map(|(row, shape)| (*row, *shape))
+            pairs.filter(move |(_, shape)| self.is_lettered(**shape) == class).map(|(row, shape)| (*row, *shape))
         };
         let mut pairs: Vec<(RowAt, u32)> = of_class(false).chain(of_class(true)).collect();
         if layout.is_grouped_by_shape() {
-            pairs.sort_by_key(|(_, shape)| (is_lettered(*shape), *shape));
+            pairs.sort_by_key(|(_, shape)| (self.is_lettered(*shape), *shape));
         }
         let (rows, shapes) = pairs.into_iter().unzip();
         words.shapes = shapes;
         rows
     }
+
+    /// Whether the variables of a shape may have letters. Those of an unknown shape may.
+    fn is_lettered(&self, shape: u32) -> bool {
+        self.0.get(shape as usize).copied().unwrap_or(true)
+    }
+}
+
+/// Whether any of `letters` may vary between the messages of a shape.
+fn varies_in(forms: &ShapeForms, letters: CharacterSet, shape: u32) -> bool {
+    let forms = forms.get(shape);
+    forms.is_none_or(|forms| forms.iter().any(|form| varying_characters(form).meets(letters)))
+}
+
+/// Returns the characters that may differ between the values of a variable.
+///
+/// A single value does not show which of its characters are fixed.
+fn varying_characters(form: &VariableForm) -> CharacterSet {
+    if form.between().is_empty() { form.characters() } else { form.between() }
 }
 
 /// Reads texts for the index, and reuses its buffers.
@@ -171,7 +179,6 @@ impl WordReader {
 
     /// Words of all strings that a term is looked for in besides the message, and the digits of ids.
     fn values(&mut self, layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) {
-        let mut take = |text: &str| self.collector.add_text(text);
         let mut seen = TextNumbers::default();
         for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)).filter(|(_, rows)| !rows.is_empty()) {
             // Column by column, since the values of a column are contiguous.
@@ -182,7 +189,12 @@ impl WordReader {
                         is_used[numbers.values()[*row].cast_unsigned() as usize] = true;
                     }
                     let used = (0..values.len()).filter(|number| is_used[*number]).map(|number| values.value(number));
-                    used.filter(|text| seen.number(text.as_bytes()).1).for_each(&mut take);
+                    for text in used {
+                        let (_, is_new) = seen.number(text.as_bytes());
+                        if is_new {
+                            self.collector.add_text(text);
+                        }
+                    }
                     continue;
                 }
                 let mut examined = 0;
@@ -197,15 +209,17 @@ impl WordReader {
                         new += usize::from(is_new);
                     }
                     if is_new {
-                        take(text);
+                        self.collector.add_text(text);
                     }
                 }
             }
             let rest = batch.rest();
             for entry in rows.iter().flat_map(|row| rest.entries(*row)) {
                 match rest.kind(entry) {
-                    ValueKind::Str => take(rest.text(entry)),
-                    ValueKind::Array | ValueKind::Map => visit_strings(&rest.value(entry), &mut take),
+                    ValueKind::Str => self.collector.add_text(rest.text(entry)),
+                    ValueKind::Array | ValueKind::Map => {
+                        visit_strings(&rest.value(entry), &mut |text: &str| self.collector.add_text(text))
+                    }
                     ValueKind::Empty | ValueKind::Bool | ValueKind::Int | ValueKind::Double | ValueKind::Bytes => {}
                 }
             }
@@ -235,7 +249,7 @@ impl WordReader {
 /// The rows of each batch, as they come.
 fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {
     let mut all = vec![Vec::new(); batches];
-    for at in rows.iter() {
+    for at in rows {
         all[at.batch()].push(at.row());
     }
     all
@@ -251,12 +265,12 @@ fn visit_strings(value: &Value, each: &mut dyn FnMut(&str)) {
     match value {
         Value::Str(text) => each(text),
         Value::Array(values) => {
-            for value in values.iter() {
+            for value in values {
                 visit_strings(value, each);
             }
         }
         Value::Map(entries) => {
-            for (_, value) in entries.iter() {
+            for (_, value) in entries {
                 visit_strings(value, each);
             }
         }

@@ -138,8 +138,9 @@ pub(crate) struct RowAt {
 
 impl RowAt {
     pub(crate) fn new(batch: usize, row: usize) -> RowAt {
-        let narrow = |number| u32::try_from(number).expect("a part is made of fewer than 2^32 batches and records");
-        RowAt { batch: narrow(batch), row: narrow(row) }
+        let batch = u32::try_from(batch).expect("a part is made of fewer than 2^32 batches");
+        let row = u32::try_from(row).expect("a batch has fewer than 2^32 records");
+        RowAt { batch, row }
     }
 
     pub(crate) fn batch(self) -> usize {
@@ -306,11 +307,9 @@ pub(crate) fn next_group(
     }
     // Where texts differ much in length, half of the records may have far more than half of the bytes.
     let half = all.div_ceil(2);
-    let fits = || full_group(costs, rows.clone().skip(half), settings).is_none_or(|count| half + count == all);
-    match (all - full) * LARGE_SHARE < full && fits() {
-        true => NextGroup::Last(half),
-        false => NextGroup::Full(full),
-    }
+    let splits_evenly = (all - full) * LARGE_SHARE < full
+        && full_group(costs, rows.clone().skip(half), settings).is_none_or(|count| half + count == all);
+    if splits_evenly { NextGroup::Last(half) } else { NextGroup::Full(full) }
 }
 
 /// A row group of at least this fraction of a full one is large.
@@ -417,9 +416,9 @@ impl<'a> PartWriter<'a> {
         let layout = self.layout;
         let file = FileLayout::new(self.layout);
         let own_column = |column: usize| &*group.columns[file.own(column)];
-        let Some((bodies, message)) = layout.bodies(own_column).zip(layout.message()).filter(|_| !self.body.is_empty())
-        else {
-            return self.records.write_group(&group.columns);
+        let (bodies, message) = match layout.bodies(own_column).zip(layout.message()) {
+            Some(found) if !self.body.is_empty() => found,
+            _ => return self.records.write_group(&group.columns),
         };
         let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
         let ids = |width| layout.ids(width, own_column);

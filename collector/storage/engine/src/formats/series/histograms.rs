@@ -145,26 +145,34 @@ fn put_runs(mut runs: Vec<Run>, row: &[&NativeHistogram], lists: &mut GroupLists
         runs.push(Run { key: (TOTAL, 0), first: 0, counts });
     }
     let is_delta = row[0].reset_hint == ResetHint::Delta;
-    let signed = |index: usize| (index as u64).cast_signed();
-    let whole = |count: &f64| scaled(*count, 0).unwrap_or_default();
     for Run { key: (side, index), first, counts } in &runs {
         lists.push(List::RunSides, *side);
         lists.push(List::RunIndexes, (*index).into());
-        lists.push(List::RunFirsts, signed(*first));
-        lists.push(List::RunLengths, signed(counts.len()));
+        lists.push(List::RunFirsts, signed_index(*first));
+        lists.push(List::RunLengths, signed_index(counts.len()));
         if !is_whole {
             lists.extend_doubles(List::FloatCounts, counts);
             continue;
         }
         let mut last = lists.last(List::Counts);
-        let base = if is_delta { 0 } else { whole(&counts[0]) }.wrapping_sub(last);
+        let base = if is_delta { 0 } else { whole_count(&counts[0]) }.wrapping_sub(last);
         lists.push(List::RunBases, base);
-        let numbers = counts.iter().map(whole).map(|count| {
+        let numbers = counts.iter().map(whole_count).map(|count| {
             last = if is_delta { last.wrapping_add(count) } else { count.wrapping_sub(base) };
             last
         });
         lists.extend(List::Counts, numbers);
     }
+}
+
+/// Returns a count as an integer, or zero if it is not one.
+fn whole_count(count: &f64) -> i64 {
+    scaled(*count, 0).unwrap_or_default()
+}
+
+/// Converts an index to the type that lists store.
+fn signed_index(index: usize) -> i64 {
+    (index as u64).cast_signed()
 }
 
 /// For each sample the observations that are in no bucket. `None` unless all counts are whole numbers.
@@ -193,9 +201,8 @@ pub(crate) fn read_row(
     let mut totals = vec![0i64; row.len()];
     let mut previous = ((i64::MIN, 0), 0);
     for (number, side) in list(List::RunSides).iter().enumerate() {
-        let index = |of: List| usize::try_from(*list(of).get(number)?).ok();
-        let first = index(List::RunFirsts)?;
-        let length = index(List::RunLengths)?;
+        let first = usize::try_from(*list(List::RunFirsts).get(number)?).ok()?;
+        let length = usize::try_from(*list(List::RunLengths).get(number)?).ok()?;
         let key = (side.cast_signed(), i32::try_from(list(List::RunIndexes).get(number)?.cast_signed()).ok()?);
         if (key, first) < previous {
             return None;
@@ -242,12 +249,13 @@ fn empty_histograms(
     let buckets = lists[List::Counts as usize].len().div_ceil(lists[List::Hints as usize].len().max(1));
     let histograms = wanted.zip(sums).map(|(index, sum)| {
         let reset_hint = *RESET_HINTS.get(usize::try_from(*lists[List::Hints as usize].get(index)?).ok()?)?;
-        let layout = match kind == RowKind::CustomBounds {
-            true => BucketLayout::Custom(bounds.clone()),
-            false => BucketLayout::Exponential {
+        let layout = if kind == RowKind::CustomBounds {
+            BucketLayout::Custom(bounds.clone())
+        } else {
+            BucketLayout::Exponential {
                 scale: i8::try_from(lists[List::Scales as usize].get(index)?.cast_signed()).ok()?,
                 zero_threshold: *bounds.first()?,
-            },
+            }
         };
         let positive = Vec::with_capacity(buckets);
         Some(NativeHistogram { reset_hint, layout, sum: *sum, positive, ..NativeHistogram::default() })

@@ -148,10 +148,10 @@ impl NumberReader<'_> {
 pub(crate) fn encode_texts(texts: &LabelTexts, zstd_level: i32) -> Vec<u8> {
     let mut plain = Vec::new();
     put_varint(&mut plain, texts.all().len() as u64);
-    for text in texts.all().iter() {
+    for text in texts.all() {
         put_varint(&mut plain, text.len() as u64);
     }
-    for text in texts.all().iter() {
+    for text in texts.all() {
         plain.extend(text.as_bytes());
     }
     packed(&plain, zstd_level)
@@ -212,7 +212,7 @@ pub(crate) fn encode_groups(keys: &KeySets, groups: &[GroupFacts], zstd_level: i
     put_varint(&mut plain, keys.sets.len() as u64);
     for names in &keys.sets {
         put_varint(&mut plain, names.len() as u64);
-        for name in names.iter() {
+        for name in names {
             put_varint(&mut plain, u64::from(*name));
         }
     }
@@ -239,11 +239,10 @@ pub(crate) fn encode_groups(keys: &KeySets, groups: &[GroupFacts], zstd_level: i
 pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>, Vec<GroupFacts>)> {
     let plain = unpacked(bytes)?;
     let mut reader = NumberReader(&plain);
-    let text = |reader: &mut NumberReader<'_>| reader.short().filter(|number| (*number as usize) < texts);
     let mut sets = Vec::new();
     for _ in 0..reader.count()? {
         let count = reader.count()?;
-        sets.push((0..count).map(|_| text(&mut reader)).collect::<Option<Vec<u32>>>()?);
+        sets.push((0..count).map(|_| read_text_number(texts, &mut reader)).collect::<Option<Vec<u32>>>()?);
     }
     let mut groups = Vec::new();
     for _ in 0..reader.count()? {
@@ -253,7 +252,7 @@ pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>
         let least_ms = reader.signed()?;
         let most_ms = reader.signed()?;
         // A series without a name has an empty one, which is a text too.
-        let names = (text(&mut reader)?, text(&mut reader)?);
+        let names = (read_text_number(texts, &mut reader)?, read_text_number(texts, &mut reader)?);
         let mut chunks = Vec::new();
         for _ in 0..reader.count()? {
             let start = reader.number()?;
@@ -265,15 +264,20 @@ pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>
     reader.0.is_empty().then_some((sets, groups))
 }
 
+/// Reads the number of a text, which must be less than `texts`.
+fn read_text_number(texts: usize, reader: &mut NumberReader<'_>) -> Option<u32> {
+    reader.short().filter(|number| (*number as usize) < texts)
+}
+
 impl GroupRows {
     pub(crate) fn encode(&self, columns: SeriesColumns, zstd_level: i32) -> Vec<u8> {
         let mut plain = Vec::new();
         put_varint(&mut plain, self.rows.len() as u64);
         // Column by column, so that neighbouring numbers are alike.
-        for keys in self.keys.iter() {
+        for keys in &self.keys {
             put_varint(&mut plain, u64::from(*keys));
         }
-        for value in self.values.iter() {
+        for value in &self.values {
             put_varint(&mut plain, u64::from(*value));
         }
         let mut last = 0i64;
@@ -282,21 +286,21 @@ impl GroupRows {
             put_zigzag(&mut plain, row.last_ms.wrapping_sub(row.first_ms));
             last = row.first_ms;
         }
-        for row in self.rows.iter() {
+        for row in &self.rows {
             put_varint(&mut plain, u64::from(row.count));
         }
         plain.extend(self.rows.iter().map(|row| match row.form {
             ValueForm::Scaled(exponent) => exponent,
             ValueForm::Bits => BITS_FORM,
         }));
-        for row in self.rows.iter() {
+        for row in &self.rows {
             put_zigzag(&mut plain, row.base);
         }
         if columns == SeriesColumns::Extended {
             plain.extend(self.rows.iter().map(|row| row.kind as u8));
             for lengths in &self.lengths {
                 plain.push(u8::from(!lengths.is_empty()));
-                for length in lengths.iter() {
+                for length in lengths {
                     put_varint(&mut plain, u64::from(*length));
                 }
             }

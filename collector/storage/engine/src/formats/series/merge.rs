@@ -112,11 +112,10 @@ impl ActiveMerge<'_> {
         self.rows.clear();
         for (number, input) in self.inputs.iter_mut().enumerate() {
             while !input.is_done() && input.labels == self.labels {
-                let narrow = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
                 let facts = input.rows.rows[input.row];
                 let counts = input.rows.counts(input.row);
-                let position = (narrow(input.group), narrow(input.row));
-                let left = input.reader.left_of(position, (i64::MIN, i64::MAX));
+                let position = (saturating_u32(input.group), saturating_u32(input.row));
+                let left = input.reader.left_of(position.0, position.1, (i64::MIN, i64::MAX));
                 let has_deleted = left.map_err(|error| MergeFailure::input(number, &error))?.is_some();
                 self.unwanted += if has_deleted { facts.count.into() } else { 0 };
                 self.rows.push(SourceRow { input: number, position, facts, counts, has_deleted });
@@ -138,8 +137,10 @@ impl ActiveMerge<'_> {
                 return Err(MergeFailure::Stopped);
             }
             self.samples.clear();
-            let is_in_slice = |row: &&SourceRow| row.facts.first_ms <= last_ms && row.facts.last_ms >= first_ms;
-            for row in self.rows.iter().filter(|row| row.facts.kind != RowKind::Exemplars).filter(is_in_slice) {
+            for row in self.rows.iter().filter(|row| row.facts.kind != RowKind::Exemplars) {
+                if row.facts.first_ms > last_ms || row.facts.last_ms < first_ms {
+                    continue;
+                }
                 let before = self.samples.times_ms.len();
                 let read = self.inputs[row.input].reader.read(row.position, (first_ms, last_ms), &mut self.samples);
                 read.map_err(|error| MergeFailure::input(row.input, &error))?;
@@ -177,6 +178,11 @@ impl ActiveMerge<'_> {
     }
 }
 
+/// Converts an index; one that is too large stays out of bounds.
+fn saturating_u32(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}
+
 /// The last time of each slice. A slice holds the rows that end in it, and parts of at most one more row of each input.
 fn slice_ends(rows: &[SourceRow]) -> Vec<i64> {
     let mut heavy: Vec<&SourceRow> = rows.iter().filter(|row| row.counts > 0).collect();
@@ -212,7 +218,7 @@ impl Input {
     /// Advances to the next row group if this one is exhausted, and loads the labels of the next row.
     fn settle(&mut self, output: &mut LabelTexts) -> Result<(), PartError> {
         while self.row >= self.rows.rows.len() {
-            self.group = self.group + 1;
+            self.group += 1;
             self.row = 0;
             if self.is_done() {
                 return Ok(());

@@ -69,8 +69,8 @@ pub fn exemplar_window(time_ms: i64) -> i64 {
 
 /// True when [`thin_exemplars`] would drop `exemplar` beside these of its window. False does not mean that it would keep it.
 pub fn is_outranked(exemplar: &Exemplar, others: &[Exemplar]) -> bool {
-    let is_better = |other: &&Exemplar| doubling(other) == doubling(exemplar) && size(other) < size(exemplar);
-    others.iter().filter(is_better).count() >= DOUBLING_EXEMPLARS_MAX
+    let better = others.iter().filter(|other| doubling(other) == doubling(exemplar) && size(other) < size(exemplar));
+    better.count() >= DOUBLING_EXEMPLARS_MAX
 }
 
 /// The sign is the lowest bit, so that magnitudes are compared first.
@@ -87,10 +87,9 @@ fn doubling(exemplar: &Exemplar) -> u64 {
 /// The largest value of each power of two comes first, from the highest down; second ones fill what room is left. The result
 /// is the same whether exemplars are thinned out at once or in any steps.
 pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
-    let window = |exemplar: &Exemplar| exemplar_window(exemplar.time_ms);
     exemplars.sort_by(|left, right| {
-        (window(left), size(left), &left.labels, left.time_ms).cmp(&(
-            window(right),
+        (exemplar_window(left.time_ms), size(left), &left.labels, left.time_ms).cmp(&(
+            exemplar_window(right.time_ms),
             size(right),
             &right.labels,
             right.time_ms,
@@ -98,10 +97,13 @@ pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
     });
     // A sender repeats an exemplar until it has a newer one, and may leave its time to the receiver.
     exemplars.dedup_by(|later, first| {
-        (window(later), size(later), &later.labels) == (window(first), size(first), &first.labels)
+        (exemplar_window(later.time_ms), size(later), &later.labels)
+            == (exemplar_window(first.time_ms), size(first), &first.labels)
     });
     let mut kept = Vec::new();
-    for of_window in exemplars.chunk_by(|current, next| window(current) == window(next)) {
+    for of_window in
+        exemplars.chunk_by(|current, next| exemplar_window(current.time_ms) == exemplar_window(next.time_ms))
+    {
         let doublings = || of_window.chunk_by(|current, next| doubling(current) == doubling(next));
         let ranked = (0..DOUBLING_EXEMPLARS_MAX).flat_map(|rank| doublings().filter_map(move |alike| alike.get(rank)));
         kept.extend(ranked.take(WINDOW_EXEMPLARS_MAX).cloned());

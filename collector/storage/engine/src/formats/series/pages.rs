@@ -98,8 +98,8 @@ impl Lists<'_> {
             };
             pages.push(PageAt { rows: row..end, bytes: start..chunk.bytes().len(), crc32c: packed.crc32c });
             row = end;
-            first = first + count;
-            levels = levels + packed.levels;
+            first += count;
+            levels += packed.levels;
             last = Some(packed);
         }
         Ok((end(chunk, described, levels, self.counts.len())?, pages))
@@ -114,8 +114,8 @@ impl Lists<'_> {
             if count > 0 && count + more > self.page_numbers {
                 break;
             }
-            end = end + 1;
-            count = count + more;
+            end += 1;
+            count += more;
         }
         (end, count)
     }
@@ -145,8 +145,7 @@ impl Lists<'_> {
                 Encoding::DELTA_BINARY_PACKED
             }
             ListForm::Texts => {
-                let end_of = |count: usize| self.numbers[..count].last().and_then(|end| usize::try_from(*end).ok());
-                page.extend(&self.texts[end_of(positions.start).unwrap_or(0)..end_of(positions.end).unwrap_or(0)]);
+                page.extend(&self.texts[self.texts_end(positions.start)..self.texts_end(positions.end)]);
                 Encoding::PLAIN
             }
             ListForm::Split => {
@@ -165,6 +164,11 @@ impl Lists<'_> {
         };
         chunk.put_data_in_pieces(levels, encoding, page, piece_bytes)?;
         Ok(levels)
+    }
+
+    /// Returns the offset at which the first `count` texts end.
+    fn texts_end(&self, count: usize) -> usize {
+        self.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0)
     }
 }
 
@@ -240,7 +244,7 @@ fn put_list_levels(out: &mut Vec<u8>, counts: &[u32]) -> usize {
     // Of definition: 1 for a number, 0 for an empty list.
     put_behind_length(out, |out| {
         let mut runs = Runs::new(out);
-        for count in counts.iter() {
+        for count in counts {
             runs.put(u8::from(*count > 0), u64::from((*count).max(1)));
         }
         runs.end();

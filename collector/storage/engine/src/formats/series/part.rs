@@ -141,9 +141,10 @@ impl SeriesPart {
         let file = self.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
         let length = file.len().map_err(PartError::disk("measure", &path))?;
         let expected = self.files.records.bytes;
-        match length == expected {
-            true => Ok(file),
-            false => Err(PartError::malformed(&path, format!("it has {length} bytes, expected {expected}"))),
+        if length == expected {
+            Ok(file)
+        } else {
+            Err(PartError::malformed(&path, format!("it has {length} bytes, expected {expected}")))
         }
     }
 
@@ -151,11 +152,11 @@ impl SeriesPart {
         self.contents.get(&self.context.cache, || {
             let path = self.dir.join(SERIES_INDEX_FILE);
             let index = IndexReader::open(&self.disk, &path, self.files.index)?;
-            let malformed = |what: &str| PartError::malformed(&path, what);
             let texts = StoredTexts::decode(&index.required(Section::LabelTexts, 0)?, &self.context.hash);
-            let texts = texts.ok_or_else(|| malformed("its texts of labels are invalid"))?;
+            let texts = texts.ok_or_else(|| PartError::malformed(&path, "its texts of labels are invalid"))?;
             let groups = decode_groups(&index.required(Section::SeriesGroups, 0)?, texts.len());
-            let (sets, groups) = groups.ok_or_else(|| malformed("its list of row groups is invalid"))?;
+            let (sets, groups) =
+                groups.ok_or_else(|| PartError::malformed(&path, "its list of row groups is invalid"))?;
             let rows = groups.iter().map(|_| CachedValue::default()).collect();
             let path = self.dir.join(SERIES_FILE);
             let bytes = texts.memory_bytes() + groups.len() * GROUP_BYTES;
@@ -171,8 +172,8 @@ const GROUP_BYTES: usize = 512;
 
 impl Contents {
     pub(crate) fn rows(&self, group: usize, cache: &IndexCache) -> Result<Arc<GroupRows>, PartError> {
-        let malformed = |what: &str| PartError::malformed(self.index.path(), what);
-        let kept = self.rows.get(group).ok_or_else(|| malformed("it has no such row group"))?;
+        let kept =
+            self.rows.get(group).ok_or_else(|| PartError::malformed(self.index.path(), "it has no such row group"))?;
         kept.get(cache, || {
             let number = u32::try_from(group).unwrap_or(u32::MAX);
             let bytes = self.index.required(Section::SeriesRows, number)?;
@@ -181,7 +182,7 @@ impl Contents {
                 let samples = rows.rows.iter().map(|row| u64::from(row.count)).sum::<u64>();
                 rows.rows.len() == self.groups[group].rows as usize && samples == self.groups[group].samples
             });
-            let rows = rows.ok_or_else(|| malformed("its list of rows is invalid"))?;
+            let rows = rows.ok_or_else(|| PartError::malformed(self.index.path(), "its list of rows is invalid"))?;
             let bytes = rows.memory_bytes() as u64;
             Ok((rows, bytes))
         })
@@ -398,19 +399,22 @@ fn matcher_name(matcher: &LabelMatcher) -> Option<&str> {
 
 /// The rows of a metric, which are contiguous.
 fn read_rows(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range<usize> {
-    let first_with = |is_before: &dyn Fn(&str) -> bool| {
-        let mut from = 0;
-        let mut to = rows.rows.len();
-        while from < to {
-            let middle = from.midpoint(to);
-            match is_before(contents.value(rows, middle, NAME_LABEL)) {
-                true => from = middle + 1,
-                false => to = middle,
-            }
+    partition_by_name(contents, rows, &|other| other < name)..partition_by_name(contents, rows, &|other| other <= name)
+}
+
+/// Finds the first row whose metric name fails `is_before`, by binary search.
+fn partition_by_name(contents: &Contents, rows: &GroupRows, is_before: &dyn Fn(&str) -> bool) -> usize {
+    let mut from = 0;
+    let mut to = rows.rows.len();
+    while from < to {
+        let middle = from.midpoint(to);
+        if is_before(contents.value(rows, middle, NAME_LABEL)) {
+            from = middle + 1;
+        } else {
+            to = middle;
         }
-        from
-    };
-    first_with(&|other| other < name)..first_with(&|other| other <= name)
+    }
+    from
 }
 
 fn build_label_tests(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {

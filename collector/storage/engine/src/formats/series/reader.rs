@@ -64,7 +64,7 @@ impl RowReader {
     }
 
     /// About the most memory that reading a row of histograms or exemplars takes; 0 for a row of floats.
-    pub fn row_bytes(&mut self, (group, row): (u32, u32)) -> Result<usize, PartError> {
+    pub fn row_bytes(&mut self, group: u32, row: u32) -> Result<usize, PartError> {
         let rows = self.rows(group)?;
         let row = row as usize;
         Ok(match self.facts(&rows, row)?.kind {
@@ -82,7 +82,8 @@ impl RowReader {
     /// What deletes have left of a row's times within a range. `None` when they have removed none.
     pub(crate) fn left_of(
         &mut self,
-        (group, row): (u32, u32),
+        group: u32,
+        row: u32,
         range: (i64, i64),
     ) -> Result<Option<Vec<(i64, i64)>>, PartError> {
         if self.deletes.0.is_empty() {
@@ -96,9 +97,10 @@ impl RowReader {
     /// Appends to `samples` the samples of a row that are in a range, both ends included. After an error the caller
     /// truncates `samples` to their former length.
     pub fn read(&mut self, row: (u32, u32), range: (i64, i64), samples: &mut Samples) -> Result<(), PartError> {
-        let left = self.left_of(row, range)?;
-        for range in left.as_deref().unwrap_or(&[range]).iter() {
-            self.read_range(row, *range, samples)?;
+        let (group, row) = row;
+        let left = self.left_of(group, row, range)?;
+        for range in left.as_deref().unwrap_or(&[range]) {
+            self.read_range(group, row, *range, samples)?;
         }
         Ok(())
     }
@@ -110,24 +112,20 @@ impl RowReader {
         range: (i64, i64),
         exemplars: &mut Vec<Exemplar>,
     ) -> Result<(), PartError> {
-        let left = self.left_of(row, range)?;
-        for range in left.as_deref().unwrap_or(&[range]).iter() {
-            self.read_exemplar_range(row, *range, exemplars)?;
+        let (group, row) = row;
+        let left = self.left_of(group, row, range)?;
+        for range in left.as_deref().unwrap_or(&[range]) {
+            self.read_exemplar_range(group, row, *range, exemplars)?;
         }
         Ok(())
     }
 
-    fn read_range(
-        &mut self,
-        (group, row): (u32, u32),
-        range: (i64, i64),
-        samples: &mut Samples,
-    ) -> Result<(), PartError> {
+    fn read_range(&mut self, group: u32, row: u32, range: (i64, i64), samples: &mut Samples) -> Result<(), PartError> {
         let rows = self.rows(group)?;
         let row = row as usize;
         let before = samples.times_ms.len();
         let kind = self.facts(&rows, row)?.kind;
-        let wanted = self.read_values(&rows, group, row, range, samples)?;
+        let wanted = self.read_values(&rows, group, row, range.0, range.1, samples)?;
         if wanted.is_empty() {
             return Ok(());
         }
@@ -158,23 +156,22 @@ impl RowReader {
 
     fn read_exemplar_range(
         &mut self,
-        (group, row): (u32, u32),
+        group: u32,
+        row: u32,
         range: (i64, i64),
         exemplars: &mut Vec<Exemplar>,
     ) -> Result<(), PartError> {
         let rows = self.rows(group)?;
         let row = row as usize;
         let mut points = Samples::default();
-        let wanted = self.read_values(&rows, group, row, range, &mut points)?;
+        let wanted = self.read_values(&rows, group, row, range.0, range.1, &mut points)?;
         if wanted.is_empty() {
             return Ok(());
         }
         self.open(&rows, group, row, List::LabelCounts)?;
         self.open(&rows, group, row, List::LabelTexts)?;
         let page = &self.pages[List::LabelTexts as usize];
-        let end_of =
-            |count: usize| page.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0);
-        let mut texts = page.at.1.clone().map(|index| &page.texts[end_of(index)..end_of(index + 1)]);
+        let mut texts = page.at.1.clone().map(|index| &page.texts[texts_end(page, index)..texts_end(page, index + 1)]);
         let counts = self.list(List::LabelCounts).get(..wanted.end).ok_or_else(|| self.mismatch())?;
         for (index, count) in counts.iter().enumerate() {
             let pairs: Option<Vec<_>> = (0..*count).map(|_| Some((texts.next()?, texts.next()?))).collect();
@@ -193,7 +190,8 @@ impl RowReader {
         rows: &GroupRows,
         group: u32,
         row: usize,
-        (first_ms, last_ms): (i64, i64),
+        first_ms: i64,
+        last_ms: i64,
         samples: &mut Samples,
     ) -> Result<Range<usize>, PartError> {
         let facts = self.facts(rows, row)?;
@@ -279,13 +277,12 @@ impl RowReader {
         last: OpenPage,
     ) -> Result<OpenPage, PartError> {
         let path = &self.contents.path;
-        let malformed = || self.mismatch();
         let pages = &rows.pages[list as usize];
-        let page = pages.get(pages.partition_point(|page| page.rows.end <= row)).ok_or_else(malformed)?;
-        let chunk = self.contents.groups[group as usize].chunks.get(list.leaf()).ok_or_else(malformed)?;
-        let start = chunk.start.checked_add(page.bytes.start as u64).ok_or_else(malformed)?;
+        let page = pages.get(pages.partition_point(|page| page.rows.end <= row)).ok_or_else(|| self.mismatch())?;
+        let chunk = self.contents.groups[group as usize].chunks.get(list.leaf()).ok_or_else(|| self.mismatch())?;
+        let start = chunk.start.checked_add(page.bytes.start as u64).ok_or_else(|| self.mismatch())?;
         if page.bytes.end as u64 > chunk.bytes {
-            return Err(malformed());
+            return Err(self.mismatch());
         }
         let bytes = read_at(&*self.file, path, start, page.bytes.len())?;
         check(path, "page", start, &bytes, page.crc32c)?;
@@ -296,10 +293,18 @@ impl RowReader {
             return Ok(OpenPage { rows: page.rows.clone(), at, ..last });
         }
         let is_possible = count <= ROW_SAMPLES_MAX;
-        let (numbers, texts) =
-            is_possible.then(|| unpacked(&bytes, count, list.form())).flatten().ok_or_else(malformed)?;
+        let (numbers, texts) = if is_possible {
+            unpacked(&bytes, count, list.form()).ok_or_else(|| self.mismatch())?
+        } else {
+            return Err(self.mismatch());
+        };
         Ok(OpenPage { rows: page.rows.clone(), numbers, texts, packed: bytes, at })
     }
+}
+
+/// Returns the offset at which the first `count` texts of a page end.
+fn texts_end(page: &OpenPage, count: usize) -> usize {
+    page.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0)
 }
 
 /// The elements of a page; `None` unless there are exactly `count`.

@@ -34,33 +34,39 @@ impl SeriesColumns {
 }
 
 pub(crate) fn arrow_schema(columns: SeriesColumns) -> Schema {
-    let time = || DataType::Timestamp(TimeUnit::Millisecond, Some("UTC".into()));
-    let list = |name: &str, element: DataType| {
-        Field::new(name, DataType::List(Arc::new(Field::new("element", element, false))), false)
-    };
     let pair = [Field::new("key", DataType::Utf8, false), Field::new("value", DataType::Utf8, false)];
     let pairs = Field::new("key_value", DataType::Struct(Fields::from_iter(pair)), false);
     let mut fields = vec![
         Field::new("name", DataType::Utf8, false),
         Field::new("labels", DataType::Map(Arc::new(pairs), true), false),
-        Field::new("first", time(), false),
-        Field::new("last", time(), false),
+        Field::new("first", time_type(), false),
+        Field::new("last", time_type(), false),
         Field::new("count", DataType::UInt32, false),
-        list("times", time()),
+        list_field("times", time_type()),
         Field::new("exponent", DataType::UInt8, false),
         Field::new("base", DataType::Int64, false),
-        list("numbers", DataType::Int64),
-        list("doubles", DataType::Float64),
+        list_field("numbers", DataType::Int64),
+        list_field("doubles", DataType::Float64),
     ];
     if columns == SeriesColumns::Extended {
         fields.push(Field::new("kind", DataType::UInt8, false));
         fields.extend(List::ALL[BASIC_LISTS..].iter().map(|(which, name)| match which.form() {
-            ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => list(name, DataType::Int64),
-            ListForm::Split => list(name, DataType::Float64),
-            ListForm::Texts => list(name, DataType::Utf8),
+            ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => list_field(name, DataType::Int64),
+            ListForm::Split => list_field(name, DataType::Float64),
+            ListForm::Texts => list_field(name, DataType::Utf8),
         }));
     }
     Schema::new(fields)
+}
+
+/// Defines a column of lists without nulls.
+fn list_field(name: &str, element: DataType) -> Field {
+    Field::new(name, DataType::List(Arc::new(Field::new("element", element, false))), false)
+}
+
+/// Returns the type of times: milliseconds in UTC.
+fn time_type() -> DataType {
+    DataType::Timestamp(TimeUnit::Millisecond, Some("UTC".into()))
 }
 
 /// How columns are packed that are not packed page by page.

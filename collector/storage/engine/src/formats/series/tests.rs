@@ -124,7 +124,7 @@ proptest! {
     #[test]
     fn series_come_back_bit_for_bit_and_any_reader_of_parquet_finds_the_same(all in everything()) {
         let disk = FaultyDisk::new(1);
-let dir = Path::new("/parts/1");
+        let dir = Path::new("/parts/1");
         let written = write(&disk, dir, &all);
         prop_assert_eq!(&read(&disk, dir, &written), &all);
         prop_assert_eq!(&read_by_library(&disk, dir), &all);
@@ -139,9 +139,9 @@ let dir = Path::new("/parts/1");
         for (number, part) in parts.iter().enumerate() {
             let dir = format!("/parts/{number}");
             inputs.push(context.part(Arc::new(disk.clone()), dir.clone().into(), write(&disk, Path::new(&dir), part).files));
-            for (series, samples) in part.iter() {
-wanted.entry(series.clone()).or_default().extend(samples.iter().copied());
-}
+            for (series, samples) in part {
+                wanted.entry(series.clone()).or_default().extend(samples.iter().copied());
+            }
         }
         let wanted: AllSamples = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
         let inputs: Vec<_> = inputs.iter().map(|part| (part, PartDeletes::default())).collect();

@@ -8,7 +8,7 @@ use crate::formats::series::histograms::put_row;
 use crate::formats::series::index::{GroupFacts, GroupRows, KeySets, RowFacts, ValueForm, encode_groups, encode_texts};
 use crate::formats::series::labels::{LabelTexts, Pair};
 use crate::formats::series::lists::{BASIC_LISTS, GroupLists, LISTS, List, RowKind, RowKinds};
-use crate::formats::series::pages::{Lists, pack_texts};
+use crate::formats::series::pages::{Lists, PageAt, pack_texts};
 use crate::formats::series::schema::{self, LABEL_NAMES, LABEL_VALUES, NAME};
 use crate::formats::series::{EXPONENT_MAX, SERIES_FILE, SERIES_INDEX_FILE, SeriesColumns, scaled};
 use arrow_array::{ArrayRef, Int64Array, TimestampMillisecondArray, UInt8Array, UInt32Array};
@@ -63,9 +63,8 @@ pub struct WrittenSeries {
 impl WrittenSeries {
     /// Describes the part for the manifest. `positions` are those of the write-ahead log that its samples came from.
     pub fn into_part(self, positions: Range<u64>) -> WrittenPart {
-        let nanos = |time_ms: i64| time_ms.saturating_mul(NANOS_PER_MILLI);
-        let start = Timestamp(nanos(self.least_ms));
-        let end = Timestamp(nanos(self.most_ms).saturating_add(1));
+        let start = Timestamp(self.least_ms.saturating_mul(NANOS_PER_MILLI));
+        let end = Timestamp(self.most_ms.saturating_mul(NANOS_PER_MILLI).saturating_add(1));
         WrittenPart {
             records: self.samples,
             text_bytes: self.raw_bytes,
@@ -139,13 +138,14 @@ impl Group {
         let Group { rows, names, label_names, label_values, label_counts, lists, ends } = self;
         let GroupRows { rows, keys, values, starts, lengths, pages } = rows;
         rows.clear();
-        (*pages, *ends) = Default::default();
-        [keys, values, starts, names, label_names, label_values, label_counts]
-            .into_iter()
-            .chain(lengths)
-            .for_each(Vec::clear);
-        for number in lists.numbers.iter_mut() {
-            number.clear();
+        *pages = Default::default();
+        *ends = Default::default();
+        for column in [keys, values, starts, names, label_names, label_values, label_counts].into_iter().chain(lengths)
+        {
+            column.clear();
+        }
+        for numbers in &mut lists.numbers {
+            numbers.clear();
         }
         lists.texts.clear();
     }
@@ -333,52 +333,48 @@ impl SeriesWriter {
         let names = pack_texts(compressor, &leaves[LABEL_NAMES], &self.texts, &group.label_names, counts)?;
         let values = pack_texts(compressor, &leaves[LABEL_VALUES], &self.texts, &group.label_values, counts)?;
         let rows = &group.rows.rows;
-        let flat = |array: ArrayRef| {
-            debug_assert!(is_packed_by_hand(array.data_type()));
-            Column::New(array)
-        };
-        let times = |of: fn(&RowFacts) -> i64| {
-            flat(Arc::new(TimestampMillisecondArray::from_iter_values(rows.iter().map(of)).with_timezone("UTC")))
-        };
         let exponents = rows.iter().map(|row| match row.form {
             ValueForm::Scaled(exponent) => exponent,
             ValueForm::Bits => 0,
         });
-        let page_numbers = self.settings.page_samples;
-        let page = &mut self.page;
         let mut pages: [_; LISTS] = Default::default();
-        let mut list = |list: List| -> ParquetResult<Column> {
-            let counts: Vec<u32> =
-                (0..rows.len()).map(|row| u32::try_from(group.rows.length(row, list)).unwrap_or(u32::MAX)).collect();
-            let numbers = &group.lists.numbers[list as usize];
-            let texts = &group.lists.texts;
-            let lists = Lists { counts: &counts, numbers, texts, form: list.form(), page_numbers };
-            let (chunk, positions) = lists.pack(compressor, &leaves[list.leaf()], page)?;
-            if (list as usize) < BASIC_LISTS || !numbers.is_empty() {
-                pages[list as usize] = positions;
-            }
-            Ok(Column::Packed(vec![chunk]))
-        };
         let mut columns = vec![
             Column::Packed(vec![name]),
             Column::Packed(vec![names, values]),
-            times(|row| row.first_ms),
-            times(|row| row.last_ms),
-            flat(Arc::new(UInt32Array::from_iter_values(rows.iter().map(|row| row.count)))),
-            list(List::Times)?,
-            flat(Arc::new(UInt8Array::from_iter_values(exponents))),
-            flat(Arc::new(Int64Array::from_iter_values(rows.iter().map(|row| row.base)))),
-            list(List::Numbers)?,
-            list(List::Doubles)?,
+            time_column(rows, |row| row.first_ms),
+            time_column(rows, |row| row.last_ms),
+            flat_column(Arc::new(UInt32Array::from_iter_values(rows.iter().map(|row| row.count)))),
+            self.pack_list(group, &mut pages, List::Times)?,
+            flat_column(Arc::new(UInt8Array::from_iter_values(exponents))),
+            flat_column(Arc::new(Int64Array::from_iter_values(rows.iter().map(|row| row.base)))),
+            self.pack_list(group, &mut pages, List::Numbers)?,
+            self.pack_list(group, &mut pages, List::Doubles)?,
         ];
         if self.columns == SeriesColumns::Extended {
-            columns.push(flat(Arc::new(UInt8Array::from_iter_values(rows.iter().map(|row| row.kind as u8)))));
+            columns.push(flat_column(Arc::new(UInt8Array::from_iter_values(rows.iter().map(|row| row.kind as u8)))));
         }
         for (further, _) in &List::ALL[BASIC_LISTS..self.columns.lists()] {
-            columns.push(list(*further)?);
+            columns.push(self.pack_list(group, &mut pages, *further)?);
         }
         group.rows.pages = pages;
         Ok(columns)
+    }
+
+    /// Packs one list column of a group, and records where its pages are.
+    fn pack_list(&mut self, group: &Group, pages: &mut [Vec<PageAt>; LISTS], list: List) -> ParquetResult<Column> {
+        let counts: Vec<u32> = (0..group.rows.rows.len())
+            .map(|row| u32::try_from(group.rows.length(row, list)).unwrap_or(u32::MAX))
+            .collect();
+        let numbers = &group.lists.numbers[list as usize];
+        let texts = &group.lists.texts;
+        let lists =
+            Lists { counts: &counts, numbers, texts, form: list.form(), page_numbers: self.settings.page_samples };
+        let (chunk, positions) =
+            lists.pack(&mut self.compressor, &self.records.leaves()[list.leaf()], &mut self.page)?;
+        if (list as usize) < BASIC_LISTS || !numbers.is_empty() {
+            pages[list as usize] = positions;
+        }
+        Ok(Column::Packed(vec![chunk]))
     }
 
     /// Writes what is left and syncs both files, but not the parent directory. `None` when there was no sample; the
@@ -393,17 +389,29 @@ impl SeriesWriter {
         if let Some(dir) = path.parent() {
             disk.sync_dir(dir).map_err(PartError::disk("sync", dir))?;
         }
-        let too_many = || ParquetError::General("it has too many row groups".to_owned());
+        let group_count =
+            u32::try_from(groups.len()).map_err(|_| ParquetError::General("it has too many row groups".to_owned()));
         Ok(Some(WrittenSeries {
             samples: groups.iter().map(|group| group.samples).sum(),
             raw_bytes,
             rows: groups.iter().map(|group| u64::from(group.rows)).sum(),
             least_ms,
             most_ms: groups.iter().map(|group| group.most_ms).max().unwrap_or(least_ms),
-            groups: u32::try_from(groups.len()).map_err(|_| PartError::parquet("end", &path)(too_many()))?,
+            groups: group_count.map_err(PartError::parquet("end", &path))?,
             files,
         }))
     }
+}
+
+/// Builds a column from one time of each row.
+fn time_column(rows: &[RowFacts], time_ms: fn(&RowFacts) -> i64) -> Column {
+    flat_column(Arc::new(TimestampMillisecondArray::from_iter_values(rows.iter().map(time_ms)).with_timezone("UTC")))
+}
+
+/// Wraps a column that has one value for each row.
+fn flat_column(array: ArrayRef) -> Column {
+    debug_assert!(is_packed_by_hand(array.data_type()));
+    Column::New(array)
 }
 
 /// Most samples of a row, and of a page: readers allocate no more, whatever a file says. Twelve a second for a day.

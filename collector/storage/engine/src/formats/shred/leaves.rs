@@ -165,8 +165,10 @@ pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
     json::members(line, &mut |key, value| {
         // A key may contain dots, so every key that is a prefix of the path is tried.
         let Some(rest) = path.strip_prefix(&*json::unescaped(key)) else { return };
-        let is_within = |rest| value.starts_with('[') || value.starts_with('{') && may_have_path(value, rest);
-        is_found |= rest.is_empty() || rest.strip_prefix('.').is_some_and(is_within);
+        is_found |= rest.is_empty()
+            || rest
+                .strip_prefix('.')
+                .is_some_and(|rest| value.starts_with('[') || value.starts_with('{') && may_have_path(value, rest));
     });
     is_found
 }

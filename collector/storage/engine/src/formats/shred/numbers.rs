@@ -40,11 +40,17 @@ pub(super) fn read_double(text: &str) -> Option<(f64, u8)> {
     let is_negative = unsigned.len() < text.len();
     // `put_double` always writes a fraction and never the sign of a zero, so it could not reproduce an integer or
     // `-0.0`.
-    let power = POWERS.get(usize::from(decimals)).filter(|_| decimals > 0 && !(is_negative && digits == 0.0))?;
+    if decimals == 0 || (is_negative && digits == 0.0) {
+        return None;
+    }
+    let power = POWERS.get(usize::from(decimals))?;
     // With 16 or 17 digits, several decimals can share one double. Such a number is accepted only if rendering it gives
     // the same text.
     if digits >= DIGITS_END {
-        let number = text.parse().ok().filter(|_| digits < LONG_DIGITS_END)?;
+        if digits >= LONG_DIGITS_END {
+            return None;
+        }
+        let number = text.parse().ok()?;
         let mut spelled = Vec::with_capacity(text.len());
         put_double(number, decimals, &mut spelled);
         let mut short = Vec::new();
@@ -85,7 +91,12 @@ pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
     let point = text.len() - decimals - 1;
     while digits > 0 || start >= point {
         start -= 1;
-        (text[start], digits) = if start == point { (b'.', digits) } else { (b'0' + (digits % 10) as u8, digits / 10) };
+        if start == point {
+            text[start] = b'.';
+        } else {
+            text[start] = b'0' + (digits % 10) as u8;
+            digits /= 10;
+        }
     }
     out.extend_from_slice(&text[start - usize::from(number < 0.0)..]);
 }
@@ -93,17 +104,21 @@ pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
 /// False when no spelling of a record's number holds `piece`. `text` is a buffer.
 #[inline]
 pub(crate) fn may_spell(values: &AttributeColumn<'_>, row: usize, piece: &str, text: &mut Vec<u8>) -> bool {
-    let holds = |text: &[u8], piece: &str| {
-        piece.is_empty() || text.windows(piece.len()).any(|window| window.iter().copied().eq(piece.bytes()))
-    };
     match values {
-        AttributeColumn::Int(numbers) => holds(itoa::Buffer::new().format(numbers.value(row)).as_bytes(), piece),
+        AttributeColumn::Int(numbers) => {
+            contains_piece(itoa::Buffer::new().format(numbers.value(row)).as_bytes(), piece)
+        }
         AttributeColumn::Double(numbers) => {
             text.clear();
             put_double(numbers.value(row), 0, text);
             // A long number has no shortest spelling here, and any other may be followed by zeros.
-            !text.contains(&b'.') || holds(text, piece.trim_end_matches('0'))
+            !text.contains(&b'.') || contains_piece(text, piece.trim_end_matches('0'))
         }
         AttributeColumn::Str(_) | AttributeColumn::Bool(_) => true,
     }
+}
+
+/// Searches a short text for a piece, without the setup cost of a searcher.
+fn contains_piece(text: &[u8], piece: &str) -> bool {
+    piece.is_empty() || text.windows(piece.len()).any(|window| window.iter().copied().eq(piece.bytes()))
 }

@@ -93,9 +93,10 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
     kept.shrink_to_fit();
     // Large sets of skeletons are stored as plain strings. Reading one record unpacks a whole dictionary, but only one
     // page of plain strings.
-    let skeletons = match formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
-        true => Arc::new(DictionaryArray::new(codes, Arc::new(formats))),
-        false => arrow_select::take::take(&formats, &codes, None).expect("each code has a format"),
+    let skeletons = if formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
+        Arc::new(DictionaryArray::new(codes, Arc::new(formats)))
+    } else {
+        arrow_select::take::take(&formats, &codes, None).expect("each code has a format")
     };
     let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
     let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));

@@ -104,7 +104,7 @@ fn join_streams(batches: &[&Batch]) -> (Vec<Arc<Stream>>, Vec<Vec<u32>>) {
 fn join_attributes<'a>(batches: &[&'a Batch], sources: &[SourceRow]) -> AttributeEntries<'a> {
     let mut joined = AttributeEntries::with_capacity(sources.len(), sources.len() * 4);
     let attributes: Vec<_> = batches.iter().map(|batch| RecordAttributes::new(batch, &mut joined)).collect();
-    for source in sources.iter() {
+    for source in sources {
         attributes[source.batch].push(source.row, &mut joined);
     }
     joined

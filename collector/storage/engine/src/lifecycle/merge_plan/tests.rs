@@ -231,11 +231,11 @@ proptest! {
                 MergeCandidate { tenant: TenantId(*tenant), ..part(id, DAY + day, (size << power) / 1000 * scale) }
             }).collect();
             let now = at(hours);
-let mut ids = 1_000..;
+            let mut ids = 1_000..;
             while let Some(merges) = Some(plan(&parts, policy, now)).filter(|merges| !merges.is_empty()) {
-                for merge in merges.iter() {
-apply(&mut parts, merge, policy, ids.next().unwrap());
-}
+                for merge in &merges {
+                    apply(&mut parts, merge, policy, ids.next().unwrap());
+                }
             }
             let mut days: BTreeMap<_, (usize, usize)> = BTreeMap::new();
             for part in &parts {

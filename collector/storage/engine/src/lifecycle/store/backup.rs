@@ -39,7 +39,7 @@ impl<K: PartKind> Store<K> {
         let side_dirs = link_side_files(&from, &to, &K::side_files(&state))?;
         let _held: Vec<_> = self.view().parts.values().cloned().collect();
         drop(durable);
-        for dir in side_dirs.iter() {
+        for dir in &side_dirs {
             to.sync(dir)?;
         }
         link_parts_and_commit(&from, &to, &state, K::FORMAT)
@@ -49,10 +49,10 @@ impl<K: PartKind> Store<K> {
 /// Returns the directories that got new entries.
 fn link_side_files(from: &StoreDir, to: &StoreDir, files: &[PathBuf]) -> Result<BTreeSet<PathBuf>, StoreError> {
     let dirs: BTreeSet<PathBuf> = files.iter().filter_map(|file| Some(to.path.join(file).parent()?.into())).collect();
-    for dir in dirs.iter() {
+    for dir in &dirs {
         to.create(dir)?;
     }
-    for file in files.iter() {
+    for file in files {
         link(&*to.disk, &from.path.join(file), &to.path.join(file))?;
     }
     Ok(dirs)

@@ -6,7 +6,7 @@
 //! Start at [`Store::hide_series`].
 
 use super::tombstones::{self, REMOVE_AFTER};
-use super::{LivePart, MergeOutcome, PartKind, Store, StoreError};
+use super::{LivePart, MergeOutcome, PartKind, Store, StoreError, View};
 use crate::formats::manifest::{ManifestState, PartEntry, Tombstone, TombstoneId};
 use crate::formats::series::{PartDeletes, SeriesPart, SeriesTombstone};
 use crate::lifecycle::merge_plan::{Merge, MergeReason};
@@ -50,10 +50,11 @@ impl SeriesTombstones {
 
     /// Those that may hide samples of a part.
     pub fn for_part(&self, part: &LivePart<SeriesPart>) -> PartDeletes {
-        let applies = |tombstone: &&Arc<SeriesTombstone>| {
-            tombstone.applies_to(part.entry()) && !part.is_free_of(tombstone.entry.id)
-        };
-        PartDeletes(self.0.iter().filter(applies).cloned().collect())
+        let applicable = self
+            .0
+            .iter()
+            .filter(|tombstone| tombstone.applies_to(part.entry()) && !part.is_free_of(tombstone.entry.id));
+        PartDeletes(applicable.cloned().collect())
     }
 }
 
@@ -158,20 +159,22 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
         let Some(mut durable) = self.durable() else { return Ok(()) };
         let (needed, obsolete): (Vec<_>, Vec<_>) = {
             let view = self.view();
-            // The manifest lists the parts in quarantine, which keep their samples; the view does not.
-            let is_needed = |tombstone: &Arc<SeriesTombstone>| {
-                let live = view.parts(tombstone.entry.tenant);
-                let is_free = |entry: &PartEntry| {
-                    live.iter().any(|part| part.id() == entry.id && part.is_free_of(tombstone.entry.id))
-                };
-                view.state.parts().any(|entry| tombstone.applies_to(entry) && !is_free(entry))
-            };
-            view.deleted_series.0.iter().cloned().partition(is_needed)
+            view.deleted_series.0.iter().cloned().partition(|tombstone| is_tombstone_needed(&view, tombstone))
         };
         let left = SeriesTombstones(needed.into());
         let ids = obsolete.iter().map(|tombstone| tombstone.entry.id);
         self.drop_tombstones(&mut durable, &ids.collect::<Vec<_>>(), &|view| view.deleted_series = left.clone())
     }
+}
+
+/// Whether any part may still hold samples that a tombstone deletes.
+///
+/// The manifest lists the parts in quarantine, which keep their samples; the view does not.
+fn is_tombstone_needed<K: PartKind<Part = SeriesPart>>(view: &View<K>, tombstone: &SeriesTombstone) -> bool {
+    let live = view.parts(tombstone.entry.tenant);
+    let is_free =
+        |entry: &PartEntry| live.iter().any(|part| part.id() == entry.id && part.is_free_of(tombstone.entry.id));
+    view.state.parts().any(|entry| tombstone.applies_to(entry) && !is_free(entry))
 }
 
 const _: () = assert!((HIDDEN_PER_DELETE_MAX * size_of::<u128>()) as u64 <= tombstones::FILE_BYTES_MAX);

@@ -112,22 +112,26 @@ impl<K: PartKind> Store<K> {
         }
         let slices = self.expiry_slices(now);
         let pick = |parts: &[MergeCandidate]| {
-            let in_slice =
-                |part: &MergeCandidate| MergeCandidate { expiry_slice: slices.get(&part.id).copied(), ..*part };
-            plan(&parts.iter().map(in_slice).collect::<Vec<_>>(), K::MERGE_POLICY, now).into_iter().next()
-        };
-        let split = || {
-            let outcome = self.remove_expired(now, is_stopped).transpose();
-            self.was_split_last.store(outcome.is_some(), Ordering::Relaxed);
-            outcome
+            let parts =
+                parts.iter().map(|part| MergeCandidate { expiry_slice: slices.get(&part.id).copied(), ..*part });
+            plan(&parts.collect::<Vec<_>>(), K::MERGE_POLICY, now).into_iter().next()
         };
         if !self.was_split_last.swap(false, Ordering::Relaxed) {
-            return split().unwrap_or_else(|| self.merge_picked(&pick, is_stopped));
+            return self.split_expired(now, is_stopped).unwrap_or_else(|| self.merge_picked(&pick, is_stopped));
         }
         match self.merge_picked(&pick, is_stopped)? {
-            idle @ (MergeOutcome::Idle | MergeOutcome::Postponed) => split().unwrap_or(Ok(idle)),
+            idle @ (MergeOutcome::Idle | MergeOutcome::Postponed) => {
+                self.split_expired(now, is_stopped).unwrap_or(Ok(idle))
+            }
             outcome => Ok(outcome),
         }
+    }
+
+    /// Removes expired records if any are due, and remembers whether it did.
+    fn split_expired(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Option<Result<MergeOutcome, StoreError>> {
+        let outcome = self.remove_expired(now, is_stopped).transpose();
+        self.was_split_last.store(outcome.is_some(), Ordering::Relaxed);
+        outcome
     }
 
     pub(super) fn merge_picked(
@@ -236,7 +240,7 @@ impl<K: PartKind> Store<K> {
             }
         };
         if !matches!(outcome, Ok(MergeOutcome::Merged(_))) {
-            for output in running.outputs.iter() {
+            for output in &running.outputs {
                 durable.discard(*output);
             }
         }
@@ -253,8 +257,7 @@ impl<K: PartKind> Store<K> {
         if !parts.iter().all(|id| durable.manifest.state().is_live(*id)) {
             return Ok(MergeOutcome::Overtaken);
         }
-        let inputs = || running.inputs.iter().map(|input| input.entry());
-        let before = inputs().map(|entry| entry.records).sum::<u64>();
+        let before = running.inputs.iter().map(|input| input.entry().records).sum::<u64>();
         let mut entries = Vec::new();
         for (output, MergedPart { written, left_out }) in running.outputs.iter().zip(merged) {
             let found = written.as_ref().map_or(0, |written| written.records);
@@ -275,7 +278,7 @@ impl<K: PartKind> Store<K> {
             parts: parts.len() as u64,
             records,
             deleted: before.saturating_sub(records),
-            bytes_before: inputs().map(PartEntry::file_bytes).sum(),
+            bytes_before: running.inputs.iter().map(|input| input.entry().file_bytes()).sum(),
             bytes_after: entries.iter().map(PartEntry::file_bytes).sum(),
             reason,
         };

@@ -123,8 +123,14 @@ impl<K: PartKind> Store<K> {
 
     /// True when eviction keeps a disk with this much free space from filling.
     pub(super) fn is_bounded_by_eviction(&self, free_bytes: u64) -> bool {
-        let local_bytes = || self.local_parts().iter().flatten().map(|entry| entry.file_bytes()).sum::<u64>();
-        self.local_bytes_max.get().is_some_and(|limit| *limit <= free_bytes || *limit - free_bytes <= local_bytes())
+        self.local_bytes_max
+            .get()
+            .is_some_and(|limit| *limit <= free_bytes || *limit - free_bytes <= self.local_file_bytes())
+    }
+
+    /// Adds up the file sizes of the parts on the local disk.
+    fn local_file_bytes(&self) -> u64 {
+        self.local_parts().iter().flatten().map(|entry| entry.file_bytes()).sum::<u64>()
     }
 }
 
@@ -162,9 +168,10 @@ impl StoreDir {
         entry: &PartEntry,
         format: PartFormat,
     ) -> impl Iterator<Item = (RemoteFile, PathBuf)> {
-        let is_missing = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
         let files = self.files(entry, format).into_iter();
-        files.filter(move |(_, path)| self.disk.open(path, OpenMode::Read).is_err_and(is_missing))
+        files.filter(move |(_, path)| {
+            self.disk.open(path, OpenMode::Read).is_err_and(|error: io::Error| error.kind() == io::ErrorKind::NotFound)
+        })
     }
 }
 

@@ -3,14 +3,13 @@
 //! Nothing about retention is stored. What a part holds is estimated from its rollup after each start, and read from its records
 //! before a split, so changed rules apply to all data. A split is a merge with one input and several outputs, and commits like one.
 
-use super::{LivePart, MergeOutcome, PartKind, PartReadError, Store, StoreError};
+use super::{MergeOutcome, PartKind, PartReadError, Store, StoreError};
 use crate::expiry::{ExpiryWindow, PartExpiry, RetentionClass, RetentionRules, TenantRetention};
 use crate::formats::manifest::{PartEntry, PartId};
 use crate::lifecycle::merge_plan::{Merge, MergeReason};
 use crate::lifecycle::retention::RetainedPart;
 use basics::Timestamp;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 impl<K: PartKind> Store<K> {
     /// Sets the rules, once. Without them no part is split, and only the retention given to [`Store::expire`] counts.
@@ -61,9 +60,9 @@ impl<K: PartKind> Store<K> {
             let mut retention = rules.for_tenant(part.entry().tenant);
             let unread = |error: PartReadError| StoreError::Unread { part: part.id(), what: error.to_string() };
             retention.failed = K::failed_traces(self, part.entry(), &retention).map_err(unread)?;
-            let expiry = &match part.exact_expiry.get().filter(|_| retention.failed.is_none()) {
-                Some(expiry) => expiry.clone(),
-                None => match K::read_expiry(self, part.part(), &retention) {
+            let expiry = &match part.exact_expiry.get() {
+                Some(expiry) if retention.failed.is_none() => expiry.clone(),
+                _ => match K::read_expiry(self, part.part(), &retention) {
                     // More traces may have failed since an earlier reading, and the windows must hold their spans too.
                     Ok(read) => read.and(part.exact_expiry.get_or_init(|| read.clone())),
                     Err(PartReadError::Damaged(reason)) => {

@@ -87,7 +87,7 @@ impl<K: PartKind> Store<K> {
         });
         self.has_seal_failed.store(sealed.is_err(), Ordering::Relaxed);
         if let Err(error) = sealed {
-            for entry in out.written.iter() {
+            for entry in &out.written {
                 out.durable.discard(entry.id);
             }
             return Err(error);

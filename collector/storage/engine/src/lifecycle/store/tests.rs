@@ -222,7 +222,7 @@ impl StoreWorkload for Workload {
         let store = open(&Arc::new(disk.clone())).ok();
         let mut requests = Vec::new();
         if let Some(store) = &store {
-            for step in self.0.iter() {
+            for step in &self.0 {
                 perform(store, step, &mut requests);
             }
         }

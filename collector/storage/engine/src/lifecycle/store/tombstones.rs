@@ -76,12 +76,20 @@ pub(super) fn refuse_too_many(records: usize, state: &ManifestState) -> Result<(
 
 /// The content of a tombstone's file, which has the checksum that the manifest names.
 pub(super) fn read(disk: &dyn Disk, path: &Path, tombstone: &Tombstone) -> Result<Vec<u8>, StoreError> {
-    let unusable = |what: &str| StoreError::Tombstone { path: path.to_path_buf(), what: what.to_owned() };
     let bytes = match FORMAT.read(disk, path) {
-        Err(StateError::Damaged { reason, .. }) => return Err(unusable(&reason)),
-        found => found?.ok_or_else(|| unusable("it is missing"))?,
+        Err(StateError::Damaged { reason, .. }) => return Err(unusable_file(path, &reason)),
+        found => found?.ok_or_else(|| unusable_file(path, "it is missing"))?,
     };
-    if crc32c::crc32c(&bytes) == tombstone.crc { Ok(bytes) } else { Err(unusable("it belongs to another tombstone")) }
+    if crc32c::crc32c(&bytes) == tombstone.crc {
+        Ok(bytes)
+    } else {
+        Err(unusable_file(path, "it belongs to another tombstone"))
+    }
+}
+
+/// Builds the error for a tombstone file that cannot be used.
+fn unusable_file(path: &Path, what: &str) -> StoreError {
+    StoreError::Tombstone { path: path.to_path_buf(), what: what.to_owned() }
 }
 
 /// The files of the tombstones that a manifest names, relative to the store's directory.

@@ -75,13 +75,12 @@ pub(crate) struct Shares {
 impl Shares {
     /// Whether a series may be added when the tenant can have `capacity` in all.
     pub(crate) fn has_capacity(&self, series: NamedSeries<'_>, tier: Tier, capacity: u64) -> bool {
-        let part = |percent: u64| capacity * percent / 100;
         match (tier, series_owner(series)) {
             (Tier::Rest, _) => true,
-            (Tier::Named | Tier::Service, None) => self.of_logs < part(LOG_SERIES_PERCENT),
-            (Tier::Service, Some(_)) => self.of_spans < part(SPAN_SERIES_PERCENT),
+            (Tier::Named | Tier::Service, None) => self.of_logs < capacity * LOG_SERIES_PERCENT / 100,
+            (Tier::Service, Some(_)) => self.of_spans < capacity * SPAN_SERIES_PERCENT / 100,
             (Tier::Named, Some(owner)) => {
-                let free = part(NAMED_SPAN_SERIES_PERCENT).saturating_sub(self.of_spans);
+                let free = (capacity * NAMED_SPAN_SERIES_PERCENT / 100).saturating_sub(self.of_spans);
                 self.by_owner.get(&owner).copied().unwrap_or(0) * SERVICE_SHARE_OF_FREE < free
             }
         }
@@ -103,14 +102,14 @@ impl Shares {
     }
 
     /// Notes that `count` of a service's data had a value of a label that got no series.
-    pub(crate) fn overflow(&mut self, service: &str, (label, value): (&'static str, &str), count: u32, now: Timestamp) {
+    pub(crate) fn overflow(&mut self, service: &str, label: &'static str, value: &str, count: u32, now: Timestamp) {
         self.overflowed += u64::from(count);
         let key = xxh3_64_with_seed(service.as_bytes(), label.len() as u64);
         if self.overflows.len() < OVERFLOWS_MAX || service == OTHER || self.overflows.contains_key(&key) {
             let (overflow, last, _) = self.overflows.entry(key).or_insert_with(|| {
                 (Overflow { service: service.into(), label, count: 0, example: value.into() }, now, false)
             });
-            overflow.count = overflow.count + u64::from(count);
+            overflow.count += u64::from(count);
             *last = now;
         }
     }
@@ -135,7 +134,8 @@ impl Shares {
 }
 
 /// Identifies the share of a series from spans. The names and the callees of a service have one each. `None` for log records.
-fn series_owner((metric, labels): NamedSeries<'_>) -> Option<u64> {
+fn series_owner(series: NamedSeries<'_>) -> Option<u64> {
+    let (metric, labels) = series;
     let (label, service) = pairs(labels).find(|(name, _)| matches!(*name, "service" | "client")).unwrap_or_default();
     metric.starts_with("traces_").then(|| xxh3_64_with_seed(service.as_bytes(), label.len() as u64))
 }

@@ -28,16 +28,16 @@ impl<'a> SpanReader<'a> {
     pub(super) fn new(batch: &'a DecodedRecords, services: &[Arc<Service>]) -> SpanReader<'a> {
         let keys = &batch.attributes.keys;
         let numbers = |known: &[&str]| keys.iter().map(|key| known.iter().position(|known| *known == &**key)).collect();
-        let is_proxy_server = |row: &usize| {
-            services[batch.stream[*row] as usize].proxy.is_some() && batch.spans.kind[*row] == SpanKind::Server.number()
-        };
         SpanReader {
             batch,
             peer_keys: numbers(&PEER_KEYS),
             proxy_keys: numbers(&PROXY_KEYS),
             direction_key: keys.iter().position(|key| &**key == "direction"),
             proxy_servers: (0..batch.len())
-                .filter(is_proxy_server)
+                .filter(|row: &usize| {
+                    services[batch.stream[*row] as usize].proxy.is_some()
+                        && batch.spans.kind[*row] == SpanKind::Server.number()
+                })
                 .map(|row| (batch.stream[row], batch.span_id[row]))
                 .collect(),
         }
@@ -76,13 +76,9 @@ impl<'a> SpanReader<'a> {
             .iter()
             .filter_map(|link| {
                 let Value::Map(fields) = link else { return None };
-                let text = |name: &str| match fields.iter().find(|(key, _)| &**key == name)? {
-                    (_, Value::Str(text)) => Some(text),
-                    _ => None,
-                };
                 key_of(
-                    text("trace_id")?.parse::<TraceId>().ok()?.bytes(),
-                    text("span_id")?.parse::<SpanId>().ok()?.bytes(),
+                    link_text(fields, "trace_id")?.parse::<TraceId>().ok()?.bytes(),
+                    link_text(fields, "span_id")?.parse::<SpanId>().ok()?.bytes(),
                 )
             })
             .take(LINKS_MAX)
@@ -131,5 +127,13 @@ impl<'a> SpanReader<'a> {
             }
         }
         found
+    }
+}
+
+/// Returns a field of a link if it is a string.
+fn link_text<'a>(fields: &'a [(Box<str>, Value)], name: &str) -> Option<&'a str> {
+    match fields.iter().find(|(key, _)| &**key == name)? {
+        (_, Value::Str(text)) => Some(text),
+        _ => None,
     }
 }

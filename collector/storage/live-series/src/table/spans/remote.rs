@@ -14,8 +14,12 @@ use model::{DecodedRecords, SpanKind, Stream};
 impl Table {
     /// The sides among the spans of other collectors that waiting calls need, by service.
     pub(crate) fn needed_sides(&self, batch: &DecodedRecords) -> Vec<RemoteSide> {
-        let service_of = |stream: &Stream| self.service(service_id(stream), stream.proxy(), stream.environment());
-        let services = Vec::from_iter(batch.streams.iter().map(service_of));
+        let services = Vec::from_iter(
+            batch
+                .streams
+                .iter()
+                .map(|stream: &Stream| self.service(service_id(stream), stream.proxy(), stream.environment())),
+        );
         let spans = SpanReader::new(batch, &services);
         let mut needed = Vec::new();
         for (row, stream) in batch.stream.iter().enumerate() {

@@ -51,23 +51,25 @@ impl Repeats {
         self.expire(now);
         self.times = Some((self.times.map_or(now, |(since, _)| since), now));
         let most = (available_bytes + self.bytes()) / REPEATS_SHARE_OF_CAPACITY / FINGERPRINT_BYTES;
-        let is_new = |row: usize| {
-            if batch.span_id[row] == [0; 8] {
-                return true;
-            }
-            let mut form = [0; 32];
-            form[..16].copy_from_slice(&batch.trace_id[row]);
-            form[16..24].copy_from_slice(&batch.span_id[row]);
-            form[24..].copy_from_slice(&batch.time_unix_nano[row].to_le_bytes());
-            let fingerprint = xxh3_64_with_seed(&form, seed ^ u64::from(batch.spans.kind[row]));
-            let length = self.newer.len();
-            // A full set doubles.
-            if length == self.newer.capacity() && length >= REPEATS_MIN && 2 * length as u64 > most {
-                self.rotate(now);
-            }
-            !self.older.contains(&fingerprint) && self.newer.insert(fingerprint)
-        };
-        (0..batch.len()).map(is_new).collect()
+        (0..batch.len()).map(|row| self.insert_span(batch, seed, most, now, row)).collect()
+    }
+
+    /// Remembers a span and returns whether it is new. A span without an id always is.
+    fn insert_span(&mut self, batch: &DecodedRecords, seed: u64, count_max: u64, now: Timestamp, row: usize) -> bool {
+        if batch.span_id[row] == [0; 8] {
+            return true;
+        }
+        let mut form = [0; 32];
+        form[..16].copy_from_slice(&batch.trace_id[row]);
+        form[16..24].copy_from_slice(&batch.span_id[row]);
+        form[24..].copy_from_slice(&batch.time_unix_nano[row].to_le_bytes());
+        let fingerprint = xxh3_64_with_seed(&form, seed ^ u64::from(batch.spans.kind[row]));
+        let length = self.newer.len();
+        // A full set doubles.
+        if length == self.newer.capacity() && length >= REPEATS_MIN && 2 * length as u64 > count_max {
+            self.rotate(now);
+        }
+        !self.older.contains(&fingerprint) && self.newer.insert(fingerprint)
     }
 
     fn rotate(&mut self, now: Timestamp) {

@@ -75,7 +75,7 @@ fn check_counters(prefix: &str, spans: &[&str], want: &[&str]) {
     }
     for order in orders {
         let fleet = Fleet::new();
-        for span in order.iter() {
+        for span in &order {
             fleet.count(&request(&fleet, span));
         }
         assert_eq!(totals(prefix, &[fleet]), want, "{order:#?}");
@@ -89,7 +89,7 @@ fn check_spread(prefix: &str, spans: &[&str], want: &[&str]) {
     for owners in splits.chain([Vec::from_iter(0..spans.len())]) {
         let fleets = Vec::from_iter(spans.iter().map(|_| Fleet::new()));
         let stored = Vec::from_iter(owners.iter().zip(spans).map(|(owner, span)| (*owner, request(&fleets[0], span))));
-        for (owner, span) in stored.iter() {
+        for (owner, span) in &stored {
             fleets[*owner].count(span);
         }
         for (number, fleet) in fleets.iter().enumerate().cycle().take(7 * fleets.len()) {
@@ -113,8 +113,9 @@ fn is_found_by(lookup: &SpanLookup, span: &DecodedRecords) -> bool {
     let service = Service::new(ServiceId::default(), "".into(), None, 0);
     let keys = match lookup.wanted {
         WantedSpans::Children => SpanReader::new(span, &[service.into()]).links(0).into_iter().chain(parent).collect(),
-        WantedSpans::Requests => Vec::from_iter(span_key.filter(|_| kind.is_request())),
-        WantedSpans::Producers => Vec::from_iter(span_key.filter(|_| kind == SpanKind::Producer)),
+        WantedSpans::Requests if kind.is_request() => Vec::from_iter(span_key),
+        WantedSpans::Producers if kind == SpanKind::Producer => Vec::from_iter(span_key),
+        WantedSpans::Requests | WantedSpans::Producers => Vec::new(),
     };
     let start = Timestamp(span.time_unix_nano[0].cast_signed());
     keys.iter().any(|key| lookup.keys.contains(key)) && lookup.starts.iter().any(|range| range.contains(start))
@@ -347,7 +348,7 @@ fn a_span_that_is_sent_again_within_ten_minutes_counts_once() {
     // Other spans keep the generations turning.
     for minute in 0..30 {
         if (8..=17).contains(&minute) {
-            for span in spans.iter() {
+            for span in &spans {
                 fleet.count(span);
             }
         }

@@ -140,7 +140,7 @@ fn a_job_is_named_while_its_replicas_take_turns_and_not_for_a_deployment() {
 
 #[test]
 fn an_instance_that_moves_its_start_along_may_restart() {
-    let fleet = Fleet::new().with_resource(("service.instance.id", "shop-1"));
+    let fleet = Fleet::new().with_resource("service.instance.id", "shop-1");
     count(&fleet, &(HOUR_AGO..).step_by(5_000).zip([5, 6, 7, 1, 2, 3, 4]).collect::<Vec<_>>());
     assert_eq!(counted(&fleet, "orders_total"), (1, 6.0));
 }

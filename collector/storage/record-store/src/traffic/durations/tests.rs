@@ -44,9 +44,9 @@ proptest! {
         let mut read = Durations::default();
         prop_assert!(read.absorb_encoded(&mut TableReader(&table.0)).is_some());
         let (removed, kept) = nanos.split_at(removed.min(nanos.len()));
-        for nanos in removed.iter() {
-read.remove(*nanos);
-}
+        for nanos in removed {
+            read.remove(*nanos);
+        }
         prop_assert_eq!(read.buckets(), durations_from_nanos(kept).buckets());
         prop_assert_eq!(read.count(), kept.len() as u64);
         prop_assert_eq!(read.count_from(from), kept.iter().filter(|nanos| **nanos >= from).count() as u64);

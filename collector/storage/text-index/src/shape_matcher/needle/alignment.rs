@@ -24,10 +24,9 @@ pub(super) struct AlignedNeedle {
 
 impl AlignedNeedle {
     pub(super) fn new(text: String, open: OpenEnds) -> AlignedNeedle {
-        let is_run = |character: Option<char>| character.is_some_and(is_word_character);
         AlignedNeedle {
-            must_end_at_start: !open.at_start && is_run(text.chars().next()),
-            must_end_at_end: !open.at_end && is_run(text.chars().next_back()),
+            must_end_at_start: !open.at_start && text.starts_with(is_word_character),
+            must_end_at_end: !open.at_end && text.ends_with(is_word_character),
             text,
         }
     }

@@ -33,12 +33,7 @@ impl Runs {
     /// The runs of a folded needle.
     pub(super) fn from_needle(needle: &str) -> Runs {
         let runs = needle.as_bytes().split(|byte| !byte.is_ascii_alphanumeric()).filter(|run| !run.is_empty());
-        let run = |run: &[u8]| Run {
-            finder: Finder::new(run).into_owned(),
-            characters: CharacterSet::from_bytes(run),
-            has_digit: run.iter().any(u8::is_ascii_digit),
-        };
-        Runs(runs.map(run).collect())
+        Runs(runs.map(compile_run).collect())
     }
 
     /// Where the runs may lie in the texts of a shape.
@@ -54,5 +49,14 @@ impl Runs {
             Some(run) if in_variables(run) && missing.all(in_variables) => RunLocation::Variables,
             Some(_) => RunLocation::Nowhere,
         }
+    }
+}
+
+/// Prepares the search for one run of letters and digits.
+fn compile_run(run: &[u8]) -> Run {
+    Run {
+        finder: Finder::new(run).into_owned(),
+        characters: CharacterSet::from_bytes(run),
+        has_digit: run.iter().any(u8::is_ascii_digit),
     }
 }

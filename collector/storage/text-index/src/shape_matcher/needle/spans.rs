@@ -65,11 +65,12 @@ fn in_uuid(needle: &str, start: usize, offset: usize, open: OpenEnds) -> Option<
     let end = needle.len().min(start + UUID_BYTES - offset);
     let piece = needle.as_bytes().get(start..end).filter(|piece| !piece.is_empty() && is_of_uuid(piece, offset))?;
     let end_in_uuid = offset + piece.len();
-    let is_whole_behind = match end_in_uuid == UUID_BYTES {
+    let is_whole_behind = if end_in_uuid == UUID_BYTES {
         // No word character follows a UUID.
-        true => needle[end..].chars().next().is_none_or(|behind| character_kind(behind) != CharacterKind::Run),
+        needle[end..].chars().next().is_none_or(|behind| character_kind(behind) != CharacterKind::Run)
+    } else {
         // The needle ends within the UUID: after a hyphen, or where a group ends, unless its last word may continue.
-        false => open.at_end || UUID_GROUP_ENDS.contains(&end_in_uuid) || UUID_GROUP_ENDS.contains(&(end_in_uuid - 1)),
+        open.at_end || UUID_GROUP_ENDS.contains(&end_in_uuid) || UUID_GROUP_ENDS.contains(&(end_in_uuid - 1))
     };
     is_whole_behind.then_some(Span { start, end })
 }

@@ -28,28 +28,30 @@ pub(super) fn all(ctx: &QueryContext<'_>) -> Vec<Advice> {
     advice.extend(collisions(metrics, tenant));
     let of_k6 = metrics.families_named(tenant, &|name| name.ends_with(K6_FAILED)).into_iter().next();
     advice.extend(of_k6.map(|family| advice_for(Problem::FailedCountsAll, "", 0, &family.name)));
-    let of_points = |problem, points: Vec<Point>| {
-        let by_job: BTreeMap<&str, &Point> = points.iter().map(|point| (point.labels.get("job"), point)).collect();
-        by_job
-            .into_iter()
-            .take(ADVICE_SERVICES_MAX)
-            .map(|(job, point)| {
-                let name = point.labels.get("__name__");
-                // An aggregation has no name, and its value is a count.
-                let count = if name.is_empty() { point.value.to_string().parse().unwrap_or(0) } else { 0 };
-                advice_for(problem, job, count, name)
-            })
-            .collect::<Vec<Advice>>()
-    };
-    advice.extend(of_points(Problem::ForkedWorkers, evaluate(ctx, tenant, FORKED_WORKERS)));
-    advice.extend(of_points(Problem::NegativeConnections, evaluate(ctx, tenant, NEGATIVE_CONNECTIONS)));
+    advice.extend(advice_by_job(Problem::ForkedWorkers, evaluate(ctx, tenant, FORKED_WORKERS)));
+    advice.extend(advice_by_job(Problem::NegativeConnections, evaluate(ctx, tenant, NEGATIVE_CONNECTIONS)));
     // Histograms with explicit buckets have no series under their own name.
     let histograms = metrics.families_named(tenant, &|_| true).into_iter().filter(|family| family.kind == "histogram");
     let points = histograms
         .take(HISTOGRAMS_MAX)
         .flat_map(|histogram| evaluate(ctx, tenant, &format!("{{__name__={:?}}}", histogram.name)));
-    advice.extend(of_points(Problem::CoarseHistogram, points.filter(has_lost_its_scale).collect()));
+    advice.extend(advice_by_job(Problem::CoarseHistogram, points.filter(has_lost_its_scale).collect()));
     advice
+}
+
+/// Gives one piece of advice for each job among the points.
+fn advice_by_job(problem: Problem, points: Vec<Point>) -> Vec<Advice> {
+    let by_job: BTreeMap<&str, &Point> = points.iter().map(|point| (point.labels.get("job"), point)).collect();
+    by_job
+        .into_iter()
+        .take(ADVICE_SERVICES_MAX)
+        .map(|(job, point)| {
+            let name = point.labels.get("__name__");
+            // An aggregation has no name, and its value is a count.
+            let count = if name.is_empty() { point.value.to_string().parse().unwrap_or(0) } else { 0 };
+            advice_for(problem, job, count, name)
+        })
+        .collect::<Vec<Advice>>()
 }
 
 /// The present result of a query; none if it fails, as it does when time is up.

@@ -46,30 +46,36 @@ pub(crate) fn for_empty_search(
     range: TimeRange,
 ) -> Result<Vec<Advice>, ApiError> {
     let conditions = if let Filter::And(parts) = filter { &parts[..] } else { std::slice::from_ref(filter) };
-    let asks_for = |fields: &[Field]| conditions.iter().filter_map(filter_field).any(|field| fields.contains(field));
     let services =
         conditions.iter().filter(|condition| filter_field(condition) == Some(&Field::Service)).cloned().collect();
     let start = range.start.max(range.end.min(ctx.state.clock.now()).saturating_sub(SINCE_DEFAULT));
     let guard = ctx.guard.sooner(ADVICE_TIME);
     let mut checker = Checker::new(ctx, &guard, TimeRange { start, ..range }, services);
     match ctx.state.store.signal() {
-        Signal::Logs if asks_for(&[Field::Level]) => checker.check_levels()?,
-        Signal::Logs if asks_for(&[Field::TraceId]) && !checker.services.is_empty() => checker.check_trace_ids()?,
+        Signal::Logs if filters_on(conditions, &[Field::Level]) => checker.check_levels()?,
+        Signal::Logs if filters_on(conditions, &[Field::TraceId]) && !checker.services.is_empty() => {
+            checker.check_trace_ids()?
+        }
         Signal::Logs => {}
         Signal::Spans => {
             if !checker.services.is_empty() || *filter == Filter::All {
                 checker.check_sampling()?;
             }
-            if asks_for(&[Field::Record(RecordField::Name), Field::Attribute("http.route".into())]) {
+            if filters_on(conditions, &[Field::Record(RecordField::Name), Field::Attribute("http.route".into())]) {
                 checker.check_routes()?;
             }
             let code = Field::Attribute("http.response.status_code".into());
-            if asks_for(&[Field::Record(RecordField::Status), Field::Level, code]) {
+            if filters_on(conditions, &[Field::Record(RecordField::Status), Field::Level, code]) {
                 checker.check_statuses()?;
             }
         }
     }
     Ok(checker.advice)
+}
+
+/// Whether one of the conditions tests one of the fields.
+fn filters_on(conditions: &[Filter], fields: &[Field]) -> bool {
+    conditions.iter().filter_map(filter_field).any(|field| fields.contains(field))
 }
 
 impl<'a> Checker<'a> {
@@ -179,13 +185,18 @@ impl<'a> Checker<'a> {
         let response = executor::pipeline(&state.store.snapshot_for(self.ctx.tenant), &request, self.guard)?;
         self.cut_short = self.cut_short.or(response.cut_short);
         let PipelineRows::Table { rows, .. } = response.rows else { return Ok(None) };
-        let counted = |row: &Vec<Cell>| match &row[..] {
-            [Cell::Value(Value::Str(service)), Cell::Value(Value::Int(count))] => {
-                Some((service.to_string(), count.unsigned_abs()))
-            }
-            [_, Cell::Value(Value::Int(count))] => Some((String::new(), count.unsigned_abs())),
-            _ => None,
-        };
-        Ok((response.cut_short.is_none() && !response.has_more).then(|| rows.iter().filter_map(counted).collect()))
+        Ok((response.cut_short.is_none() && !response.has_more)
+            .then(|| rows.iter().filter_map(|row| read_service_count(row)).collect()))
+    }
+}
+
+/// Reads a row of a count by service. A missing service has an empty name.
+fn read_service_count(row: &[Cell]) -> Option<(String, u64)> {
+    match row {
+        [Cell::Value(Value::Str(service)), Cell::Value(Value::Int(count))] => {
+            Some((service.to_string(), count.unsigned_abs()))
+        }
+        [_, Cell::Value(Value::Int(count))] => Some((String::new(), count.unsigned_abs())),
+        _ => None,
     }
 }

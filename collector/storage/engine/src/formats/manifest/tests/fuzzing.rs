@@ -20,7 +20,7 @@ fn run(input: &[u8]) {
 /// An input that stands for a valid file with these edits.
 fn forged(edits: &[Edit]) -> Vec<u8> {
     let mut bytes = [&[1], &u64::MAX.to_le_bytes()[..]].concat();
-    for edit in edits.iter() {
+    for edit in edits {
         put_edit(&mut bytes, edit);
     }
     bytes

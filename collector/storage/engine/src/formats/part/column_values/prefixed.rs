@@ -51,24 +51,22 @@ impl<'a> PrefixedTexts<'a> {
         let mut at = out.len();
         let end = at + self.count * self.prefix.len() + self.bytes.len();
         out.resize(end + SHORT_BYTES, 0);
-        let mut put = |from: &[u8], length: usize| {
-            // A copy of a fixed length needs no call. The next one overwrites what was too much.
-            match from.first_chunk::<SHORT_BYTES>() {
-                Some(short) if length <= SHORT_BYTES => out[at..at + SHORT_BYTES].copy_from_slice(short),
-                _ => out[at..at + length].copy_from_slice(&from[..length]),
-            }
-            at += length;
-        };
         for suffix in self.suffixes() {
-            put(&padded, self.prefix.len());
-            put(&self.bytes[suffix.start..], suffix.len());
+            copy_padded(&mut out[at..], &padded, self.prefix.len());
+            at += self.prefix.len();
+            copy_padded(&mut out[at..], &self.bytes[suffix.start..], suffix.len());
+            at += suffix.len();
         }
         out.truncate(end);
     }
 
     /// The length of all suffixes, if they have the same, as ids do.
     pub(super) fn common_length(&self) -> Option<usize> {
-        usize::try_from(self.further).ok().filter(|_| self.lengths.iter().all(|length| *length == self.further))
+        if self.lengths.iter().all(|length| *length == self.further) {
+            usize::try_from(self.further).ok()
+        } else {
+            None
+        }
     }
 
     /// Where each suffix is in `bytes`.
@@ -80,6 +78,16 @@ impl<'a> PrefixedTexts<'a> {
             end += usize::try_from(*length).unwrap_or_default();
             start..end
         })
+    }
+}
+
+/// Copies at least `length` bytes to the start of `out`, which must have [`SHORT_BYTES`] to spare.
+#[inline]
+fn copy_padded(out: &mut [u8], from: &[u8], length: usize) {
+    // A copy of a fixed length needs no call. The next one overwrites what was too much.
+    match from.first_chunk::<SHORT_BYTES>() {
+        Some(short) if length <= SHORT_BYTES => out[..SHORT_BYTES].copy_from_slice(short),
+        _ => out[..length].copy_from_slice(&from[..length]),
     }
 }
 

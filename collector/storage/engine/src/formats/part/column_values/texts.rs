@@ -217,9 +217,9 @@ impl Gather for DistinctTexts {
     }
 
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
-        let distinct: StringArray = match self.known.filter(|_| self.distinct.is_none()) {
-            Some(known) => known,
-            None => self.distinct.unwrap_or_default().finish(None)?,
+        let distinct: StringArray = match self.known {
+            Some(known) if self.distinct.is_none() => known,
+            _ => self.distinct.unwrap_or_default().finish(None)?,
         };
         let positions = PrimitiveArray::<Int32Type>::try_new(self.positions.into(), self.nulls.finish());
         // Refuses indexes that are out of bounds.

@@ -216,7 +216,7 @@ proptest! {
             .with_batch_size(records.len()).build().unwrap().next().unwrap().unwrap();
         for (root, field) in metadata.schema().fields().iter().enumerate() {
             let written = batch.column(root);
-let expected_column = expected.column(root);
+            let expected_column = expected.column(root);
             match written.data_type() {
                 DataType::Utf8 | DataType::Dictionary(..) => {
                     prop_assert_eq!(column_texts(written), column_texts(expected_column), "{}", field.name());
@@ -255,17 +255,17 @@ let expected_column = expected.column(root);
         let batch = batch(&records[..records.len().min(40)]);
         let (bytes, metadata) = write_in_pages(&batch, page_records, Writer::ByHand);
         let mut bytes = bytes.to_vec();
-let groups = metadata.metadata().row_group(0);
+        let groups = metadata.metadata().row_group(0);
         for leaf in leaves(&metadata)[root].clone() {
             let (start, length) = groups.column(leaf).byte_range();
             let start = usize::try_from(start).unwrap();
-let length = usize::try_from(length).unwrap();
-            for (index, byte) in flips.iter() {
-bytes[start + index.index(length)] ^= byte;
-}
+            let length = usize::try_from(length).unwrap();
+            for (index, byte) in &flips {
+                bytes[start + index.index(length)] ^= byte;
+            }
         }
         let bytes = Bytes::from(bytes);
-let last = batch.num_rows() - 1;
+        let last = batch.num_rows() - 1;
         if let Ok(found) = read(&bytes, &metadata, root, batch.num_rows(), None) {
             prop_assert_eq!(found.len(), batch.num_rows());
         }

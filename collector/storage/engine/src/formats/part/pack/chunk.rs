@@ -159,17 +159,21 @@ impl<'c> Chunk<'c> {
         if has_dictionary {
             encodings.push(Encoding::PLAIN);
         }
-        let wide = |length: usize| i64::try_from(length).map_err(|_| too_long());
         let builder = ColumnChunkMetaData::builder(described)
             .set_compression(Compression::ZSTD(ZstdLevel::default()))
             .set_encodings(encodings)
             .set_num_values(i64::try_from(records).map_err(|_| too_long())?)
-            .set_total_compressed_size(wide(self.bytes.len())?)
-            .set_total_uncompressed_size(wide(self.unpacked_bytes)?)
-            .set_data_page_offset(wide(self.data_start)?)
+            .set_total_compressed_size(signed_length(self.bytes.len())?)
+            .set_total_uncompressed_size(signed_length(self.unpacked_bytes)?)
+            .set_data_page_offset(signed_length(self.data_start)?)
             .set_dictionary_page_offset(has_dictionary.then_some(0));
         Ok(PackedBytes { bytes: self.bytes.into(), builder })
     }
+}
+
+/// Converts a length to the signed type of Parquet's metadata.
+fn signed_length(length: usize) -> Result<i64> {
+    i64::try_from(length).map_err(|_| too_long())
 }
 
 /// Writes the next field, an integer of 32 bits.

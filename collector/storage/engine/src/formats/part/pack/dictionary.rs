@@ -38,23 +38,13 @@ pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<N
 
 /// Each distinct text is looked up once, however many records have it; two may be the same.
 fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &StringArray) -> Result<NumberedColumn> {
-    let missing = || ParquetError::General("a value is missing from the dictionary".to_owned());
     let mut table = Table::default();
     let mut numbers_of = vec![NO_NUMBER; texts.len()];
     let mut is_whole = true;
     let mut number = |key: i32| {
-        let key = usize::try_from(key).unwrap_or(usize::MAX);
-        match numbers_of.get_mut(key) {
-            Some(number) if *number != NO_NUMBER => *number,
-            Some(number) if texts.is_valid(key) => {
-                *number = table.number(texts.value(key).as_bytes());
-                *number
-            }
-            _ => {
-                is_whole = false;
-                0
-            }
-        }
+        let number = renumber(key, texts, &mut numbers_of, &mut table);
+        is_whole &= number.is_some();
+        number.unwrap_or(0)
     };
     let keys = distinct.keys().values();
     let numbers = match values.nulls() {
@@ -62,9 +52,23 @@ fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &St
         Some(nulls) => nulls.valid_indices().map(|row| number(keys[row])).collect(),
     };
     if !is_whole {
-        return Err(missing());
+        return Err(ParquetError::General("a value is missing from the dictionary".to_owned()));
     }
     Ok(table.numbered(numbers))
+}
+
+/// Returns the number in `table` of the text with this key, if there is such a text. `known` caches the results.
+#[inline]
+fn renumber<'a>(key: i32, texts: &'a StringArray, known: &mut [u32], table: &mut Table<'a>) -> Option<u32> {
+    let key = usize::try_from(key).ok()?;
+    let number = known.get_mut(key)?;
+    if *number == NO_NUMBER {
+        if !texts.is_valid(key) {
+            return None;
+        }
+        *number = table.number(texts.value(key).as_bytes());
+    }
+    Some(*number)
 }
 
 fn by_text<'v>(values: &Values<'v>, bytes_max: usize, value: impl Fn(usize) -> &'v [u8]) -> Option<NumberedColumn> {

@@ -182,7 +182,7 @@ fn put_blocks<const LENGTH: usize>(
             }
             let width = widened(number_width(all));
             out[widths + number] = width;
-            for some in mini.as_chunks().0.iter() {
+            for some in mini.as_chunks().0 {
                 PACK[usize::from(width)](some, out);
             }
         }

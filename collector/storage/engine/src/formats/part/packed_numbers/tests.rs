@@ -32,7 +32,7 @@ proptest! {
         // The same numbers as places, the last ones of which are not wanted.
         if width < 31 {
             let head = groups.len() << 1 | 1;
-let count = numbers.len() - cut;
+            let count = numbers.len() - cut;
             let head = [u8::try_from(head & 0x7F | 0x80).unwrap(), u8::try_from(head >> 7).unwrap()];
             let page = [&[u8::try_from(width).unwrap()], &head[..], &bytes].concat();
             let positions = numbers[..count].iter().map(|number| i32::try_from(*number).unwrap()).collect();

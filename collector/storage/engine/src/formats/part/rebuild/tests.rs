@@ -15,7 +15,7 @@ proptest! {
     fn records_streams_and_attributes_are_the_same_without_the_old_index(set in samples(streams())) {
         let disk: Arc<dyn Disk> = Arc::new(FaultyDisk::new(1));
         let from = Path::new("/data/parts/1");
-let to = Path::new("/data/parts/2");
+        let to = Path::new("/data/parts/2");
         let batches = [Arc::new(batch(&set))];
         let written = write_part(&*disk, from, &layout(), &batches, TimeRange::ALL, &SETTINGS).unwrap().unwrap();
         disk.remove_file(&from.join(INDEX_FILE)).unwrap();

@@ -182,14 +182,16 @@ impl RollupCounter {
         }
         let kinds = combined.found.len();
         let most = (times.len() / RECORDS_PER_ENTRY_MIN / kinds.max(1)).clamp(1, SLOTS_MAX);
-        let slot_of = |time: i64, seconds: u32| time.div_euclid(i64::from(seconds) * NANOS_PER_SECOND);
-        let count_of = |seconds: u32| slot_of(*last, seconds) - slot_of(*first, seconds) + 1;
+        let count_of = |seconds: u32| slot_number(*last, seconds) - slot_number(*first, seconds) + 1;
         let seconds = SLOT_SECONDS
             .into_iter()
             .find(|seconds| usize::try_from(count_of(*seconds)).is_ok_and(|count| count <= most))
             .unwrap_or(0);
-        let row = |[stream, own]: [u32; 2]| Row { stream, own, value: 0 };
-        let rows: Vec<u32> = combined.found.iter().map(|(kind, _)| self.streams.number(row(*kind))).collect();
+        let rows: Vec<u32> = combined
+            .found
+            .iter()
+            .map(|&([stream, own], _)| self.streams.number(Row { stream, own, value: 0 }))
+            .collect();
         let slots = if seconds == 0 { 1 } else { usize::try_from(count_of(seconds)).unwrap_or(1) };
         let mut counts = vec![0_u32; slots * kinds];
         // Records of one stream follow each other in time.
@@ -198,19 +200,18 @@ impl RollupCounter {
         for (index, time) in combined.positions.iter().zip(times) {
             if seconds > 0 && !slot_times.contains(time) {
                 let nanos = i64::from(seconds) * NANOS_PER_SECOND;
-                let number = slot_of(*time, seconds);
-                slot = usize::try_from(number - slot_of(*first, seconds)).unwrap_or(0);
+                let number = slot_number(*time, seconds);
+                slot = usize::try_from(number - slot_number(*first, seconds)).unwrap_or(0);
                 slot_times = number.saturating_mul(nanos)..number.saturating_add(1).saturating_mul(nanos);
             }
             counts[slot * kinds + *index as usize] += 1;
         }
-        let slot = |(number, counts): (usize, &[u32])| {
-            let there = rows.iter().zip(counts).filter(|(_, count)| **count > 0);
-            let mut counts: Vec<(u32, u32)> = there.map(|(row, count)| (*row, *count)).collect();
-            counts.sort_unstable();
-            StoredSlot { number: narrow(number), counts }
-        };
-        let slots = counts.chunks(kinds).enumerate().map(slot).filter(|slot| !slot.counts.is_empty()).collect();
+        let slots = counts
+            .chunks(kinds)
+            .enumerate()
+            .map(|(number, counts)| stored_slot(&rows, number, counts))
+            .filter(|slot| !slot.counts.is_empty())
+            .collect();
         self.streams.pieces.push(StoredPiece { groups: 1, is_unknown: false, slot_seconds: seconds, slots });
     }
 
@@ -275,14 +276,17 @@ impl RollupCounter {
                 *number = narrow(last);
             }
         }
-        let is_long =
-            |row: &usize| group.own.iter().any(|column| own_value(&**column, *row).len() > OWN_VALUE_BYTES_MAX);
-        if self.own.values.len() + first_of.len() > OWN_OF_PART_MAX || first_of.iter().any(is_long) {
+        if self.own.values.len() + first_of.len() > OWN_OF_PART_MAX
+            || first_of.iter().any(|row| has_long_value(group, *row))
+        {
             return None;
         }
-        let values = |row: usize| group.own.iter().map(|column| own_value(&**column, row)).collect();
-        let of_part: Vec<u32> = first_of.iter().map(|row| self.own.number(values(*row))).collect();
-        for number in numbers.iter_mut() {
+        let mut of_part: Vec<u32> = Vec::with_capacity(first_of.len());
+        for row in &first_of {
+            let values = group.own.iter().map(|column| own_value(&**column, *row)).collect();
+            of_part.push(self.own.number(values));
+        }
+        for number in &mut numbers {
             *number = of_part[*number as usize];
         }
         Some(numbers)
@@ -303,7 +307,7 @@ impl RollupCounter {
             joined[index as usize].1 += count;
             new_positions.push(index);
         }
-        for index in positions.iter_mut() {
+        for index in &mut positions {
             *index = new_positions[*index as usize];
         }
         CombinedRecords { positions, found: joined }
@@ -334,6 +338,24 @@ impl RollupCounter {
         }
         StoredCounts { rollups: stored, keys: keys.encode(zstd_level) }
     }
+}
+
+/// Whether a row has a value that is too long for the rollup.
+fn has_long_value(group: &CountedColumns, row: usize) -> bool {
+    group.own.iter().any(|column| own_value(&**column, row).len() > OWN_VALUE_BYTES_MAX)
+}
+
+/// Pairs rows with their counts, sorted by row and without zeros.
+fn stored_slot(rows: &[u32], number: usize, counts: &[u32]) -> StoredSlot {
+    let there = rows.iter().zip(counts).filter(|(_, count)| **count > 0);
+    let mut counts: Vec<(u32, u32)> = there.map(|(row, count)| (*row, *count)).collect();
+    counts.sort_unstable();
+    StoredSlot { number: narrow(number), counts }
+}
+
+/// Numbers the slots of this width from 1970.
+fn slot_number(time: i64, seconds: u32) -> i64 {
+    time.div_euclid(i64::from(seconds) * NANOS_PER_SECOND)
 }
 
 impl ByValue {
@@ -454,7 +476,7 @@ fn numbered(column: &dyn Array) -> Option<(Vec<u32>, Vec<&[u8]>)> {
             let mut distinct: Vec<&[u8]> = Vec::new();
             let mut out = Vec::with_capacity(numbers.len());
             for row in 0..numbers.len() {
-                let key = usize::try_from(numbers.value(row)).ok().filter(|_| numbers.is_valid(row));
+                let key = if numbers.is_valid(row) { usize::try_from(numbers.value(row)).ok() } else { None };
                 let Some(key) = key.filter(|key| *key < known.len()) else {
                     out.push(0);
                     continue;

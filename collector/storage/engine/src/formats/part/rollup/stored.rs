@@ -50,22 +50,18 @@ impl StoredRollup {
     /// `None` when it is longer than readers accept.
     pub(super) fn encode(&self, zstd_level: i32) -> Option<Vec<u8>> {
         let mut out = Vec::new();
-        let put_bytes = |out: &mut Vec<u8>, bytes: &[u8]| {
-            put_varint(out, bytes.len() as u64);
-            out.extend(bytes);
-        };
         put_varint(&mut out, self.own.len() as u64);
         put_varint(&mut out, self.own.first().map_or(0, Vec::len) as u64);
         for value in self.own.iter().flatten() {
             put_bytes(&mut out, value);
         }
         put_varint(&mut out, self.values.len() as u64);
-        for value in self.values.iter() {
+        for value in &self.values {
             put_bytes(&mut out, value);
         }
         put_varint(&mut out, self.rows.len() as u64);
         for part in [|row: &Row| row.stream, |row: &Row| row.own, |row: &Row| row.value] {
-            for row in self.rows.iter() {
+            for row in &self.rows {
                 put_varint(&mut out, u64::from(part(row)));
             }
         }
@@ -82,7 +78,7 @@ impl StoredRollup {
                     put_varint(&mut out, u64::from(row - next));
                     next = row + 1;
                 }
-                for (_, count) in slot.counts.iter() {
+                for (_, count) in &slot.counts {
                     put_varint(&mut out, u64::from(*count));
                 }
             }
@@ -136,6 +132,12 @@ impl StoredRollup {
         }
         reader.0.is_empty().then_some(StoredRollup { own: own_values, values, rows, pieces })
     }
+}
+
+/// Appends bytes after their length.
+fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_varint(out, bytes.len() as u64);
+    out.extend(bytes);
 }
 
 fn slot(reader: &mut TableReader<'_>, rows: usize) -> Option<StoredSlot> {

@@ -147,8 +147,8 @@ proptest! {
         deleted in vec(0..100_u64, 0..4),
     ) {
         let disk = Arc::new(FaultyDisk::new(1));
-let layout = layout();
-let streams = streams();
+        let layout = layout();
+        let streams = streams();
         let settings = PartSettings { group_records, ..PartSettings::SEALED };
         let mut parts = Vec::new();
         let mut first = 0;

@@ -22,7 +22,7 @@ fn layout() -> Arc<Layout> {
 fn part(texts: &[String]) -> Part {
     let disk: Arc<dyn Disk> = Arc::new(FaultyDisk::new(1));
     let mut attributes = AttributeEntries::default();
-    for _ in texts.iter() {
+    for _ in texts {
         attributes.end_record();
     }
     let batch = Batch::build(

@@ -60,7 +60,7 @@ fn a_snapshot_reads_on_and_its_files_go_with_it() {
     for snapshot in [first, second] {
         assert_eq!(snapshot.parts().len(), 3);
         assert_eq!(part_dirs(&disk), 3, "held by one snapshot still");
-        for part in snapshot.parts().iter() {
+        for part in snapshot.parts() {
             part.part().verify().unwrap();
         }
     }

@@ -55,39 +55,44 @@ pub(super) fn failed_traces(
     let is_near = |extent: TimeRange| !extent.intersect(around).is_empty();
     let snapshot = store.snapshot(entry.tenant);
     let mut failed = FailedTraces::new();
-    let mut add = |batch: &Batch| {
-        let mut rows = layout
-            .severities(batch)
-            .iter()
-            .enumerate()
-            .filter(|(_, severity)| Severity(**severity).level() >= Some(Level::Error))
-            .peekable();
-        if rows.peek().is_some() {
-            let ids = layout.trace_ids(batch);
-            let keeps = row_retentions(layout, batch, retention);
-            for (row, _) in rows.filter(|(row, _)| ids[*row] != [0; 16]) {
-                failed.add(&ids[row], keeps[row]);
-            }
-        }
-    };
-    let check =
-        |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) };
     for batch in snapshot.batches().filter(|batch| is_near(batch.extent())) {
-        add(batch);
+        add_failed_traces(&mut failed, layout, retention, batch);
     }
     for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
         match part.part().groups() {
-            Err(error) => check(&error)?,
+            Err(error) => tolerate_damage(&error)?,
             Ok(groups) => {
                 for group in groups.into_iter().filter(|group| is_near(group.extent())) {
                     let batch = group.open();
-                    add(&batch);
-                    batch.damage().map_or(Ok(()), check)?;
+                    add_failed_traces(&mut failed, layout, retention, &batch);
+                    batch.damage().map_or(Ok(()), tolerate_damage)?;
                 }
             }
         }
     }
     Ok(Some(failed))
+}
+
+/// Passes on every error of a part except damage.
+fn tolerate_damage(error: &PartError) -> Result<(), PartReadError> {
+    if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) }
+}
+
+/// Notes the traces that have an error in a batch, with the retention of that record.
+fn add_failed_traces(failed: &mut FailedTraces, layout: &Layout, retention: &TenantRetention<'_>, batch: &Batch) {
+    let mut rows = layout
+        .severities(batch)
+        .iter()
+        .enumerate()
+        .filter(|(_, severity)| Severity(**severity).level() >= Some(Level::Error))
+        .peekable();
+    if rows.peek().is_some() {
+        let ids = layout.trace_ids(batch);
+        let keeps = row_retentions(layout, batch, retention);
+        for (row, _) in rows.filter(|(row, _)| ids[*row] != [0; 16]) {
+            failed.add(&ids[row], keeps[row]);
+        }
+    }
 }
 
 /// Reads the time, stream and severity of each record.

@@ -21,26 +21,26 @@ const MERGE_BASE_BYTES_MAX: u64 = 4 * MIB;
 /// The memory that sealing a head needs besides the head itself.
 pub(crate) fn for_seal(head: &Head, settings: &PartSettings) -> u64 {
     let HeadStats { memory_bytes, records, .. } = head.stats();
-    // A row group may have no dictionary where the batches have one.
-    let of_tenant = |head: &HeadSnapshot| head.batches().iter().map(|batch| batch.text_bytes()).sum::<u64>();
-    let text_bytes = memory_bytes.max(head.snapshots().iter().map(|(_, head)| of_tenant(head)).sum());
+    let text_bytes = memory_bytes.max(head.snapshots().iter().map(|(_, head)| tenant_text_bytes(head)).sum());
     memory_bytes / SEAL_SHARE_OF_HEAD + for_group(text_bytes, records, group_count(text_bytes, records, settings))
+}
+
+/// Adds up the text in the batches of one tenant.
+///
+/// A row group may have no dictionary where the batches have one.
+fn tenant_text_bytes(head: &HeadSnapshot) -> u64 {
+    head.batches().iter().map(|batch| batch.text_bytes()).sum::<u64>()
 }
 
 /// The memory that merging these parts needs: one row group of each input whose times overlap, and one of the output.
 pub(crate) fn for_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
-    // Row groups that are smaller than the settings allow have many columns, whose footers take what the rows save.
-    let group_bytes = |part: &&PartEntry| {
-        let groups = group_count(part.raw_bytes, part.records, settings).min(part.row_groups.into());
-        for_group(part.raw_bytes, part.records, groups)
-    };
     let open_bytes = inputs
         .iter()
         .map(|part| -> u64 {
             inputs
                 .iter()
                 .filter(|other| (other.time_min..=other.time_max).contains(&part.time_min))
-                .map(group_bytes)
+                .map(|part| for_part_group(settings, part))
                 .sum()
         })
         .max()
@@ -48,6 +48,14 @@ pub(crate) fn for_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
     let (text_bytes, records) = inputs.iter().fold((0, 0), |sum, part| (sum.0 + part.raw_bytes, sum.1 + part.records));
     let output_bytes = for_group(text_bytes, records, group_count(text_bytes, records, settings));
     open_bytes + output_bytes + MERGE_BASE_BYTES_MAX.min(text_bytes / MERGE_SHARE_OF_TEXT)
+}
+
+/// Estimates the memory for one row group of a part.
+///
+/// Row groups that are smaller than the settings allow have many columns, whose footers take what the rows save.
+fn for_part_group(settings: &PartSettings, part: &PartEntry) -> u64 {
+    let groups = group_count(part.raw_bytes, part.records, settings).min(part.row_groups.into());
+    for_group(part.raw_bytes, part.records, groups)
 }
 
 /// The memory of the summarizer of one piece, for a part of this many records.

@@ -27,8 +27,9 @@ impl PartStore {
 impl LivePart {
     /// Loads its index and returns the memory that takes. Only the first call reads, even if it fails.
     fn prefetch(&self) -> u64 {
-        let load = || self.part().read_ahead().inspect_err(|error| self.report_damage(error)).unwrap_or_default();
-        *self.prefetched_bytes.get_or_init(load)
+        *self
+            .prefetched_bytes
+            .get_or_init(|| self.part().read_ahead().inspect_err(|error| self.report_damage(error)).unwrap_or_default())
     }
 }
 

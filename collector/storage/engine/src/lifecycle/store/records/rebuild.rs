@@ -47,9 +47,9 @@ impl PartStore {
         let Some(mut durable) = self.durable() else { return Ok(report) };
         let state = self.state();
         for entry in state.parts() {
-            let is_intact =
-                || LivePart::open(&self.kind, &durable.dir, entry.clone()).part().verify_with_versions().is_ok();
-            if state.is_live(entry.id) && is_intact() {
+            let is_intact = state.is_live(entry.id)
+                && LivePart::open(&self.kind, &durable.dir, entry.clone()).part().verify_with_versions().is_ok();
+            if is_intact {
                 report.whole += 1;
                 continue;
             }
@@ -92,9 +92,12 @@ impl PartStore {
 
 /// The new part must hold the records that the manifest lists for the old one.
 fn what_differs(old: &PartEntry, new: &PartEntry) -> Option<String> {
-    let of =
-        |entry: &PartEntry| (entry.records, entry.time_min, entry.time_max, entry.sequence_min, entry.sequence_max);
-    (of(old) != of(new)).then(|| format!("it has {} records, but the manifest lists {}", new.records, old.records))
+    let is_same = old.records == new.records
+        && old.time_min == new.time_min
+        && old.time_max == new.time_max
+        && old.sequence_min == new.sequence_min
+        && old.sequence_max == new.sequence_max;
+    (!is_same).then(|| format!("it has {} records, but the manifest lists {}", new.records, old.records))
 }
 
 #[cfg(test)]

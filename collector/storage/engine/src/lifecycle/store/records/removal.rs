@@ -53,9 +53,11 @@ impl PartStore {
     fn due(&self, now: Timestamp) -> Vec<(TenantId, Arc<HiddenSequences>)> {
         let view = self.view();
         let are_many = view.state.hidden_records() > HIDDEN_RECORDS_MAX as u64 / 2;
-        let is_due = |tombstone: &Tombstone| are_many || tombstone.created_at.saturating_add(REMOVE_AFTER) <= now;
-        let tenants: BTreeSet<TenantId> =
-            view.state.tombstones().filter(|tombstone| is_due(tombstone)).map(|tombstone| tombstone.tenant).collect();
+        let due = view
+            .state
+            .tombstones()
+            .filter(|tombstone| are_many || tombstone.created_at.saturating_add(REMOVE_AFTER) <= now);
+        let tenants: BTreeSet<TenantId> = due.map(|tombstone| tombstone.tenant).collect();
         tenants.into_iter().filter_map(|tenant| Some((tenant, view.hidden.get(&tenant)?.clone()))).collect()
     }
 

@@ -37,12 +37,11 @@ impl TenantFiles {
     ) -> Result<String, StoreError> {
         let kind = Records::new(layout, PartSettings::SEALED);
         let store_dir = StoreDir::new(disk.clone(), dir);
-        let read_state = || Manifest::read(&**disk, dir).map(Option::unwrap_or_default);
         let mut attempts = 0;
         loop {
-            let state = read_state()?;
+            let state = Manifest::read(&**disk, dir)?.unwrap_or_default();
             let result = TenantFiles::new(&kind, &store_dir, &state, tenant).and_then(|files| describe(&files));
-            let later = read_state()?;
+            let later = Manifest::read(&**disk, dir)?.unwrap_or_default();
             let has_lost_parts = state.parts().any(|entry| entry.tenant == tenant && later.part(entry.id).is_none());
             attempts += 1;
             if attempts == ATTEMPTS_MAX || result.is_ok() && !has_lost_parts {

@@ -29,7 +29,7 @@ fn times(first: i64) -> Vec<i64> {
 fn part(disk: &Arc<FaultyDisk>, number: i64, delay: i64) -> (Part, u64) {
     let times = times(number * RECORDS);
     let mut attributes = AttributeEntries::default();
-    for _ in times.iter() {
+    for _ in &times {
         attributes.end_record();
     }
     let observed: ArrayRef = Arc::new(Int64Array::from_iter_values(times.iter().map(|time| time + delay)));

@@ -370,7 +370,7 @@ mod suite_proofs {
             let disk = Arc::new(FaultyDisk::new(1));
             let store = open(&disk).unwrap();
             let mut model = Model::default();
-            for deed in workload().iter() {
+            for deed in &workload() {
                 model.perform(&store, deed);
             }
             disk.calls()
@@ -387,7 +387,7 @@ mod suite_proofs {
                     disk.fail_at(call, fault);
                     let mut model = Model::default();
                     if let Ok(store) = open(&disk) {
-                        for deed in workload().iter() {
+                        for deed in &workload() {
                             model.perform(&store, deed);
                         }
                         disk.fail_no_more();
@@ -411,7 +411,7 @@ mod suite_proofs {
                         store.state().tombstones().len(),
                         "{what}: nothing is left over"
                     );
-                    for deed in [StoreOperation::Seal, StoreOperation::Remove].iter() {
+                    for deed in &[StoreOperation::Seal, StoreOperation::Remove] {
                         model.perform(&store, deed);
                     }
                     assert_eq!(all_stored(&store), model.all_visible(), "{what}: removed in the end");
