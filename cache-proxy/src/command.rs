@@ -52,8 +52,11 @@ impl RequestSummary {
     /// The key's prefix before its first colon, if it can name a group instead of a single item.
     pub(crate) fn namespace(&self) -> Option<&str> {
         let (name, _) = std::str::from_utf8(self.key()).ok()?.split_once(':')?;
+        if name.is_empty() || name.len() > 32 {
+            return None;
+        }
         let is_plain = name.chars().all(|sign| sign.is_ascii_alphabetic() || matches!(sign, '-' | '_'));
-        (!name.is_empty() && name.len() <= 32 && is_plain).then_some(name)
+        is_plain.then_some(name)
     }
 
     /// Whether it may block, so that its duration depends on other clients.

@@ -282,7 +282,9 @@ impl Relay {
                 Pin::new(&mut self.stream).poll_write(context, &self.out)
             };
             match written {
-                Poll::Ready(Ok(count @ 1..)) => drop(self.out.drain(..count)),
+                Poll::Ready(Ok(count @ 1..)) => {
+                    self.out.drain(..count);
+                }
                 Poll::Ready(Ok(0) | Err(_)) => {
                     self.is_output_closed = true;
                     self.out.clear();

@@ -311,10 +311,10 @@ impl CollectorConfig {
             }
         }
         self.bridges.check(check);
-        for bucket in &self.bucket {
+        if let Some(bucket) = &self.bucket {
             bucket.check(check);
         }
-        for clickhouse in &self.clickhouse {
+        if let Some(clickhouse) = &self.clickhouse {
             clickhouse.check(check);
         }
         if self.bucket.is_some() && self.clickhouse.is_some() {

@@ -89,7 +89,7 @@ impl PreparedCollector {
     /// the rate is unknown.
     pub fn storage_left_days(&self) -> Option<f64> {
         let now = self.context.clock.now();
-        let stores = self.components.signals().into_iter().map(|of| (&*of.store, of.retention));
+        let stores = self.components.signals().into_iter().map(|signal| (&*signal.store, signal.retention));
         let left = record_store::days_left(stores, now).into_iter().flatten();
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
     }
@@ -166,7 +166,7 @@ impl PreparedCollector {
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
         if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
-            for publisher in &components.publisher {
+            if let Some(publisher) = &components.publisher {
                 metrics::show_publisher(registry, publisher.clone());
             }
         }

@@ -289,7 +289,7 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
-        for open in &sources.bucket {
+        if let Some(open) = &sources.bucket {
             read_bucket(samples, open);
         }
         read_storage_left(samples, &sources);
@@ -477,7 +477,7 @@ fn read_bucket(samples: &mut Samples, open: &OpenBucket) {
 }
 
 fn read_storage_left(samples: &mut Samples, MetricSources { signals, clock, .. }: &MetricSources) {
-    let left = record_store::days_left(signals.iter().map(|of| (&*of.store, of.retention)), clock.now());
+    let left = record_store::days_left(signals.iter().map(|signal| (&*signal.store, signal.retention)), clock.now());
     for (of, left) in signals.iter().zip(left) {
         if let Some(days) = left.and_then(|left| left.days) {
             samples.set(&Metric::StorageLeftDays.def(), &[of.signal().name()], days);

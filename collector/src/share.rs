@@ -204,9 +204,9 @@ impl EntryFollower {
         while !stop.is_requested() {
             for ((shared, local), was_failing) in files.iter().zip(&mut are_failing) {
                 let outcome = shared.update(&**local, &mut |_| None, stop.requested()).unwrap_or(Ok(()));
-                if !std::mem::replace(was_failing, outcome.is_err())
-                    && let Err(error) = outcome
-                {
+                let is_first_failure = !*was_failing;
+                *was_failing = outcome.is_err();
+                if is_first_failure && let Err(error) = outcome {
                     let document = local.name();
                     let error = error_chain(&error);
                     tracing::warn!(document, error, "cannot read a shared document; its last copy stays in effect");

@@ -248,7 +248,7 @@ impl OutriggerConfig {
             ("tls.client_authority_file", client_authority_file),
         ];
         for (key, file) in files {
-            for file in file {
+            if let Some(file) = file {
                 check.require_readable(key, file);
             }
         }

@@ -57,35 +57,41 @@ pub struct ConsumerBody {
 
 /// For each subscription and consumer, the time of its last pull and its deliveries.
 #[derive(Default)]
-pub(crate) struct Consumers(Mutex<HashMap<(SubscriptionId, ConsumerId), (Timestamp, u64)>>);
+pub(crate) struct Consumers(Mutex<HashMap<(SubscriptionId, ConsumerId), Activity>>);
+
+struct Activity {
+    last_pull: Timestamp,
+    delivered: u64,
+}
 
 impl Consumers {
     pub(crate) fn note(&self, key: &(SubscriptionId, ConsumerId), delivered: usize, now: Timestamp) {
         let mut all = self.0.lock();
-        if let Some((last, count)) = all.get_mut(key) {
-            *last = now;
-            *count += delivered as u64;
+        if let Some(activity) = all.get_mut(key) {
+            activity.last_pull = now;
+            activity.delivered += delivered as u64;
             return;
         }
         if all.len() >= CONSUMERS_MAX {
-            let mut times: Vec<Timestamp> = all.values().map(|(last, _)| *last).collect();
+            // Evicting the older half at once keeps this scan rare.
+            let mut times: Vec<Timestamp> = all.values().map(|activity| activity.last_pull).collect();
             let (_, median, _) = times.select_nth_unstable(CONSUMERS_MAX / 2);
-            all.retain(|_, (last, _)| last > median);
+            all.retain(|_, activity| activity.last_pull > *median);
         }
-        all.insert(key.clone(), (now, delivered as u64));
+        all.insert(key.clone(), Activity { last_pull: now, delivered: delivered as u64 });
     }
 
     pub(crate) fn get(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
         let wanted = subscription.to_id();
         let all = self.0.lock();
-        let matching = all.iter().filter(|((id, _), (last, _))| *id == wanted && now.since(*last) < CONSUMER_KEPT);
-        let mut consumers: Vec<ConsumerBody> = matching
-            .map(|((_, id), (last, delivered))| ConsumerBody {
-                id: id.clone(),
-                idle_ms: basics::unsigned_millis(now.since(*last)),
-                delivered: *delivered,
-            })
-            .collect();
+        let mut consumers = Vec::new();
+        for ((subscription_id, consumer_id), activity) in all.iter() {
+            let idle = now.since(activity.last_pull);
+            if *subscription_id == wanted && idle < CONSUMER_KEPT {
+                let idle_ms = basics::unsigned_millis(idle);
+                consumers.push(ConsumerBody { id: consumer_id.clone(), idle_ms, delivered: activity.delivered });
+            }
+        }
         consumers.sort_by_key(|consumer| consumer.idle_ms);
         consumers
     }

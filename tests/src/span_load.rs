@@ -61,7 +61,7 @@ impl SpanLoad {
         format!("{}{}", check_block(&id, "trace"), check_block(&id, "id"))
     }
 
-    /// The span at `place` of a trace of `count`: each is within the one before it.
+    /// The span at `index` of a trace of `count`: each is within the one before it.
     fn span(&self, first: u64, index: u64, count: u64) -> Value {
         let name_of = |index: u64| format!("{}-{}", self.source, first + index);
         let span_id = |index: u64| check_block(&name_of(index), "span");

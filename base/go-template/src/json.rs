@@ -23,7 +23,9 @@ pub(super) fn is_in_string_after(piece: &str, mut is_in_string: bool) -> bool {
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => is_in_string = !is_in_string,
-            b'\\' => drop(bytes.next()),
+            b'\\' => {
+                bytes.next();
+            }
             _ => {}
         }
     }

@@ -33,8 +33,8 @@ pub trait Runtime {
     fn spend(&mut self, work: usize) -> Result<(), RunError>;
 
     /// Looks up `.name`, or a key of `index`.
-    fn field(&self, of: &Value, name: &str) -> Option<Value> {
-        of.field(name)
+    fn field(&self, value: &Value, name: &str) -> Option<Value> {
+        value.field(name)
     }
 
     /// Calls a method without arguments, if it exists. A method hides a field of the same name.

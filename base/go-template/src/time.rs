@@ -20,20 +20,20 @@ const LAYOUT: &[(&str, &str)] = &[
     ("-07", "+00"), ("Z07:00:00", "Z"), ("Z070000", "Z"), ("Z07:00", "Z"), ("Z0700", "Z"), ("Z07", "Z"),
 ];
 
-pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, RunError> {
-    if let Value::Time(time) = of
+pub(super) fn method(value: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, RunError> {
+    if let Value::Time(time) = value
         && let "Format" = name
         && let [layout] = arguments
     {
         return Ok(Value::text(&format_time(*time, layout.as_text()?, bytes_max)?));
     }
-    let result = match of {
+    let result = match value {
         Value::Time(time) => time_method(*time, name, arguments),
         Value::Duration(duration) => duration_method(*duration, name, arguments),
         _ => None,
     };
     result.ok_or_else(|| {
-        RunError::Invalid(format!("can't evaluate {name} with these arguments in type {}", of.type_name()))
+        RunError::Invalid(format!("can't evaluate {name} with these arguments in type {}", value.type_name()))
     })
 }
 

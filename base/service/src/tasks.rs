@@ -30,30 +30,30 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// The shutdown signal. Clones share it; a request cannot be withdrawn.
 #[derive(Debug, Clone)]
 pub struct Shutdown {
-    wish: watch::Sender<bool>,
+    sender: watch::Sender<bool>,
 }
 
 impl Shutdown {
     /// Creates a signal that has not been requested.
     pub fn new() -> Shutdown {
-        Shutdown { wish: watch::Sender::new(false) }
+        Shutdown { sender: watch::Sender::new(false) }
     }
 
     /// Requests shutdown.
     pub fn request(&self) {
-        self.wish.send_replace(true);
+        self.sender.send_replace(true);
     }
 
     /// Tells whether shutdown was requested.
     pub fn is_requested(&self) -> bool {
-        *self.wish.borrow()
+        *self.sender.borrow()
     }
 
     /// Waits until shutdown is requested.
     pub async fn requested(&self) {
-        let mut wish = self.wish.subscribe();
+        let mut receiver = self.sender.subscribe();
         // The sender lives in `self`, so waiting cannot fail.
-        basics::ignore_error(wish.wait_for(|is_wished| *is_wished).await, "the sender outlives this call");
+        basics::ignore_error(receiver.wait_for(|is_requested| *is_requested).await, "the sender outlives this call");
     }
 }
 
@@ -179,7 +179,7 @@ impl Handle {
     }
 }
 
-/// The end of a thread cannot be awaited, so it is polled until the deadline.
+/// The end of a thread cannot be awaited, so it is polled until the deadline. Returns whether it has ended.
 async fn join_thread(name: &'static str, thread: JoinHandle<()>, deadline: Instant) -> bool {
     while !thread.is_finished() {
         if Instant::now() >= deadline {
@@ -200,9 +200,9 @@ thread_local! {
 /// Makes every panic one log line, and a panic of a writer thread the end of the process, unless it is contained
 /// ([`basics::contain_panic`]).
 ///
-/// `last_words` runs before the end, to flush what is still in buffers; it gets a second.
-pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
-    let last_words = Arc::new(last_words);
+/// `flush` runs before the process exits, with a timeout of one second.
+pub fn install_panic_hook(flush: impl Fn() + Send + Sync + 'static) {
+    let flush = Arc::new(flush);
     std::panic::set_hook(Box::new(move |info| {
         let message = info
             .payload()
@@ -219,9 +219,9 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
             tracing::warn!(panic, location, thread, "recovered from a panic; a later message says what was affected");
             return;
         }
-        let is_the_end = THREAD_KIND.get() == ThreadKind::Writer;
+        let is_fatal = THREAD_KIND.get() == ThreadKind::Writer;
         // Two call sites, so that the fatal panic is logged even when the repeat limit suppresses others.
-        if is_the_end {
+        if is_fatal {
             tracing::error!(
                 panic,
                 location,
@@ -231,9 +231,9 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
         } else {
             tracing::error!(panic, location, thread, "panic (this is a bug)");
         }
-        if is_the_end {
-            let last_words = Arc::clone(&last_words);
-            let flusher = std::thread::Builder::new().name("last words".into()).spawn(move || last_words());
+        if is_fatal {
+            let flush = Arc::clone(&flush);
+            let flusher = std::thread::Builder::new().name("last words".into()).spawn(move || flush());
             if let Ok(flusher) = flusher {
                 let end = std::time::Instant::now() + Duration::from_secs(1);
                 while !flusher.is_finished() && std::time::Instant::now() < end {

@@ -3,7 +3,7 @@
 //! A fuzzer's inputs are a few kilobytes long, too short to tell a copy for each element from a fixed buffer. So each is first
 //! enlarged: one to three of its elements are repeated or stretched, and the factors multiply.
 //!
-//! The program needs [`Counting`](crate::allocation::Counting) as its allocator.
+//! The program needs [`CountingAllocator`](crate::allocation::Counting) as its allocator.
 //!
 //! Start at [`check`].
 

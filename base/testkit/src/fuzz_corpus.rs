@@ -116,7 +116,9 @@ fn mutate(input: &mut Vec<u8>, other: &[u8], rng: &mut Xorshift) {
                 *byte = *rng.pick(TELLING_BYTES);
             }
         }
-        4 => drop(input.drain(at..(at + 1 + rng.index(8)).min(input.len()))),
+        4 => {
+            input.drain(at..(at + 1 + rng.index(8)).min(input.len()));
+        }
         5 => input.truncate(at),
         6 => {
             let end = (at + 1 + rng.index(32)).min(input.len());

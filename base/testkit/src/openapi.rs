@@ -6,7 +6,7 @@
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Lists where `value` differs from `schema`. `place` names the value in the messages.
+/// Lists where `value` differs from `schema`. `location` names the value in the messages.
 pub fn errors(document: &Value, schema: &Value, value: &Value, location: &str) -> Vec<String> {
     let mut found = violations(document, schema, value, location);
     let parts = schema_parts(document, schema, value);

@@ -56,24 +56,24 @@ pub(crate) struct EncodedBatch {
 }
 
 impl EncodedBatch {
-    /// Lays out `entries` for `place`.
-    pub(crate) fn encode(&mut self, entries: &[QueuedEntry], index: BatchPosition) {
+    /// Lays out `entries` for their position in the log.
+    pub(crate) fn encode(&mut self, entries: &[QueuedEntry], position: BatchPosition) {
         self.copied.clear();
         self.pieces.clear();
         let length = BATCH_HEADER_BYTES as u64 + entries.iter().map(QueuedEntry::cost).sum::<u64>();
         let header = BatchHeader {
             length: u32::try_from(length).expect("a batch is capped far below 4 GiB"),
             count: u32::try_from(entries.len()).expect("a batch is capped far below 4 G entries"),
-            segment_id: index.segment_id,
-            salt: index.salt,
-            first: index.first,
-            chain_seed: index.chain,
+            segment_id: position.segment_id,
+            salt: position.salt,
+            first: position.first,
+            chain_seed: position.chain,
         };
         self.copied.extend_from_slice(&header.encode());
-        let mut chain = index.chain;
+        let mut chain = position.chain;
         let mut piece_from = 0;
-        for (sequence, queued) in (index.first..).zip(entries) {
-            let index = ChecksumContext { chain, salt: index.salt, sequence };
+        for (sequence, queued) in (position.first..).zip(entries) {
+            let index = ChecksumContext { chain, salt: position.salt, sequence };
             let (head, crc) = entry_header(queued.entry.kind, queued.body_bytes, queued.body_crc, index);
             self.copied.extend_from_slice(&head);
             for slice in &queued.entry.slices {

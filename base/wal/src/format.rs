@@ -204,13 +204,13 @@ pub(crate) fn entry_header(
     kind: u8,
     body_bytes: u32,
     body_crc: u32,
-    index: ChecksumContext,
+    context: ChecksumContext,
 ) -> ([u8; ENTRY_HEADER_BYTES], u32) {
     let mut bytes = [0u8; ENTRY_HEADER_BYTES];
     bytes[0..4].copy_from_slice(&body_bytes.to_le_bytes());
     bytes[4] = kind;
     bytes[8..12].copy_from_slice(&body_crc.to_le_bytes());
-    let crc = entry_crc(&bytes, index);
+    let crc = entry_crc(&bytes, context);
     bytes[12..16].copy_from_slice(&crc.to_le_bytes());
     (bytes, crc)
 }
@@ -223,12 +223,12 @@ pub(crate) struct ChecksumContext {
     pub(crate) sequence: u64,
 }
 
-fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], index: ChecksumContext) -> u32 {
+fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], context: ChecksumContext) -> u32 {
     let mut bound = [0u8; 28];
-    bound[0..8].copy_from_slice(&index.salt.to_le_bytes());
-    bound[8..16].copy_from_slice(&index.sequence.to_le_bytes());
+    bound[0..8].copy_from_slice(&context.salt.to_le_bytes());
+    bound[8..16].copy_from_slice(&context.sequence.to_le_bytes());
     bound[16..28].copy_from_slice(&header[..12]);
-    crc32c_append(index.chain, &bound)
+    crc32c_append(context.chain, &bound)
 }
 
 /// One entry inside a whole batch.

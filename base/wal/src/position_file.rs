@@ -51,6 +51,7 @@ impl RememberedPositions {
             return self;
         }
         let count = self.attempts_at(segment_id).map_or(0, |kept| kept.count).saturating_add(1);
+        // Its own slot, else a free one, else the least recently used.
         let slot = self.find_slot(segment_id).or_else(|| self.find_slot(0)).unwrap_or(ATTEMPTS_KEPT_MAX - 1);
         self.attempts[..=slot].rotate_right(1);
         self.attempts[0] = Attempts { segment_id, count };
@@ -58,8 +59,6 @@ impl RememberedPositions {
     }
 
     /// Finds the slot that counts a segment's attempts; ID 0 finds a free one.
-    ///
-    /// Its own slot, else a free one, else the least recently used.
     fn find_slot(&self, id: u64) -> Option<usize> {
         self.attempts.iter().position(|kept| kept.segment_id == id)
     }

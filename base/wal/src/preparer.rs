@@ -85,7 +85,8 @@ impl SegmentPreparer {
     pub(crate) fn delete_surplus(&mut self) {
         let mut state = self.shared.lock();
         let segment = state.segments.back().map(|segment| segment.id);
-        if std::mem::replace(&mut self.last_segment, segment) != segment {
+        if self.last_segment != segment {
+            self.last_segment = segment;
             return;
         }
         let kept = state.spares.len().min(SPARES_PREPARED);

@@ -141,12 +141,12 @@ impl Database {
         Some(index)
     }
 
-    /// Removes at most `most` expired fields of the hash at a place, and returns how many.
+    /// Removes at most `limit` expired fields of the hash at a place, and returns how many.
     #[cold]
-    fn expire_fields(&mut self, ctx: &mut EngineContext, index: u32, key: &[u8], most: usize) -> usize {
+    fn expire_fields(&mut self, ctx: &mut EngineContext, index: u32, key: &[u8], limit: usize) -> usize {
         let expired = self.edit_at(ctx, index, key, |hash: &mut Hash, ctx| {
             let before = hash.len();
-            hash.expire(ctx.now_ms, most);
+            hash.expire(ctx.now_ms, limit);
             before - hash.len()
         });
         ctx.changed(self.id, key, Class::Hash, "hexpired");

@@ -119,9 +119,9 @@ impl Hash {
         }
     }
 
-    /// Removes at most `most` expired fields.
-    pub(crate) fn expire(&mut self, now_ms: u64, most: usize) {
-        for _ in 0..most {
+    /// Removes at most `limit` expired fields.
+    pub(crate) fn expire(&mut self, now_ms: u64, limit: usize) {
+        for _ in 0..limit {
             let first = self.times.as_ref().and_then(|times| times.by_time.first());
             let Some((_, field)) = first.filter(|(time, _)| *time <= now_ms).cloned() else { break };
             self.remove(&field);

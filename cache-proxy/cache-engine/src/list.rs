@@ -144,12 +144,12 @@ impl List {
         self.shrink();
     }
 
-    /// Removes elements that equal `wanted`, at most `most` of them from one end, and returns how many.
-    pub(crate) fn remove(&mut self, wanted: &[u8], from: End, most: usize) -> usize {
+    /// Removes elements that equal `wanted`, at most `limit` of them from one end, and returns how many.
+    pub(crate) fn remove(&mut self, wanted: &[u8], from: End, limit: usize) -> usize {
         let all = self.elements.iter().enumerate();
         let equal = all.filter(|(_, element)| ***element == *wanted).map(|(index, _)| index);
         let mut positions: Vec<usize> =
-            if from == End::Left { equal.take(most).collect() } else { equal.rev().take(most).collect() };
+            if from == End::Left { equal.take(limit).collect() } else { equal.rev().take(limit).collect() };
         positions.sort_unstable();
         if positions.len() <= SINGLY_REMOVED_MAX {
             for index in positions.iter().rev() {
@@ -188,7 +188,7 @@ impl List {
         self.payload_bytes += allocated(element.len()) * positions.len();
     }
 
-    /// The element with this checksum at `place`, or else the nearest one.
+    /// The element with this checksum at `index`, or else the nearest one.
     fn find(&self, index: usize, wanted: [u8; 4]) -> Option<usize> {
         if self.elements.get(index).is_some_and(|element| **element == *BLANK) {
             return Some(index);

@@ -86,7 +86,7 @@ impl Stream {
         let inverse = self.apply(change);
         debug_assert!(inverse.is_some(), "commands check what they change");
         self.recorder.undo(|out| {
-            for inverse in &inverse {
+            if let Some(inverse) = &inverse {
                 inverse.encode(out);
             }
         });

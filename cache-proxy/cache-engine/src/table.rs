@@ -359,7 +359,9 @@ impl<V: Element> Table<V> {
     /// See [`RecordedCollection::apply`].
     pub(crate) fn apply_change(&mut self, changes: &mut &[u8]) -> Option<()> {
         match read_outcome(changes)? {
-            (name, Some(element)) => drop(self.insert(name, element)),
+            (name, Some(element)) => {
+                self.insert(name, element);
+            }
             (name, None) => {
                 self.remove(name);
                 self.pack();

@@ -193,9 +193,10 @@ impl Interpreter {
     fn set_hook(&mut self, allowance: &Allowance) -> Result<()> {
         let interval = u32::try_from(BYTES_PER_CHECK / allowance.bytes.max(1)).unwrap_or(u32::MAX);
         let interval = interval.clamp(1, INSTRUCTIONS_PER_CHECK);
-        if std::mem::replace(&mut self.hook_interval, interval) == interval {
+        if self.hook_interval == interval {
             return Ok(());
         }
+        self.hook_interval = interval;
         let meter = Rc::clone(&self.meter);
         let triggers = HookTriggers::new().every_nth_instruction(interval);
         self.lua.set_global_hook(triggers, move |_, _| meter.check().map(|()| VmState::Continue))

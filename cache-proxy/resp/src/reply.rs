@@ -64,9 +64,9 @@ impl<'a> Reply<'a> {
 
     /// Omits data that would grow the buffer beyond this size. The content is then not a valid reply; see
     /// [`Reply::cut`]. `usize::MAX` is for replies that must be sent whether or not there is memory for them.
-    pub fn limit(&mut self, most: usize) {
-        self.most = most;
-        self.free = self.free.min(most);
+    pub fn limit(&mut self, limit: usize) {
+        self.most = limit;
+        self.free = self.free.min(limit);
     }
 
     /// Why data was left out, when some was.

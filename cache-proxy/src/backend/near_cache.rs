@@ -341,7 +341,8 @@ impl NearCache {
         while !self.has_capacity(shard) {
             let Some(oldest) = shard.order.pop_front() else { return };
             let Some(entry) = shard.entries.get_mut(&oldest) else { continue };
-            if std::mem::take(&mut entry.was_used) {
+            if entry.was_used {
+                entry.was_used = false;
                 shard.order.push_back(oldest);
                 continue;
             }

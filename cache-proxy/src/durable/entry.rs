@@ -31,13 +31,13 @@ pub(crate) fn append(entry: &mut Vec<u8>, tenant: &TenantName, records: &[u8]) {
 }
 
 /// Cuts an entry into pieces of at most this length, each with its kind.
-pub(crate) fn pieces(body: Bytes, most: usize) -> Vec<(u8, Bytes)> {
-    if body.len() <= most {
+pub(crate) fn pieces(body: Bytes, limit: usize) -> Vec<(u8, Bytes)> {
+    if body.len() <= limit {
         return vec![(WHOLE, body)];
     }
-    let mut pieces = Vec::with_capacity(body.len().div_ceil(most));
-    for begin in (0..body.len()).step_by(most) {
-        let end = body.len().min(begin + most);
+    let mut pieces = Vec::with_capacity(body.len().div_ceil(limit));
+    for begin in (0..body.len()).step_by(limit) {
+        let end = body.len().min(begin + limit);
         let kind = match begin {
             0 => FIRST_PIECE,
             _ if end < body.len() => NEXT_PIECE,

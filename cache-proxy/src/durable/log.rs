@@ -142,7 +142,8 @@ impl Log {
         if state.is_writing {
             return;
         }
-        if state.pieces.is_empty() && std::mem::take(&mut state.is_wanted) {
+        if state.pieces.is_empty() && state.is_wanted {
+            state.is_wanted = false;
             let available = Vec::with_capacity(state.open.len().min(crate::limits::REWRITE_BYTES));
             let body = Bytes::from(std::mem::replace(&mut state.open, available));
             state.pieces.extend(entry::pieces(body, DURABLE_ENTRY_BYTES));
@@ -171,7 +172,8 @@ impl Log {
                     let open_number = state.open_number;
                     state.waits.retain(|(_, syncing)| syncing.0.number == open_number);
                 }
-                if std::mem::take(&mut state.is_failing) {
+                if state.is_failing {
+                    state.is_failing = false;
                     tracing::info!("the log of durable cache keys is writable again");
                     self.is_stalled.store(state.is_full, Ordering::Relaxed);
                 }

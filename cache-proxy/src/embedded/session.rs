@@ -409,9 +409,9 @@ fn unknown(request: &Request<'_>) -> Refusal {
     Refusal::new(format!("ERR unknown command '{name}', with args beginning with: {arguments}"))
 }
 
-/// Converts the first `most` bytes to text for an error message.
-fn truncate_lossy(text: &[u8], most: usize) -> String {
-    String::from_utf8_lossy(text.get(..most).unwrap_or(text)).into_owned()
+/// Converts the first `limit` bytes to text for an error message.
+fn truncate_lossy(text: &[u8], limit: usize) -> String {
+    String::from_utf8_lossy(text.get(..limit).unwrap_or(text)).into_owned()
 }
 
 /// Refuses a command about the connection or the server that has too many arguments.

@@ -40,14 +40,14 @@ impl HotKeys {
     }
 
     /// The most requested keys, with their approximate recent counts.
-    pub(crate) fn most(&self, most: usize, now: Instant) -> Vec<(Vec<u8>, u64)> {
+    pub(crate) fn most(&self, limit: usize, now: Instant) -> Vec<(Vec<u8>, u64)> {
         let mut counts = self.lock();
         counts.fade(now);
         let mut found: Vec<_> =
             counts.keys.iter().map(|(key, count)| (key.to_vec(), count * HOT_KEYS_SAMPLED)).collect();
         drop(counts);
         found.sort_by(|(left, more), (right, less)| less.cmp(more).then_with(|| left.cmp(right)));
-        found.truncate(most);
+        found.truncate(limit);
         found
     }
 

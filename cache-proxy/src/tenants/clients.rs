@@ -130,7 +130,7 @@ impl Client {
         all.observe(took.as_secs_f64());
         tenant.observe(took.as_secs_f64());
         self.with_rules(|rules| {
-            for seconds in &rules.seconds {
+            if let Some(seconds) = &rules.seconds {
                 seconds.observe(took.as_secs_f64());
             }
         });

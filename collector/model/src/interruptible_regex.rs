@@ -193,9 +193,10 @@ fn first_match<E>(nfa: &NFA, text: &str, slot_count: usize, spend: Spend<'_, E>)
         let mut steps = STEPS_PER_WORK;
         while let Some((id, mut slots)) = stack.pop() {
             steps += 1;
-            if std::mem::replace(&mut reached_at[id.as_usize()], at) == at {
+            if reached_at[id.as_usize()] == at {
                 continue;
             }
+            reached_at[id.as_usize()] = at;
             let mut advance = |next: Option<StateID>| advanced.extend(next.map(|next| (next, slots.clone())));
             match nfa.state(id) {
                 State::ByteRange { trans } => advance(trans.matches(bytes, at).then_some(trans.next)),

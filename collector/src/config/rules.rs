@@ -66,8 +66,9 @@ pub struct RouteConfig {
 impl Default for RouteConfig {
     fn default() -> Self {
         let Route { group_by, group_wait, group_interval, repeat_interval, send_resolved, .. } = Route::default();
-        let [group_wait, group_interval, repeat_interval] =
-            [group_wait, group_interval, repeat_interval].map(ConfigDuration);
+        let group_wait = ConfigDuration(group_wait);
+        let group_interval = ConfigDuration(group_interval);
+        let repeat_interval = ConfigDuration(repeat_interval);
         RouteConfig { group_by, group_wait, group_interval, repeat_interval, send_resolved }
     }
 }

@@ -192,7 +192,7 @@ impl Harness {
     }
 
     pub(super) fn begin_replay(&self) {
-        for start in &self.start_of_replay {
+        if let Some(start) = &self.start_of_replay {
             start.try_send(()).unwrap();
         }
     }

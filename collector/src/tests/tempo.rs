@@ -158,7 +158,8 @@ async fn a_trace_comes_as_protobuf_and_as_json_in_both_versions() {
         let trace = TracesData::decode(protobuf("/tempo/api/traces/a?start=1&end=2").await).unwrap();
         let wrapped = TraceById::decode(protobuf("/tempo/api/v2/traces/a").await).unwrap();
         assert_eq!((wrapped.trace.as_ref(), wrapped.status), (Some(&trace), 0));
-        let spans: Vec<_> = trace.resource_spans.iter().flat_map(|of| &of.scope_spans[0].spans).collect();
+        let spans: Vec<_> =
+            trace.resource_spans.iter().flat_map(|resource_span| &resource_span.scope_spans[0].spans).collect();
         assert_eq!(
             spans.iter().map(|span| span.start_time_unix_nano.to_string()).collect::<Value>(),
             each(&ours["spans"], "/time_unix_nano")

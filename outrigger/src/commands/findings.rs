@@ -176,12 +176,10 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
     let during = &fault.during;
     let before = &fault.before;
     let slow = duration(fault.slow_from_nano);
-    let share = |of: &FaultStats| {
-        if is_failure {
-            format!("{} of {} failed", of.errors, of.spans)
-        } else {
-            format!("{} of {} took {slow} or more", of.slow, of.spans)
-        }
+    let trouble = if is_failure { "failed".to_owned() } else { format!("took {slow} or more") };
+    let share = |stats: &FaultStats| {
+        let affected = if is_failure { stats.errors } else { stats.slow };
+        format!("{affected} of {} {trouble}", stats.spans)
     };
     let only = fault.only.as_ref();
     let value = only.map_or_else(String::new, |only| format!(" for {}", attribute(&only.field, &only.value)));

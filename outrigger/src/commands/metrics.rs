@@ -57,7 +57,7 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let Some(query) = &args.query else { return names(&connection, args.json).await };
     let is_built = !args.matchers.is_empty() || !args.by.is_empty();
     let built = if is_built { Some(builder::query(&connection, query, &args.matchers, &args.by).await?) } else { None };
-    for built in &built {
+    if let Some(built) = &built {
         note(&format!("the query is {}", escaped(built)));
     }
     let query = built.as_ref().unwrap_or(query);

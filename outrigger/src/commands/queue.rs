@@ -353,9 +353,9 @@ async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn consumers(of: SubscriptionArgs) -> Result<(), Failure> {
-    let path = format!("{}/consumers", subscription_path(&of.topic, &of.subscription));
-    let ConsumerList { consumers } = of.connection.client()?.call(Call::get(&path)).await?;
+async fn consumers(args: SubscriptionArgs) -> Result<(), Failure> {
+    let path = format!("{}/consumers", subscription_path(&args.topic, &args.subscription));
+    let ConsumerList { consumers } = args.connection.client()?.call(Call::get(&path)).await?;
     if consumers.is_empty() {
         eprintln!("outrigger: no pulls in the last hour; webhooks and native clients of a broker are not listed");
         return Ok(());

@@ -101,7 +101,9 @@ fn details(statement: &Statement, requests: &str) -> String {
         Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2)
     );
     let callers = statement.callers.iter().map(|caller| {
-        let [count, p50, p90] = [caller.requests, caller.calls_p50, caller.calls_p90].map(|number| number.to_string());
+        let count = caller.requests.to_string();
+        let p50 = caller.calls_p50.to_string();
+        let p90 = caller.calls_p90.to_string();
         let mark = if caller.is_n_plus_one { "N+1" } else { "" };
         [caller.service.to_string(), caller.operation.to_string(), count, p50, p90, mark.to_owned()]
     });

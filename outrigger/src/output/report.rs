@@ -64,14 +64,16 @@ impl Report {
     /// `sources` are the new side and the old one.
     fn new(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
         let sides = ["new", "old"].into_iter().zip(sources).map(|(name, (side, _))| {
-            let [start, end] = [side.range.start, side.range.end].map(super::values::second);
+            let start = super::values::second(side.range.start);
+            let end = super::values::second(side.range.end);
             format!("{name}: {}, {start} to {end}, sample size {}", plain(&side.q), side.observations)
         });
         let changes = changes.iter().map(|change| {
             let (side, connection) = sources[usize::from(change.side == "old")];
             let page = if change.kind == "message" { "logs" } else { "traces" };
             let query = encoded(&change.q);
-            let [start, end] = [side.range.start, side.range.end].map(|time| encoded(&time.to_string()));
+            let start = encoded(&side.range.start.to_string());
+            let end = encoded(&side.range.end.to_string());
             // Without `env` the web UI selects production. `*` stands for all environments.
             let environment = encoded(connection.environment.as_deref().unwrap_or("*"));
             let link =

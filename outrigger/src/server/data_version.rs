@@ -57,7 +57,7 @@ pub(crate) fn directories(data_dir: &Path, chosen: ServiceSelection) -> Vec<Path
     all.into_iter().filter_map(|(is_chosen, dir)| is_chosen.then_some(dir)).collect()
 }
 
-/// Fails if a version later than `own` has run on one of the directories. Changes nothing.
+/// Fails if a version later than `running` has run on one of the directories. Changes nothing.
 pub(crate) fn refuse_newer(
     disk: &dyn Disk,
     dirs: &[PathBuf],
@@ -94,7 +94,7 @@ fn refusal(dir: &Path, found: &str, running: Version, also: &str) -> Failure {
     ))
 }
 
-/// Notes that `own` runs on the directories, which the caller has locked.
+/// Notes that `running` runs on the directories, which the caller has locked.
 pub(crate) fn record(disk: &dyn Disk, dirs: &[PathBuf], running: &str) {
     // A queue-bridge on a broker has no directory.
     for dir in dirs.iter().filter(|dir| dir.is_dir()) {

@@ -79,12 +79,12 @@ pub trait QueueBackend: Send + Sync {
     ) -> Result<Verdicts, BackendError>;
 
     /// Creates a subscription and its topic with default settings, unless they exist.
-    async fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError>;
+    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
 
     /// Leases the messages that are available now. `memory` is charged for what has to be read first.
     async fn pull(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         request: PullRequest,
         memory: &MemoryBudget,
     ) -> Result<PullOutcome, BackendError>;
@@ -97,7 +97,7 @@ pub trait QueueBackend: Send + Sync {
     /// Settles messages, and returns one result for each receipt.
     async fn settle(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<SettleOutcome>, BackendError>;
 
@@ -115,45 +115,58 @@ pub trait QueueBackend: Send + Sync {
     async fn delete_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError>;
 
     /// Reads a topic from the sequence `from` on, without consuming it.
-    async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, BackendError>;
+    async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, limit: PageSize)
+    -> Result<Page, BackendError>;
 
     /// One subscription.
-    async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError>;
+    async fn subscription(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError>;
 
     /// The oldest unsettled messages of a subscription, as far as [`Capability::Peeking`](crate::Capability::Peeking) goes. None is
     /// leased.
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError>;
+    async fn peek(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        limit: PageSize,
+    ) -> Result<Vec<UnsettledMessage>, BackendError>;
 
     /// Drops the unsettled messages of a subscription, which ends its leases. Dead letters stay.
-    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError>;
+    async fn purge(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
 
     /// Changes the settings of a subscription. A missing one is created with its topic, and begins at `start`.
     async fn change_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError>;
 
     /// Deletes a subscription with its dead letters.
-    async fn delete_subscription(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError>;
+    async fn delete_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
 
     /// Moves a subscription, which ends its leases. Dead letters stay.
-    async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError>;
+    async fn seek(&self, subscription: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError>;
 
     /// Dead letters from the sequence `from` on, and the `from` of the next page if there is one.
     async fn dead_letters(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError>;
 
     /// Returns dead letters to their subscription, without their attempts and their expiry.
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError>;
+    async fn redrive(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<Redriven, BackendError>;
 
     /// Deletes dead letters, and returns how many.
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError>;
+    async fn delete_dead(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<usize, BackendError>;
 
     /// The subscriptions of this replica that have a note in their settings, each with the note. May block.
     fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)>;

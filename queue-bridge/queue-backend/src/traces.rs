@@ -111,7 +111,12 @@ impl Traces {
     }
 
     /// Notes that a message is handed out: its waiting is over, and the work on it begins. `None` when its trace is not sampled.
-    pub fn handed_out(&self, of: SubscriptionRef<'_>, delivery: &Delivery, step: DeliveryStep) -> Option<Work> {
+    pub fn handed_out(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        delivery: &Delivery,
+        step: DeliveryStep,
+    ) -> Option<Work> {
         let message = &delivery.message;
         let parent = message.header(TRACE_PARENT)?;
         let context = TraceContext::parse(parent, message.header(TRACE_STATE).unwrap_or_default())?;
@@ -120,16 +125,20 @@ impl Traces {
             DeliveryStep::Process => "process",
             DeliveryStep::Push => "push",
         };
-        let waited = topic_span(&context, SpanKind::Internal, "wait in", of.topic)?;
-        describe_delivery(of, delivery, waited).report(of.tenant, message.published_at(), began);
-        let span = describe_delivery(of, delivery, topic_span(&context, SpanKind::Consumer, name, of.topic)?);
-        Some(Work { span, tenant: of.tenant.clone(), began })
+        let waited = topic_span(&context, SpanKind::Internal, "wait in", subscription.topic)?;
+        describe_delivery(subscription, delivery, waited).report(subscription.tenant, message.published_at(), began);
+        let span = describe_delivery(
+            subscription,
+            delivery,
+            topic_span(&context, SpanKind::Consumer, name, subscription.topic)?,
+        );
+        Some(Work { span, tenant: subscription.tenant.clone(), began })
     }
 
     /// Notes the messages of a pull; their work ends when they are settled, or with their lease.
-    pub fn pulled(&self, of: SubscriptionRef<'_>, deliveries: &[Delivery]) {
+    pub fn pulled(&self, subscription: SubscriptionRef<'_>, deliveries: &[Delivery]) {
         for delivery in deliveries {
-            let Some(mut work) = self.handed_out(of, delivery, DeliveryStep::Process) else { continue };
+            let Some(mut work) = self.handed_out(subscription, delivery, DeliveryStep::Process) else { continue };
             if let Some(request) = TraceContext::current() {
                 work.span = work.span.linked_to(&request);
             }
@@ -178,9 +187,9 @@ impl Traces {
 }
 
 /// Adds the attributes that identify a delivery.
-fn describe_delivery(of: SubscriptionRef<'_>, delivery: &Delivery, span: SpanReport) -> SpanReport {
+fn describe_delivery(subscription: SubscriptionRef<'_>, delivery: &Delivery, span: SpanReport) -> SpanReport {
     span.with("messaging.message.id", delivery.message.id().to_owned())
-        .with("messaging.destination.subscription.name", of.subscription.as_str().to_owned())
+        .with("messaging.destination.subscription.name", subscription.subscription.as_str().to_owned())
         .with("outrigger.queue.attempt", i64::from(delivery.attempt))
 }
 

@@ -33,11 +33,11 @@ use tokio::sync::{Notify, oneshot, watch};
 /// The settings of one replica.
 #[derive(Debug, Clone)]
 pub struct BrokerSettings {
-    /// How the other replicas call it.
+    /// The address at which the other replicas reach it.
     pub address: ReplicaAddress,
     /// How many unsettled messages of one subscription it fetches.
     pub prefetch: u16,
-    /// Whether the process is not ready without the broker.
+    /// Whether the readiness of the process depends on the broker.
     pub is_needed: bool,
 }
 
@@ -55,7 +55,7 @@ pub struct BrokerBackend {
     startup: watch::Sender<logs::Startup>,
     /// Wakes the announcer before its time.
     announce: Notify,
-    /// Wakes those who wait for other replicas.
+    /// Wakes the tasks that wait for other replicas.
     heard: Notify,
     sessions: Mutex<HashMap<String, sessions::Claim>>,
     counts: Mutex<counts::Counts>,
@@ -166,21 +166,21 @@ impl QueueBackend for BrokerBackend {
         self.publish_admitted(tenant, topic, admitted).await
     }
 
-    async fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        if self.find(of).is_ok() {
+    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        if self.find(subscription).is_ok() {
             return Ok(());
         }
-        self.change_subscription(of, Box::new(|_| ()), TopicPosition::Earliest).await
+        self.change_subscription(subscription, Box::new(|_| ()), TopicPosition::Earliest).await
     }
 
     async fn pull(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         request: PullRequest,
         _: &MemoryBudget,
     ) -> Result<PullOutcome, BackendError> {
         request.check()?;
-        self.lease(of, request).await
+        self.lease(subscription, request).await
     }
 
     fn wait_min(&self) -> Duration {
@@ -189,13 +189,13 @@ impl QueueBackend for BrokerBackend {
 
     async fn settle(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<SettleOutcome>, BackendError> {
         for (_, action) in &actions {
             action.check()?;
         }
-        self.settle_in_session(&self.find(of)?.queue.name, actions).await
+        self.settle_in_session(&self.find(subscription)?.queue.name, actions).await
     }
 
     async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError> {
@@ -219,19 +219,23 @@ impl QueueBackend for BrokerBackend {
         Err(self.kind().unsupported(Capability::Browsing))
     }
 
-    async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
-        self.count(&*self.find(of)?).await
+    async fn subscription(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
+        self.count(&*self.find(subscription)?).await
     }
 
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError> {
+    async fn peek(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        limit: PageSize,
+    ) -> Result<Vec<UnsettledMessage>, BackendError> {
         // Starting a session would take the queue from its native consumers.
-        let session = self.session(&self.find(of)?.queue.name);
-        Ok(session.map(|session| session.read(|window, now| window.peek(most, now))).unwrap_or_default())
+        let session = self.session(&self.find(subscription)?.queue.name);
+        Ok(session.map(|session| session.read(|window, now| window.peek(limit, now))).unwrap_or_default())
     }
 
-    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        let subscription = self.find(of)?;
-        let _alone = self.lock(&subscription.queue.name).await;
+    async fn purge(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        let subscription = self.find(subscription)?;
+        let _guard = self.lock(&subscription.queue.name).await;
         self.close_session(&subscription.queue.name).await;
         if self.session(&subscription.queue.name).is_some_and(|session| session.closing.is_requested()) {
             return Err(self.kind().unavailable("it has not taken back the messages in flight, so nothing was purged"));
@@ -241,40 +245,49 @@ impl QueueBackend for BrokerBackend {
 
     async fn change_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError> {
-        self.define_subscription(of, change, start).await
+        self.define_subscription(subscription, change, start).await
     }
 
-    async fn delete_subscription(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        self.remove_subscription(&*self.find(of)?).await
+    async fn delete_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.remove_subscription(&*self.find(subscription)?).await
     }
 
-    async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
+    async fn seek(&self, subscription: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
         self.check_position(to)?;
-        let subscription = self.find(of)?;
-        let _alone = self.lock(&subscription.queue.name).await;
+        let subscription = self.find(subscription)?;
+        let _guard = self.lock(&subscription.queue.name).await;
         self.close_session(&subscription.queue.name).await;
         self.broker.seek(&subscription.queue, to).await
     }
 
     async fn dead_letters(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
-        self.list_dead(&self.find(of)?.queue, from, most).await
+        self.list_dead(&self.find(subscription)?.queue, from, limit).await
     }
 
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError> {
-        self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Redrive).await
+    async fn redrive(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<Redriven, BackendError> {
+        self.take_dead(&self.find(subscription)?.queue, &selection, dead_letters::Fate::Redrive).await
     }
 
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError> {
-        Ok(self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Delete).await?.count)
+    async fn delete_dead(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<usize, BackendError> {
+        let deleted = self.take_dead(&self.find(subscription)?.queue, &selection, dead_letters::Fate::Delete).await?;
+        Ok(deleted.count)
     }
 
     fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
@@ -289,8 +302,8 @@ impl QueueBackend for BrokerBackend {
         self.last_views()
     }
 
-    fn owner(&self, of: SubscriptionRef<'_>) -> Owner {
-        self.owner_for(&names::queue(of))
+    fn owner(&self, subscription: SubscriptionRef<'_>) -> Owner {
+        self.owner_for(&names::queue(subscription))
     }
 
     fn report_unreachable(&self, replica: u64) {

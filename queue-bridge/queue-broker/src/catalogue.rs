@@ -15,7 +15,7 @@ use std::time::Duration;
 /// A record of the catalogue, as docs/formats/queue-broker.md describes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Record {
-    /// Lets its writer recognise it.
+    /// Lets the writer recognise this record when it reads it back.
     pub(crate) nonce: u64,
     #[serde(flatten)]
     pub(crate) change: Change,
@@ -99,7 +99,7 @@ pub(crate) struct Catalogue {
     pub(crate) steps: BTreeSet<Step>,
     /// The last generation of each name that was deleted.
     deleted: BTreeMap<Destination, u32>,
-    /// Of the last record.
+    /// The offset of the last record.
     pub(crate) offset: u64,
 }
 
@@ -126,7 +126,7 @@ impl Catalogue {
                     topic: topic.parse().ok()?,
                     subscription: subscription.parse().ok()?,
                 };
-                let settings = settings.read();
+                let settings = settings.into_settings();
                 settings.check().ok()?;
                 let name = names::queue(id.as_ref());
                 let topic = names::topic(&id.tenant, &id.topic);
@@ -142,7 +142,9 @@ impl Catalogue {
                 self.subscriptions.remove(&name);
                 self.deleted.insert(Destination::Queue(name), generation);
             }
-            Change::DelayStep { seconds } => drop(self.steps.insert(Step(seconds))),
+            Change::DelayStep { seconds } => {
+                self.steps.insert(Step(seconds));
+            }
             Change::Marker => {}
         }
         Some(())
@@ -150,8 +152,9 @@ impl Catalogue {
 
     /// The subscriptions of a topic, by its name at the broker.
     pub(crate) fn subscriptions<'c>(&'c self, topic: &'c str) -> impl Iterator<Item = &'c Arc<Subscription>> {
-        let begun = self.subscriptions.range(format!("{topic}.")..format!("{topic}/"));
-        begun
+        // `/` follows `.` in ASCII, so this range holds the names that start with the topic and a dot.
+        self.subscriptions
+            .range(format!("{topic}.")..format!("{topic}/"))
             .map(|(_, subscription)| subscription)
             .filter(move |subscription| subscription.queue.topic.as_deref() == Some(topic))
     }
@@ -178,7 +181,8 @@ impl Catalogue {
             Destination::DeadLetters(queue) => &Destination::Queue(queue.clone()),
             Destination::Topic(_) | Destination::Queue(_) => destination,
         };
-        self.generation(defined).unwrap_or_else(|| self.next_generation(defined)) > generation
+        let current_generation = self.generation(defined).unwrap_or_else(|| self.next_generation(defined));
+        generation < current_generation
     }
 
     /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.
@@ -210,9 +214,9 @@ impl Subscription {
 }
 
 impl StoredSettings {
-    fn read(self) -> SubscriptionSettings {
+    fn into_settings(self) -> SubscriptionSettings {
         SubscriptionSettings {
-            filter: self.filter.map(StoredFilter::read),
+            filter: self.filter.map(StoredFilter::into_filter),
             attempts_max: self.max_attempts,
             lease: Duration::from_millis(self.lease_ms),
             backoff_min: Duration::from_millis(self.backoff_min_ms),
@@ -235,14 +239,14 @@ impl StoredFilter {
         }
     }
 
-    fn read(self) -> Filter {
+    fn into_filter(self) -> Filter {
         match self {
             StoredFilter::Exact(name, text) => Filter::Exact(name, text),
             StoredFilter::Prefix(name, text) => Filter::Prefix(name, text),
             StoredFilter::Suffix(name, text) => Filter::Suffix(name, text),
-            StoredFilter::All(filters) => Filter::All(filters.into_iter().map(StoredFilter::read).collect()),
-            StoredFilter::Any(filters) => Filter::Any(filters.into_iter().map(StoredFilter::read).collect()),
-            StoredFilter::Not(filter) => Filter::Not(Box::new(filter.read())),
+            StoredFilter::All(filters) => Filter::All(filters.into_iter().map(StoredFilter::into_filter).collect()),
+            StoredFilter::Any(filters) => Filter::Any(filters.into_iter().map(StoredFilter::into_filter).collect()),
+            StoredFilter::Not(filter) => Filter::Not(Box::new(filter.into_filter())),
         }
     }
 }

@@ -17,8 +17,8 @@ pub(crate) fn topic(tenant: &TenantName, topic: &Name) -> String {
 }
 
 /// `TOPIC.SUBSCRIPTION`.
-pub(crate) fn queue(of: SubscriptionRef<'_>) -> String {
-    format!("{}.{}", topic(of.tenant, of.topic), of.subscription)
+pub(crate) fn queue(subscription: SubscriptionRef<'_>) -> String {
+    format!("{}.{}", topic(subscription.tenant, subscription.topic), subscription.subscription)
 }
 
 /// The name of what the queue-bridge keeps for a topic or a queue, such as its `dead` letters.

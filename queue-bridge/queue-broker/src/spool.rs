@@ -148,13 +148,13 @@ impl Spool {
     }
 
     /// Forwards messages of one topic.
-    async fn forward_run(&self, of: SubscriptionRef<'_>, run: &[Delivery]) -> Result<(), BackendError> {
+    async fn forward_run(&self, subscription: SubscriptionRef<'_>, run: &[Delivery]) -> Result<(), BackendError> {
         let topic = run.first().and_then(|first| first.message.header(TOPIC)).unwrap_or_default();
         let messages: Vec<(NewMessage, Envelope)> = run.iter().map(unwrap).collect();
         let admitted =
             messages.iter().map(|(message, envelope)| Ok(OutgoingMessage { message, envelope: envelope.clone() }));
         let published = match topic.parse::<Name>() {
-            Ok(topic) => self.remote.publish_admitted(of.tenant, &topic, admitted.collect()).await,
+            Ok(topic) => self.remote.publish_admitted(subscription.tenant, &topic, admitted.collect()).await,
             Err(error) => Err(error.into()),
         };
         let outcomes: Vec<Result<(), &BackendError>> = match &published {
@@ -181,7 +181,7 @@ impl Spool {
                 }
             }
         }
-        self.local.settle(of, actions).await?;
+        self.local.settle(subscription, actions).await?;
         failure
     }
 }

@@ -356,13 +356,13 @@ impl Window {
     }
 
     /// Its first messages.
-    pub(crate) fn peek(&self, most: PageSize, now: Now) -> Vec<UnsettledMessage> {
+    pub(crate) fn peek(&self, limit: PageSize, now: Now) -> Vec<UnsettledMessage> {
         let mut bytes = 0;
         self.held
             .values()
-            .take(most.messages)
+            .take(limit.messages)
             .take_while(|held| {
-                let is_below = bytes < most.bytes;
+                let is_below = bytes < limit.bytes;
                 bytes += held.message.stored_len() as u64;
                 is_below
             })
@@ -411,15 +411,27 @@ impl Window {
     fn set(&mut self, tag: u64, state: State) {
         let Some(held) = self.held.get_mut(&tag) else { return };
         match std::mem::replace(&mut held.state, state) {
-            State::Ready | State::LeaseEnded => drop(self.ready.remove(&tag)),
-            State::Leased { until } | State::Pausing { until } => drop(self.timers.remove(&(until, tag))),
-            State::Leaving { at } => drop(self.leaving.remove(&(at, tag))),
+            State::Ready | State::LeaseEnded => {
+                self.ready.remove(&tag);
+            }
+            State::Leased { until } | State::Pausing { until } => {
+                self.timers.remove(&(until, tag));
+            }
+            State::Leaving { at } => {
+                self.leaving.remove(&(at, tag));
+            }
             State::Blocked | State::Moving => {}
         }
         match state {
-            State::Ready | State::LeaseEnded => drop(self.ready.insert(tag)),
-            State::Leased { until } | State::Pausing { until } => drop(self.timers.insert((until, tag))),
-            State::Leaving { at } => drop(self.leaving.insert((at, tag))),
+            State::Ready | State::LeaseEnded => {
+                self.ready.insert(tag);
+            }
+            State::Leased { until } | State::Pausing { until } => {
+                self.timers.insert((until, tag));
+            }
+            State::Leaving { at } => {
+                self.leaving.insert((at, tag));
+            }
             State::Blocked | State::Moving => {}
         }
     }
@@ -439,7 +451,9 @@ impl Window {
         waiting.pop_front();
         match waiting.front().copied() {
             Some(next) => self.set(next, State::Ready),
-            None => drop(self.by_key.remove(&held.key)),
+            None => {
+                self.by_key.remove(&held.key);
+            }
         }
     }
 }

@@ -50,17 +50,17 @@ impl QueueBackend for EmbeddedQueue {
         Ok(waiting.await?.into_iter().map(|verdict| verdict.map_err(BackendError::Queue)).collect())
     }
 
-    async fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        Ok(self.engine.subscribe(of).map(drop)?)
+    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        Ok(self.engine.subscribe(subscription).map(drop)?)
     }
 
     async fn pull(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         request: PullRequest,
         memory: &MemoryBudget,
     ) -> Result<PullOutcome, BackendError> {
-        let subscription = self.engine.subscription_number(of)?;
+        let subscription = self.engine.subscription_number(subscription)?;
         // Made before pulling, so that a wake-up in between leaves a permit.
         let ready = self.waiters.get(subscription.0);
         // Skipping many messages moves to a blocking thread.
@@ -96,14 +96,14 @@ impl QueueBackend for EmbeddedQueue {
 
     async fn settle(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<SettleOutcome>, BackendError> {
         if actions.len() <= INLINE_RECEIPTS_MAX {
-            return durable(|done| self.engine.settle(of, actions, done)).await;
+            return durable(|done| self.engine.settle(subscription, actions, done)).await;
         }
         let engine = self.engine.clone();
-        let of = of.to_id();
+        let of = subscription.to_id();
         durable_off_loop(move |done| engine.settle(of.as_ref(), actions, done)).await
     }
 
@@ -128,73 +128,91 @@ impl QueueBackend for EmbeddedQueue {
         durable(|done| self.engine.delete_topic(tenant, topic, done)).await
     }
 
-    async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, BackendError> {
+    async fn browse(
+        &self,
+        tenant: &TenantName,
+        topic: &Name,
+        from: u64,
+        limit: PageSize,
+    ) -> Result<Page, BackendError> {
         let engine = self.engine.clone();
         let tenant = tenant.clone();
         let topic = topic.clone();
-        blocking(move || engine.browse(&tenant, &topic, from, most)).await
+        blocking(move || engine.browse(&tenant, &topic, from, limit)).await
     }
 
-    async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
+    async fn subscription(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
+        let of = subscription.to_id();
         blocking(move || engine.subscription(of.as_ref())).await
     }
 
-    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, BackendError> {
+    async fn peek(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        limit: PageSize,
+    ) -> Result<Vec<UnsettledMessage>, BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
-        blocking(move || engine.peek(of.as_ref(), most)).await
+        let of = subscription.to_id();
+        blocking(move || engine.peek(of.as_ref(), limit)).await
     }
 
-    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        self.seek(of, TopicPosition::Latest).await
+    async fn purge(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.seek(subscription, TopicPosition::Latest).await
     }
 
     async fn change_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError> {
-        let next = match self.sequence(of, start).await {
+        let next = match self.sequence(subscription, start).await {
             // The topic is created with the subscription, and has no messages yet.
             Err(BackendError::Queue(QueueError::NoTopic(_))) => 1,
             found => found?,
         };
-        durable(|done| self.engine.change_subscription(of, change, next, done)).await
+        durable(|done| self.engine.change_subscription(subscription, change, next, done)).await
     }
 
-    async fn delete_subscription(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        durable(|done| self.engine.delete_subscription(of, done)).await
+    async fn delete_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        durable(|done| self.engine.delete_subscription(subscription, done)).await
     }
 
-    async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
-        let next = self.sequence(of, to).await?;
-        durable(|done| self.engine.seek(of, next, done)).await
+    async fn seek(&self, subscription: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
+        let next = self.sequence(subscription, to).await?;
+        durable(|done| self.engine.seek(subscription, next, done)).await
     }
 
     async fn dead_letters(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
-        blocking(move || engine.dead_letters(of.as_ref(), from, most)).await
+        let of = subscription.to_id();
+        blocking(move || engine.dead_letters(of.as_ref(), from, limit)).await
     }
 
-    async fn redrive(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<Redriven, BackendError> {
+    async fn redrive(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<Redriven, BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
-        durable_off_loop(move |done| engine.redrive(of.as_ref(), &which, done)).await
+        let of = subscription.to_id();
+        durable_off_loop(move |done| engine.redrive(of.as_ref(), &selection, done)).await
     }
 
-    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: DeadLetterSelection) -> Result<usize, BackendError> {
+    async fn delete_dead(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        selection: DeadLetterSelection,
+    ) -> Result<usize, BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
-        durable_off_loop(move |done| engine.delete_dead(of.as_ref(), &which, done)).await
+        let of = subscription.to_id();
+        durable_off_loop(move |done| engine.delete_dead(of.as_ref(), &selection, done)).await
     }
 
     fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
@@ -212,9 +230,9 @@ impl QueueBackend for EmbeddedQueue {
 }
 
 impl EmbeddedQueue {
-    async fn sequence(&self, of: SubscriptionRef<'_>, index: TopicPosition) -> Result<u64, BackendError> {
+    async fn sequence(&self, subscription: SubscriptionRef<'_>, position: TopicPosition) -> Result<u64, BackendError> {
         let engine = self.engine.clone();
-        let of = of.to_id();
-        blocking(move || engine.sequence(&of.tenant, &of.topic, index)).await
+        let of = subscription.to_id();
+        blocking(move || engine.sequence(&of.tenant, &of.topic, position)).await
     }
 }

@@ -66,8 +66,8 @@ impl EmbeddedQueue {
     ///
     /// # Errors
     /// When there is no such subscription, or the log fails.
-    pub async fn take_back(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        durable::durable(|done| self.engine.take_back(of, done)).await.map(drop)
+    pub async fn take_back(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        durable::durable(|done| self.engine.take_back(subscription, done)).await.map(drop)
     }
 }
 

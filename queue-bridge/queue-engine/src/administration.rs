@@ -268,15 +268,17 @@ impl Engine {
     ///
     /// # Errors
     /// When there is none.
-    pub fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, QueueError> {
+    pub fn subscription(&self, subscription_ref: SubscriptionRef<'_>) -> Result<SubscriptionView, QueueError> {
         let now = self.shared.now();
         let mut guard = self.shared.lock();
         let state = &mut *guard;
-        let subscription = state.subscription_id(&of)?;
+        let subscription = state.subscription_id(&subscription_ref)?;
         let subscription = state.subscriptions.get_mut(&subscription);
         let found = subscription.and_then(|found| Some(estimate_view(state.topics.get(&found.topic)?, found, now)));
         drop(guard);
-        found.map(|view| self.exact(view)).ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
+        found
+            .map(|view| self.exact(view))
+            .ok_or_else(|| QueueError::NoSubscription(subscription_ref.subscription.to_string()))
     }
 
     /// Creates a subscription with these settings that starts at `next`, or applies them to the existing one. A missing
@@ -286,12 +288,12 @@ impl Engine {
     /// When there are too many, a setting is invalid, or the log refuses.
     pub fn set_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         settings: SubscriptionSettings,
         next: u64,
         done: WhenDurable,
     ) -> Result<(), QueueError> {
-        self.change_subscription(of, |of| *of = settings, next, done)
+        self.change_subscription(subscription, |of| *of = settings, next, done)
     }
 
     /// Changes the settings of a subscription, which is made with the default ones when it is missing.
@@ -300,28 +302,28 @@ impl Engine {
     /// As [`Engine::set_subscription`].
     pub fn change_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         change: impl FnOnce(&mut SubscriptionSettings),
         next: u64,
         done: WhenDurable,
     ) -> Result<(), QueueError> {
         let now = self.shared.now().wall;
         let mut state = self.shared.lock();
-        let known = state.subscription_id(&of).ok().and_then(|id| state.subscriptions.get(&id));
+        let known = state.subscription_id(&subscription).ok().and_then(|id| state.subscriptions.get(&id));
         let mut settings = known.map(|known| known.settings.clone()).unwrap_or_default();
         change(&mut settings);
         settings.check()?;
-        self.shared.topic_for(&mut state, of.tenant, of.topic, now)?;
-        self.make_subscription(&mut state, of, settings, next, done).map(drop)
+        self.shared.topic_for(&mut state, subscription.tenant, subscription.topic, now)?;
+        self.make_subscription(&mut state, subscription, settings, next, done).map(drop)
     }
 
     /// Deletes a subscription with its dead letters.
     ///
     /// # Errors
     /// When there is none, or the log refuses.
-    pub fn delete_subscription(&self, of: SubscriptionRef<'_>, done: WhenDurable) -> Result<(), QueueError> {
+    pub fn delete_subscription(&self, subscription: SubscriptionRef<'_>, done: WhenDurable) -> Result<(), QueueError> {
         let mut state = self.shared.lock();
-        let id = state.subscription_id(&of)?;
+        let id = state.subscription_id(&subscription)?;
         self.shared.change(&mut state, Edit::SubscriptionGone { id }, done)
     }
 
@@ -329,10 +331,10 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such subscription, or the log refuses.
-    pub fn seek(&self, of: SubscriptionRef<'_>, next: u64, done: WhenDurable) -> Result<(), QueueError> {
+    pub fn seek(&self, subscription: SubscriptionRef<'_>, next: u64, done: WhenDurable) -> Result<(), QueueError> {
         let now = self.shared.now();
         let mut state = self.shared.lock();
-        let subscription = state.subscription_id(&of)?;
+        let subscription = state.subscription_id(&subscription)?;
         let found = state.subscriptions.get(&subscription);
         let (before, epoch, topic) = found.map_or((next, 0, 0), |of| (of.next, of.epoch.wrapping_add(1), of.topic));
         self.shared.change(&mut state, Edit::Seek { subscription, next, epoch }, done)?;
@@ -353,13 +355,13 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such topic, or the disk fails.
-    pub fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, QueueError> {
+    pub fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, limit: PageSize) -> Result<Page, QueueError> {
         let id = self.shared.lock().topic_id(tenant, topic)?;
         let mut next = from;
         let mut bytes = 0;
         let mut messages = Vec::new();
         while let Some(message) = self.fetch_from(id, next)? {
-            if messages.len() >= most.messages || bytes >= most.bytes {
+            if messages.len() >= limit.messages || bytes >= limit.bytes {
                 return Ok(Page { messages, next: Some(message.sequence()) });
             }
             next = message.sequence() + 1;
@@ -373,18 +375,18 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such topic, or the disk fails.
-    pub fn sequence(&self, tenant: &TenantName, topic: &Name, index: TopicPosition) -> Result<u64, QueueError> {
+    pub fn sequence(&self, tenant: &TenantName, topic: &Name, position: TopicPosition) -> Result<u64, QueueError> {
         let (id, begin, end) = {
             let state = self.shared.lock();
             let id = state.topic_id(tenant, topic)?;
             let topic = state.topics.get(&id).ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
-            let begin = match index {
+            let begin = match position {
                 TopicPosition::Time(at) => topic.before(at),
                 TopicPosition::Earliest | TopicPosition::Latest | TopicPosition::Sequence(_) => 1,
             };
             (id, begin, topic.next)
         };
-        match index {
+        match position {
             TopicPosition::Earliest => Ok(self.fetch_from(id, 1)?.map_or(end, |message| message.sequence())),
             TopicPosition::Latest => Ok(end),
             TopicPosition::Sequence(sequence) => Ok(sequence.clamp(1, end)),

@@ -27,26 +27,31 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such subscription, or the disk fails.
-    pub fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<UnsettledMessage>, QueueError> {
+    pub fn peek(
+        &self,
+        subscription: SubscriptionRef<'_>,
+        limit: PageSize,
+    ) -> Result<Vec<UnsettledMessage>, QueueError> {
         let now = self.shared.now();
         let (topic, mut next, filter, mut behind) = {
             let state = self.shared.lock();
-            let found = state.subscriptions.get(&state.subscription_id(&of)?);
-            let found = found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))?;
-            let open = found.alive().iter().take(most.messages);
+            let found = state.subscriptions.get(&state.subscription_id(&subscription)?);
+            let found = found.ok_or_else(|| QueueError::NoSubscription(subscription.subscription.to_string()))?;
+            let open = found.alive().iter().take(limit.messages);
             let open = open.map(|(sequence, entry)| {
                 (*sequence, (entry.state == OpenState::Leased && entry.due > now.steady, entry.attempts))
             });
-            let deferred =
-                Cause::ALL.into_iter().flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(most.messages));
+            let deferred = Cause::ALL
+                .into_iter()
+                .flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(limit.messages));
             let behind: BTreeMap<u64, (bool, u32)> =
                 deferred.map(|sequence| (sequence, (false, 0))).chain(open).collect();
             (found.topic, found.next, found.settings.filter.clone(), behind)
         };
         let mut messages = Vec::new();
         let mut bytes = 0;
-        for _ in 0..most.messages + EXAMINED_AT_ONCE {
-            if messages.len() >= most.messages || bytes >= most.bytes {
+        for _ in 0..limit.messages + EXAMINED_AT_ONCE {
+            if messages.len() >= limit.messages || bytes >= limit.bytes {
                 break;
             }
             let taken = behind.pop_first();

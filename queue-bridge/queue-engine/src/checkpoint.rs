@@ -424,7 +424,8 @@ fn install(state: &mut QueueState, result: TopicResult, dir: &Path, now: Now) ->
         return added.iter().map(|part| part_garbage(part, dir)).collect();
     };
     let subscriptions: Vec<u32> = topic.subscriptions.values().copied().collect();
-    let expired_before: Vec<u64> = subscriptions.iter().map(|of| expired_count(state, id, *of, now)).collect();
+    let expired_before: Vec<u64> =
+        subscriptions.iter().map(|subscription| expired_count(state, id, *subscription, now)).collect();
     let Some(topic) = state.topics.get_mut(&id) else { return Vec::new() };
     for part in removed.iter().chain(&dropped) {
         topic.remove_part(part);

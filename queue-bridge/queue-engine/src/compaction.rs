@@ -165,7 +165,8 @@ impl CompactionInput<'_> {
             return 0;
         }
         // Leased, dead and redriven messages stay although they have expired, and must not cause one rewrite after the other.
-        let open = self.subscriptions.iter().flat_map(|of| of.open_within(part.first()..=part.last()));
+        let open =
+            self.subscriptions.iter().flat_map(|subscription| subscription.open_within(part.first()..=part.last()));
         let staying: BTreeSet<u64> = open
             .filter(|(_, open)| open.expires.map_or(open.deliveries > 0, |until| until.is_past(self.now)))
             .map(|(sequence, _)| sequence)

@@ -53,15 +53,16 @@ impl Engine {
     /// When there is no such subscription, or the disk fails.
     pub fn dead_letters(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription_ref: SubscriptionRef<'_>,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), QueueError> {
         let (topic, found) = {
             let state = self.shared.lock();
-            let subscription = state.subscriptions.get(&state.subscription_id(&of)?);
-            let subscription = subscription.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))?;
-            let dead = subscription.dead().range(from..).take(most.messages.saturating_add(1));
+            let subscription = state.subscriptions.get(&state.subscription_id(&subscription_ref)?);
+            let subscription =
+                subscription.ok_or_else(|| QueueError::NoSubscription(subscription_ref.subscription.to_string()))?;
+            let dead = subscription.dead().range(from..).take(limit.messages.saturating_add(1));
             let dead = dead.map(|(sequence, open)| (*sequence, open.clone()));
             (subscription.topic, dead.collect::<Vec<(u64, OpenMessage)>>())
         };
@@ -69,7 +70,7 @@ impl Engine {
         let mut letters = Vec::with_capacity(found.len());
         let mut bytes = 0;
         for (sequence, open) in found {
-            if letters.len() >= most.messages || bytes >= most.bytes {
+            if letters.len() >= limit.messages || bytes >= limit.bytes {
                 return Ok((letters, Some(sequence)));
             }
             let message = self.fetch_from(topic, sequence)?.filter(|message| message.sequence() == sequence);
@@ -93,8 +94,8 @@ impl Engine {
     /// When there is no such subscription, or the log refuses; some may have been redriven by then.
     pub fn redrive(
         &self,
-        of: SubscriptionRef<'_>,
-        which: &DeadLetterSelection,
+        subscription: SubscriptionRef<'_>,
+        selection: &DeadLetterSelection,
         done: WhenDurable,
     ) -> Result<Redriven, QueueError> {
         let mut redriven = Redriven::default();
@@ -103,7 +104,7 @@ impl Engine {
             redriven.without_ttl += usize::from(open.expires.is_some());
             Some(reset_for_redrive(open))
         };
-        self.change_dead(of, which, again, done)?;
+        self.change_dead(subscription, selection, again, done)?;
         Ok(redriven)
     }
 
@@ -113,8 +114,8 @@ impl Engine {
     /// As [`Engine::redrive`].
     pub fn delete_dead(
         &self,
-        of: SubscriptionRef<'_>,
-        which: &DeadLetterSelection,
+        subscription: SubscriptionRef<'_>,
+        selection: &DeadLetterSelection,
         done: WhenDurable,
     ) -> Result<usize, QueueError> {
         let mut count = 0;
@@ -122,26 +123,26 @@ impl Engine {
             count += 1;
             None
         };
-        self.change_dead(of, which, forget, done)?;
+        self.change_dead(subscription, selection, forget, done)?;
         Ok(count)
     }
 
     /// Changes dead letters in sequence order, in batches, releasing the lock in between.
     fn change_dead(
         &self,
-        of: SubscriptionRef<'_>,
-        which: &DeadLetterSelection,
+        subscription: SubscriptionRef<'_>,
+        selection: &DeadLetterSelection,
         mut change: impl FnMut(OpenMessage) -> Option<OpenMessage>,
         done: WhenDurable,
     ) -> Result<(), QueueError> {
-        let wanted: Option<BTreeSet<u64>> = match which {
+        let wanted: Option<BTreeSet<u64>> = match selection {
             DeadLetterSelection::Sequences(sequences) if sequences.len() > SELECTED_MAX => {
                 return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")));
             }
             DeadLetterSelection::Sequences(sequences) => Some(sequences.iter().copied().collect()),
             DeadLetterSelection::All | DeadLetterSelection::Reason(_) => None,
         };
-        let is_meant = |sequence: u64, open: &OpenMessage| match which {
+        let is_meant = |sequence: u64, open: &OpenMessage| match selection {
             DeadLetterSelection::All => true,
             DeadLetterSelection::Reason(reason) => open.state == OpenState::Dead(*reason),
             DeadLetterSelection::Sequences(_) => wanted.as_ref().is_some_and(|wanted| wanted.contains(&sequence)),
@@ -150,7 +151,7 @@ impl Engine {
         let mut end = None;
         loop {
             let mut state = self.shared.lock();
-            let id = state.subscription_id(&of)?;
+            let id = state.subscription_id(&subscription)?;
             let Some(subscription) = state.subscriptions.get(&id) else { return Ok(()) };
             // Messages that become dead letters meanwhile are left for the next request.
             let end = *end.get_or_insert_with(|| subscription.dead().last_key_value().map_or(0, |(last, _)| *last));

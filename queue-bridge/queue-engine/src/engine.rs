@@ -337,10 +337,10 @@ impl QueueState {
     }
 
     /// The number of a subscription.
-    pub(crate) fn subscription_id(&self, of: &SubscriptionRef<'_>) -> Result<u32, QueueError> {
-        let topic = self.topics.get(&self.topic_id(of.tenant, of.topic)?);
-        let found = topic.and_then(|topic| topic.subscriptions.get(of.subscription).copied());
-        found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
+    pub(crate) fn subscription_id(&self, subscription: &SubscriptionRef<'_>) -> Result<u32, QueueError> {
+        let topic = self.topics.get(&self.topic_id(subscription.tenant, subscription.topic)?);
+        let found = topic.and_then(|topic| topic.subscriptions.get(subscription.subscription).copied());
+        found.ok_or_else(|| QueueError::NoSubscription(subscription.subscription.to_string()))
     }
 }
 

@@ -93,14 +93,14 @@ impl Engine {
     ///
     /// # Errors
     /// When there are too many, or the log refuses.
-    pub fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionNumber, QueueError> {
+    pub fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionNumber, QueueError> {
         let mut state = self.shared.lock();
-        self.shared.topic_for(&mut state, of.tenant, of.topic, self.shared.now().wall)?;
-        match state.subscription_id(&of) {
+        self.shared.topic_for(&mut state, subscription.tenant, subscription.topic, self.shared.now().wall)?;
+        match state.subscription_id(&subscription) {
             Ok(id) => Ok(SubscriptionNumber(id)),
             Err(QueueError::NoSubscription(_)) => {
                 let settings = SubscriptionSettings::default();
-                let id = self.make_subscription(&mut state, of, settings, 1, Box::new(|_| ()))?;
+                let id = self.make_subscription(&mut state, subscription, settings, 1, Box::new(|_| ()))?;
                 Ok(SubscriptionNumber(id))
             }
             Err(error) => Err(error),
@@ -111,30 +111,30 @@ impl Engine {
     ///
     /// # Errors
     /// When there is none.
-    pub fn subscription_number(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionNumber, QueueError> {
-        self.shared.lock().subscription_id(&of).map(SubscriptionNumber)
+    pub fn subscription_number(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionNumber, QueueError> {
+        self.shared.lock().subscription_id(&subscription).map(SubscriptionNumber)
     }
 
     /// Makes a subscription whose cursor stands at `next`, or changes the settings of the one that is there.
     pub(crate) fn make_subscription(
         &self,
         state: &mut QueueState,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         settings: SubscriptionSettings,
         next: u64,
         done: WhenDurable,
     ) -> Result<u32, QueueError> {
         settings.check()?;
-        let topic = state.topic_id(of.tenant, of.topic)?;
-        let known = state.subscription_id(&of).ok();
+        let topic = state.topic_id(subscription.tenant, subscription.topic)?;
+        let known = state.subscription_id(&subscription).ok();
         let count = state.topics.get(&topic).map_or(0, |topic| topic.subscriptions.len());
         if known.is_none() && count >= SUBSCRIPTIONS_PER_TOPIC_MAX {
             return Err(QueueError::TooMany { what: "subscriptions of a topic", limit: SUBSCRIPTIONS_PER_TOPIC_MAX });
         }
         let before = known.and_then(|id| state.subscriptions.get(&id)).map_or(0, |known| known.settings.memory_bytes());
-        self.shared.admit_definition(state, of.tenant, settings.memory_bytes().saturating_sub(before))?;
+        self.shared.admit_definition(state, subscription.tenant, settings.memory_bytes().saturating_sub(before))?;
         let id = known.unwrap_or(state.next_subscription);
-        let name = of.subscription.clone();
+        let name = subscription.subscription.clone();
         let created_at = self.shared.now().wall;
         let edit = Edit::Subscription { id, topic, next, name, created_at, settings };
         self.shared.change(state, edit, done)?;
@@ -319,7 +319,8 @@ impl Selection<'_> {
         let count = count as u64 * share;
         // Subscriptions with few open messages continue, so that one subscription's dead letters do not stop the others.
         let few = (self.open_max / 4 / state.subscriptions.len() as u64).max(OPEN_SHARE as u64);
-        let is_admitted = |of: &Subscription| state.open.admits(&of.tenant, 1, self.open_max / share);
+        let is_admitted =
+            |subscription: &Subscription| state.open.admits(&subscription.tenant, 1, self.open_max / share);
         count >= OPEN_PER_SUBSCRIPTION_MAX as u64 || (count >= few && !self.view().is_ok_and(is_admitted))
     }
 

@@ -79,7 +79,7 @@ impl Engine {
     /// When there is no such subscription, or the log refuses.
     pub fn settle(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
         done: WhenDurable,
     ) -> Result<Vec<SettleOutcome>, QueueError> {
@@ -88,7 +88,7 @@ impl Engine {
             action.check()?;
         }
         let mut state = self.shared.lock();
-        let id = state.subscription_id(&of)?;
+        let id = state.subscription_id(&subscription)?;
         let mut changes = Changes::new(&mut state, id);
         let settled = actions.into_iter().map(|(receipt, action)| {
             if receipt.subscription == id && settle_one(&mut changes, receipt, action, now) {
@@ -114,9 +114,9 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such subscription, or the log refuses.
-    pub fn take_back(&self, of: SubscriptionRef<'_>, done: WhenDurable) -> Result<usize, QueueError> {
+    pub fn take_back(&self, subscription: SubscriptionRef<'_>, done: WhenDurable) -> Result<usize, QueueError> {
         let mut state = self.shared.lock();
-        let id = state.subscription_id(&of)?;
+        let id = state.subscription_id(&subscription)?;
         let mut changes = Changes::new(&mut state, id);
         let open = changes.subscription().into_iter().flat_map(|of| of.alive());
         let in_flight = open.filter(|(_, open)| open.state == OpenState::Leased);

@@ -31,7 +31,8 @@ pub(crate) fn write(disk: &dyn Disk, dir: &Path, positions: Positions, body: &[u
         let limit = usize::try_from(STATE_BYTES_MAX).unwrap_or(usize::MAX);
         return Err(QueueError::TooMany { what: "bytes of all topics, subscriptions and open messages", limit });
     }
-    let [messages_from, edits_from] = [positions.messages_from, positions.edits_from].map(|from| from.0.to_le_bytes());
+    let messages_from = positions.messages_from.0.to_le_bytes();
+    let edits_from = positions.edits_from.0.to_le_bytes();
     FORMAT.write(disk, &dir.join(NAME), &[&messages_from, &edits_from, body]).map_err(queue_error)
 }
 

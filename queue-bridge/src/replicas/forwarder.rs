@@ -183,8 +183,8 @@ impl Forwarder {
     }
 
     /// Waits until a replica no longer owns a subscription. One that hangs never closes its connections.
-    async fn replaced(&self, owner: &ReplicaAddress, of: SubscriptionRef<'_>) {
-        while matches!(self.backend.owner(of), Owner::Replica(current) if current.id == owner.id) {
+    async fn replaced(&self, owner: &ReplicaAddress, subscription: SubscriptionRef<'_>) {
+        while matches!(self.backend.owner(subscription), Owner::Replica(current) if current.id == owner.id) {
             sleep(5 * POLL_INTERVAL).await;
         }
     }

@@ -211,8 +211,8 @@ fn dead_letters_are_paged_selected_and_deleted(client: &Client) {
         from = page["next"].clone();
     }
     assert_eq!(Vec::from_iter(listed.iter().map(|letter| letter["data"].as_u64().unwrap())), Vec::from_iter(0..30));
-    let change = |action: &str, which: Value| {
-        client.call("POST", &format!("/subscriptions/billing/dead-letters/{action}"), &which)["count"].clone()
+    let change = |action: &str, value: Value| {
+        client.call("POST", &format!("/subscriptions/billing/dead-letters/{action}"), &value)["count"].clone()
     };
     assert_eq!(change("redrive", json!({ "sequences": [messages[3]["sequence"], 0] })), 1);
     let again = client.take_one();

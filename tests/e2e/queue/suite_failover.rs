@@ -185,7 +185,9 @@ impl Fleet {
                 thread::sleep(Duration::from_millis(self.random.u64(shortest_ms..10_000)));
                 process.signal(Signal::CONT);
             }
-            Fault::KillConsumer => drop(load.deaths.fetch_add(1, Ordering::Relaxed)),
+            Fault::KillConsumer => {
+                load.deaths.fetch_add(1, Ordering::Relaxed);
+            }
             Fault::KillBrokerNode => {
                 self.cluster.kill(node);
                 thread::sleep(Duration::from_millis(self.random.u64(0..6_000)));

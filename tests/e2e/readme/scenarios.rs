@@ -157,7 +157,7 @@ mod suite_network {
         let forwarding = yaml("docs/operations/forwarding.md", "forward:").replace("/run/secrets/central.", "");
         machines.write(B, "outrigger.yaml", &forwarding);
         machines.write(B, "token", "unused");
-        let _alone = serve(&machines, B, "outrigger collector");
+        let _guard = serve(&machines, B, "outrigger collector");
         for text in ["before", "later"] {
             finds(B, text);
         }

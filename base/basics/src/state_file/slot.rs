@@ -125,13 +125,8 @@ fn read_slot(
         return Err(damaged(&format!("the header does not start with {}", format.magic.escape_ascii())));
     }
     // Until the checksum fits, another version may just as well be a flipped bit.
-    let misfit = |reason: &str| {
-        if version == format.version {
-            damaged(reason)
-        } else {
-            damaged("the header has an unknown format; a different version of this program may have written it")
-        }
-    };
+    let unknown_format = "the header has an unknown format; a different version of this program may have written it";
+    let misfit = |reason: &str| damaged(if version == format.version { reason } else { unknown_format });
     let length = if length <= available.min(format.bytes_max) { usize::try_from(length).ok() } else { None };
     let mut state = vec![0; length.ok_or_else(|| misfit("the length in the header exceeds the size of the file"))?];
     file.read_exact_at(&mut state, offset + HEADER_BYTES as u64).map_err(StateError::disk("read", path))?;

@@ -60,9 +60,13 @@ impl Interceptor for Bearer {
         let metadata = request.metadata_mut();
         for (name, value) in [("authorization", &self.token), ("x-scope-orgid", &self.tenant)] {
             match value {
-                Some(value) => drop(metadata.insert(name, value.clone())),
+                Some(value) => {
+                    metadata.insert(name, value.clone());
+                }
                 // A header from the environment was not meant for us.
-                None => drop(metadata.remove(name)),
+                None => {
+                    metadata.remove(name);
+                }
             }
         }
         Ok(request)

@@ -159,7 +159,9 @@ fn a_log_that_is_closed_half_way_answers_everybody() {
                 scope.spawn(move || {
                     for number in (0..).map(|index| appender + index * APPENDERS) {
                         match append(wal, number, responses) {
-                            Ok(position) => drop(acknowledged.lock().unwrap().insert(position.0, number)),
+                            Ok(position) => {
+                                acknowledged.lock().unwrap().insert(position.0, number);
+                            }
                             Err(WalError::Closed) => break,
                             Err(error) => panic!("{error}"),
                         }

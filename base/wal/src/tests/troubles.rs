@@ -48,8 +48,12 @@ fn trouble(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
         }
     }
     match then {
-        0 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?),
-        1 => drop(run.end_and_start(End::Kill)?),
+        0 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
+        }
+        1 => {
+            run.end_and_start(End::Kill)?;
+        }
         _ => {}
     }
     if then > 0 {

@@ -72,14 +72,14 @@ fn page_rows(page: &Value) -> io::Result<Vec<(Vec<String>, u64)>> {
     read.collect::<Option<_>>().ok_or_else(|| io::Error::other(format!("not a table of texts and counts: {page}")))
 }
 
-fn check_top(query: &str, rows: &[(Vec<String>, u64)], count: usize, of: &Groups) -> io::Result<()> {
-    let mut highest: Vec<u64> = of.values().copied().collect();
+fn check_top(query: &str, rows: &[(Vec<String>, u64)], count: usize, groups: &Groups) -> io::Result<()> {
+    let mut highest: Vec<u64> = groups.values().copied().collect();
     highest.sort_unstable_by(|left, right| right.cmp(left));
     highest.truncate(count);
     same(query, &rows.iter().map(|(_, count)| *count).collect(), &highest)?;
     let mut seen = HashSet::new();
     for (values, count) in rows {
-        same(&format!("{query}, {values:?}"), &Some(count), &of.get(values))?;
+        same(&format!("{query}, {values:?}"), &Some(count), &groups.get(values))?;
         if !seen.insert(values) {
             return Err(io::Error::other(format!("{values:?} appears twice in the answer to {query}")));
         }

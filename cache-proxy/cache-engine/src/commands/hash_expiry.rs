@@ -336,7 +336,9 @@ pub(super) fn hsetex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.db.edit::<Hash, _>(call.ctx, key, MissingKeyPolicy::Create, |hash, _| {
         for (field, value) in pairs {
             match time {
-                None => drop(hash.insert(field, value.into())),
+                None => {
+                    hash.insert(field, value.into());
+                }
                 Some(NEVER) => hash.update(field, value.into()),
                 Some(time) => {
                     hash.update(field, value.into());

@@ -258,13 +258,13 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 /// The indexes of an element, starting at the match with this rank; a negative rank searches from the end. At most
 /// `longest` elements are compared.
-fn find_positions(list: &List, wanted: &[u8], rank: i64, longest: usize, most: usize) -> Vec<usize> {
+fn find_positions(list: &List, wanted: &[u8], rank: i64, longest: usize, limit: usize) -> Vec<usize> {
     let passed = usize::try_from(rank.unsigned_abs() - 1).unwrap_or(usize::MAX);
     let is_it = |(_, element): &(usize, &[u8])| *element == wanted;
     let all = list.elements().iter().map(|element| &**element).enumerate();
     if rank > 0 {
-        all.take(longest).filter(is_it).skip(passed).take(most).map(|(index, _)| index).collect()
+        all.take(longest).filter(is_it).skip(passed).take(limit).map(|(index, _)| index).collect()
     } else {
-        all.rev().take(longest).filter(is_it).skip(passed).take(most).map(|(index, _)| index).collect()
+        all.rev().take(longest).filter(is_it).skip(passed).take(limit).map(|(index, _)| index).collect()
     }
 }

@@ -112,7 +112,7 @@ pub(super) fn sintercard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The optional `LIMIT` at `place` of a command that counts an intersection. 0 means none.
+/// The optional `LIMIT` at `index` of a command that counts an intersection. 0 means none.
 pub(super) fn count_limit(call: &Call<'_, '_, '_>, index: usize) -> Result<usize, CommandError> {
     match call.request.len() - index {
         0 => Ok(usize::MAX),
@@ -124,7 +124,7 @@ pub(super) fn count_limit(call: &Call<'_, '_, '_>, index: usize) -> Result<usize
     }
 }
 
-/// The keys that follow their count at `place`, and the index after them.
+/// The keys that follow their count at `index`, and the index after them.
 pub(super) fn counted_keys<'r>(call: &Call<'_, 'r, '_>, index: usize) -> Result<(Vec<&'r [u8]>, usize), CommandError> {
     let count = parse_integer(call.arg(index)).and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
     let count = count.ok_or(CommandError::NoKeys)?;

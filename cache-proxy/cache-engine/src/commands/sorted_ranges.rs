@@ -142,7 +142,7 @@ fn respond(call: &mut Call<'_, '_, '_>, query: &Query<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// `ZRANGE` and `ZRANGESTORE`, whose range begins at `place`.
+/// `ZRANGE` and `ZRANGESTORE`, whose range begins at `index`.
 fn modern<'r>(call: &Call<'_, 'r, '_>, index: usize) -> Result<Query<'r>, CommandError> {
     let mut by_score = false;
     let mut by_name = false;

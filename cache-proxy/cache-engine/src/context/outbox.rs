@@ -103,7 +103,7 @@ impl Outbox {
         fits
     }
 
-    /// Adds the reply that a blocked client waits for, before the messages that its command has caused. `place` is what
+    /// Adds the reply that a blocked client waits for, before the messages that its command has caused. `index` is what
     /// [`Outbox::len`] said before that command.
     pub(crate) fn reply(&mut self, index: usize, to: ClientId, bytes: Vec<u8>) {
         self.messages.insert(index, PushMessage { to, bytes: bytes.into(), is_reply: true });

@@ -152,13 +152,13 @@ pub struct HotKey {
 
 impl Engine {
     /// The most used keys among as many as can be examined quickly.
-    pub fn hot_keys(&self, most: usize) -> Vec<HotKey> {
+    pub fn hot_keys(&self, limit: usize) -> Vec<HotKey> {
         let all = self.databases.iter();
         let keys = all.flat_map(|database| database.keys().iter().map(|(key, entry)| (database.id.0, key, entry)));
         let live = keys.filter(|(_, _, entry)| entry.expires_at > self.ctx.now_ms);
         let mut found: Vec<_> = live.take(HOT_KEYS_SAMPLED).collect();
         found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((entry.frequency(self.ctx.now_s), entry.seen_s)));
-        let hottest = found.into_iter().take(most).map(|(database, key, entry)| HotKey {
+        let hottest = found.into_iter().take(limit).map(|(database, key, entry)| HotKey {
             key: key.to_vec(),
             database,
             kind: entry.value.kind(),

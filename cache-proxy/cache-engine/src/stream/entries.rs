@@ -303,6 +303,7 @@ impl Entries {
                 }
             }
         }
+        // The entry belongs between two blocks.
         let before = index.wrapping_sub(1);
         if self.blocks.get(before).is_some_and(|block| fits_in_block(fields, block)) {
             index = before;
@@ -355,8 +356,6 @@ impl Entries {
 }
 
 /// Whether another entry with these fields stays within the block's limits.
-///
-/// The entry belongs between two blocks.
 fn fits_in_block(fields: &Fields, block: &Block) -> bool {
     block.appended < STREAM_BLOCK_ENTRIES && block.bytes.len() + fields.0.len() < STREAM_BLOCK_BYTES
 }

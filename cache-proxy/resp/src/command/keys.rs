@@ -91,7 +91,7 @@ fn is_store_option(request: &Request<'_>, index: usize) -> bool {
     request.is_word(index, "store") || request.is_word(index, "storedist")
 }
 
-/// The keys that follow their count, which is at `place`.
+/// The keys that follow their count, which is at `index`.
 fn counted(request: &Request<'_>, index: usize) -> Vec<usize> {
     let count = request.get(index).and_then(parse_unsigned).and_then(|count| usize::try_from(count).ok());
     let first = index + 1;

@@ -240,7 +240,7 @@ impl UnsentAlerts {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
-                for router in &mut self.router {
+                if let Some(router) = &mut self.router {
                     router.note_queued(&alert, batch);
                 }
                 self.alerts.insert(alert.labels.clone(), alert);
@@ -255,7 +255,7 @@ impl UnsentAlerts {
         let Some(router) = &mut self.router else { return };
         for alert in silenced {
             router.note_silenced(alert, batch);
-            for waiting in &self.alerts.remove(&alert.labels) {
+            if let Some(waiting) = &self.alerts.remove(&alert.labels) {
                 router.note_unsent(waiting);
             }
         }
@@ -278,10 +278,10 @@ impl UnsentAlerts {
     }
 
     /// The alerts of the next message. Without any, the error says when a waiting group or a reminder is due.
-    fn next_message(&mut self, most: usize, now: Instant) -> Result<Vec<Alert>, Option<Instant>> {
+    fn next_message(&mut self, limit: usize, now: Instant) -> Result<Vec<Alert>, Option<Instant>> {
         self.add_reminders(now);
         let Some(router) = &self.router else {
-            return Some(self.alerts.values().take(most).cloned().collect::<Vec<_>>())
+            return Some(self.alerts.values().take(limit).cloned().collect::<Vec<_>>())
                 .filter(|all| !all.is_empty())
                 .ok_or(None);
         };
@@ -297,7 +297,7 @@ impl UnsentAlerts {
         let last = self.last_groups.entry(tenant.to_owned()).or_default();
         let group = next_in_turn(groups.keys().filter(|group| group.get(TENANT_LABEL) == tenant), last).ok_or(None)?;
         last.clone_from(group);
-        Ok(groups[group].iter().take(most).map(|alert| (*alert).clone()).collect())
+        Ok(groups[group].iter().take(limit).map(|alert| (*alert).clone()).collect())
     }
 
     /// Notes that the receiver has accepted these alerts of one message.

@@ -482,7 +482,7 @@ impl Evaluator {
         Some((AlertBatch { alerts, validity: group.validity(), external_url }, evaluated.is_changed))
     }
 
-    /// Ends the alerts of `own` that the collector with the rules `other` will never end.
+    /// Ends the alerts of `current` that the collector with the rules `other` will never end.
     fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, current: &RuleSet, other: &RuleSet) {
         let mut alerts = hand_over.ends(current, other, self.clock.now().as_millis());
         for alert in &mut alerts {

@@ -113,7 +113,8 @@ impl Backtest<'_> {
             let mut run =
                 Run { archive, group, rule, alert, history: History::default(), open: BTreeMap::new(), outcome };
             // The times of the queries, which are earlier than the evaluations by the group's offset.
-            let [start_ms, end_ms] = [self.start_ms, self.end_ms].map(|time_ms| time_ms - millis(group.offset));
+            let start_ms = self.start_ms - millis(group.offset);
+            let end_ms = self.end_ms - millis(group.offset);
             let mut first_ms = (start_ms.div_euclid(step_ms) + 1).saturating_mul(step_ms).min(end_ms);
             let mut selectors = BTreeMap::<String, bool>::new();
             while first_ms <= end_ms {

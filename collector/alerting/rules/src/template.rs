@@ -199,16 +199,16 @@ impl Runtime for Expander<'_> {
         self.check_deadline()
     }
 
-    fn field(&self, of: &Value, name: &str) -> Option<Value> {
-        match (of, of.field(name)?) {
+    fn field(&self, value: &Value, name: &str) -> Option<Value> {
+        match (value, value.field(name)?) {
             // The group `order.type` of a search is the label `order_type`.
-            (Value::Labels(_), Value::Text(text)) if text.is_empty() => of.field(&crate::search::label_name(name)),
+            (Value::Labels(_), Value::Text(text)) if text.is_empty() => value.field(&crate::search::label_name(name)),
             (_, value) => Some(value),
         }
     }
 
-    fn method(&self, of: &Value, name: &str) -> Option<Value> {
-        notification::method(of, name)
+    fn method(&self, value: &Value, name: &str) -> Option<Value> {
+        notification::method(value, name)
     }
 
     fn result_bytes(&self, function: &str, result: &Value) -> usize {

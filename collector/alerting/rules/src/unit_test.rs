@@ -234,7 +234,9 @@ fn compare(mut expected: Vec<String>, found: Vec<String>) -> Result<(), String> 
     let mut unexpected = String::new();
     for line in found {
         match expected.iter().position(|wanted| *wanted == line) {
-            Some(index) => drop(expected.remove(index)),
+            Some(index) => {
+                expected.remove(index);
+            }
             None => unexpected.push_str(&format!("\n    unexpected: {line}")),
         }
     }

@@ -431,13 +431,19 @@ impl Reader {
                 self.is_serilog |= meaning == Meaning::SerilogTime;
                 self.time.offer(rank, || time::from_text(text, self.window));
             }
-            Meaning::TraceId => drop(self.trace_id.offer(rank, || trace_id(text))),
-            Meaning::SpanId => drop(self.span_id.offer(rank, || span_id(text))),
+            Meaning::TraceId => {
+                self.trace_id.offer(rank, || trace_id(text));
+            }
+            Meaning::SpanId => {
+                self.span_id.offer(rank, || span_id(text));
+            }
             // A shorter id is decimal, and may be only the lower half of the trace's id.
             Meaning::DatadogTraceId => {
-                drop(self.trace_id.offer(rank, || if text.len() == 32 { trace_id(text) } else { None }))
+                self.trace_id.offer(rank, || if text.len() == 32 { trace_id(text) } else { None });
             }
-            Meaning::DatadogSpanId => drop(self.span_id.offer(rank, || text.parse().ok().map(u64::to_be_bytes))),
+            Meaning::DatadogSpanId => {
+                self.span_id.offer(rank, || text.parse().ok().map(u64::to_be_bytes));
+            }
             Meaning::Traceparent => {
                 let mut parts = text.split('-').skip(1);
                 if self.trace_id.offer(rank, || trace_id(parts.next()?)) {

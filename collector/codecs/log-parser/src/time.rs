@@ -150,8 +150,8 @@ fn from_number(text: &str) -> Option<Timestamp> {
     whole.checked_add(scaled_fraction(fraction, rest)?).map(Timestamp)
 }
 
-/// The first `places` digits of a fraction, as a number.
-pub(crate) fn scaled_fraction(fraction: &str, positions: usize) -> Option<i64> {
-    let mut digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(positions);
+/// The first `digit_count` digits of a fraction, as a number.
+pub(crate) fn scaled_fraction(fraction: &str, digit_count: usize) -> Option<i64> {
+    let mut digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(digit_count);
     digits.try_fold(0i64, |number, digit| digit.is_ascii_digit().then(|| number * 10 + i64::from(digit - b'0')))
 }

@@ -120,8 +120,12 @@ fn decode_records(
             let bounds = Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes };
             log_parser::fill(&mut batch, &bounds);
         }
-        Telemetry::Spans => drop(decode(Signal::Spans, message, &rejected)?),
-        Telemetry::Metrics => drop(decode_metrics(message, &rejected)?),
+        Telemetry::Spans => {
+            decode(Signal::Spans, message, &rejected)?;
+        }
+        Telemetry::Metrics => {
+            decode_metrics(message, &rejected)?;
+        }
     }
     Ok(())
 }

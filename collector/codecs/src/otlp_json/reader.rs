@@ -56,9 +56,9 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Returns to a position, after a scalar of an unexpected type.
-    pub(crate) fn go_back(&mut self, index: ReaderPosition) {
-        self.at = index.at;
-        self.replaced_texts = index.replaced_texts;
+    pub(crate) fn go_back(&mut self, position: ReaderPosition) {
+        self.at = position.at;
+        self.replaced_texts = position.replaced_texts;
     }
 
     /// The first character of the next value.

@@ -116,9 +116,9 @@ impl Presence {
         loop {
             tokio::time::sleep(REFRESH_INTERVAL).await;
             let refreshed = self.refresh().await;
-            if !std::mem::replace(&mut was_failing, refreshed.is_err())
-                && let Err(error) = refreshed
-            {
+            let is_first_failure = !was_failing;
+            was_failing = refreshed.is_err();
+            if is_first_failure && let Err(error) = refreshed {
                 let error = error_chain(&error);
                 tracing::warn!(
                     error,

@@ -45,14 +45,11 @@ async fn apply(delete: &CommittedDelete, presence: &Presence, fleet: &LiveSeries
     // This collector may have written these totals again before it learned of the delete, and the original delete does
     // not hide those samples. A second delete covers them. The time of a total can be two milliseconds ahead of the
     // clock.
-    let since_delete = (
-        delete.range_ms.start.max(delete.written_before_ms - WRITTEN_WITHIN_MS),
-        presence.ingest.now().0 / 1_000_000 + 2,
-    );
+    let first_ms = delete.range_ms.start.max(delete.written_before_ms - WRITTEN_WITHIN_MS);
+    let last_ms = presence.ingest.now().0 / 1_000_000 + 2;
     // A delete hides only committed samples, so the last ones must reach ClickHouse first.
     presence.catch_up().await;
-    if let Err(error) = block_in_place(|| presence.store.series(tenant).delete(&ended, since_delete.0, since_delete.1))
-    {
+    if let Err(error) = block_in_place(|| presence.store.series(tenant).delete(&ended, first_ms, last_ms)) {
         tracing::warn!(%tenant, error = error.to_string(), "deleted series may still have their last sample; repeat the delete");
     }
     Ok(())

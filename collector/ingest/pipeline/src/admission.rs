@@ -515,7 +515,7 @@ impl Ingest {
         // Without a store, or during a replay, the request would not be stored soon.
         let is_replaying = self.log.retries.is_replaying();
         let is_fed = self.is_fed && !is_replaying;
-        for claim in &mut pending.claim {
+        if let Some(claim) = &mut pending.claim {
             claim.is_behind_replay = is_replaying;
         }
         let in_flight = InFlightRequest {

@@ -179,8 +179,8 @@ impl Outbox {
         let (answered, waiting): (VecDeque<_>, _) = queues.waiters.drain(..).partition(|waiter| waiter.0 < next);
         queues.waiters = waiting;
         drop(queues);
-        for (_, _, response) in answered {
-            response(true);
+        for (_, _, respond) in answered {
+            respond(true);
         }
         let released = self.released();
         if before < released && (next >= released || !self.log.wal.is_same_segment(Position(before), Position(next))) {
@@ -196,8 +196,8 @@ impl Outbox {
         let expired: Vec<_> = queues.waiters.drain(..count).collect();
         queues.is_stalled |= count > 0;
         drop(queues);
-        for (_, _, response) in expired {
-            response(false);
+        for (_, _, respond) in expired {
+            respond(false);
         }
     }
 
@@ -213,8 +213,8 @@ impl Outbox {
         queues.is_closed = true;
         let waiters = std::mem::take(&mut queues.waiters);
         drop(queues);
-        for (_, _, response) in waiters {
-            response(false);
+        for (_, _, respond) in waiters {
+            respond(false);
         }
     }
 }
@@ -277,16 +277,16 @@ impl OutboxState {
 }
 
 impl TelemetryLog {
-    /// Calls `answer` once the entry at `position` may be acknowledged, or with false when it may not.
-    pub(crate) fn when_safe(&self, tenant: TenantId, position: u64, response: impl FnOnce(bool) + Send + 'static) {
-        let Some(outbox) = self.outbox.get().filter(|outbox| outbox.makes_wait(tenant)) else { return response(true) };
+    /// Calls `respond` once the entry at `position` may be acknowledged, or with false when it may not.
+    pub(crate) fn when_safe(&self, tenant: TenantId, position: u64, respond: impl FnOnce(bool) + Send + 'static) {
+        let Some(outbox) = self.outbox.get().filter(|outbox| outbox.makes_wait(tenant)) else { return respond(true) };
         let mut queues = outbox.lock();
         let is_published = position < queues.published;
         if is_published || queues.is_closed || queues.waiters.len() >= BUCKET_WAITERS_MAX {
             drop(queues);
-            return response(is_published);
+            return respond(is_published);
         }
-        queues.waiters.push_back((position, self.clock.monotonic() + BUCKET_WAIT, Box::new(response)));
+        queues.waiters.push_back((position, self.clock.monotonic() + BUCKET_WAIT, Box::new(respond)));
         drop(queues);
         (outbox.wake)();
     }

@@ -101,7 +101,7 @@ pub(crate) struct Waiter {
 
 /// Whether a request is new or a retry.
 pub(crate) enum RetryStatus {
-    /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
+    /// It is new. If `may_be_duplicate` is set, the replay may still find an earlier copy.
     First { done: Completion, may_be_duplicate: bool },
     /// It is a retry, and this was the original answer. `position` is that of the original.
     Answered { done: Completion, receipt: Receipt, position: u64 },

@@ -119,7 +119,7 @@ impl Scraper {
                         Some(entry) if entry.0.job == target.job => (Some(entry), None),
                         other => (None, other),
                     };
-                    for (_, removal) in &changed {
+                    if let Some((_, removal)) = &changed {
                         removal.request();
                     }
                     running.push(kept.unwrap_or_else(|| {

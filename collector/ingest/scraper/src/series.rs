@@ -176,7 +176,8 @@ impl SeriesCache {
         }
         let oldest_ms = time_ms - millis(MARKERS_KEPT_FOR);
         for series in &mut self.series {
-            if series.sampled != self.round && std::mem::take(&mut series.is_live) {
+            if series.sampled != self.round && series.is_live {
+                series.is_live = false;
                 series.ended_ms = time_ms;
             } else if series.ended_ms < oldest_ms {
                 series.ended_ms = 0;
@@ -235,7 +236,8 @@ impl SeriesCache {
         target: &Labels,
         out: &mut ScrapeResult,
     ) -> Result<(), String> {
-        let [behind_ms, ahead_ms] = [BEHIND_MAX, AHEAD_MAX].map(millis);
+        let behind_ms = millis(BEHIND_MAX);
+        let ahead_ms = millis(AHEAD_MAX);
         self.charge.reserve(&mut out.samples, self.series.len())?;
         let mut next = 0;
         let mut family = Family::default();

@@ -1,4 +1,4 @@
-//! A target: its URL and its labels, which relabelling makes of what was discovered, and the outcome of its last scrape.
+//! A scrape target: its URL and labels after relabelling, and the outcome of its last scrape.
 
 use crate::Labels;
 use crate::config::{JobSettings, parse_duration};
@@ -47,7 +47,8 @@ pub(crate) struct Outcome {
 impl Target {
     /// Relabels a discovered target; `None` if a rule drops it.
     pub(crate) fn new(job: Arc<JobSettings>, mut discovered: Labels) -> Result<Option<Target>, String> {
-        let [interval, timeout] = [job.interval, job.timeout].map(|duration| ConfigDuration(duration).to_string());
+        let interval = ConfigDuration(job.interval).to_string();
+        let timeout = ConfigDuration(job.timeout).to_string();
         let defaults = [
             ("job", &job.name),
             ("__scheme__", &job.scheme),
@@ -55,10 +56,13 @@ impl Target {
             (INTERVAL, &interval),
             (TIMEOUT, &timeout),
         ];
-        let params = job.params.iter().filter_map(|(name, values)| Some((format!("{PARAM}{name}"), values.first()?)));
         discovered.retain(|_, value| !value.is_empty());
-        for (name, value) in defaults.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(params) {
-            discovered.entry(name).or_insert_with(|| value.clone());
+        for (name, value) in defaults {
+            discovered.entry(name.to_owned()).or_insert_with(|| value.clone());
+        }
+        for (name, values) in &job.params {
+            let Some(value) = values.first() else { continue };
+            discovered.entry(format!("{PARAM}{name}")).or_insert_with(|| value.clone());
         }
         let Some(mut labels) = relabel(discovered.clone(), &job.target_rules) else { return Ok(None) };
         let url = scrape_url(&labels, &job)?;
@@ -90,7 +94,7 @@ impl Target {
         }))
     }
 
-    /// Targets with equal identities are one.
+    /// A key that is equal for duplicate targets.
     pub(crate) fn identity(&self) -> String {
         format!("{:?}", (&self.job.name, self.url.as_str(), &self.labels, self.interval, self.timeout))
     }
@@ -109,12 +113,13 @@ fn shown_url(url: &Url, hidden: &[&str]) -> String {
     for (index, (name, value)) in url.query_pairs().enumerate() {
         let value =
             if hidden.contains(&&*value) { HIDDEN.to_owned() } else { hide_in_address(&value, Hide::NamedLikeSecrets) };
-        shown.push_str(&format!("{}{name}={value}", if index == 0 { '?' } else { '&' }));
+        let separator = if index == 0 { '?' } else { '&' };
+        shown.push_str(&format!("{separator}{name}={value}"));
     }
     shown
 }
 
-/// Discovered labels without parameters, and without the `hidden` values that rules have made parameters of.
+/// Masks the secrets in discovered labels: parameters, and the `hidden` values that rules have copied into parameters.
 fn shown_labels(mut discovered: Labels, hidden: &[&str]) -> Labels {
     for (name, value) in &mut discovered {
         let is_secret = name.starts_with(PARAM) || (name.starts_with("__") && is_secret_name(name));
@@ -131,20 +136,25 @@ fn scrape_url(labels: &Labels, job: &JobSettings) -> Result<Url, String> {
     let label = |name: &str| labels.get(name).map_or("", String::as_str);
     let scheme = label("__scheme__");
     let address = label("__address__");
-    let url = Url::parse(&format!("{scheme}://{address}")).ok();
     let is_valid = matches!(scheme, "http" | "https") && !address.contains(['/', '@', '?', '#']);
-    let url = if is_valid { url } else { None };
+    let url = if is_valid { Url::parse(&format!("{scheme}://{address}")).ok() } else { None };
     let mut url = url.ok_or("the address must be HOST:PORT, and the scheme http or https")?;
     url.set_path(label("__metrics_path__"));
     // A label replaces the first value of its parameter.
     let mut params: BTreeMap<&str, Vec<&String>> =
         job.params.iter().map(|(name, values)| (&**name, values.iter().collect())).collect();
-    for (name, value) in labels.iter().filter_map(|(name, value)| Some((name.strip_prefix(PARAM)?, value))) {
+    for (label_name, value) in labels {
+        let Some(name) = label_name.strip_prefix(PARAM) else { continue };
         let values = params.entry(name).or_default();
-        values.splice(..values.len().min(1), [value]);
+        match values.first_mut() {
+            Some(first) => *first = value,
+            None => values.push(value),
+        }
     }
-    for (name, value) in params.iter().flat_map(|(name, values)| values.iter().map(move |value| (name, value))) {
-        url.query_pairs_mut().append_pair(name, value);
+    for (name, values) in params {
+        for value in values {
+            url.query_pairs_mut().append_pair(name, value);
+        }
     }
     Ok(url)
 }

@@ -11,7 +11,7 @@ pub(crate) struct FilterFields {
     pub(crate) has_anywhere: bool,
 }
 
-/// The fields that a filter reads; `None` for one that also looks anywhere.
+/// The fields that a filter reads; `None` if it has a term without a field.
 pub(crate) fn all_fields_of_filter(filter: &Filter) -> Option<Vec<Field>> {
     let reads = FilterFields::new(filter);
     (!reads.has_anywhere).then_some(reads.fields)
@@ -24,7 +24,7 @@ impl FilterFields {
         reads
     }
 
-    /// A filter was compiled before, so its depth is bounded.
+    /// The recursion is bounded, because the filter has already been compiled.
     fn collect(&mut self, filter: &Filter) {
         match filter {
             Filter::All => {}

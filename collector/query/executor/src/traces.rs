@@ -219,7 +219,7 @@ impl TraceResult {
             {
                 record.attributes.insert(0, (SENT_SPAN_ID_KEY.into(), Value::Str(sent.to_string().into())));
             }
-            for span in &mut record.span {
+            if let Some(span) = &mut record.span {
                 span.parent_span_id = outline.parent;
             }
             true

@@ -146,9 +146,9 @@ impl QueryGuard {
         SeriesGuard::new(clock, self.deadline, is_cancelled, self.worker_pool.clone(), self.memory.clone())
     }
 
-    /// The free workers for this query, up to `most`.
-    pub fn workers(&self, most: usize) -> Workers<'_> {
-        Workers::new(&*self.worker_pool, most)
+    /// The free workers for this query, up to `limit`.
+    pub fn workers(&self, limit: usize) -> Workers<'_> {
+        Workers::new(&*self.worker_pool, limit)
     }
 
     /// One guard for each of `count` workers. When one stops, all stop.

@@ -96,6 +96,7 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
                 return Ok(true);
             }
             let mut row_values = row.own_values();
+            // They were all copied, also those that are not searched.
             guard.spend(row_values.iter().map(|value| WORK_PER_VALUE + binary_length(value)).sum())?;
             if test.number().is_some() && row_values.iter().any(|value| has_number(value, test)) {
                 return Ok(true);
@@ -118,8 +119,6 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
 }
 
 /// Returns the length of a binary value, and 0 for any other.
-///
-/// They were all copied, also those that are not searched.
 fn binary_length(value: &Value) -> usize {
     if let Value::Bytes(bytes) = value { bytes.len() } else { 0 }
 }

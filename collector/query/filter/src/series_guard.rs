@@ -104,8 +104,8 @@ impl QueryWatch for SeriesGuard {
 }
 
 impl promql::WorkerThreads for SeriesGuard {
-    fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
-        let workers = Workers::new(&*self.worker_pool, most);
+    fn together(&self, limit: usize, work: &(dyn Fn() + Sync)) {
+        let workers = Workers::new(&*self.worker_pool, limit);
         if workers.count() <= 1 {
             return work();
         }

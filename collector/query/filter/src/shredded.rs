@@ -30,7 +30,7 @@ pub(crate) fn possible_lines(
     if candidates.is_empty() || !lines.has_any(rows()) {
         return Ok(candidates);
     }
-    // `columns_of` may read a skeleton for every row, and a query calls it once for each term.
+    // `columns` may read a skeleton for every row, and a query calls it once for each term.
     guard.check()?;
     // The result covers the whole row group, and is cached for its later slices. It is complete only for rows whose
     // columns have all been searched, so each slice adds the columns that its candidates still need.

@@ -11,15 +11,15 @@ use model::json::push_unescaped;
 /// True when `test` accepts any string of the value. Map keys do not count. Malformed text is safe.
 pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) -> bool {
     let mut rest = text_form;
-    let mut is_inside_word = false;
+    let mut follows_type_tag = false;
     let mut buffer = String::new();
-    while let Some((quoted, behind)) = next_quoted(rest) {
-        rest = behind;
-        if behind.starts_with(':') {
-            // A key that was sent with this name has one more `$`.
-            is_inside_word = matches!(quoted, "$bytes" | "$double");
-        } else if std::mem::take(&mut is_inside_word) {
-            continue;
+    while let Some((quoted, after)) = next_quoted(rest) {
+        rest = after;
+        if after.starts_with(':') {
+            // The value of these keys is not a string. A sender's key of the same name is stored with one more `$`.
+            follows_type_tag = matches!(quoted, "$bytes" | "$double");
+        } else if follows_type_tag {
+            follows_type_tag = false;
         } else if test(unescaped(quoted, &mut buffer)) {
             return true;
         }

@@ -10,8 +10,8 @@ pub type Job<'a> = Box<dyn FnOnce() + Send + 'a>;
 
 /// Threads that are lent to a query, and take turns with those of other queries.
 pub trait WorkerPool: Debug + Send + Sync {
-    /// How many jobs could run in parallel now: at least one, and at most `most`.
-    fn free(&self, most: usize) -> usize;
+    /// How many jobs could run in parallel now: at least one, and at most `limit`.
+    fn free(&self, limit: usize) -> usize;
 
     /// Runs the jobs, in parallel as far as threads are free, and returns when all are done.
     fn run<'a>(&self, pieces: Vec<Job<'a>>);
@@ -46,8 +46,8 @@ pub struct Workers<'c> {
 }
 
 impl<'c> Workers<'c> {
-    pub(crate) fn new(worker_pool: &'c dyn WorkerPool, most: usize) -> Workers<'c> {
-        let count = if most > 1 { worker_pool.free(most) } else { 1 };
+    pub(crate) fn new(worker_pool: &'c dyn WorkerPool, limit: usize) -> Workers<'c> {
+        let count = if limit > 1 { worker_pool.free(limit) } else { 1 };
         Workers { worker_pool, count }
     }
 

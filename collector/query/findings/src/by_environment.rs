@@ -62,7 +62,8 @@ pub fn findings(
         for finding in tracked.iter_mut().flat_map(|incident| &mut incident.findings) {
             remove_marks(finding);
         }
-        let [logs, spans] = [sources.logs, sources.spans].map(|snapshot| snapshot.in_environment(Some(environment)));
+        let logs = sources.logs.in_environment(Some(environment));
+        let spans = sources.spans.in_environment(Some(environment));
         let metrics = sources.metrics.map(|source| SeriesOfEnvironment {
             source,
             environment: Some(environment),

@@ -274,15 +274,15 @@ impl Trouble {
     }
 }
 
-/// The `most` clearest candidates, and as many again of services that have none among them. One fault in a fleet hits
+/// The `limit` clearest candidates, and as many again of services that have none among them. One fault in a fleet hits
 /// dozens of operations, and must not hide a smaller one in another service.
-fn clearest(mut found: Vec<Candidate>, most: usize) -> Vec<Candidate> {
+fn clearest(mut found: Vec<Candidate>, limit: usize) -> Vec<Candidate> {
     found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     let mut services = BTreeSet::new();
     let mut kept = 0;
     found.retain(|candidate| {
         let is_first_of_service = services.insert(candidate.operations[0].service.clone());
-        let is_kept = kept < most || (is_first_of_service && kept < 2 * most);
+        let is_kept = kept < limit || (is_first_of_service && kept < 2 * limit);
         kept += usize::from(is_kept);
         is_kept
     });

@@ -175,7 +175,8 @@ fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
     let total = Some(sum(cells)).filter(|total| total.bad >= BAD_MIN)?;
     let mut found = greatest_excess(cells, total.share().max(share_min * 0.9))?;
     for _ in 0..3 {
-        let [high, low] = [found.within, total.without(found.within)].map(Cell::smoothed_share);
+        let high = Cell::smoothed_share(found.within);
+        let low = Cell::smoothed_share(total.without(found.within));
         // The border is the share at which a cell is equally likely under the high and the low share. It is kept near
         // the required minimum or above, so that slightly raised cells do not dilute the stretch.
         let of_bad = (high / low).ln();

@@ -253,6 +253,7 @@ pub(crate) fn incidents(mut found: Vec<RelatedFinding>) -> Vec<(Incident, Vec<Fi
         };
         all.push((incident, findings));
     }
+    // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
     all.sort_by(|(left, own), (right, others)| {
         urgency_key(left)
             .cmp(&urgency_key(right))
@@ -268,8 +269,6 @@ fn urgency_key(incident: &Incident) -> (bool, bool) {
 }
 
 /// Adds up the harm of an incident's findings.
-///
-/// Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
 fn total_harm(findings: &[Finding]) -> f64 {
     findings.iter().map(Finding::harm).sum::<f64>()
 }
@@ -353,8 +352,6 @@ fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     (incident, findings)
 }
 
-/// Whether the finding adds nothing to the rest of its group.
-///
 /// Find the consequences that add nothing to their cause.
 fn is_redundant(group: &[RelatedFinding], found: &RelatedFinding) -> bool {
     match found.kind() {

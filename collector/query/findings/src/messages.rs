@@ -277,7 +277,8 @@ fn sample(
         found.is_exact = false;
     }
     // The service's other records, from before and during the episode, show which values set the pattern apart.
-    let [before, during] = [before, during].map(|range| range_tail(range, logs.searched.saturating_mul(2)));
+    let before = range_tail(before, logs.searched.saturating_mul(2));
+    let during = range_tail(during, logs.searched.saturating_mul(2));
     found.others =
         fetch_by_shape(context, logs.snapshot, &shapes, &mut splitter, &of_service, before, SAMPLE_RECORDS)?.1;
     found.others.extend(

@@ -287,7 +287,7 @@ impl TimeSeries {
     }
 
     /// Spans that took `slow_nanos` or more, or else failed ones, spread over some cells.
-    pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
+    pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, limit: usize) -> Vec<Example> {
         let examples = self.cells.range(cells).filter_map(|(cell, spans)| {
             let (nanos, trace) = match slow_nanos {
                 Some(slow) => spans.all.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?,
@@ -295,7 +295,7 @@ impl TimeSeries {
             };
             Some(Example { cell: *cell, nanos, trace })
         });
-        spread(examples.collect(), most)
+        spread(examples.collect(), limit)
     }
 }
 
@@ -335,9 +335,9 @@ fn percentile(spans: &Slot, percent: u64) -> i64 {
     0
 }
 
-/// At most `most` items, evenly spaced, from the middle of each space.
-pub(crate) fn spread<T>(all: Vec<T>, most: usize) -> Vec<T> {
-    let step = all.len().div_ceil(most).max(1);
+/// At most `limit` items, evenly spaced, from the middle of each space.
+pub(crate) fn spread<T>(all: Vec<T>, limit: usize) -> Vec<T> {
+    let step = all.len().div_ceil(limit).max(1);
     all.into_iter().skip(step / 2).step_by(step).collect()
 }
 

@@ -237,8 +237,8 @@ impl Sample {
     /// The spans of an operation that began in a range, the earliest first.
     pub(crate) fn spans(&self, operation: &Operation, range: TimeRange) -> &[usize] {
         let all = self.numbers.get(operation).map_or(&[][..], |number| &self.by_operation[*number]);
-        let [from, until] =
-            [range.start, range.end].map(|time| all.partition_point(|at| self.spans[*at].start < time.0));
+        let from = all.partition_point(|at| self.spans[*at].start < range.start.0);
+        let until = all.partition_point(|at| self.spans[*at].start < range.end.0);
         &all[from..until.max(from)]
     }
 

@@ -119,7 +119,8 @@ fn build_fault(
         Step::Span(number) => (DetailKind::MissingSpans, evidence.time_series.query([&sample.operations[number]])),
         Step::Line(_) => (DetailKind::MissingLines, String::new()),
     };
-    let [value, before] = [first.episode.within, first.before].map(|lacking| lacking.inverted().share());
+    let value = first.episode.within.inverted().share();
+    let before = first.before.inverted().share();
     let starts = || first.lacking.iter().map(|at| Timestamp(sample.spans[*at].start));
     let later = model::TimeRange { start: context.times(first.episode).end, end: Timestamp(sample.settled) };
     // A few requests that have the step by chance are no recovery.
@@ -189,7 +190,8 @@ fn all_missing(context: &FindingsContext<'_>, sample: &Sample) -> Vec<MissingSte
             *cell = cell.and(Cell { all: 1, bad: u64::from(lacks(*index)) });
         }
         let (episode, before) = shift(cells.clone(), context.range_from(), 1.0 - PART_MAX, context.likelier_min)?;
-        let [now, usual] = [episode.within, before].map(|lacking| lacking.inverted().share());
+        let now = episode.within.inverted().share();
+        let usual = before.inverted().share();
         // A step that came and went is not missing.
         let was_always = sum(&cells[..episode.from]).inverted().share() >= USUAL_MIN;
         let is_within = |index: &usize| (episode.from..episode.until).contains(&requests[*index].cell) && lacks(*index);

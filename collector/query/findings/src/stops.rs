@@ -281,6 +281,7 @@ fn silent(
         return Ok(None);
     }
     let mut fault = work.fault(evidence, FaultKind::Silence, Timestamp::MIN);
+    // Narrow the cells down to the exact time between the last request and the next one.
     let before = cell_times(context, cells.start - 1);
     let after = cell_times(context, cells.end);
     let Some(last) = sample(context, evidence, &fault.query, before, 1)?.pop() else { return Ok(None) };
@@ -321,8 +322,6 @@ fn silent(
 }
 
 /// Returns the time range of a single cell.
-///
-/// Narrow the cells down to the exact time between the last request and the next one.
 fn cell_times(context: &FindingsContext<'_>, from: usize) -> TimeRange {
     context.times(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 })
 }

@@ -73,6 +73,7 @@ pub(crate) fn merge(
         let is_same = |found: &RelatedFinding| is_unclaimed(tracked, found) && found.finding.is_same_as(tracked);
         let may_refine =
             found.iter().filter(|candidate| is_same(candidate) || is_refinement(tracked, candidate)).count() == 1;
+        // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
         let detected = found
             .extract_if(.., |candidate| is_same(candidate) || (may_refine && is_refinement(tracked, candidate)))
             .collect::<Vec<RelatedFinding>>()
@@ -161,8 +162,6 @@ fn is_refinement(tracked: &Finding, found: &RelatedFinding) -> bool {
 }
 
 /// Whether `found` has no incident yet and overlaps the tracked finding in time.
-///
-/// Take out the detected findings that are this tracked one, and keep the one that lasts longest.
 fn is_unclaimed(tracked: &Finding, found: &RelatedFinding) -> bool {
     found.finding.incident().is_empty() && !found.finding.times().intersect(tracked.times()).is_empty()
 }

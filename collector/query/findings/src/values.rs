@@ -163,6 +163,7 @@ fn confirmed(
         past => past,
     };
     let within = measured.during.cell();
+    // The two may have been counted over different times.
     let own_rate = spans_per_second(within, during);
     let other_rate = spans_per_second(others.cell(), recent);
     // The value is compared twice (decision 0030). Its own past rules out a tenant that was always slow. The other
@@ -180,8 +181,6 @@ fn confirmed(
 }
 
 /// Returns the rate of all spans, good and bad.
-///
-/// The two may have been counted over different times.
 fn spans_per_second(spans: Cell, range: TimeRange) -> f64 {
     spans.all as f64 / range.end.since(range.start).as_secs_f64()
 }

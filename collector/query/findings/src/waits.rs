@@ -46,8 +46,8 @@ pub(crate) fn long_waits(
             cells[cell_of(wait)] = cells[cell_of(wait)].and(Cell { all: 1, bad: u64::from(wait.1 >= long) });
         }
         let Some((episode, _)) = shift(cells, context.range_from(), SHARE_MIN, context.likelier_min) else { continue };
-        let [from, until] =
-            [episode.from, episode.until].map(|cell| waits.partition_point(|wait| cell_of(wait) < cell));
+        let from = waits.partition_point(|wait| cell_of(wait) < episode.from);
+        let until = waits.partition_point(|wait| cell_of(wait) < episode.until);
         let late: Vec<usize> =
             waits[from..until].iter().filter(|(_, nanos)| *nanos >= long).map(|(at, _)| *at).collect();
         let start_of = |at: &usize| Timestamp(sample.spans[*at].start);

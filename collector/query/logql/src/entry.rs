@@ -131,7 +131,7 @@ impl<'r> Entry<'r> {
         Entry::labelled(stream, level, Default::default(), &[])
     }
 
-    /// `own` has the values of [`RECORD_LABELS`].
+    /// `record_labels` has the values of [`RECORD_LABELS`].
     fn labelled(
         stream: &'r Stream,
         level: Option<Level>,

@@ -168,12 +168,14 @@ fn flatten(filter: &Filter, parts: &mut Vec<Filter>) {
     }
 }
 
-/// The filter with the condition at `place` replaced or removed.
+/// The filter with the condition at `index` replaced or removed.
 fn with(parts: &[Filter], index: usize, instead: Option<Filter>) -> Filter {
     let mut parts = parts.to_vec();
     match instead {
         Some(filter) => parts[index] = filter,
-        None => drop(parts.remove(index)),
+        None => {
+            parts.remove(index);
+        }
     }
     match parts.len() {
         0 => Filter::All,

@@ -131,7 +131,9 @@ pub(crate) fn text(histogram: &NativeHistogram) -> String {
         let (has_lower, has_upper) = included_bounds(&histogram.layout, range);
         let open = if has_lower { '[' } else { '(' };
         let close = if has_upper { ']' } else { ')' };
-        let [lower, upper, count] = [range.lower, range.upper, range.count].map(number::short);
+        let lower = number::short(range.lower);
+        let upper = number::short(range.upper);
+        let count = number::short(range.count);
         write!(text, ", {open}{lower},{upper}{close}:{count}").expect("a String takes everything");
     }
     text + "}"

@@ -2,9 +2,9 @@
 
 /// Threads that are free for a moment.
 pub trait WorkerThreads: Sync {
-    /// Calls `work` on as many threads as are free, the caller's own among them and at most `most`, and returns when all calls have.
+    /// Calls `work` on as many threads as are free, the caller's own among them and at most `limit`, and returns when all calls have.
     /// Each call takes pieces of work until none is left, so one call alone does everything too.
-    fn together(&self, most: usize, work: &(dyn Fn() + Sync));
+    fn together(&self, limit: usize, work: &(dyn Fn() + Sync));
 }
 
 /// The caller's own thread, and no other.

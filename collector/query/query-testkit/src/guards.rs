@@ -81,8 +81,8 @@ pub fn standing_guard() -> QueryGuard {
 struct ThreeWorkers;
 
 impl WorkerPool for ThreeWorkers {
-    fn free(&self, most: usize) -> usize {
-        most.min(3)
+    fn free(&self, limit: usize) -> usize {
+        limit.min(3)
     }
 
     fn pause(&self, _now: Duration) {}

@@ -67,7 +67,7 @@ impl<W> Scheduler<W> {
 
     /// How many wait.
     pub(crate) fn len(&self) -> usize {
-        self.tenants.iter().map(|of| of.waiting.len()).sum()
+        self.tenants.iter().map(|tenant| tenant.waiting.len()).sum()
     }
 
     /// Enqueues a query.
@@ -118,10 +118,9 @@ impl<W> Scheduler<W> {
         // A tenant may start only as many queries as it leaves to others, so a tenant with none can always start one.
         let left = self.begun_max.saturating_sub(self.begun);
         let may_go = |of: &TenantQueue<W>, waiting: &WaitingQuery<W>| waiting.has_begun || of.begun < left;
-        let index = self
-            .tenants
-            .iter()
-            .position(|of| (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting)))?;
+        let index = self.tenants.iter().position(|tenant| {
+            (!is_spare || tenant.working == 0) && tenant.waiting.iter().any(|waiting| may_go(tenant, waiting))
+        })?;
         let mut of = self.tenants.remove(index)?;
         of.turns = of.turns.wrapping_add(1);
         let is_for_oldest = of.turns.is_multiple_of(OLDEST_EVERY);
@@ -146,7 +145,7 @@ impl<W> Scheduler<W> {
         let of = &mut self.tenants[index];
         of.begun = of.begun.saturating_sub(1);
         self.begun = self.begun.saturating_sub(1);
-        self.tenants.retain(|of| of.begun > 0 || !of.waiting.is_empty());
+        self.tenants.retain(|tenant| tenant.begun > 0 || !tenant.waiting.is_empty());
     }
 
     /// Cancels a query. It is removed from the queue or, if it has begun, runs next to release what it holds.

@@ -211,9 +211,9 @@ pub(crate) fn without_turn<T>(work: impl FnOnce() -> T) -> T {
 pub(crate) struct Helpers(pub(crate) Arc<QueryJob>);
 
 impl WorkerPool for Helpers {
-    fn free(&self, most: usize) -> usize {
+    fn free(&self, limit: usize) -> usize {
         let scheduler = self.0.turns.scheduler.lock();
-        most.min(1 + scheduler.free())
+        limit.min(1 + scheduler.free())
     }
 
     fn pause(&self, now: Duration) {

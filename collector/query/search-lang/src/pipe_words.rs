@@ -79,8 +79,8 @@ pub(crate) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, Searc
     }
 }
 
-/// Reads a whole number up to `most`; `None` if no digit follows.
-pub(crate) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
+/// Reads a whole number up to `limit`; `None` if no digit follows.
+pub(crate) fn count(scanner: &mut Scanner<'_>, limit: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
     let word = word(scanner);
@@ -89,12 +89,12 @@ pub(crate) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<
         return Ok(None);
     }
     match word.parse::<u32>() {
-        Ok(number) if (1..=most).contains(&number) => Ok(Some(number)),
+        Ok(number) if (1..=limit).contains(&number) => Ok(Some(number)),
         _ => {
             let error =
-                SearchLangError::new(start..scanner.at(), format!("{what}; use a whole number from 1 to {most}"));
+                SearchLangError::new(start..scanner.at(), format!("{what}; use a whole number from 1 to {limit}"));
             let is_above = word.bytes().all(|byte| byte.is_ascii_digit()) && word.bytes().any(|byte| byte != b'0');
-            Err(if is_above { error.suggest(most.to_string()) } else { error })
+            Err(if is_above { error.suggest(limit.to_string()) } else { error })
         }
     }
 }

@@ -188,7 +188,9 @@ fn role(
 
 /// The keys among some variables, or what is wrong with them.
 fn keys(variable: Variables<'_>) -> Result<Option<AwsCredential>, &'static str> {
-    let [key_id, secret_key, token] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].map(variable);
+    let key_id = variable("AWS_ACCESS_KEY_ID");
+    let secret_key = variable("AWS_SECRET_ACCESS_KEY");
+    let token = variable("AWS_SESSION_TOKEN");
     // Both are sent as headers.
     if key_id.iter().chain(&token).any(|text| !text.bytes().all(|byte| byte.is_ascii_graphic())) {
         return Err("has an access key or a session token with a space or another invalid character");

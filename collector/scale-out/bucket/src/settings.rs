@@ -71,7 +71,7 @@ fn invalid_url(text: &str) -> BucketError {
 impl fmt::Display for BucketUrl {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "s3://{}", self.bucket)?;
-        for prefix in &self.prefix {
+        if let Some(prefix) = &self.prefix {
             write!(out, "/{prefix}")?;
         }
         Ok(())

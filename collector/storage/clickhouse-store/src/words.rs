@@ -30,10 +30,11 @@ pub(crate) fn push_words(out: &mut String, kind: ValueKind, text: &str) {
         }
         false
     });
-    if matches!(kind, ValueKind::Array | ValueKind::Map) && !is_plain(text) {
-        for value in &Value::parse_text_form(text) {
-            push_inner_words(out, value);
-        }
+    if matches!(kind, ValueKind::Array | ValueKind::Map)
+        && !is_plain(text)
+        && let Some(value) = &Value::parse_text_form(text)
+    {
+        push_inner_words(out, value);
     }
 }
 

@@ -225,10 +225,10 @@ impl<T> Recent<T> {
         }
     }
 
-    /// Removes the next value that came before `oldest` or is beyond `most`. Also returns when it came.
-    fn expire_next(&mut self, oldest: Timestamp, most: usize) -> Option<(SpanKey, T, Timestamp)> {
+    /// Removes the next value that came before `oldest` or is beyond `limit`. Also returns when it came.
+    fn expire_next(&mut self, oldest: Timestamp, limit: usize) -> Option<(SpanKey, T, Timestamp)> {
         while let Some((since, key)) = self.order.front().copied()
-            && (since < oldest || self.order.len() > most)
+            && (since < oldest || self.order.len() > limit)
         {
             self.order.pop_front();
             if let Some(value) = self.by_key.remove(&key) {
@@ -358,7 +358,9 @@ impl Calls {
         let (call, callee) = waiting.call.take().zip(waiting.callee.take())?;
         match call.service.proxy {
             Some(_) => waiting.paired = Some(Box::new(call.clone())),
-            None => drop(self.waiting.by_key.remove(&key)),
+            None => {
+                self.waiting.by_key.remove(&key);
+            }
         }
         Some(Outcome::Answered(call, callee))
     }

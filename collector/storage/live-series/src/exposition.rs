@@ -196,7 +196,8 @@ impl Scrape {
                 if !self.is_shown(series) || !self.is_in_environment(&series.labels) {
                     continue;
                 }
-                if !std::mem::replace(&mut self.has_header, true) {
+                if !self.has_header {
+                    self.has_header = true;
                     writer.header(family);
                 }
                 self.write_series(table, family, series, writer);

@@ -38,13 +38,13 @@ pub(crate) fn from_int(number: i64) -> f64 {
     number as f64
 }
 
-/// Like `of_int`, for a count.
+/// Like `from_int`, for a count.
 #[allow(clippy::cast_precision_loss)]
 pub(crate) fn from_count(count: u64) -> f64 {
     count as f64
 }
 
-/// The inverse of `of_count`. It saturates.
+/// The inverse of `from_count`. It saturates.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 pub(crate) fn to_count(count: f64) -> u64 {
     count as u64

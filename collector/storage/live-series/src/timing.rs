@@ -117,8 +117,8 @@ impl Lags {
 
     fn get(&self, service: u64, received: Timestamp) -> Lag {
         let LagTimes { late, backlog, .. } = *self.times.get(&service).unwrap_or(&LagTimes::NEVER);
-        let [is_catching_up, has_backlog] =
-            [late, backlog].map(|last| last >= received.saturating_sub(CATCHING_UP_FOR));
+        let is_catching_up = late >= received.saturating_sub(CATCHING_UP_FOR);
+        let has_backlog = backlog >= received.saturating_sub(CATCHING_UP_FOR);
         let age = if is_catching_up { LIVE_AGE_WHILE_CATCHING_UP } else { LIVE_AGE };
         Lag { live_from: received.saturating_sub(age), has_backlog }
     }

@@ -82,8 +82,8 @@ impl MetricStore {
             }
             self.seal()?;
         }
-        let [time_min, time_max] =
-            [delete.first_ms, delete.last_ms].map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
+        let time_min = Timestamp(delete.first_ms.saturating_mul(1_000_000));
+        let time_max = Timestamp(delete.last_ms.saturating_mul(1_000_000));
         let hashes = series.iter().map(stored_hash).collect();
         self.store.hide_series(DeletedSeries { tenant: delete.tenant, series: hashes, time_min, time_max, now })?;
         Ok(series)

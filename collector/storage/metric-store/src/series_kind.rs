@@ -98,6 +98,7 @@ impl PartKind for SeriesKind {
     fn merge_memory_bytes(&self, inputs: &[&PartEntry]) -> u64 {
         let page_bytes =
             |part: &&PartEntry| part.records.min(self.settings.page_samples as u64) * WRITE_BYTES_PER_SAMPLE;
+        // Each input holds one page and the index of one row group. The manifest does not count series, but that index grows with them.
         let input_bytes: u64 =
             inputs.iter().map(|part| group_index_bytes(part) * INDEX_EXPANSION + page_bytes(part)).sum();
         // What the raw size has beyond times and values is mostly buckets. A slice may overlap one more row of each input.
@@ -156,8 +157,6 @@ impl PartKind for SeriesKind {
 }
 
 /// Returns the average size of a part's index for one row group.
-///
-/// Each input holds one page and the index of one row group. The manifest does not count series, but that index grows with them.
 fn group_index_bytes(part: &PartEntry) -> u64 {
     let index = part.files.iter().find(|file| file.kind == SERIES_FORMAT.index_file.0);
     index.map_or(0, |file| file.bytes) / u64::from(part.row_groups.max(1))

@@ -99,7 +99,7 @@ impl ShapeMatcher {
     }
 
     /// For a search that can match only texts that hold all of the needles as written. The first [`NEEDLES_MAX`] are
-    /// looked for. For a shape that they do not rule out, `judge` says whether all of its texts match or none, or
+    /// looked for. For a shape that they do not rule out, `evaluate` says whether all of its texts match or none, or
     /// `None` when it cannot tell.
     pub fn for_all(
         needles: &[Needle<'_>],

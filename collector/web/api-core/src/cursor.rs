@@ -35,7 +35,7 @@ impl CursorCodec {
         CursorCodec::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 
-    /// Creates the codec of the collector `own`. `now` is `None` for a collector that works alone.
+    /// Creates the codec of the collector `this_collector`. `now` is `None` for a collector that works alone.
     pub fn new(this_collector: CollectorId, now: Option<Timestamp>) -> CursorCodec {
         CursorCodec { own: this_collector, now }
     }

@@ -207,14 +207,14 @@ fn fault(fault: &findings::Fault) -> Fault {
     }
 }
 
-fn stats(of: &findings::FaultStats) -> FaultStats {
+fn stats(stats: &findings::FaultStats) -> FaultStats {
     FaultStats {
-        spans: of.stats.requests,
-        affected: of.affected,
-        errors: of.stats.errors,
-        slow: of.slow,
-        p50_nano: of.stats.p50_nanos,
-        p95_nano: of.stats.p95_nanos,
+        spans: stats.stats.requests,
+        affected: stats.affected,
+        errors: stats.stats.errors,
+        slow: stats.slow,
+        p50_nano: stats.stats.p50_nanos,
+        p95_nano: stats.stats.p95_nanos,
     }
 }
 

@@ -107,7 +107,11 @@ fn summary(trace: &executor::TraceSummary) -> TraceSummary<'_> {
         matched: None,
         root: trace.root.as_ref().map(root_span),
         services: services
-            .map(|of| TraceService { errors: of.errors, service: Cow::Borrowed(&of.service), spans: of.spans })
+            .map(|service| TraceService {
+                errors: service.errors,
+                service: Cow::Borrowed(&service.service),
+                spans: service.spans,
+            })
             .collect(),
         spans: trace.spans,
         time: Time::new(trace.start),

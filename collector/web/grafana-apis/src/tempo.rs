@@ -105,8 +105,8 @@ fn parse_seconds(name: &'static str, text: Option<&String>) -> Result<Option<Tim
 }
 
 /// A count that is capped instead of refused.
-fn parse_count(name: &'static str, text: Option<&String>, default: usize, most: usize) -> Result<usize, ApiError> {
-    Ok(api_core::params::number(name, set(text), 1..=usize::MAX, default)?.min(most))
+fn parse_count(name: &'static str, text: Option<&String>, default: usize, limit: usize) -> Result<usize, ApiError> {
+    Ok(api_core::params::number(name, set(text), 1..=usize::MAX, default)?.min(limit))
 }
 
 /// Compiles a query. Its regular expressions are charged `copies` times, until the query ends.

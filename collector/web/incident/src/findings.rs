@@ -81,7 +81,7 @@ pub(crate) fn collect_values(found: &Findings, masker: &mut Masker) {
         for shared in &fault.shared {
             collect_attribute(masker, &shared.field, &shared.value);
         }
-        for only in &fault.only {
+        if let Some(only) = &fault.only {
             collect_attribute(masker, &only.field, &only.value);
         }
     }

@@ -106,14 +106,14 @@ impl Request {
 
     fn series<T>(
         &mut self,
-        of: &LabelSet,
+        set: &LabelSet,
         items: &[T],
         write: fn(&mut MessageWriter<'_>, &T),
         out: &mut Output<'_>,
     ) -> Result<(), ApiError> {
         for piece in items.chunks(SAMPLES_PER_PIECE) {
             self.add(1, out, |series| {
-                labels(series, of);
+                labels(series, set);
                 for item in piece {
                     write(series, item);
                 }

@@ -59,7 +59,9 @@ impl Call {
         {
             return Err(ApiError::parameter(missing.name, format!("{} is required", missing.name)));
         }
-        let [since, start, end] = ["since", "start", "end"].map(|name| given.remove(name));
+        let since = given.remove("since");
+        let start = given.remove("start");
+        let end = given.remove("end");
         let CallContext { present, now, tenant, origin } = *ctx;
         let mut range = parse_range(since.as_deref(), start.as_deref(), end.as_deref(), present)?;
         if end.is_none() {

@@ -28,7 +28,9 @@ fn grid(call: &Call) -> (i64, i64, i64) {
 
 pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     let (start, step, end) = grid(call);
-    let [start, step, end] = [start, step, end].map(|seconds| seconds.to_string());
+    let start = start.to_string();
+    let step = step.to_string();
+    let end = end.to_string();
     let parameters = [("query", call.text("query")), ("start", &start), ("end", &end), ("step", &step)];
     Ok(vec![address("/api/v1/query_range", &parameters)])
 }

@@ -177,7 +177,8 @@ impl Tree {
         for root in roots.into_iter().chain(0..spans.len()) {
             let mut stack = vec![(root, None)];
             while let Some((index, parent)) = stack.pop() {
-                if !std::mem::replace(&mut is_seen[index], true) {
+                if !is_seen[index] {
+                    is_seen[index] = true;
                     tree.order.push(index);
                     tree.parents[index] = parent;
                     tree.depths[index] = parent.map_or(0, |parent| tree.depths[parent] + 1);

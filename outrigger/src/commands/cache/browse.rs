@@ -86,7 +86,7 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
             &Table::new(rows).header(["key", "type", "size", "expires in"]).align_right([2, 3]).to_string(),
         )?;
     }
-    for cursor in &cursor {
+    if let Some(cursor) = &cursor {
         note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor))));
     }
     if args.database.is_none() && args.prefix.is_empty() {

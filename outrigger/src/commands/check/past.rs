@@ -143,7 +143,9 @@ pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
         let labels: Vec<_> = labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), escaped(value))).collect();
         let summary = Some(escaped(&alert.summary)).filter(|summary| !summary.is_empty());
         let summary = summary.unwrap_or_else(|| format!("value {}", escaped(&alert.value)));
-        let [pending, fired, ended] = [Some(alert.pending_at), alert.fired_at, alert.ended_at].map(time);
+        let pending = time(Some(alert.pending_at));
+        let fired = time(alert.fired_at);
+        let ended = time(alert.ended_at);
         [pending, fired, ended, format!("{{{}}} {summary}", labels.join(", "))]
     });
     if !alerts.is_empty() {

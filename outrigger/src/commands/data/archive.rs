@@ -37,11 +37,11 @@ pub(super) fn write(entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
 /// # Errors
 /// [`io::ErrorKind::InvalidData`] when it is not the whole archive that [`write`] wrote. The caller removes the directory.
 pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
-    // The library's message would quote the raw bytes of the header.
     let mut archive = Archive::new(input);
     let mut manifest = FORMAT.to_owned();
     let mut folders = vec![to.to_owned()];
     for entry in archive.entries()? {
+        // The library's message would quote the raw bytes of the header.
         let mut entry = entry
             .map_err(|_| invalid_archive("it is truncated, damaged or compressed (decompress it first)".to_owned()))?;
         let name = entry.path()?.into_owned();

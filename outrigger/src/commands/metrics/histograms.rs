@@ -56,8 +56,8 @@ pub(super) fn drawn(response: &Value, percentiles: &Value, columns: usize) -> St
 }
 
 fn is_of(percentile: &Value, series: &Value) -> bool {
-    fn labels(of: &Value) -> impl Iterator<Item = (&String, &Value)> {
-        of["metric"].as_object().into_iter().flatten().filter(|(name, _)| !IGNORED.contains(&name.as_str()))
+    fn labels(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+        value["metric"].as_object().into_iter().flatten().filter(|(name, _)| !IGNORED.contains(&name.as_str()))
     }
     percentile["metric"][NAME_LABEL] == series["metric"]["__name__"] && labels(percentile).eq(labels(series))
 }

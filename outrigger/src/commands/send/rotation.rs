@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 /// True when `other` is named like a rotated `live`: `app.log.1`, `app.log-20261229.gz` or `app.2026-12-29.0.log`.
 pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
-    let [name, other_name] = [live, other].map(|path| path.file_name().unwrap_or_default().to_string_lossy());
+    let name = live.file_name().unwrap_or_default().to_string_lossy();
+    let other_name = other.file_name().unwrap_or_default().to_string_lossy();
     let other_name = other_name.strip_suffix(".gz").unwrap_or(&other_name);
     let within = name.rsplit_once('.').and_then(|(stem, ending)| other_name.strip_prefix(stem)?.strip_suffix(ending));
     // A mark before the extension must begin with a dot or have the eight digits of a date, since `worker-2.log` may be

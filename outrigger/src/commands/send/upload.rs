@@ -66,7 +66,8 @@ impl Uploader {
             if !failure.is_unavailable() || !self.never_gives_up && begun.elapsed() >= GIVE_UP_AFTER {
                 return Err(failure);
             }
-            if std::mem::take(&mut is_first) {
+            if is_first {
+                is_first = false;
                 progress.suspend(|| eprintln!("warning: {}; retrying", failure.message.lines().next().unwrap_or("")));
             }
             tokio::time::sleep(pause_after(&headers)).await;

@@ -127,9 +127,10 @@ impl<'a> Drawing<'a> {
     fn span(&self, first: usize, is_drawn: &mut [bool], out: &mut String) {
         let mut waiting = vec![(first, 0)];
         while let Some((number, level)) = waiting.pop() {
-            if std::mem::replace(&mut is_drawn[number], true) {
+            if is_drawn[number] {
                 continue;
             }
+            is_drawn[number] = true;
             let span = &self.spans[number];
             let indent = 2 * level.min(INDENT_LEVELS_MAX);
             let mark = if span["status"] == "error" { "! " } else { "" };

@@ -1,7 +1,7 @@
 use super::*;
 use basics::OsDisk;
 
-/// What a start of `own` says after `before` has run.
+/// What a start of `running` says after `before` has run.
 fn refusal_of(before: &str, running: &str, downgrade: Downgrade) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     let dirs = [folder.path().to_owned()];

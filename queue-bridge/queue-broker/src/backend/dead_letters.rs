@@ -27,11 +27,11 @@ impl BrokerBackend {
         &self,
         queue: &Queue,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
-        let _alone = self.lock_dead(queue).await;
+        let _guard = self.lock_dead(queue).await;
         let mut scan = self.broker.scan_dead_letters(queue).await?;
-        let page = self.read_page(scan.as_mut(), from, most).await;
+        let page = self.read_page(scan.as_mut(), from, limit).await;
         scan.finish().await;
         page
     }
@@ -41,7 +41,7 @@ impl BrokerBackend {
         &self,
         scan: &mut dyn DeadLetterScan,
         from: u64,
-        most: PageSize,
+        limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
         let mut page: BTreeMap<u64, Vec<DeadLetter>> = BTreeMap::new();
         let mut read_count = 0;
@@ -62,7 +62,7 @@ impl BrokerBackend {
                 count += 1;
                 bytes += letter.message.stored_len() as u64;
                 page.entry(sequence).or_default().push(letter);
-                while (count > most.messages || bytes > most.bytes)
+                while (count > limit.messages || bytes > limit.bytes)
                     && page.len() > 1
                     && let Some((last, letters)) = page.pop_last()
                 {
@@ -78,14 +78,14 @@ impl BrokerBackend {
     pub(super) async fn take_dead(
         &self,
         queue: &Queue,
-        which: &DeadLetterSelection,
+        selection: &DeadLetterSelection,
         fate: Fate,
     ) -> Result<Redriven, BackendError> {
-        if matches!(which, DeadLetterSelection::Sequences(sequences) if sequences.len() > SELECTED_MAX) {
+        if matches!(selection, DeadLetterSelection::Sequences(sequences) if sequences.len() > SELECTED_MAX) {
             return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")).into());
         }
-        let _alone = self.lock_dead(queue).await;
-        if let DeadLetterSelection::Sequences(sequences) = which
+        let _guard = self.lock_dead(queue).await;
+        if let DeadLetterSelection::Sequences(sequences) = selection
             && let Fate::Delete = fate
         {
             let mut scan = self.broker.scan_dead_letters(queue).await?;
@@ -94,7 +94,7 @@ impl BrokerBackend {
             checked?;
         }
         let mut scan = self.broker.scan_dead_letters(queue).await?;
-        let taken = self.take_selected(scan.as_mut(), queue, which, fate).await;
+        let taken = self.take_selected(scan.as_mut(), queue, selection, fate).await;
         scan.finish().await;
         taken
     }
@@ -127,14 +127,14 @@ impl BrokerBackend {
         &self,
         scan: &mut dyn DeadLetterScan,
         queue: &Queue,
-        which: &DeadLetterSelection,
+        selection: &DeadLetterSelection,
         fate: Fate,
     ) -> Result<Redriven, BackendError> {
-        let sequences: HashSet<u64> = match which {
+        let sequences: HashSet<u64> = match selection {
             DeadLetterSelection::Sequences(sequences) => sequences.iter().copied().collect(),
             DeadLetterSelection::All | DeadLetterSelection::Reason(_) => HashSet::new(),
         };
-        let is_selected = |letter: &DeadLetter| match which {
+        let is_selected = |letter: &DeadLetter| match selection {
             DeadLetterSelection::All => true,
             DeadLetterSelection::Reason(reason) => letter.reason == *reason,
             DeadLetterSelection::Sequences(_) => sequences.contains(&letter.message.sequence()),

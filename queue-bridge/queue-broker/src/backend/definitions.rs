@@ -16,14 +16,18 @@ use std::sync::Arc;
 
 impl BrokerBackend {
     /// Looks a subscription up in the catalogue.
-    pub(super) fn find(&self, of: SubscriptionRef<'_>) -> Result<Arc<Subscription>, BackendError> {
+    pub(super) fn find(&self, subscription: SubscriptionRef<'_>) -> Result<Arc<Subscription>, BackendError> {
         let catalogue = self.catalogue.read();
-        match catalogue.subscriptions.get(&names::queue(of)).filter(|found| found.id.topic == *of.topic) {
+        match catalogue
+            .subscriptions
+            .get(&names::queue(subscription))
+            .filter(|found| found.id.topic == *subscription.topic)
+        {
             Some(found) => Ok(found.clone()),
-            None if catalogue.topics.contains_key(&names::topic(of.tenant, of.topic)) => {
-                Err(QueueError::NoSubscription(of.subscription.to_string()).into())
+            None if catalogue.topics.contains_key(&names::topic(subscription.tenant, subscription.topic)) => {
+                Err(QueueError::NoSubscription(subscription.subscription.to_string()).into())
             }
-            None => Err(QueueError::NoTopic(of.topic.to_string()).into()),
+            None => Err(QueueError::NoTopic(subscription.topic.to_string()).into()),
         }
     }
 
@@ -42,7 +46,7 @@ impl BrokerBackend {
         }
         self.wait_until_started().await?;
         let key = topic_key(&name);
-        let _alone = self.lock(&key).await;
+        let _guard = self.lock(&key).await;
         if !self.catalogue.read().topics.contains_key(&name) {
             self.admit_definition(tenant, &name)?;
             self.broker.create_topic(&name).await?;
@@ -60,7 +64,7 @@ impl BrokerBackend {
             return Ok(());
         }
         let key = format!("step/{}", step.0);
-        let _alone = self.lock(&key).await;
+        let _guard = self.lock(&key).await;
         if !self.catalogue.read().steps.contains(&step) {
             self.broker.create_queue(&step.queue()).await?;
             self.write(&key, Change::DelayStep { seconds: step.0 }).await?;
@@ -70,14 +74,14 @@ impl BrokerBackend {
 
     pub(super) async fn define_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError> {
         self.wait_until_started().await?;
-        let name = names::queue(of);
-        let _alone = self.lock(&name).await;
-        let known = self.find(of).ok();
+        let name = names::queue(subscription);
+        let _guard = self.lock(&name).await;
+        let known = self.find(subscription).ok();
         let mut settings = known.as_ref().map(|known| known.settings.clone()).unwrap_or_default();
         change(&mut settings);
         settings.check()?;
@@ -85,21 +89,21 @@ impl BrokerBackend {
             // Services often declare their subscriptions at each start.
             Some(known) if known.settings == settings => return Ok(()),
             Some(known) => Subscription { settings, ..Subscription::clone(&known) },
-            None => self.create_subscription(of, settings, start).await?,
+            None => self.create_subscription(subscription, settings, start).await?,
         };
         self.write(&subscription_key(&name), subscription.to_change()).await
     }
 
     async fn create_subscription(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         settings: SubscriptionSettings,
         start: TopicPosition,
     ) -> Result<Subscription, BackendError> {
         if !matches!(start, TopicPosition::Earliest | TopicPosition::Latest) {
             self.check_position(start)?;
         }
-        let name = names::queue(of);
+        let name = names::queue(subscription);
         if let Some(other) = self.catalogue.read().subscriptions.get(&name) {
             let subscription = &other.id.subscription;
             let topic = &other.id.topic;
@@ -108,8 +112,8 @@ impl BrokerBackend {
             ))
             .into());
         }
-        self.admit_definition(of.tenant, &name)?;
-        let topic = self.ensure_topic(of.tenant, of.topic).await?;
+        self.admit_definition(subscription.tenant, &name)?;
+        let topic = self.ensure_topic(subscription.tenant, subscription.topic).await?;
         let others: Vec<bool> =
             self.catalogue.read().subscriptions(&topic).map(|subscription| subscription.queue.takes_backlog).collect();
         if others.len() >= SUBSCRIPTIONS_PER_TOPIC_MAX {
@@ -121,7 +125,8 @@ impl BrokerBackend {
         let generation = self.catalogue.read().next_generation(&Destination::Queue(name.clone()));
         let mut queue = Queue { name, topic: Some(topic), takes_backlog, generation };
         self.broker.plan_queue(&mut queue).await?;
-        let subscription = Subscription { id: of.to_id(), queue, created_at: self.context.clock.now(), settings };
+        let subscription =
+            Subscription { id: subscription.to_id(), queue, created_at: self.context.clock.now(), settings };
         self.broker.create_queue(&subscription.queue).await?;
         // A new group starts with the oldest message by itself, and one of native consumers keeps its place.
         if start != TopicPosition::Earliest && self.kind().supports(Capability::Seeking) {
@@ -154,7 +159,7 @@ impl BrokerBackend {
 
     pub(super) async fn remove_subscription(&self, subscription: &Subscription) -> Result<(), BackendError> {
         let Queue { name, generation, .. } = &subscription.queue;
-        let _alone = self.lock(name).await;
+        let _guard = self.lock(name).await;
         self.write(
             &subscription_key(name),
             Change::SubscriptionDeleted { name: name.clone(), generation: *generation },
@@ -180,7 +185,7 @@ impl BrokerBackend {
             self.remove_subscription(&subscription).await?;
         }
         let key = topic_key(&name);
-        let _alone = self.lock(&key).await;
+        let _guard = self.lock(&key).await;
         // Deleted first here: a publish in between creates it again, while a failure leaves it listed for the retry.
         self.broker.delete_topic(&name).await?;
         self.write(&key, Change::TopicDeleted { name, generation }).await

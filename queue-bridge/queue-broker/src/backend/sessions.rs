@@ -32,23 +32,23 @@ impl BrokerBackend {
 
     pub(super) async fn lease(
         &self,
-        of: SubscriptionRef<'_>,
+        subscription: SubscriptionRef<'_>,
         request: PullRequest,
     ) -> Result<PullOutcome, BackendError> {
-        let name = names::queue(of);
+        let name = names::queue(subscription);
         let session = match self.session(&name) {
             Some(session) => session,
             None => {
                 // A subscription that is being deleted or moved gets no session meanwhile.
-                let _alone = self.lock(&name).await;
-                let subscription = self.find(of)?;
+                let _guard = self.lock(&name).await;
+                let subscription = self.find(subscription)?;
                 self.open_session(&subscription.queue, &subscription.settings)?
             }
         };
         // Names may contain dots, so `a.b` with `c` and `a` with `b.c` give the same queue name. The catalogue refuses
         // a pull that has reached the session of the other pair.
-        if session.queue().topic.as_deref() != Some(&names::topic(of.tenant, of.topic)) {
-            self.find(of)?;
+        if session.queue().topic.as_deref() != Some(&names::topic(subscription.tenant, subscription.topic)) {
+            self.find(subscription)?;
         }
         session.touch();
         // Wait until the consumer runs. Before that, an empty window says nothing about the queue.

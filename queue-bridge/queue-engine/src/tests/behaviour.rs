@@ -151,11 +151,11 @@ fn dead_letters_are_sent_back_or_deleted_one_by_one_or_all_together() {
         queue.settle("billing", delivery.receipt, reject);
     }
     assert_eq!(queue.dead_ids("billing"), ["a", "b", "c", "d"]);
-    let redrive = |which: DeadLetterSelection| {
-        queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &which, done))).unwrap()
+    let redrive = |selection: DeadLetterSelection| {
+        queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &selection, done))).unwrap()
     };
-    let delete = |which: DeadLetterSelection| {
-        queue.wait(|done| queue.with("billing", |of| queue.engine.delete_dead(of, &which, done))).unwrap()
+    let delete = |selection: DeadLetterSelection| {
+        queue.wait(|done| queue.with("billing", |of| queue.engine.delete_dead(of, &selection, done))).unwrap()
     };
     assert_eq!(redrive(DeadLetterSelection::Sequences(vec![2, 99])).count, 1);
     assert_eq!(delivery_ids(&queue.pull("billing", 4)), ["b"]);
@@ -348,10 +348,10 @@ fn a_subscription_can_be_moved_to_a_time_a_sequence_or_an_end() {
     let middle = queue.clock.now();
     queue.publish_ids(&["b", "c"]);
     assert_eq!(queue.pull("billing", 10).len(), 3);
-    let check = |index: TopicPosition, wanted: &[&str]| {
-        let next = queue.engine.sequence(&tenant(), &name("orders"), index).unwrap();
+    let check = |position: TopicPosition, wanted: &[&str]| {
+        let next = queue.engine.sequence(&tenant(), &name("orders"), position).unwrap();
         queue.wait(|done| queue.with("billing", |of| queue.engine.seek(of, next, done))).unwrap();
-        assert_eq!(queue.pull_ids("billing", 10), wanted, "{index:?}");
+        assert_eq!(queue.pull_ids("billing", 10), wanted, "{position:?}");
     };
     for _ in 0..2 {
         check(TopicPosition::Time(middle), &["b", "c"]);

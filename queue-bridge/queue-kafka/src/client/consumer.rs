@@ -298,7 +298,8 @@ impl Feed<'_> {
         let member = self.consumer.context();
         // Transaction markers and aborted records have offsets but are never delivered. At the end of a partition the
         // client's position is adopted, or they would count as waiting messages.
-        if std::mem::take(&mut self.has_reached_end) {
+        if self.has_reached_end {
+            self.has_reached_end = false;
             let read = self.consumer.position().unwrap_or_default();
             for ((topic, partition), progress) in member.positions.lock().iter_mut() {
                 if let Some(Offset::Offset(next)) = read.find_partition(topic, *partition).map(|entry| entry.offset()) {

@@ -130,28 +130,28 @@ impl<'r> Read<'r> {
         self.request.from(self.first_key).zip(self.request.from(self.first_key + self.key_count))
     }
 
-    /// Adds up what the read takes, until it has examined more than `most` elements.
-    pub(crate) fn cost(&self, database: &Database, now_ms: u64, most: usize) -> Cost {
+    /// Adds up what the read takes, until it has examined more than `limit` elements.
+    pub(crate) fn cost(&self, database: &Database, now_ms: u64, limit: usize) -> Cost {
         let mut cost = Cost::default();
         // What the read delivers of each stream. That is in the consumer's history when the key is named again.
         let mut delivered: BTreeMap<&[u8], Cost> = BTreeMap::new();
         for (key, id) in self.streams() {
             let Some(stream) = stream_at(database, key) else { continue };
-            let entry_cost = self.cost_of_one(stream, id, now_ms, most - cost.elements);
+            let entry_cost = self.cost_of_one(stream, id, now_ms, limit - cost.elements);
             cost.add(entry_cost);
             if id != b">" {
                 cost.add(Cost { growth_bytes: 0, ..delivered.get(key).copied().unwrap_or_default() });
             } else if self.key_count > 1 {
                 delivered.entry(key).or_default().add(entry_cost);
             }
-            if cost.elements > most {
+            if cost.elements > limit {
                 break;
             }
         }
         cost
     }
 
-    fn cost_of_one(&self, stream: &Stream, id: &[u8], now_ms: u64, most: usize) -> Cost {
+    fn cost_of_one(&self, stream: &Stream, id: &[u8], now_ms: u64, limit: usize) -> Cost {
         let group = if self.is_grouped { stream.groups().get(self.group) } else { None };
         let entries = stream.entries();
         let mut cost = Cost::default();
@@ -162,7 +162,7 @@ impl<'r> Read<'r> {
             (None, _) => (&mut std::iter::empty(), resolve_start(Some(stream), id).unwrap_or(Id::MAX)),
         };
         // The entry of a pending ID may be deleted. It is examined all the same.
-        for id in pending.take(most + 1) {
+        for id in pending.take(limit + 1) {
             let entry = entries.get(id);
             cost.elements += 1;
             cost.reply_bytes += entry.map_or(0, |entry| entry.reply_bytes());
@@ -172,7 +172,7 @@ impl<'r> Read<'r> {
                 break;
             }
         }
-        for entry in entries.after(after).take(left.min(most + 1)) {
+        for entry in entries.after(after).take(left.min(limit + 1)) {
             cost.elements += 1;
             cost.reply_bytes += entry.reply_bytes();
             cost.growth_bytes += if group.is_some() && self.needs_ack { PENDING_BYTES } else { 0 };

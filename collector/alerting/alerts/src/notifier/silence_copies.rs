@@ -145,7 +145,7 @@ impl AlertReceivers {
 }
 
 impl Receiver {
-    /// Never ends. `place` is the Alertmanager's place in the configuration.
+    /// Never ends. `index` is the Alertmanager's place in the configuration.
     pub(super) async fn copy_silences(self: Arc<Self>, silences: Arc<Silences>, index: u32) {
         let mut changes = silences.changes();
         let mut was_failing = false;
@@ -154,9 +154,9 @@ impl Receiver {
             // All tenants see this, so it leaves out the refusal of one tenant's silence.
             self.unsent().silence_problem = outcome.clone().err();
             let problem = outcome.flatten().err();
-            if !std::mem::replace(&mut was_failing, problem.is_some())
-                && let Some(problem) = problem
-            {
+            let is_first_failure = !was_failing;
+            was_failing = problem.is_some();
+            if is_first_failure && let Some(problem) = problem {
                 let receiver = self.name.as_str();
                 tracing::warn!(receiver, problem, "cannot sync silences with an Alertmanager; retrying");
             }

@@ -118,7 +118,7 @@ impl Leadership {
         }
     }
 
-    /// Like [`Leadership::touch`], just before the group at `place` is evaluated. Also tells it which collectors are missing.
+    /// Like [`Leadership::touch`], just before the group at `index` is evaluated. Also tells it which collectors are missing.
     pub(super) fn prepare(&mut self, rules: &mut RuleSet, index: usize) {
         self.touch(rules);
         let Some(leased) = &mut self.0 else { return };

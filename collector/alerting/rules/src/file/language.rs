@@ -34,7 +34,9 @@ fn outline(text: &str) -> String {
     let mut letters = text.chars();
     while let Some(letter) = letters.next() {
         match (quote, letter) {
-            (Some('"' | '\''), '\\') => drop(letters.next()),
+            (Some('"' | '\''), '\\') => {
+                letters.next();
+            }
             (Some(open), _) => quote = (letter != open).then_some(open),
             (None, '"' | '\'' | '`') => {
                 quote = Some(letter);

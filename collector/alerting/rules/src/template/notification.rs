@@ -117,9 +117,9 @@ fn map<const COUNT: usize>(entries: [(&str, Value); COUNT]) -> Value {
 }
 
 /// The methods that Alertmanager gives to lists of alerts and to labels.
-pub(super) fn method(of: &Value, name: &str) -> Option<Value> {
-    let items: Arc<[Value]> = match (of, name) {
-        (Value::Labels(_), _) if of.field(name) != Some(Value::text("")) => return None,
+pub(super) fn method(value: &Value, name: &str) -> Option<Value> {
+    let items: Arc<[Value]> = match (value, name) {
+        (Value::Labels(_), _) if value.field(name) != Some(Value::text("")) => return None,
         (Value::List(alerts), "Firing" | "Resolved") => {
             let wanted = Some(status(name == "Firing"));
             alerts.iter().filter(|alert| alert.field("Status") == wanted).cloned().collect()

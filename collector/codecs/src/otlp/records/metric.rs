@@ -167,7 +167,9 @@ impl Decoder<'_> {
 
     fn begin_metric(&mut self, stream: u32, metric: &Metric<'_>, kind: MetricKind) -> u32 {
         let number = column_end(self.batch.metrics.len());
-        let [name, unit, description] = [metric.name, metric.unit, metric.description].map(text::owned);
+        let name = text::owned(metric.name);
+        let unit = text::owned(metric.unit);
+        let description = text::owned(metric.description);
         self.batch.metrics.push(MetricHead { stream, name, unit, description, kind });
         number
     }

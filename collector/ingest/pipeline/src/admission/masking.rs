@@ -90,7 +90,9 @@ impl Ingest {
 
     /// Records a refused request of this signal.
     pub fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
-        let [path, agent, message] = [request.path, request.agent, request.message].map(|text| self.mask_text(text));
+        let path = self.mask_text(request.path);
+        let agent = self.mask_text(request.agent);
+        let message = self.mask_text(request.message);
         let request = RefusedRequest { path, agent, message, ..request };
         self.ledger().refused_requests().note(tenant, request, self.log().clock.now());
     }

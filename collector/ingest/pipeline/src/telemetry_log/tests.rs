@@ -183,7 +183,9 @@ impl Pipeline {
         match signal {
             Logs => self.records[0].seal_all()?,
             Spans => self.records[1].seal_all()?,
-            Metrics => drop(seal_metrics(&self.fleet, &self.history)?),
+            Metrics => {
+                seal_metrics(&self.fleet, &self.history)?;
+            }
         }
         self.release(signal)
     }

@@ -267,8 +267,6 @@ impl Accumulator for Feed {
 }
 
 /// Hands each row that passes the steps to `add`, last row first, until `add` returns false.
-///
-/// `add` returns whether to continue with the slice.
 fn for_each_passing_row(
     matches: &Matches<'_>,
     columns: RecordColumns<'_>,

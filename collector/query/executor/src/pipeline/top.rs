@@ -138,8 +138,6 @@ impl Top {
 }
 
 /// Offers a value to `best`, and returns the count below which no value can enter.
-///
-/// Returns the lowest count that can still be among the best. Most values are rarer, and are never built.
 fn offer_value(
     best: &mut Best<impl Fn(&[Cell], &[Cell]) -> std::cmp::Ordering>,
     row: &mut Vec<Cell>,

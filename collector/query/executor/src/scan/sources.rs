@@ -150,7 +150,7 @@ pub(crate) struct PickedRecords {
 }
 
 impl PickedRecords {
-    /// The index in the batch of the source's record `row`, which was picked as number `place`.
+    /// The index in the batch of the source's record `row`, which was picked as number `index`.
     pub(crate) fn row(&self, row: usize, index: usize) -> usize {
         if self.is_whole { row } else { index }
     }
@@ -231,7 +231,7 @@ impl Sources {
 
     /// Notes that the scan ends after about this many matches, so that a database is not asked for many more.
     pub(crate) fn expect(&self, matches: usize) {
-        for fetched in &self.list.fetched {
+        if let Some(fetched) = &self.list.fetched {
             fetched.expect(matches);
         }
     }

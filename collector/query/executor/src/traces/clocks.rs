@@ -128,8 +128,9 @@ impl Bounds {
 
     /// The offset of the children's clock, given that of their parents'. It is zero unless that is impossible.
     fn estimate(self, above: Estimate) -> Estimate {
-        let [most, fitting, awaited] =
-            [self.most, self.fitting, self.awaited].map(|at| at.saturating_add(above.offset));
+        let most = self.most.saturating_add(above.offset);
+        let fitting = self.fitting.saturating_add(above.offset);
+        let awaited = self.awaited.saturating_add(above.offset);
         // Below a corrected parent there is no tolerance, so that children stay within it.
         let [early, late] = if above.offset == 0 { [EARLY_NANOS_MAX, LATE_NANOS_MAX] } else { [0, 0] };
         let (nearest, farthest) = if most < -early {

@@ -154,10 +154,10 @@ impl Accumulator for Reader {
         let has_consumers = rows.iter().any(|(_, class)| classes[*class].kind == SpanKind::Consumer);
         let links = if has_consumers { Some(spans.added(AddedAttribute::Links)?) } else { None };
         for (row, class) in rows {
-            let of = &classes[class];
+            let span_class = &classes[class];
             let trace_id = &trace_ids[row];
-            let is_consumer = of.kind == SpanKind::Consumer;
-            let exception = if of.is_error
+            let is_consumer = span_class.kind == SpanKind::Consumer;
+            let exception = if span_class.is_error
                 && let Some(events) = &events
             {
                 events
@@ -169,7 +169,7 @@ impl Accumulator for Reader {
             };
             let links = if is_consumer { links.as_ref().and_then(|links| links.text(row)) } else { None };
             // Only the status of a request or of a failed call is looked at.
-            let has_status = of.kind == SpanKind::Server || of.is_error;
+            let has_status = span_class.kind == SpanKind::Server || span_class.is_error;
             self.spans.push(SampledSpan {
                 trace_id: *trace_id,
                 key: pairing_key(trace_id, &span_ids[row]),

@@ -162,6 +162,7 @@ impl Sample {
                 .fold(0i64, |sum, child| sum.saturating_add(self.spans[child].nanos));
             return span.nanos.saturating_sub(inner).max(0);
         }
+        // Children may run in parallel, so the union of their times is subtracted, not the sum.
         let mut waited: Vec<(i64, i64)> = self.children(at).map(|at| self.span_bounds(at)).collect();
         if covered(vec![self.span_bounds(at)], &waited) >= BESIDE_NANOS_MIN {
             waited.extend(self.calls_beside(at).into_iter().map(|at| self.span_bounds(at)));
@@ -170,8 +171,6 @@ impl Sample {
     }
 
     /// Returns the start and end of a span.
-    ///
-    /// Children may run in parallel, so the union of their times is subtracted, not the sum.
     fn span_bounds(&self, at: usize) -> (i64, i64) {
         (self.spans[at].start, self.spans[at].end())
     }

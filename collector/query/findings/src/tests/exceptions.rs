@@ -23,7 +23,7 @@ fn thrown(mut span: Record, kind: &str, stack: &str) -> Record {
     let attributes = map(vec![("exception.type", text(kind)), ("exception.stacktrace", text(stack))]);
     let event = map(vec![("name", text("exception")), ("attributes", attributes)]);
     span.attributes.push((AddedAttribute::Events.key().into(), Value::Array(vec![event])));
-    for fields in &mut span.span {
+    if let Some(fields) = &mut span.span {
         fields.added = fields.added.with(AddedAttribute::Events);
     }
     failed(span)

@@ -17,7 +17,7 @@ impl TrackedIncident {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = TableWriter::default();
         self.write(&mut out);
-        for environment in &self.environment {
+        if let Some(environment) = &self.environment {
             environment.0.write(&mut out);
         }
         out.0
@@ -135,7 +135,7 @@ impl TableCodec for Box<str> {
 impl<T: TableCodec> TableCodec for Option<T> {
     fn write(&self, out: &mut TableWriter) {
         self.is_some().write(out);
-        for value in self {
+        if let Some(value) = self {
             value.write(out);
         }
     }

@@ -194,9 +194,10 @@ impl Table {
             }
             let is_duration = field == Field::Record(RecordField::Duration);
             let column = self.columns.entry(field).or_default();
-            if std::mem::replace(&mut column.last_record, self.records) == self.records {
+            if column.last_record == self.records {
                 continue;
             }
+            column.last_record = self.records;
             push_once(unit, &mut column.present);
             let Some(value) = value else { continue };
             match (number_in(&value), column.numbers.last_mut()) {

@@ -371,7 +371,8 @@ impl Subject<'_> {
         let slower =
             self.grown(|tally| &tally.nanos, &SLOWER_MARGINS, SLOWER_NANOS_MIN).map(|(share, values, evidence)| {
                 let mut change = step_change(&self.step, ChangeKind::Duration, is_reversed, values);
-                let [new, old] = [change.new, change.old].map(|nanos| Duration::from_nanos(whole(nanos)));
+                let new = Duration::from_nanos(whole(change.new));
+                let old = Duration::from_nanos(whole(change.old));
                 change.text = format!("{}: p{:.0} is {new:?}, was {old:?}", self.title, share * 100.0);
                 if !is_reversed {
                     change.query += &format!(" duration>={}ms", new.as_millis());

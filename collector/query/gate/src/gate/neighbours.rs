@@ -166,7 +166,8 @@ impl Surroundings<'_> {
                     is_other && times_before.0.get(key).is_some_and(|earlier| is_slower([calls, earlier], clear))
                 };
                 let is_sure = !is_beside && !times_now.0.iter().any(is_slow_too);
-                let [new, old] = [now[at], before[at]].map(|nanos| Duration::from_nanos(nanos.unsigned_abs()));
+                let new = Duration::from_nanos(now[at].unsigned_abs());
+                let old = Duration::from_nanos(before[at].unsigned_abs());
                 Some(Change {
                     kind: ChangeKind::Callers,
                     effect: if is_sure { Effect::Worse } else { Effect::Unclear },

@@ -34,8 +34,8 @@ struct CountingWorkers {
 }
 
 impl WorkerPool for CountingWorkers {
-    fn free(&self, most: usize) -> usize {
-        most.min(self.free)
+    fn free(&self, limit: usize) -> usize {
+        limit.min(self.free)
     }
 
     fn run<'a>(&self, pieces: Vec<Job<'a>>) {

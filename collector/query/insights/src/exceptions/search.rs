@@ -88,13 +88,13 @@ fn conditions(group: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> O
     Some(conditions)
 }
 
-/// Whether the search for `own` would find stack traces of `other`, and no stack trace of `own` has the frame of `other`.
+/// Whether the search for `group` would find stack traces of `other`, and no stack trace of `group` has the frame of `other`.
 fn is_further_in(other: &Tally, group: &Tally) -> bool {
     let is_found = group.frame.as_ref().map_or(group.has_stack(), |frame| other.passes_through(frame));
     is_found && other.frame.as_ref().is_some_and(|frame| !group.passes_through(frame))
 }
 
-/// Whether the message of `other` has all words of `own`, and more.
+/// Whether the message of `other` has all words of `group`, and more.
 fn has_longer_message(other: &Sibling<'_>, group: &Sibling<'_>) -> bool {
     group.tally.frame.is_none() && has_all(&other.texts, &group.texts) && !has_all(&group.texts, &other.texts)
 }

@@ -88,7 +88,8 @@ pub(super) fn add_callers(
 
 fn build_caller(service: Box<str>, operation: Box<str>, mut calls: Vec<u64>) -> StatementCaller {
     calls.sort_unstable();
-    let [calls_p50, calls_p90] = [50, 90].map(|percent| calls[(calls.len() * percent).div_ceil(100) - 1]);
+    let calls_p50 = calls[(calls.len() * 50).div_ceil(100) - 1];
+    let calls_p90 = calls[(calls.len() * 90).div_ceil(100) - 1];
     StatementCaller {
         service,
         operation,

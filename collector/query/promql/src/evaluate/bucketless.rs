@@ -48,7 +48,7 @@ impl<'p> Bucketless<'p> {
                 }
             }
             Kind::Aggregate(aggregate) => {
-                for parameter in &aggregate.parameter {
+                if let Some(parameter) = &aggregate.parameter {
                     self.search(parameter, false);
                 }
                 self.search(&aggregate.argument, is_bucketless && aggregate.operator != AggregateOperator::CountValues);

@@ -91,7 +91,7 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
             }
         }
         Kind::Aggregate(aggregate) => {
-            for parameter in &aggregate.parameter {
+            if let Some(parameter) = &aggregate.parameter {
                 count_uses(parameter, found);
             }
             count_uses(&aggregate.argument, found);
@@ -240,7 +240,7 @@ impl Evaluator<'_> {
     fn read_for_cache(
         &self,
         selection: &SeriesSelection,
-        most: usize,
+        limit: usize,
         total: &AtomicUsize,
         is_too_much: &AtomicBool,
         piece: &[FoundSeries],
@@ -257,7 +257,7 @@ impl Evaluator<'_> {
                 series.push((some[index].labels.clone(), samples.clone()));
                 Ok(())
             })?;
-            is_too_much.fetch_or(!is_read || total.load(Ordering::Relaxed) > most, Ordering::Relaxed);
+            is_too_much.fetch_or(!is_read || total.load(Ordering::Relaxed) > limit, Ordering::Relaxed);
         }
         Ok(series)
     }

@@ -150,7 +150,8 @@ impl Total {
     }
 
     fn shrink(&mut self) {
-        if !std::mem::replace(&mut self.is_shrunk, true) {
+        if !self.is_shrunk {
+            self.is_shrunk = true;
             for (_, sum) in self.sides.iter_mut().flatten() {
                 *sum = sum.times(SHRINK);
             }

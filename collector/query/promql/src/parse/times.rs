@@ -66,7 +66,7 @@ impl Parser<'_, '_> {
         }
     }
 
-    /// The rest of `[5m]` or `[1h:5m]`, whose bracket is at `place`.
+    /// The rest of `[5m]` or `[1h:5m]`, whose bracket is at `position`.
     fn range(&mut self, inner: Node, position: usize, is_bare: bool) -> Result<Kind, PromqlError> {
         let range_ms = self.length()?;
         if !self.takes(":") {
@@ -131,7 +131,7 @@ impl Parser<'_, '_> {
         }
     }
 
-    /// The duration that was just read from `place` on; `None` while it depends on an unknown [`Extent`].
+    /// The duration that was just read from `position` on; `None` while it depends on an unknown [`Extent`].
     fn milliseconds(&mut self, node: &Node, position: usize) -> Result<Option<i64>, PromqlError> {
         self.check_depth(node, self.level)?;
         let Some(seconds) = self.seconds(node)? else { return Ok(None) };

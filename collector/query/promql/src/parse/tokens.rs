@@ -74,7 +74,9 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
         operator_count += usize::from(token.is("(") || !is_in_braces && operators::binary(token).is_some());
         match token.text {
             "(" | "{" | "[" => brackets.push(token),
-            ")" | "}" | "]" => drop(brackets.pop()),
+            ")" | "}" | "]" => {
+                brackets.pop();
+            }
             _ => {}
         }
         if brackets.len() > NESTING_MAX {

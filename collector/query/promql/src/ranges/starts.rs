@@ -5,7 +5,7 @@ use crate::frame::Frame;
 use crate::notes::remarks::{Remark, Remarks};
 use crate::rows::Stretch;
 
-/// Whether the sample at `place` counts from a time that is not before the previous sample.
+/// Whether the sample at `position` counts from a time that is not before the previous sample.
 pub(super) fn is_restart(samples: Stretch<'_>, position: usize) -> bool {
     let start_ms = samples.start_ms(position);
     let before_ms = samples.times_ms[position - 1];

@@ -285,7 +285,7 @@ fn pin(node: &mut Node, time_ms: i64) {
             }
         }
         Kind::Aggregate(aggregate) => {
-            for parameter in &mut aggregate.parameter {
+            if let Some(parameter) = &mut aggregate.parameter {
                 pin(parameter, time_ms);
             }
             pin(&mut aggregate.argument, time_ms);

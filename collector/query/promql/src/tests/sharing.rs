@@ -41,9 +41,9 @@ fn many_histograms(count: i32) -> Memory {
 struct Several(usize);
 
 impl WorkerThreads for Several {
-    fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
+    fn together(&self, limit: usize, work: &(dyn Fn() + Sync)) {
         thread::scope(|scope| {
-            for _ in 0..self.0.min(most) {
+            for _ in 0..self.0.min(limit) {
                 drop(scope.spawn(work));
             }
         });
@@ -224,8 +224,10 @@ fn a_query_holds_its_result_and_nothing_else_when_it_is_done() {
         let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
         let result = engine.range(&Query::parse(text).unwrap(), STEPS).unwrap();
         let Value::Matrix(series) = result.value else { panic!("no matrix") };
-        let size = |of: &crate::Series| {
-            16 * of.samples.values.len() + 8 * size_of_histograms(&of.samples.histograms) + size_of_labels(&of.labels)
+        let size = |series: &crate::Series| {
+            16 * series.samples.values.len()
+                + 8 * size_of_histograms(&series.samples.histograms)
+                + size_of_labels(&series.labels)
         };
         let held = usize::try_from(watch.held.into_inner()).unwrap();
         assert_eq!(held, series.iter().map(size).sum::<usize>(), "{text}");

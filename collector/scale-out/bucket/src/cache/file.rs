@@ -95,7 +95,7 @@ impl DiskFile for CachedFile {
     }
 }
 
-/// Converts a size in a file to a length of at most `most`.
-fn clamp_length(bytes: u64, most: usize) -> usize {
-    usize::try_from(bytes).map_or(most, |bytes| bytes.min(most))
+/// Converts a size in a file to a length of at most `limit`.
+fn clamp_length(bytes: u64, limit: usize) -> usize {
+    usize::try_from(bytes).map_or(limit, |bytes| bytes.min(limit))
 }

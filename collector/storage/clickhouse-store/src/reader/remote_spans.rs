@@ -16,7 +16,7 @@ use record_store::traffic::{FAMILY_KEY_FACTOR, role};
 use std::sync::atomic::Ordering;
 
 impl ClickHouseStore {
-    /// Passes the spans of a lookup that collectors other than `own` have committed to `take`, in portions. It blocks, but sends no
+    /// Passes the spans of a lookup that collectors other than `this_collector` have committed to `take`, in portions. It blocks, but sends no
     /// statement if they have no spans of that time. A failure is logged, and ends the lookup.
     pub fn find_remote_spans(
         &self,

@@ -99,7 +99,8 @@ impl View {
     fn streams_within(&self, range: TimeRange, parameters: &mut Parameters) -> String {
         let tenant = parameters.text(&self.tenant);
         let signal = parameters.text(self.signal.name());
-        let [first, last] = [range.start, range.end].map(|time| parameters.number("UInt32", unix_hour(time)));
+        let first = parameters.number("UInt32", unix_hour(range.start));
+        let last = parameters.number("UInt32", unix_hour(range.end));
         let table = self.shared.client.table("streams");
         format!(
             "FROM {table} WHERE tenant = {tenant} AND signal = {signal} AND hour BETWEEN toDateTime({first}) AND toDateTime({last})"

@@ -35,7 +35,7 @@ impl FailedTraces {
         }
     }
 
-    /// The retention of a span of this trace, which alone would be kept for `own`.
+    /// The retention of a span of this trace, which alone would be kept for `span_retention`.
     pub(crate) fn keep_for(&self, trace_id: &[u8], span_retention: Duration) -> Duration {
         self.keeps
             .iter()

@@ -153,7 +153,7 @@ impl Layout {
         Layout { duration: Some(column), ..self }
     }
 
-    /// The overhang of records with these times, whose own columns `own` returns by index.
+    /// The overhang of records with these times, whose own columns `column_at` returns by index.
     pub(crate) fn overhang<'a>(&self, times: &[i64], column_at: impl FnOnce(usize) -> &'a dyn Array) -> Overhang {
         Overhang::new(times, self.duration.map_or(&[], |column| column_at(column).as_primitive::<Int64Type>().values()))
     }
@@ -173,7 +173,7 @@ impl Layout {
         &self.spellings
     }
 
-    /// The bodies among the own columns that `own` returns by index; `None` where messages have no fields.
+    /// The bodies among the own columns that `column_at` returns by index; `None` where messages have no fields.
     pub(crate) fn bodies<'a>(&self, column_at: impl Fn(usize) -> &'a dyn Array) -> Option<Bodies<'a>> {
         let message = self.message?;
         let kinds = column_at(message.kind?).as_primitive::<UInt8Type>().values();

@@ -131,7 +131,7 @@ impl FamilyWriter for ProtobufWriter<'_> {
                 }
                 SeriesValue::Number(value, exemplar) => nested(out, metric::COUNTER, |out| {
                     out.fixed64(counter::VALUE, value.to_bits());
-                    for exemplar in exemplar {
+                    if let Some(exemplar) = exemplar {
                         write_exemplar(out, counter::EXEMPLAR, exemplar);
                     }
                     write_time(out, counter::CREATED, series.since_ms.cast_unsigned());

@@ -73,7 +73,7 @@ impl Table {
                 let before = series.bytes();
                 series.value = SeriesValue::Ended;
                 series.recorded = HistoryNumbers::default();
-                for tally in &mut series.tally {
+                if let Some(tally) = &mut series.tally {
                     **tally = Tally::default();
                 }
                 series.seen = Timestamp::MIN;

@@ -303,7 +303,7 @@ impl Table {
             if let SeriesValue::Native(native) = &mut series.value {
                 native.settle(growth);
             }
-            for tally in &mut series.tally {
+            if let Some(tally) = &mut series.tally {
                 tally.unscraped.settle(growth);
             }
             record_total(series, family, time_ms, sink);

@@ -130,7 +130,8 @@ impl Source {
     pub(crate) fn replace_info(&mut self, info: Box<str>) {
         if self.info != info {
             let old = std::mem::replace(&mut self.info, info);
-            if std::mem::take(&mut self.is_recorded) {
+            if self.is_recorded {
+                self.is_recorded = false;
                 self.replaced = old;
             }
         }

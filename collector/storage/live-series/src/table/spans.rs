@@ -127,8 +127,9 @@ impl SpanSeries {
 
 fn service_id(stream: &Stream) -> ServiceId {
     let ServiceId { name, namespace, k8s_namespace } = stream.service_id();
-    let [name, namespace, k8s_namespace] =
-        [name, namespace, k8s_namespace].map(|text| cut(&text, LABEL_BYTES_MAX).into());
+    let name = cut(&name, LABEL_BYTES_MAX).into();
+    let namespace = cut(&namespace, LABEL_BYTES_MAX).into();
+    let k8s_namespace = cut(&k8s_namespace, LABEL_BYTES_MAX).into();
     ServiceId { name, namespace, k8s_namespace }
 }
 

@@ -108,7 +108,9 @@ impl<'w> Texts<'w> {
             return;
         }
         match self.watch.holds(isize::try_from(TEXT_BYTES + text.len()).unwrap_or(isize::MAX)) {
-            Ok(()) => drop(self.texts.insert(text.into())),
+            Ok(()) => {
+                self.texts.insert(text.into());
+            }
             Err(refused) => self.refused = Some(refused),
         }
     }

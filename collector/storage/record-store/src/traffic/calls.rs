@@ -4,7 +4,7 @@
 //! that passes an application,
 //! its sidecar, the callee's sidecar and the callee makes three pairs, and only the middle one joins two services.
 //!
-//! This file collects the spans that may be parents or children. [`Pairing`](super::Pairing) pairs them.
+//! This file collects the spans that may be parents or children. [`ChildrenByParent`](super::Pairing) pairs them.
 
 use super::ClassifiedRow;
 use super::class::{Classes, SpanClass};
@@ -183,27 +183,27 @@ impl Calls {
         let CallColumns { trace_ids, span_ids, links } = ids;
         let is_first_share = self.share.number == 0;
         for (row, class) in rows.iter().copied() {
-            let of = &classes[class];
+            let span_class = &classes[class];
             let nanos = durations[row];
             let trace_id = &trace_ids[row];
-            let own = if may_be_parent(of) { pairing_key(trace_id, &span_ids[row]) } else { None };
+            let own = if may_be_parent(span_class) { pairing_key(trace_id, &span_ids[row]) } else { None };
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
-            let is_call = (of.kind.is_call() && of.uncounted.is_none()) || of.proxy.is_some();
-            if is_first_share && is_call && !(own.is_some() && awaits_callee(of)) {
+            let is_call = (span_class.kind.is_call() && span_class.uncounted.is_none()) || span_class.proxy.is_some();
+            if is_first_share && is_call && !(own.is_some() && awaits_callee(span_class)) {
                 self.count(Link::single(Relation::Unanswered, class), nanos);
             }
-            if !of.kind.is_request() && of.proxy.is_none() {
+            if !span_class.kind.is_request() && span_class.proxy.is_none() {
                 continue;
             }
             let linked = match links.text(row) {
-                Some(text) if of.kind == SpanKind::Consumer => linked_keys(text),
+                Some(text) if span_class.kind == SpanKind::Consumer => linked_keys(text),
                 _ => Vec::new(),
             };
             let parent = pairing_key(trace_id, &parent_ids[row]).filter(|key| !linked.contains(key));
             if parent.is_none() && linked.is_empty() && is_first_share {
-                self.count_without_parent(of, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
+                self.count_without_parent(span_class, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
             }
             let as_parent = if linked.is_empty() { Reference::Parent } else { Reference::ParentBesideLinks };
             let by_links = linked.into_iter().map(|key| (key, Reference::Link));
@@ -297,11 +297,14 @@ impl Calls {
     }
 
     /// Counts a child whose parent is unknown, or says nothing about it.
-    pub(super) fn count_without_parent(&mut self, of: &SpanClass, child: OpenSpan) {
+    pub(super) fn count_without_parent(&mut self, span_class: &SpanClass, child: OpenSpan) {
         let OpenSpan { class, nanos, reference, .. } = child;
-        if of.kind == SpanKind::Consumer && of.has_peer(PeerKind::Queue) && reference != Reference::ParentBesideLinks {
+        if span_class.kind == SpanKind::Consumer
+            && span_class.has_peer(PeerKind::Queue)
+            && reference != Reference::ParentBesideLinks
+        {
             self.count(Link::single(Relation::Message, class), nanos);
-        } else if is_gateway_call(of) {
+        } else if is_gateway_call(span_class) {
             self.count(Link::single(Relation::Entry, class), nanos);
         }
     }

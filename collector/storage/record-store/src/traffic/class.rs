@@ -160,7 +160,7 @@ impl SpanClass {
         let span = SpanFields { kind, is_root, is_error, is_not_found: is_not_found && has_attributes, weight, name };
         let attributes = if has_attributes { &attributes[..] } else { &[] };
         write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
-        for environment in &self.environment {
+        if let Some(environment) = &self.environment {
             write_environment(&mut key, environment);
         }
         key.0

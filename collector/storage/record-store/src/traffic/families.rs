@@ -97,28 +97,29 @@ impl SpanMarker {
         let all_links = spans.added(AddedAttribute::Links);
         let Some(class_columns) = self.0.read_columns(columns) else { return };
         for (row, class) in self.0.classify(&class_columns, 0..batch.len()) {
-            let of = &self.0.classes[class];
+            let span_class = &self.0.classes[class];
             let trace_id = trace_ids.value(row);
             let linked = match all_links.text(row) {
-                Some(text) if of.kind == SpanKind::Consumer => linked_spans(text),
+                Some(text) if span_class.kind == SpanKind::Consumer => linked_spans(text),
                 _ => Vec::new(),
             };
             let mut links =
                 Vec::from_iter(linked.iter().filter_map(|(trace, span)| family_key(trace.bytes(), span.bytes())));
             links.sort_unstable();
             links.dedup();
-            let is_parent = may_be_parent(of) && family_key(trace_id, span_ids.value(row)).is_some();
-            let is_call = (of.kind.is_call() && of.uncounted.is_none()) || of.proxy.is_some();
-            let may_be_child = of.kind.is_request() || of.proxy.is_some();
+            let is_parent = may_be_parent(span_class) && family_key(trace_id, span_ids.value(row)).is_some();
+            let is_call = (span_class.kind.is_call() && span_class.uncounted.is_none()) || span_class.proxy.is_some();
+            let may_be_child = span_class.kind.is_request() || span_class.proxy.is_some();
             let has_parent = family_key(trace_id, parent_ids.value(row)).is_some_and(|key| !links.contains(&key));
-            let is_sender = of.kind == SpanKind::Producer || (of.kind.is_call() && of.has_peer(PeerKind::Queue));
+            let is_sender = span_class.kind == SpanKind::Producer
+                || (span_class.kind.is_call() && span_class.has_peer(PeerKind::Queue));
             let roles = [
                 (role::PARENT, is_parent),
                 (role::CHILD, may_be_child && has_parent),
                 (role::SENDER, is_sender),
-                (role::PROXY, of.proxy.is_some()),
+                (role::PROXY, span_class.proxy.is_some()),
                 (role::LINKED, !links.is_empty()),
-                (role::UNANSWERED, is_call && !(is_parent && awaits_callee(of))),
+                (role::UNANSWERED, is_call && !(is_parent && awaits_callee(span_class))),
                 (role::ORPHAN, may_be_child && !has_parent && links.is_empty()),
             ];
             let roles = roles.into_iter().filter(|(_, has)| *has).map(|(bit, _)| bit).sum();

@@ -55,8 +55,9 @@ impl<'a> ChildrenByParent<'a> {
         let calls_directly =
             self.calls.links().any(|(link, _)| link.relation == Relation::Call && is_inbound(classes, link.parent));
         self.unpaired().any(|child| {
-            let of = &classes[child.class];
-            of.proxy.is_none() || (is_inbound(classes, child.class) && (of.kind.is_call() || calls_directly))
+            let span_class = &classes[child.class];
+            span_class.proxy.is_none()
+                || (is_inbound(classes, child.class) && (span_class.kind.is_call() || calls_directly))
         })
     }
 
@@ -88,18 +89,18 @@ impl<'a> ChildrenByParent<'a> {
         let has_call_spans = services_with_call_spans(&calls, classes);
         let mut open: [Vec<(OpenSpan, bool)>; 2] = Default::default();
         for (mut parent, outcome) in parents.into_iter().zip(outcomes) {
-            let of = &classes[parent.class];
-            let is_open = if awaits_callee(of) {
+            let span_class = &classes[parent.class];
+            let is_open = if awaits_callee(span_class) {
                 !outcome.is_answered
-                    || of.kind == SpanKind::Producer
-                    || (outcome.has_failed_callee && of.proxy != Some(ProxyRole::Inbound))
+                    || span_class.kind == SpanKind::Producer
+                    || (outcome.has_failed_callee && span_class.proxy != Some(ProxyRole::Inbound))
             } else {
                 // Its duration is not needed. A message may have any number of consumers.
                 parent.nanos = 0;
-                of.kind.is_call() || !(outcome.is_linked || has_call_spans[parent.class as usize])
+                span_class.kind.is_call() || !(outcome.is_linked || has_call_spans[parent.class as usize])
             };
             if is_open {
-                open[usize::from(of.proxy == Some(ProxyRole::Inbound))].push((parent, outcome.is_answered));
+                open[usize::from(span_class.proxy == Some(ProxyRole::Inbound))].push((parent, outcome.is_answered));
             }
         }
         let [parents, inbound] = open.map(|spans| write_open(spans, classes));
@@ -121,8 +122,8 @@ impl<'a> ChildrenByParent<'a> {
     /// Pairs a parent that is not counted yet.
     fn offer_new(&mut self, parent: OpenSpan, classes: &Classes) -> Outcome {
         let outcome = self.offer(parent, false, classes);
-        let of = &classes[parent.class];
-        if !outcome.is_answered && awaits_callee(of) && of.uncounted.is_none() {
+        let span_class = &classes[parent.class];
+        if !outcome.is_answered && awaits_callee(span_class) && span_class.uncounted.is_none() {
             self.calls.count(Link::single(Relation::Unanswered, parent.class), parent.nanos);
         }
         outcome
@@ -140,23 +141,24 @@ impl<'a> ChildrenByParent<'a> {
         let mut answered_by: Option<&SpanClass> = None;
         while let Some(child) = self.children.get(index as usize).copied() {
             self.is_paired[index as usize] = true;
-            let of = &classes[child.class];
+            let span_class = &classes[child.class];
             // A mirrored request is answered by another service, and is no retry.
-            let is_repeat = outcome.is_answered && answered_by.is_none_or(|first| first.is_of_service_of(of));
-            let is_callee = if is_message(&classes[parent.class], of) {
+            let is_repeat = outcome.is_answered && answered_by.is_none_or(|first| first.is_of_service_of(span_class));
+            let is_callee = if is_message(&classes[parent.class], span_class) {
                 self.link_message(parent, child, outcome, classes)
             } else if child.reference == Reference::Link {
-                self.calls.count_without_parent(of, child);
+                self.calls.count_without_parent(span_class, child);
                 false
             } else {
                 self.link(parent, child, is_repeat, classes)
             };
             if is_callee {
                 outcome.is_answered = true;
-                outcome.has_failed_callee |= of.is_error;
-                answered_by = answered_by.or(Some(of));
+                outcome.has_failed_callee |= span_class.is_error;
+                answered_by = answered_by.or(Some(span_class));
             }
-            outcome.is_linked |= child.reference != Reference::Link && !classes[parent.class].is_of_service_of(of);
+            outcome.is_linked |=
+                child.reference != Reference::Link && !classes[parent.class].is_of_service_of(span_class);
             index = self.before[index as usize];
         }
         outcome

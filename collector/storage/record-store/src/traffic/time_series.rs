@@ -197,7 +197,7 @@ impl TimeSeriesSet {
                     before = *step;
                 }
                 table.text(slot.example.as_ref().map_or(&[], |(_, trace_id)| trace_id));
-                for (nanos, _) in &slot.example {
+                if let Some((nanos, _)) = &slot.example {
                     table.number(nanos.cast_unsigned());
                 }
             }

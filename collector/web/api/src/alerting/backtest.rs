@@ -96,7 +96,8 @@ fn respond(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Re
     let present = ctx.state.present(None)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = range.intersect(TimeRange { start: basics::Timestamp(0), end: present.now });
-    let [start_ms, end_ms] = [range.start, range.end].map(|time| time.as_millis());
+    let start_ms = range.start.as_millis();
+    let end_ms = range.end.as_millis();
     if end_ms <= start_ms {
         return Err(ApiError::parameter("start", "the range must begin in the past, and end after it begins"));
     }

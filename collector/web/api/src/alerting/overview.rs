@@ -339,17 +339,18 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));
     let search = search.map_err(|error| ApiError::parameter("q", error.to_string()))?;
     let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
-    let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
+    let start_ms = range.start.min(present.now).0.max(0) / 1_000_000;
+    let end_ms = range.end.min(present.now).0.max(0) / 1_000_000;
     let logs = &*ctx.state.logs.store;
     let spans = &*ctx.state.spans.store;
     let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
     let records =
         StoredRecords { logs, spans, tenant: ctx.tenant, environment: ctx.state.environment.as_ref(), guard: &guard };
-    let is_wanted = |of: &LabelSet| {
+    let is_wanted = |set: &LabelSet| {
         labels
             .as_ref()
-            .is_none_or(|all| of.iter().all(|(name, value)| all.get(&**name).is_none_or(|it| **it == **value)))
+            .is_none_or(|all| set.iter().all(|(name, value)| all.get(&**name).is_none_or(|it| **it == **value)))
     };
     let curves = search.curves(start_ms..end_ms, &records, &is_wanted, SEARCH_CURVES_MAX);
     let curves = curves.map_err(|error| ApiError::new(ErrorClass::Overloaded, error.to_string()))?;

@@ -91,8 +91,8 @@ fn tenant_retention(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<
 }
 
 /// What a tenant has of a signal.
-fn own_storage(of: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
-    let snapshot = of.store.snapshot_for(tenant);
+fn own_storage(store: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
+    let snapshot = store.store.snapshot_for(tenant);
     let parts = snapshot.parts().iter().map(|part| part.entry());
     let parts = PartsState {
         parts: parts.clone().count() as u64,

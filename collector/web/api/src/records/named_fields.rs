@@ -65,7 +65,7 @@ pub(crate) fn from_pipes(pipes: &[Pipe]) -> Vec<Field> {
                 break;
             }
             Pipe::Parse { from, .. } => {
-                for field in from {
+                if let Some(field) = from {
                     note(field, &mut fields);
                 }
                 break;

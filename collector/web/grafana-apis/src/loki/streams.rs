@@ -121,7 +121,9 @@ impl Streams {
                 values.push(b',');
                 values.extend_from_slice(value);
             }
-            None => drop(self.values.insert(labels.clone(), value.clone())),
+            None => {
+                self.values.insert(labels.clone(), value.clone());
+            }
         }
         self.bytes = bytes;
         self.lines += 1;

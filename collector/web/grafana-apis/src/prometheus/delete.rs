@@ -153,7 +153,8 @@ async fn by_post(
     } else {
         TimeRange::ALL
     };
-    let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
+    let first_ms = range.start.0.saturating_sub(1).div_euclid(1_000_000) + 1;
+    let end_ms = range.end.0.saturating_sub(1).div_euclid(1_000_000) + 1;
     let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run };
     let (series, notes) = run(&state, &access, deletion).await?;
     Ok(Json(SeriesDeleteResponse {

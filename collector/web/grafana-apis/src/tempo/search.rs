@@ -203,10 +203,9 @@ fn shown<'a>(
     labels: &ServiceLabels,
 ) -> TempoTrace<'a> {
     let root = trace.root.as_ref().or(trace.first.as_ref());
-    let stats = trace
-        .services
-        .iter()
-        .map(|of| (&*of.service, TempoServiceStats { span_count: of.spans, error_count: of.sent_errors }));
+    let stats = trace.services.iter().map(|service| {
+        (&*service.service, TempoServiceStats { span_count: service.spans, error_count: service.sent_errors })
+    });
     TempoTrace {
         trace_id: Text(trace.trace_id),
         root_service_name: root.map_or("", |root| &root.service),

@@ -56,9 +56,9 @@ proptest! {
 }
 
 /// How often each text of `text-0`, `text-1` and so on is added, in this order.
-fn numbers(most: usize) -> impl Strategy<Value = Vec<usize>> {
+fn numbers(limit: usize) -> impl Strategy<Value = Vec<usize>> {
     // Few texts stay in one table, many are parted.
-    (prop_oneof![Just(3usize), Just(100), Just(5_000)], 0..most)
+    (prop_oneof![Just(3usize), Just(100), Just(5_000)], 0..limit)
         .prop_flat_map(|(distinct, length)| prop::collection::vec(0..distinct, length))
 }
 

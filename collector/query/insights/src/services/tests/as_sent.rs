@@ -56,7 +56,7 @@ fn calls(snapshot: &Snapshot) -> Vec<String> {
 
 fn added(mut record: Record, attribute: AddedAttribute, value: Value) -> Record {
     record.attributes.push((attribute.key().into(), value));
-    for span in &mut record.span {
+    if let Some(span) = &mut record.span {
         span.added = span.added.with(attribute);
     }
     record

@@ -68,7 +68,9 @@ fn mistyped_english(name: &str, numbers: &mut Numbers) -> String {
     let mut letters: Vec<char> = name.chars().collect();
     let at = numbers.below(letters.len());
     match numbers.below(5) {
-        0 => drop(letters.remove(at)),
+        0 => {
+            letters.remove(at);
+        }
         1 => letters.insert(at, letters[at]),
         2 if at > 0 => letters.swap(at - 1, at),
         _ => letters[at] = ('a'..='z').nth(numbers.below(26)).unwrap(),

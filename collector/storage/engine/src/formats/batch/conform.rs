@@ -106,7 +106,7 @@ fn placed(order: &BinaryArray, positions: &[u8]) -> Vec<u8> {
 }
 
 impl ConformedAttributes {
-    /// Moves values from the batch's list into columns, and those of columns that the part lacks into the list. `own` is
+    /// Moves values from the batch's list into columns, and those of columns that the part lacks into the list. `batch_columns` is
     /// what [`PartColumns::find`] says of the batch's columns.
     fn move_values(
         &mut self,

@@ -171,7 +171,7 @@ impl<'a> ShreddedLines<'a> {
         }
     }
 
-    /// Calls `judge` once for each distinct skeleton, and returns its result for each record. The result is `without` for
+    /// Calls `evaluate` once for each distinct skeleton, and returns its result for each record. The result is `without` for
     /// a record that has no fields, and `kept` for one that may have fields but is stored as text.
     pub(super) fn by_skeleton<T: Copy>(self, [without, kept]: [T; 2], mut evaluate: impl FnMut(&str) -> T) -> Vec<T> {
         let skeletons = self.skeletons();
@@ -215,7 +215,8 @@ impl<'a> ShreddedLines<'a> {
         let mut recent = [usize::MAX; RECENT_SKELETONS];
         for row in rows.filter(|row| skeletons.is_valid(*row)) {
             let code = skeletons.code(row);
-            if std::mem::replace(&mut recent[code % RECENT_SKELETONS], code) != code {
+            if recent[code % RECENT_SKELETONS] != code {
+                recent[code % RECENT_SKELETONS] = code;
                 self.read_skeleton(skeletons.value(row), &mut skeleton);
                 columns = skeleton.placeholders.iter().fold(columns, |all, placeholder| all | 1 << placeholder.column);
             }

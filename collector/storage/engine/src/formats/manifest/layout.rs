@@ -89,8 +89,9 @@ pub(super) fn put_edit(out: &mut Vec<u8>, edit: &Edit) {
         }
     };
     let body_bytes = u32::try_from(out.len() - start - EDIT_HEADER_BYTES).expect("a state refuses longer edits");
-    if let Some((first, length)) = out.get_mut(start..start + EDIT_HEADER_BYTES).and_then(<[u8]>::split_first_mut) {
-        *first = kind;
+    let header = out.get_mut(start..start + EDIT_HEADER_BYTES);
+    if let Some([kind_byte, length @ ..]) = header {
+        *kind_byte = kind;
         length.copy_from_slice(&body_bytes.to_le_bytes());
     }
 }
@@ -135,7 +136,10 @@ fn read_edit(input: &mut ByteReader<'_>) -> Option<Edit> {
     let edit = match kind {
         ADD_PART => Edit::AddPart(read_part(&mut body)?),
         ADD_PART_WITH_OVERHANG => {
-            let overhang = Overhang(body.u32().filter(|millis| (1..=Overhang::UNBOUNDED.0).contains(millis))?);
+            let overhang = Overhang(body.u32()?);
+            if !(1..=Overhang::UNBOUNDED.0).contains(&overhang.0) {
+                return None;
+            }
             Edit::AddPart(PartEntry { overhang, ..read_part(&mut body)? })
         }
         REMOVE_PART => Edit::RemovePart(PartId(body.u64()?)),

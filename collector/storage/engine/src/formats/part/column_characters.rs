@@ -36,7 +36,7 @@ impl ColumnCharacters {
         ColumnCharacters { rest: texts(downcast(entries.column(REST_TEXT))), typed: typed.collect() }
     }
 
-    /// Rearranges the sets for another part. `places` maps each column to its number there.
+    /// Rearranges the sets for another part. `positions` maps each column to its number there.
     pub(crate) fn placed(&self, positions: &[u8], count: usize) -> ColumnCharacters {
         let mut typed = vec![CharacterSet::default(); count];
         for (characters, index) in self.typed.iter().zip(positions) {

@@ -450,7 +450,7 @@ impl SplitNumbers<'_> {
         numbers
     }
 
-    /// `place` is less than the count.
+    /// `index` is less than the count.
     fn get(self, index: usize) -> u64 {
         u64::from_le_bytes(std::array::from_fn(|byte| self.bytes.get(byte * self.count + index).copied().unwrap_or(0)))
     }

@@ -365,7 +365,8 @@ impl GroupFinder<'_> {
             let row = found.row as usize;
             let Some(index) = positions[self.rows.keys[row] as usize] else { continue };
             let value = self.rows.values(row)[index];
-            if !std::mem::replace(&mut self.listed[value as usize], true) {
+            if !self.listed[value as usize] {
+                self.listed[value as usize] = true;
                 each(self.contents.texts.text(value));
             }
         }
@@ -377,11 +378,13 @@ impl GroupFinder<'_> {
         let mut was_seen = vec![false; self.contents.sets.len()];
         for found in found {
             let set = self.rows.keys[found.row as usize] as usize;
-            if std::mem::replace(&mut was_seen[set], true) {
+            if was_seen[set] {
                 continue;
             }
+            was_seen[set] = true;
             for name in &self.contents.sets[set] {
-                if !std::mem::replace(&mut self.listed[*name as usize], true) {
+                if !self.listed[*name as usize] {
+                    self.listed[*name as usize] = true;
                     each(self.contents.texts.text(*name));
                 }
             }

@@ -40,7 +40,7 @@ impl Repeats {
         }
     }
 
-    /// Remembers the spans of a request, and returns for each whether it is new. `room_bytes` are free for series and for this.
+    /// Remembers the spans of a request, and returns for each whether it is new. `available_bytes` are free for series and for this.
     pub(crate) fn note(
         &mut self,
         batch: &DecodedRecords,

@@ -26,10 +26,18 @@ pub(super) fn troubles(faults: &[Fault]) -> Verdict<usize> {
 fn trouble(script: &[Op], call: usize, fault: Fault, then: u64) -> Verdict {
     let (mut run, performed) = run_to_fault(then, call, fault)?;
     match then {
-        0 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?),
-        1 => drop(run.end_and_start(End::Kill)?),
-        2 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?),
-        3 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?),
+        0 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;
+        }
+        1 => {
+            run.end_and_start(End::Kill)?;
+        }
+        2 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?;
+        }
+        3 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?;
+        }
         _ => {}
     }
     if then == 1 || then == 4 {
@@ -76,9 +84,15 @@ fn outage(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
     }
     run.disk.fail_no_more();
     match then {
-        0 => drop(run.end_and_start(End::Kill)?),
-        1 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?),
-        2 => drop(run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?),
+        0 => {
+            run.end_and_start(End::Kill)?;
+        }
+        1 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::ByLot))?;
+        }
+        2 => {
+            run.end_and_start(End::PowerCut(UnsyncedFate::Kept))?;
+        }
         _ => {
             run.perform_all(&rest.collect::<Vec<_>>(), End::Kill)?;
             run.end_and_start(End::PowerCut(UnsyncedFate::Lost))?;

@@ -62,7 +62,7 @@ impl PartStore {
         // This is slow for many records, so it runs before readers are locked out.
         let hidden = self.hidden_with(tenant, &sequences, id);
         self.add_tombstone(&mut durable, tombstone, &content, &|view| {
-            drop(view.hidden.insert(tenant, hidden.clone()))
+            view.hidden.insert(tenant, hidden.clone());
         })?;
         Ok(sequences.len() as u64)
     }

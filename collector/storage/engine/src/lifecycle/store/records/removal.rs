@@ -81,8 +81,12 @@ impl PartStore {
                 left,
                 "the old set also hides sequences that no record has, until the next tombstone is dropped",
             ) {
-                Some(hidden) if hidden.is_empty() => drop(self.view_mut().hidden.remove(&tenant)),
-                Some(hidden) => drop(self.view_mut().hidden.insert(tenant, Arc::new(hidden))),
+                Some(hidden) if hidden.is_empty() => {
+                    self.view_mut().hidden.remove(&tenant);
+                }
+                Some(hidden) => {
+                    self.view_mut().hidden.insert(tenant, Arc::new(hidden));
+                }
                 None => {}
             }
         }
