@@ -2,67 +2,88 @@
 
 use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX};
 use parking_lot::Mutex;
+use service::Backoff;
 use std::time::Duration;
 use tokio::time::Instant;
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 enum State {
     /// The node replied when it was last tried.
-    #[default]
     Closed,
     /// The node failed, and is not tried before `until`.
     Open { until: Instant, pause: Duration },
     /// One caller probes the node.
-    HalfOpen { since: Instant, pause: Duration },
+    HalfOpen { since: Instant },
 }
 
-#[derive(Debug, Default)]
-pub(crate) struct Breaker(Mutex<State>);
+#[derive(Debug)]
+struct Circuit {
+    state: State,
+    /// The pauses since the breaker last opened.
+    backoff: Backoff,
+}
+
+impl Circuit {
+    /// Returns the first pause of a new outage.
+    fn first_pause(&mut self) -> Duration {
+        self.backoff.reset();
+        self.backoff.next_pause()
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Breaker(Mutex<Circuit>);
+
+impl Default for Breaker {
+    fn default() -> Breaker {
+        let backoff = Backoff::new(BACKEND_PAUSE, BACKEND_PAUSE_MAX);
+        Breaker(Mutex::new(Circuit { state: State::Closed, backoff }))
+    }
+}
 
 impl Breaker {
     /// Tells whether a caller may try the node. That caller must report the result.
     pub(crate) fn admits(&self, now: Instant) -> bool {
-        let mut state = self.0.lock();
-        match *state {
-            State::Closed => true,
-            State::Open { until, pause } if now >= until => {
-                *state = State::HalfOpen { since: now, pause };
-                true
-            }
+        let mut circuit = self.0.lock();
+        let may_probe = match circuit.state {
+            State::Closed => return true,
+            State::Open { until, .. } => now >= until,
             // The probing caller may have been cancelled.
-            State::HalfOpen { since, pause } if now >= since + BACKEND_CONNECT_TIMEOUT * 2 => {
-                *state = State::HalfOpen { since: now, pause };
-                true
-            }
-            State::Open { .. } | State::HalfOpen { .. } => false,
+            State::HalfOpen { since } => now >= since + BACKEND_CONNECT_TIMEOUT * 2,
+        };
+        if may_probe {
+            circuit.state = State::HalfOpen { since: now };
         }
+        may_probe
     }
 
     pub(crate) fn note_success(&self) {
-        *self.0.lock() = State::Closed;
+        self.0.lock().state = State::Closed;
     }
 
-    /// Begins a pause, which doubles with each failed probe.
+    /// Begins a pause, which grows with each failed probe. Jitter keeps the replicas of the proxy from probing together.
     pub(crate) fn note_failure(&self, now: Instant) {
-        let mut state = self.0.lock();
-        let pause = match *state {
-            State::Closed => BACKEND_PAUSE,
+        let mut circuit = self.0.lock();
+        let pause = match circuit.state {
+            State::Closed => circuit.first_pause(),
+            // Requests that were already under way fail one after the other. They are not probes.
             State::Open { pause, .. } => pause,
-            State::HalfOpen { pause, .. } => (pause * 2).min(BACKEND_PAUSE_MAX),
+            State::HalfOpen { .. } => circuit.backoff.next_pause(),
         };
-        *state = State::Open { until: now + pause, pause };
+        circuit.state = State::Open { until: now + pause, pause };
     }
 
     /// Notes a timeout: the next caller probes the node at once, and the others fail until it has replied.
     pub(crate) fn mark_stale(&self, now: Instant) {
-        let mut state = self.0.lock();
-        if matches!(*state, State::Closed) {
-            *state = State::Open { until: now, pause: BACKEND_PAUSE };
+        let mut circuit = self.0.lock();
+        if matches!(circuit.state, State::Closed) {
+            let pause = circuit.first_pause();
+            circuit.state = State::Open { until: now, pause };
         }
     }
 
     pub(crate) fn is_closed(&self) -> bool {
-        matches!(*self.0.lock(), State::Closed)
+        matches!(self.0.lock().state, State::Closed)
     }
 }
 

@@ -135,6 +135,7 @@ impl Engine {
         if outcome.is_ok() {
             maintenance.retry_pause = RETRY_PAUSE_MIN;
         } else {
+            // No jitter is needed: this thread is the only one that retries on this disk.
             maintenance.retry_at = steady + maintenance.retry_pause;
             maintenance.retry_pause = (maintenance.retry_pause * 2).min(RETRY_PAUSE_MAX);
         }
