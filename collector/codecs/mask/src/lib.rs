@@ -27,7 +27,8 @@ mod slices;
 mod text;
 mod values;
 
-// Not behind the feature `fuzz`, because the tests of `codecs` use it. The linker leaves it out of the binary.
+// The dev build has it too, because the tests of `codecs` call it.
+#[cfg(any(test, debug_assertions, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzz;
 

@@ -146,6 +146,7 @@ fn span(number: u32, offset: i64, length: u64) -> Part {
 /// What is read of a request, a line for each rejection, sample, exemplar and metadata.
 fn lines(body: &[u8]) -> Vec<String> {
     crate::fuzz::remote_write(&[&[1], body].concat());
+    #[cfg(debug_assertions)]
     mask::fuzz::remote_write(&[&[1], body].concat());
     let limits = RecordLimits {
         attributes_max: 16,
@@ -264,6 +265,7 @@ fn second_version(symbols: &[&str], series: Vec<Vec<Part>>) -> Vec<u8> {
 
 fn expanded(body: &[u8]) -> Vec<u8> {
     crate::fuzz::remote_write(&[&[2], body].concat());
+    #[cfg(debug_assertions)]
     mask::fuzz::remote_write(&[&[2], body].concat());
     let mut message = Vec::new();
     v2::expand(body, &mut message).unwrap();
