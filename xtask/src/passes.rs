@@ -11,7 +11,7 @@
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
@@ -34,6 +34,15 @@ pub(crate) struct Fingerprint {
     /// When each path was last written. A file that was changed and restored has its old hash, but may have been built in
     /// between.
     modified: Vec<Option<SystemTime>>,
+}
+
+/// How much of a suite a run covers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Coverage {
+    /// All its tests in their short form, which is what a record stands for.
+    ShortForm,
+    /// Some of its tests, or the long form.
+    Other,
 }
 
 /// Makes the fingerprints of one checkout.
@@ -97,8 +106,30 @@ impl Fingerprint {
         Some(Duration::from_secs(seconds))
     }
 
+    /// Calls `run_suite`, which tells whether the suite has passed. The result is recorded at once, so that a command that is
+    /// cut off later keeps it.
+    pub(crate) fn record_run(&self, coverage: Coverage, run_suite: impl FnOnce() -> bool) -> Result<(), Failure> {
+        // A run that is stopped after a failure, or because a test hangs, must not leave the earlier pass behind.
+        if coverage == Coverage::ShortForm {
+            self.forget()?;
+        }
+        let begun = Instant::now();
+        if !run_suite() {
+            return self.forget();
+        }
+        if coverage == Coverage::Other {
+            return Ok(());
+        }
+        let is_recorded = self.record_pass(begun.elapsed())?;
+        if !is_recorded {
+            let suite = self.record.file_name().unwrap_or_default().display();
+            println!("the files of `{suite}` have changed since the builds began, so the next run repeats it");
+        }
+        Ok(())
+    }
+
     /// Records a pass. Returns `false`, and records nothing, when an input has changed since the fingerprint was made.
-    pub(crate) fn record_pass(&self, took: Duration) -> Result<bool, Failure> {
+    fn record_pass(&self, took: Duration) -> Result<bool, Failure> {
         if hash_files(self.settings, &self.paths) != self.hash || modification_times(&self.paths) != self.modified {
             return Ok(false);
         }
@@ -107,7 +138,7 @@ impl Fingerprint {
     }
 
     /// Forgets the suite's last pass.
-    pub(crate) fn forget(&self) -> Result<(), Failure> {
+    fn forget(&self) -> Result<(), Failure> {
         files::remove(&self.record)
     }
 }

@@ -119,8 +119,9 @@ impl Runner {
         form: Form,
         tally: &mut Tally,
     ) -> Result<(), Failure> {
-        // nextest writes its results into a folder named after its profile, so each step gets a profile of its own.
-        let profile = format!("{}-{}", suite.name, selection.programs.name());
+        // nextest writes its results into a folder named after its profile, so each step gets a profile of its own. The suite's
+        // name comes last, because nextest reserves the names that begin with `default-`.
+        let profile = format!("{}-{}", selection.programs.name(), suite.name);
         let config = run_folder().join(format!("{profile}.toml"));
         files::write(&config, &profile_config(&profile, form))?;
         let results = crate::repository().join("target/nextest").join(&profile).join("junit.xml");

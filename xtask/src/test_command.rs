@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use crate::builds::{self, Builds};
 use crate::failure::Failure;
 use crate::inputs::Sources;
-use crate::passes::{Fingerprint, Passes};
+use crate::passes::{Coverage, Fingerprint, Passes};
 use crate::profile::dev_features;
 use crate::ready::{self, Installer};
 use crate::runner::{self, Runner, Tally};
@@ -188,36 +188,24 @@ fn run_jobs(jobs: &[Job], runner: &Runner, request: &Request, report: &mut Repor
     }
 }
 
-/// Runs one suite, and records its result at once, so that a run that is cut off keeps it.
 fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
     let suite = job.suite;
     println!("\n== {}: {}", suite.name, suite.summary);
+    let is_whole_short_form = request.filter.is_empty() && request.form() == Form::Short;
+    let coverage = if is_whole_short_form { Coverage::ShortForm } else { Coverage::Other };
     let begun = Instant::now();
-    let is_recorded = request.filter.is_empty() && request.form() == Form::Short;
-    // A run that is stopped after a failure, or because a test hangs, must not leave the earlier pass behind.
-    let forgotten = if is_recorded { job.fingerprint.forget() } else { Ok(()) };
-    let mut tally = runner.run_suite(suite, request.form());
+    let mut tally = Tally::default();
+    let recorded = job.fingerprint.record_run(coverage, || {
+        tally = runner.run_suite(suite, request.form());
+        tally.failed == 0
+    });
     let took = begun.elapsed();
-    let recorded = if tally.failed > 0 {
-        job.fingerprint.forget()
-    } else if is_recorded {
-        record_pass(job, took)
-    } else {
-        Ok(())
-    };
-    if let Err(failure) = forgotten.and(recorded) {
+    if let Err(failure) = recorded {
         tally.fail(format!("{}: {failure}", suite.name));
     }
     let status = if tally.failed == 0 { Status::Passed(took) } else { Status::Failed(took) };
     println!("== {}", report::suite_line(suite, &status, request.form()));
     (status, tally)
-}
-
-fn record_pass(job: &Job, took: Duration) -> Result<(), Failure> {
-    if !job.fingerprint.record_pass(took)? {
-        println!("the files of `{}` have changed since the builds began, so the next run repeats it", job.suite.name);
-    }
-    Ok(())
 }
 
 fn list(suites: &[&Suite], form: Form) {

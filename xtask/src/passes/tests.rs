@@ -59,11 +59,37 @@ fn a_pass_stands_until_something_that_the_suite_depends_on_changes() {
 }
 
 #[test]
-fn a_failure_removes_the_earlier_pass() {
+fn a_failure_of_any_part_or_form_removes_the_earlier_pass() {
     let checkout = Checkout::new("failure");
+    for coverage in [Coverage::ShortForm, Coverage::Other] {
+        assert!(checkout.fingerprint("proxy").record_pass(TOOK).unwrap());
+        checkout.fingerprint("proxy").record_run(coverage, || false).unwrap();
+        assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None, "{coverage:?}");
+    }
+}
+
+#[test]
+fn a_command_that_is_killed_in_the_middle_of_a_suite_leaves_no_pass() {
+    let checkout = Checkout::new("killed");
     assert!(checkout.fingerprint("proxy").record_pass(TOOK).unwrap());
-    checkout.fingerprint("proxy").forget().unwrap();
+    let recorded = checkout.fingerprint("proxy").record_run(Coverage::ShortForm, || {
+        // The next command would find this state if the process ended here.
+        assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+        true
+    });
+    recorded.unwrap();
+    assert!(checkout.fingerprint("proxy").earlier_pass().is_some());
+}
+
+#[test]
+fn a_pass_of_some_tests_or_of_the_long_form_neither_adds_nor_removes_a_record() {
+    let checkout = Checkout::new("partial");
+    checkout.fingerprint("proxy").record_run(Coverage::Other, || true).unwrap();
     assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+
+    assert!(checkout.fingerprint("proxy").record_pass(TOOK).unwrap());
+    checkout.fingerprint("proxy").record_run(Coverage::Other, || true).unwrap();
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), Some(TOOK));
 }
 
 #[test]
