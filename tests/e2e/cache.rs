@@ -246,21 +246,6 @@ fn what_was_answered_with_yes_in_a_durable_namespace_is_there_after_a_kill() {
     cache.stop();
 }
 
-#[test]
-fn a_durable_value_may_be_larger_than_an_entry_of_the_log() {
-    let dir = tempfile::tempdir().unwrap();
-    let start = |namespaces: &str| CacheProcess::start_in(dir.path(), &format!("namespaces: [{namespaces}]"), "");
-    let both = "{ name: kept, durable: true }, { name: once, durable: true }";
-    let cache = start(both);
-    assert_eq!(cache.say("setrange kept:large 70000000 end"), "70000003");
-    assert_eq!(cache.talk(&["set kept:small 1", "set once:a 1"]), ["OK", "OK"], "others go on");
-    drop(cache);
-    let cache = start("{ name: kept, durable: true }, { name: once }");
-    let told = cache.talk(&["strlen kept:large", "getrange kept:large -3 -1", "get kept:small", "get once:a"]);
-    assert_eq!(told, ["70000003", "end", "1", ""], "a namespace that is durable no longer begins anew");
-    cache.stop();
-}
-
 mod suite_redis {
     use super::*;
 
@@ -281,5 +266,24 @@ mod suite_limits {
     #[test]
     fn a_client_that_lies_or_does_not_read_hurts_nobody_else() {
         check_bounds(CacheProcess::start(""));
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_durable_value_may_be_larger_than_an_entry_of_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let start = |namespaces: &str| CacheProcess::start_in(dir.path(), &format!("namespaces: [{namespaces}]"), "");
+        let both = "{ name: kept, durable: true }, { name: once, durable: true }";
+        let cache = start(both);
+        assert_eq!(cache.say("setrange kept:large 70000000 end"), "70000003");
+        assert_eq!(cache.talk(&["set kept:small 1", "set once:a 1"]), ["OK", "OK"], "others go on");
+        drop(cache);
+        let cache = start("{ name: kept, durable: true }, { name: once }");
+        let told = cache.talk(&["strlen kept:large", "getrange kept:large -3 -1", "get kept:small", "get once:a"]);
+        assert_eq!(told, ["70000003", "end", "1", ""], "a namespace that is durable no longer begins anew");
+        cache.stop();
     }
 }

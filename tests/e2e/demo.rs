@@ -113,48 +113,6 @@ fn read_request(stream: &mut TcpStream) -> (String, Vec<u8>) {
     (path, body)
 }
 
-#[test]
-fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
-    const BUSY: &str =
-        "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    let demo =
-        std::thread::spawn(move || run(&format!("outrigger demo --once --seed 7 --rate 1 --otlp http://{address}")));
-    let mut busy_with = None;
-    let mut rejected = 0;
-    // An hour of one request a second: 26,417 spans and 12,192 records, at most 2,000 in each request.
-    while !demo.is_finished() {
-        listener.set_nonblocking(true).unwrap();
-        let Ok((mut stream, _)) = listener.accept() else {
-            std::thread::sleep(std::time::Duration::from_millis(5));
-            continue;
-        };
-        stream.set_nonblocking(false).unwrap();
-        let (path, body) = read_request(&mut stream);
-        let Some(first) = &busy_with else {
-            busy_with = Some(body);
-            stream.write_all(BUSY.as_bytes()).unwrap();
-            continue;
-        };
-        if rejected == 0 {
-            assert_eq!((path.as_str(), &body), ("/v1/traces", first), "the same is sent again");
-        }
-        let response = match path.as_str() {
-            "/v1/traces" => {
-                rejected += 1;
-                r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}"#
-            }
-            _ => "{}",
-        };
-        let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", response.len());
-        stream.write_all(format!("{head}{response}").as_bytes()).unwrap();
-    }
-    let printed = demo.join().unwrap();
-    assert!(rejected > 10, "{rejected}");
-    assert!(printed.contains(&format!("; the server refused {rejected} spans and 0 log records")), "{printed}");
-}
-
 mod suite_properties {
     use super::*;
 
@@ -229,5 +187,48 @@ mod suite_properties {
         assert_eq!(number("max(count_over_time(process_memory_usage_bytes[2h]))"), "240");
         assert_eq!(number("max(k8s_container_restarts)"), "4");
         stopped_cleanly(process);
+    }
+
+    #[test]
+    fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
+        const BUSY: &str =
+            "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let demo = std::thread::spawn(move || {
+            run(&format!("outrigger demo --once --seed 7 --rate 1 --otlp http://{address}"))
+        });
+        let mut busy_with = None;
+        let mut rejected = 0;
+        // An hour of one request a second: 26,417 spans and 12,192 records, at most 2,000 in each request.
+        while !demo.is_finished() {
+            listener.set_nonblocking(true).unwrap();
+            let Ok((mut stream, _)) = listener.accept() else {
+                std::thread::sleep(std::time::Duration::from_millis(5));
+                continue;
+            };
+            stream.set_nonblocking(false).unwrap();
+            let (path, body) = read_request(&mut stream);
+            let Some(first) = &busy_with else {
+                busy_with = Some(body);
+                stream.write_all(BUSY.as_bytes()).unwrap();
+                continue;
+            };
+            if rejected == 0 {
+                assert_eq!((path.as_str(), &body), ("/v1/traces", first), "the same is sent again");
+            }
+            let response = match path.as_str() {
+                "/v1/traces" => {
+                    rejected += 1;
+                    r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}"#
+                }
+                _ => "{}",
+            };
+            let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", response.len());
+            stream.write_all(format!("{head}{response}").as_bytes()).unwrap();
+        }
+        let printed = demo.join().unwrap();
+        assert!(rejected > 10, "{rejected}");
+        assert!(printed.contains(&format!("; the server refused {rejected} spans and 0 log records")), "{printed}");
     }
 }

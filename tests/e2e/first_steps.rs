@@ -33,8 +33,8 @@ fn a_json_request_is_taken_and_a_bad_record_is_rejected_alone() {
     stopped_cleanly(process);
 }
 
-/// Checks that a stop under load loses nothing, and returns how long it took.
-fn stop_under_load() -> Duration {
+/// Stops a process under load after this many requests, checks that nothing is lost, and returns how long the stop took.
+fn stop_under_load(request_count: usize) -> Duration {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path());
     let history = History::default();
@@ -47,7 +47,7 @@ fn stop_under_load() -> Duration {
         pause: Duration::ZERO,
     };
     let senders = Senders::start(process.otlp_http, &load, &history);
-    history.wait_for_more(200);
+    history.wait_for_more(request_count);
     let started = Instant::now();
     let status = process.terminate(DEADLINE).unwrap();
     let took = started.elapsed();
@@ -61,7 +61,7 @@ fn stop_under_load() -> Duration {
 
 #[test]
 fn a_stop_under_load_loses_nothing() {
-    stop_under_load();
+    stop_under_load(40);
 }
 
 #[test]
@@ -106,7 +106,7 @@ mod suite_limits {
 
     #[test]
     fn a_stop_under_load_ends_in_time() {
-        let took = stop_under_load();
+        let took = stop_under_load(200);
         assert!(took < Duration::from_secs(15), "it took {took:?} to stop");
     }
 }

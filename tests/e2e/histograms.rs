@@ -123,79 +123,6 @@ fn the_bare_name_of_a_classic_histogram_draws_its_percentiles() {
     stopped_cleanly(process);
 }
 
-#[test]
-fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
-    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    // Service, role of its proxy, kind, the group of the parent, and typical seconds. Some groups are no requests.
-    let groups = [
-        ("web", "", 2, None, 0.09),
-        ("web", "", 1, Some(0), 2.0),
-        ("web", "", 3, Some(0), 0.7),
-        ("cart", "inbound", 2, Some(2), 0.5),
-        ("cart", "", 2, Some(3), 0.004),
-        ("mail", "", 5, Some(0), 0.02),
-        ("mail", "", 1, None, 1.5),
-        ("mail", "", 2, None, 0.8),
-        ("mail", "", 4, None, 0.1),
-        ("cron", "", 1, None, 0.3),
-        ("cron", "", 3, None, 0.6),
-    ];
-    let end = now().as_nanos();
-    let resource_spans = (0u64..).zip(groups).map(|(group, (service, role, kind, parent, seconds))| {
-        let attributes =
-            [("service.name", service), ("outrigger.proxy", role)].into_iter().filter(|(_, text)| !text.is_empty());
-        let attributes: Vec<Value> =
-            attributes.map(|(key, text)| json!({ "key": key, "value": { "stringValue": text } })).collect();
-        let spans: Vec<Value> = (0..)
-            .zip(latencies(seconds))
-            .map(|(number, seconds)| {
-                let id = |group: u64| format!("{:016x}", (group + 1) << 32 | number);
-                json!({
-                    "traceId": format!("{:032x}", number + 1),
-                    "spanId": id(group),
-                    "parentSpanId": parent.map(id).unwrap_or_default(),
-                    "name": "work",
-                    "kind": kind,
-                    "startTimeUnixNano": (end - Duration::from_secs_f64(seconds).as_nanos()).to_string(),
-                    "endTimeUnixNano": end.to_string(),
-                })
-            })
-            .collect();
-        json!({ "resource": { "attributes": attributes }, "scopeSpans": [{ "spans": spans }] })
-    });
-    let request = json!({ "resourceSpans": resource_spans.collect::<Vec<_>>() }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let response =
-        connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
-    assert_eq!(response.unwrap().text(), "{}");
-
-    let ours = Prometheus::at(process.web, None);
-    counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
-    // A large request is acknowledged before it is stored, and its spans are counted before they can be searched.
-    let services = eventually("the spans are stored", || {
-        let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
-        if services["services"].as_array().unwrap().is_empty() { Err(services) } else { Ok(services) }
-    });
-    let dashboard = panel_queries(&repository().join("dashboards/services.json"));
-    for (share, statistic) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
-        let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");
-        let found =
-            ours.now(&dashboard.iter().find(|panel| panel.expression.starts_with(&beginning)).unwrap().expression);
-        assert_eq!(found.len(), 4, "{found:?}");
-        for series in found {
-            let name = &series.labels["service"];
-            let row = services["services"].as_array().unwrap().iter().find(|row| row["service"] == **name).unwrap();
-            assert_near(series.values[0] * 1e9, row[statistic].as_f64().unwrap(), &format!("{statistic} of {name}"));
-        }
-    }
-    let edge = "rate(traces_service_graph_request_client_seconds{client='web',server='cart'}[5m])";
-    check_percentiles(&ours, edge, &latencies(0.7));
-    assert!(!ours.exemplar_traces("traces_spanmetrics_latency{service='web'}").is_empty());
-    stopped_cleanly(process);
-}
-
 /// A request of remote write 2.0: a counter with an exemplar, a histogram with custom bounds, and one that does not add up.
 fn second_version(time_ms: u64) -> Vec<u8> {
     fn nested(out: &mut MessageWriter<'_>, number: u32, write: impl FnOnce(&mut MessageWriter<'_>)) {
@@ -367,5 +294,86 @@ mod suite_prometheus {
             check_ledger(&process, 0);
             stopped_cleanly(process);
         }
+    }
+}
+
+mod suite_properties {
+    use super::*;
+
+    #[test]
+    fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        // Service, role of its proxy, kind, the group of the parent, and typical seconds. Some groups are no requests.
+        let groups = [
+            ("web", "", 2, None, 0.09),
+            ("web", "", 1, Some(0), 2.0),
+            ("web", "", 3, Some(0), 0.7),
+            ("cart", "inbound", 2, Some(2), 0.5),
+            ("cart", "", 2, Some(3), 0.004),
+            ("mail", "", 5, Some(0), 0.02),
+            ("mail", "", 1, None, 1.5),
+            ("mail", "", 2, None, 0.8),
+            ("mail", "", 4, None, 0.1),
+            ("cron", "", 1, None, 0.3),
+            ("cron", "", 3, None, 0.6),
+        ];
+        let end = now().as_nanos();
+        let resource_spans = (0u64..).zip(groups).map(|(group, (service, role, kind, parent, seconds))| {
+            let attributes =
+                [("service.name", service), ("outrigger.proxy", role)].into_iter().filter(|(_, text)| !text.is_empty());
+            let attributes: Vec<Value> =
+                attributes.map(|(key, text)| json!({ "key": key, "value": { "stringValue": text } })).collect();
+            let spans: Vec<Value> = (0..)
+                .zip(latencies(seconds))
+                .map(|(number, seconds)| {
+                    let id = |group: u64| format!("{:016x}", (group + 1) << 32 | number);
+                    json!({
+                        "traceId": format!("{:032x}", number + 1),
+                        "spanId": id(group),
+                        "parentSpanId": parent.map(id).unwrap_or_default(),
+                        "name": "work",
+                        "kind": kind,
+                        "startTimeUnixNano": (end - Duration::from_secs_f64(seconds).as_nanos()).to_string(),
+                        "endTimeUnixNano": end.to_string(),
+                    })
+                })
+                .collect();
+            json!({ "resource": { "attributes": attributes }, "scopeSpans": [{ "spans": spans }] })
+        });
+        let request = json!({ "resourceSpans": resource_spans.collect::<Vec<_>>() }).to_string();
+        let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+        let response =
+            connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
+        assert_eq!(response.unwrap().text(), "{}");
+
+        let ours = Prometheus::at(process.web, None);
+        counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
+        // A large request is acknowledged before it is stored, and its spans are counted before they can be searched.
+        let services = eventually("the spans are stored", || {
+            let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
+            if services["services"].as_array().unwrap().is_empty() { Err(services) } else { Ok(services) }
+        });
+        let dashboard = panel_queries(&repository().join("dashboards/services.json"));
+        for (share, statistic) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
+            let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");
+            let found =
+                ours.now(&dashboard.iter().find(|panel| panel.expression.starts_with(&beginning)).unwrap().expression);
+            assert_eq!(found.len(), 4, "{found:?}");
+            for series in found {
+                let name = &series.labels["service"];
+                let row = services["services"].as_array().unwrap().iter().find(|row| row["service"] == **name).unwrap();
+                assert_near(
+                    series.values[0] * 1e9,
+                    row[statistic].as_f64().unwrap(),
+                    &format!("{statistic} of {name}"),
+                );
+            }
+        }
+        let edge = "rate(traces_service_graph_request_client_seconds{client='web',server='cart'}[5m])";
+        check_percentiles(&ours, edge, &latencies(0.7));
+        assert!(!ours.exemplar_traces("traces_spanmetrics_latency{service='web'}").is_empty());
+        stopped_cleanly(process);
     }
 }

@@ -299,28 +299,6 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
 }
 
 #[test]
-fn a_metric_query_that_is_cut_short_is_an_error() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = ProcessPlan { collector_yaml: "  query: { memory: 8MiB }\n".into(), ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    let time = start_time().0 - MINUTE;
-    // As labels, these lines need twice the memory of queries.
-    for batch in 0..8 {
-        let line = |number| record(time, 9, &format!("key={batch}-{number:01000}"));
-        send(&process, "cart", (0..2_000).map(line).collect());
-    }
-    let response = |query: &str| {
-        let parameters = encoded(&[("query", query), ("time", &time.to_string())]);
-        ask(process.web, "GET", &format!("/loki/api/v1/query?{parameters}"), &[], "")
-    };
-    assert_eq!(response("sum(count_over_time({} | logfmt [1m]))").status, 200);
-    let partial = response("count(count_over_time({} | logfmt [1m]))");
-    let text = String::from_utf8_lossy(&partial.body);
-    assert!(partial.status == 503 && text.contains("exceeded collector.query.memory"), "{text}");
-    stopped_cleanly(process);
-}
-
-#[test]
 fn logs_drilldown_gets_volumes_fields_and_patterns() {
     let shop = Shop::start();
     let bytes_of = |query| shop.our_lines(query).iter().map(|(_, line)| line.len()).sum::<usize>();
@@ -528,4 +506,31 @@ fn the_tail_is_closed_to_foreign_pages_and_ends_with_its_token() {
     assert_eq!(next_frame(&mut reader).0, 8, "the server closes");
     drop(reader);
     assert!(process.terminate(DEADLINE).unwrap().success());
+}
+
+mod suite_properties {
+    use super::*;
+
+    #[test]
+    fn a_metric_query_that_is_cut_short_is_an_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan =
+            ProcessPlan { collector_yaml: "  query: { memory: 8MiB }\n".into(), ..ProcessPlan::in_dir(dir.path()) };
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let time = start_time().0 - MINUTE;
+        // As labels, these lines need twice the memory of queries.
+        for batch in 0..8 {
+            let line = |number| record(time, 9, &format!("key={batch}-{number:01000}"));
+            send(&process, "cart", (0..2_000).map(line).collect());
+        }
+        let response = |query: &str| {
+            let parameters = encoded(&[("query", query), ("time", &time.to_string())]);
+            ask(process.web, "GET", &format!("/loki/api/v1/query?{parameters}"), &[], "")
+        };
+        assert_eq!(response("sum(count_over_time({} | logfmt [1m]))").status, 200);
+        let partial = response("count(count_over_time({} | logfmt [1m]))");
+        let text = String::from_utf8_lossy(&partial.body);
+        assert!(partial.status == 503 && text.contains("exceeded collector.query.memory"), "{text}");
+        stopped_cleanly(process);
+    }
 }

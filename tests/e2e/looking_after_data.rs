@@ -172,69 +172,6 @@ fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
 }
 
 #[test]
-fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_began() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path());
-    let load = |name: &str| LoadPlan {
-        name: name.to_owned(),
-        senders: 2,
-        records_per_request: 10,
-        requests_max: u64::MAX,
-        pause: Duration::from_millis(2),
-    };
-    let history = History::default();
-    let senders = Senders::start(process.otlp_http, &load("before"), &history);
-    history.wait_for_more(21);
-    eventually("some records are in parts", || sealed_records(&process) > 0);
-    senders.stop();
-    let before = history.so_far();
-    assert!(before.len() > 20, "too little was sent to prove anything");
-    // Others go on while the backup is made.
-    let others = History::default();
-    let senders = Senders::start(process.otlp_http, &load("during"), &others);
-    let to = dir.path().join("backup-1");
-    let data = data_dir(dir.path());
-    let url = format!("http://{}", process.web);
-    let data = data.to_str().unwrap();
-    let to_text = to.to_str().unwrap();
-    let arguments = ["data", "backup", to_text, "--data-dir", data, "--url", &url];
-    let told = printed(&run(&arguments));
-    assert!(told.starts_with("backed up ") && told.contains("--data-dir"), "{told}");
-    senders.stop();
-    let again = run(&arguments);
-    assert_eq!(again.status.code(), Some(64), "what is there is not written over: {again:?}");
-    assert!(fs::read_dir(Path::new(data).join("backups")).unwrap().next().is_none(), "it was moved away");
-    let collector_of = |process: &OutriggerProcess| {
-        let page =
-            testkit::http_client::get(process.web, "/api/v1/logs/search?limit=1", DEADLINE).unwrap().json().unwrap();
-        page["records"][0]["id"].as_str().unwrap().rsplit('_').next().unwrap().to_owned()
-    };
-    let collector = collector_of(&process);
-    process.kill().unwrap();
-    fs::remove_dir_all(data).unwrap();
-    let checked = printed(&run(&["data", "check", to_text]));
-    assert!(checked.contains("all checksums match"), "{checked}");
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.data_dir = to.clone();
-    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    process.wait_replayed(DEADLINE).unwrap();
-    let found = search_all(process.web, "").unwrap();
-    let kept = tests::oracle::check_kept(&before, &found.records);
-    println!("{kept}; {} records in the backup", found.records.len());
-    // What others sent meanwhile may be there too.
-    assert!(kept.acknowledged > 100 && [kept.lost, kept.doubled, kept.altered] == [0; 3], "{kept}");
-    assert_eq!(collector_of(&process), collector, "records keep their ids");
-    // It is a data directory like any other: what comes is kept beside what was restored.
-    send(&process, &user_records("carol", 3));
-    assert_eq!(count(&process, "carol"), 3);
-    process.kill().unwrap();
-    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    process.wait_replayed(DEADLINE).unwrap();
-    assert_eq!(count(&process, "carol"), 3);
-    stopped_cleanly(process);
-}
-
-#[test]
 fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
     let dir = tempfile::tempdir().unwrap();
     let history = History::default();
@@ -260,49 +197,118 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
     stopped_cleanly(process);
 }
 
-#[test]
-fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path());
-    let records: Vec<String> = (0..200).flat_map(|user| user_records(&format!("anna{user}"), 50)).collect();
-    for request in records.chunks(500) {
-        send(&process, request);
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_began() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path());
+        let load = |name: &str| LoadPlan {
+            name: name.to_owned(),
+            senders: 2,
+            records_per_request: 10,
+            requests_max: u64::MAX,
+            pause: Duration::from_millis(2),
+        };
+        let history = History::default();
+        let senders = Senders::start(process.otlp_http, &load("before"), &history);
+        history.wait_for_more(21);
+        eventually("some records are in parts", || sealed_records(&process) > 0);
+        senders.stop();
+        let before = history.so_far();
+        assert!(before.len() > 20, "too little was sent to prove anything");
+        // Others go on while the backup is made.
+        let others = History::default();
+        let senders = Senders::start(process.otlp_http, &load("during"), &others);
+        let to = dir.path().join("backup-1");
+        let data = data_dir(dir.path());
+        let url = format!("http://{}", process.web);
+        let data = data.to_str().unwrap();
+        let to_text = to.to_str().unwrap();
+        let arguments = ["data", "backup", to_text, "--data-dir", data, "--url", &url];
+        let told = printed(&run(&arguments));
+        assert!(told.starts_with("backed up ") && told.contains("--data-dir"), "{told}");
+        senders.stop();
+        let again = run(&arguments);
+        assert_eq!(again.status.code(), Some(64), "what is there is not written over: {again:?}");
+        assert!(fs::read_dir(Path::new(data).join("backups")).unwrap().next().is_none(), "it was moved away");
+        let collector_of = |process: &OutriggerProcess| {
+            let page = testkit::http_client::get(process.web, "/api/v1/logs/search?limit=1", DEADLINE)
+                .unwrap()
+                .json()
+                .unwrap();
+            page["records"][0]["id"].as_str().unwrap().rsplit('_').next().unwrap().to_owned()
+        };
+        let collector = collector_of(&process);
+        process.kill().unwrap();
+        fs::remove_dir_all(data).unwrap();
+        let checked = printed(&run(&["data", "check", to_text]));
+        assert!(checked.contains("all checksums match"), "{checked}");
+        let mut plan = ProcessPlan::in_dir(dir.path());
+        plan.data_dir = to.clone();
+        let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        process.wait_replayed(DEADLINE).unwrap();
+        let found = search_all(process.web, "").unwrap();
+        let kept = tests::oracle::check_kept(&before, &found.records);
+        println!("{kept}; {} records in the backup", found.records.len());
+        // What others sent meanwhile may be there too.
+        assert!(kept.acknowledged > 100 && [kept.lost, kept.doubled, kept.altered] == [0; 3], "{kept}");
+        assert_eq!(collector_of(&process), collector, "records keep their ids");
+        // It is a data directory like any other: what comes is kept beside what was restored.
+        send(&process, &user_records("carol", 3));
+        assert_eq!(count(&process, "carol"), 3);
+        process.kill().unwrap();
+        let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        process.wait_replayed(DEADLINE).unwrap();
+        assert_eq!(count(&process, "carol"), 3);
+        stopped_cleanly(process);
     }
-    let all = count(&process, "");
-    let some = count(&process, "anna7");
-    assert_eq!((all, some), (10_000, 50));
-    let parts = data_dir(dir.path()).join("logs/parts");
-    let is_there = || fs::read_dir(&parts).unwrap().any(|part| part.unwrap().path().join("index").exists());
-    eventually("the records are in parts with an index", || sealed_records(&process) >= 10_000 && is_there());
-    stopped_cleanly(process);
-    let data = data_dir(dir.path());
-    let mut indexes: Vec<PathBuf> = fs::read_dir(data.join("logs/parts"))
-        .unwrap()
-        .map(|part| part.unwrap().path().join("index"))
-        .filter(|index| index.exists())
-        .collect();
-    indexes.sort();
-    assert!(!indexes.is_empty(), "small heads are sealed soon");
-    let (first, others) = indexes.split_first().unwrap();
-    fs::remove_file(first).unwrap();
-    for other in others {
-        let mut bytes = fs::read(other).unwrap();
-        let middle = bytes.len() / 2;
-        bytes[middle] ^= 0x10;
-        fs::write(other, bytes).unwrap();
+
+    #[test]
+    fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path());
+        let records: Vec<String> = (0..200).flat_map(|user| user_records(&format!("anna{user}"), 50)).collect();
+        for request in records.chunks(500) {
+            send(&process, request);
+        }
+        let all = count(&process, "");
+        let some = count(&process, "anna7");
+        assert_eq!((all, some), (10_000, 50));
+        let parts = data_dir(dir.path()).join("logs/parts");
+        let is_there = || fs::read_dir(&parts).unwrap().any(|part| part.unwrap().path().join("index").exists());
+        eventually("the records are in parts with an index", || sealed_records(&process) >= 10_000 && is_there());
+        stopped_cleanly(process);
+        let data = data_dir(dir.path());
+        let mut indexes: Vec<PathBuf> = fs::read_dir(data.join("logs/parts"))
+            .unwrap()
+            .map(|part| part.unwrap().path().join("index"))
+            .filter(|index| index.exists())
+            .collect();
+        indexes.sort();
+        assert!(!indexes.is_empty(), "small heads are sealed soon");
+        let (first, others) = indexes.split_first().unwrap();
+        fs::remove_file(first).unwrap();
+        for other in others {
+            let mut bytes = fs::read(other).unwrap();
+            let middle = bytes.len() / 2;
+            bytes[middle] ^= 0x10;
+            fs::write(other, bytes).unwrap();
+        }
+        let data = data.to_str().unwrap();
+        let checked = run(&["data", "check", data]);
+        assert_eq!(checked.status.code(), Some(65), "{checked:?}");
+        let told = printed(&run(&["data", "rebuild-index", data]));
+        assert!(told.contains(&format!("{} rebuilt", indexes.len())), "{told}");
+        assert!(printed(&run(&["data", "check", data])).contains("all checksums match"));
+        let mut process = start(dir.path());
+        process.wait_replayed(DEADLINE).unwrap();
+        assert_eq!((count(&process, ""), count(&process, "anna7")), (all, some));
+        let metrics = get(process.web, "/metrics", DEADLINE).unwrap().text();
+        assert!(metrics.contains("outrigger_damaged_index_parts{signal=\"logs\"} 0"), "{metrics}");
+        let refused = run(&["data", "rebuild-index", data]);
+        assert!(!refused.status.success(), "a process uses it: {refused:?}");
+        stopped_cleanly(process);
     }
-    let data = data.to_str().unwrap();
-    let checked = run(&["data", "check", data]);
-    assert_eq!(checked.status.code(), Some(65), "{checked:?}");
-    let told = printed(&run(&["data", "rebuild-index", data]));
-    assert!(told.contains(&format!("{} rebuilt", indexes.len())), "{told}");
-    assert!(printed(&run(&["data", "check", data])).contains("all checksums match"));
-    let mut process = start(dir.path());
-    process.wait_replayed(DEADLINE).unwrap();
-    assert_eq!((count(&process, ""), count(&process, "anna7")), (all, some));
-    let metrics = get(process.web, "/metrics", DEADLINE).unwrap().text();
-    assert!(metrics.contains("outrigger_damaged_index_parts{signal=\"logs\"} 0"), "{metrics}");
-    let refused = run(&["data", "rebuild-index", data]);
-    assert!(!refused.status.success(), "a process uses it: {refused:?}");
-    stopped_cleanly(process);
 }

@@ -47,43 +47,6 @@ fn post(process: &OutriggerProcess, address: std::net::SocketAddr, path: &str, b
 }
 
 #[test]
-fn spans_are_in_a_backup_and_damage_to_them_is_named() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = plan(dir.path());
-    let mut process = start(&plan);
-    let history = History::default();
-    Senders::start_spans(process.otlp_http, &load("kept", 25), &history).join();
-    spans_kept_whole(&mut process, &history.so_far());
-    // Some of them are in parts by now, others in the log alone.
-    let parts = plan.data_dir.join("spans/parts");
-    process.wait_until("written spans to parts", DEADLINE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
-    Senders::start_spans(process.otlp_http, &load("late", 1), &history).join();
-
-    let backup = dir.path().join("backup");
-    let run = |arguments: &[&str]| Command::new(binary_path()).args(arguments).output().unwrap();
-    let data = plan.data_dir.to_str().unwrap();
-    let to = backup.to_str().unwrap();
-    let made = run(&["data", "backup", to, "--data-dir", data, "--url", &format!("http://{}", process.web)]);
-    assert!(made.status.success(), "{made:?}");
-    process.kill().unwrap();
-
-    let mut process = start(&ProcessPlan { data_dir: backup.clone(), ..plan.clone() });
-    spans_kept_whole(&mut process, &history.so_far());
-    stopped_cleanly(process);
-    assert!(run(&["data", "check", to]).status.success());
-    let part =
-        fs::read_dir(backup.join("spans/parts")).unwrap().next().unwrap().unwrap().path().join("records.parquet");
-    let mut bytes = fs::read(&part).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 0x10;
-    fs::write(&part, bytes).unwrap();
-    let checked = run(&["data", "check", to]);
-    let told = String::from_utf8_lossy(&checked.stdout).into_owned() + &String::from_utf8_lossy(&checked.stderr);
-    assert_eq!(checked.status.code(), Some(65), "{told}");
-    assert!(told.contains("spans/parts"), "{told}");
-}
-
-#[test]
 fn deleted_spans_are_gone_from_everything_that_shows_them_also_after_a_kill() {
     let dir = tempfile::tempdir().unwrap();
     let plan = plan(dir.path());
@@ -301,5 +264,42 @@ mod suite_proofs {
         let mut process = start(&plan);
         spans_kept_whole(&mut process, &history.so_far());
         stopped_cleanly(process);
+    }
+
+    #[test]
+    fn spans_are_in_a_backup_and_damage_to_them_is_named() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan = plan(dir.path());
+        let mut process = start(&plan);
+        let history = History::default();
+        Senders::start_spans(process.otlp_http, &load("kept", 25), &history).join();
+        spans_kept_whole(&mut process, &history.so_far());
+        // Some of them are in parts by now, others in the log alone.
+        let parts = plan.data_dir.join("spans/parts");
+        process.wait_until("written spans to parts", DEADLINE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
+        Senders::start_spans(process.otlp_http, &load("late", 1), &history).join();
+
+        let backup = dir.path().join("backup");
+        let run = |arguments: &[&str]| Command::new(binary_path()).args(arguments).output().unwrap();
+        let data = plan.data_dir.to_str().unwrap();
+        let to = backup.to_str().unwrap();
+        let made = run(&["data", "backup", to, "--data-dir", data, "--url", &format!("http://{}", process.web)]);
+        assert!(made.status.success(), "{made:?}");
+        process.kill().unwrap();
+
+        let mut process = start(&ProcessPlan { data_dir: backup.clone(), ..plan.clone() });
+        spans_kept_whole(&mut process, &history.so_far());
+        stopped_cleanly(process);
+        assert!(run(&["data", "check", to]).status.success());
+        let part =
+            fs::read_dir(backup.join("spans/parts")).unwrap().next().unwrap().unwrap().path().join("records.parquet");
+        let mut bytes = fs::read(&part).unwrap();
+        let middle = bytes.len() / 2;
+        bytes[middle] ^= 0x10;
+        fs::write(&part, bytes).unwrap();
+        let checked = run(&["data", "check", to]);
+        let told = String::from_utf8_lossy(&checked.stdout).into_owned() + &String::from_utf8_lossy(&checked.stderr);
+        assert_eq!(checked.status.code(), Some(65), "{told}");
+        assert!(told.contains("spans/parts"), "{told}");
     }
 }

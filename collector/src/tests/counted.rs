@@ -168,76 +168,6 @@ fn assert_near(found: f64, wanted: f64, tolerance: f64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_hour_that_is_sent_at_once_stands_where_it_belongs() {
-    let mut past = Past::new();
-    past.now = HOUR;
-    for minute in 0..60 {
-        past.send(minute * 60..(minute + 1) * 60, if (20..30).contains(&minute) { 900 } else { 10 });
-    }
-    assert_eq!(past.scraped_calls(), 10, "a scraper sees only the last seconds");
-    past.run(607, Some(0));
-    for _ in 0..2 {
-        past.check_steady("5m", 330..past.now, 0.05).await;
-        past.check_steady("1m", 90..HOUR - 30, 0.001).await;
-        past.check_steady("1m", HOUR - 30..past.now, 0.35).await;
-        past.check_totals().await;
-        assert_near(past.at(&format!("irate({}[1m])", COUNTERS[0]), 1_000).await, 1.0, 0.001);
-        assert_near(past.at(&format!("increase({}[2h])", COUNTERS[0]), past.now).await, 4_205.0, 1.0);
-        assert_near(past.at(COUNTERS[0], 1_800).await, 1_800.0, 0.0);
-        assert_near(past.at(&format!("{0} - {0} offset 10m", COUNTERS[0]), 1_800).await, 600.0, 0.0);
-        assert_near(past.at("sum(rate(traces_service_graph_request_failed_total[5m]))", 1_800).await, 0.0, 0.0);
-        for histogram in
-            ["sum(rate(traces_spanmetrics_latency[5m]))", "sum by (le) (rate(traces_spanmetrics_latency_bucket[5m]))"]
-        {
-            for (second, wanted) in [(1_100, 0.01), (1_700, 0.9), (2_200, 0.01), (past.now, 0.01)] {
-                assert_near(
-                    past.at(&format!("histogram_quantile(0.95, {histogram})"), second).await,
-                    wanted,
-                    wanted * 0.02,
-                );
-            }
-        }
-        let range = format!("start={}&end={}", past.begin + 1_300, past.begin + 1_700);
-        let (_, names) = past.collector.get(&format!("/api/v1/label/__name__/values?{range}")).await;
-        assert!(names.to_string().contains(CALLS) && !names.to_string().contains("_total_"), "{names}");
-        let (_, exemplars) =
-            past.collector.get(&format!("/api/v1/query_exemplars?{range}&query=traces_spanmetrics_latency")).await;
-        assert_eq!(exemplars["data"][0]["exemplars"][0]["value"], "0.9", "{exemplars}");
-        past.seal();
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap() {
-    let mut past = Past::new();
-    past.run(600, Some(0));
-    past.run(1_200, None);
-    past.run(300, Some(0));
-    for (round, part) in (0..).zip([3, 0, 5, 1, 4, 2]) {
-        past.send((600..1_800).filter(|second| second % 6 == part).rev(), 10);
-        past.run(20, Some(0));
-        if round % 2 == 0 {
-            past.seal();
-        }
-    }
-    past.run(7, Some(0));
-    for _ in 0..2 {
-        past.check_steady("5m", 330..past.now, 0.06).await;
-        past.check_totals().await;
-        past.seal();
-    }
-    assert_eq!(past.scraped_calls(), past.requests - 1_200);
-    let history = &past.collector.components.metrics.history;
-    let mut merges = 0;
-    while let MergeOutcome::Merged(_) = history.lifecycle().merge(past.time(3 * DAY), &|| false).unwrap() {
-        merges += 1;
-    }
-    assert!(merges > 0);
-    past.check_steady("5m", 330..past.now, 0.06).await;
-    past.check_totals().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn the_outage_of_the_collector_is_filled_and_totals_continue_after_it() {
     let mut past = Past::new();
     past.run(600, Some(0));
@@ -298,5 +228,80 @@ async fn rare_late_spans_keep_their_series_alive_and_count_once_beside_an_earlie
             assert_near(past.at(counter, past.now).await, 3.0, 0.0);
         }
         past.seal();
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap() {
+        let mut past = Past::new();
+        past.run(600, Some(0));
+        past.run(1_200, None);
+        past.run(300, Some(0));
+        for (round, part) in (0..).zip([3, 0, 5, 1, 4, 2]) {
+            past.send((600..1_800).filter(|second| second % 6 == part).rev(), 10);
+            past.run(20, Some(0));
+            if round % 2 == 0 {
+                past.seal();
+            }
+        }
+        past.run(7, Some(0));
+        for _ in 0..2 {
+            past.check_steady("5m", 330..past.now, 0.06).await;
+            past.check_totals().await;
+            past.seal();
+        }
+        assert_eq!(past.scraped_calls(), past.requests - 1_200);
+        let history = &past.collector.components.metrics.history;
+        let mut merges = 0;
+        while let MergeOutcome::Merged(_) = history.lifecycle().merge(past.time(3 * DAY), &|| false).unwrap() {
+            merges += 1;
+        }
+        assert!(merges > 0);
+        past.check_steady("5m", 330..past.now, 0.06).await;
+        past.check_totals().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_hour_that_is_sent_at_once_stands_where_it_belongs() {
+        let mut past = Past::new();
+        past.now = HOUR;
+        for minute in 0..60 {
+            past.send(minute * 60..(minute + 1) * 60, if (20..30).contains(&minute) { 900 } else { 10 });
+        }
+        assert_eq!(past.scraped_calls(), 10, "a scraper sees only the last seconds");
+        past.run(607, Some(0));
+        for _ in 0..2 {
+            past.check_steady("5m", 330..past.now, 0.05).await;
+            past.check_steady("1m", 90..HOUR - 30, 0.001).await;
+            past.check_steady("1m", HOUR - 30..past.now, 0.35).await;
+            past.check_totals().await;
+            assert_near(past.at(&format!("irate({}[1m])", COUNTERS[0]), 1_000).await, 1.0, 0.001);
+            assert_near(past.at(&format!("increase({}[2h])", COUNTERS[0]), past.now).await, 4_205.0, 1.0);
+            assert_near(past.at(COUNTERS[0], 1_800).await, 1_800.0, 0.0);
+            assert_near(past.at(&format!("{0} - {0} offset 10m", COUNTERS[0]), 1_800).await, 600.0, 0.0);
+            assert_near(past.at("sum(rate(traces_service_graph_request_failed_total[5m]))", 1_800).await, 0.0, 0.0);
+            for histogram in [
+                "sum(rate(traces_spanmetrics_latency[5m]))",
+                "sum by (le) (rate(traces_spanmetrics_latency_bucket[5m]))",
+            ] {
+                for (second, wanted) in [(1_100, 0.01), (1_700, 0.9), (2_200, 0.01), (past.now, 0.01)] {
+                    assert_near(
+                        past.at(&format!("histogram_quantile(0.95, {histogram})"), second).await,
+                        wanted,
+                        wanted * 0.02,
+                    );
+                }
+            }
+            let range = format!("start={}&end={}", past.begin + 1_300, past.begin + 1_700);
+            let (_, names) = past.collector.get(&format!("/api/v1/label/__name__/values?{range}")).await;
+            assert!(names.to_string().contains(CALLS) && !names.to_string().contains("_total_"), "{names}");
+            let (_, exemplars) =
+                past.collector.get(&format!("/api/v1/query_exemplars?{range}&query=traces_spanmetrics_latency")).await;
+            assert_eq!(exemplars["data"][0]["exemplars"][0]["value"], "0.9", "{exemplars}");
+            past.seal();
+        }
     }
 }

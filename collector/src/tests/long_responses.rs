@@ -134,28 +134,6 @@ async fn the_tail_begins_when_the_replay_is_done() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_that_is_too_slow_is_told_how_many_it_missed() {
-    let collector = Harness::start();
-    let mut stream = Stream::open(&collector, "/api/v1/logs/tail?q=tick").await.begun().await;
-    // The client does not read while 12,000 arrive; 10,000 may wait.
-    for round in 0..12 {
-        send_bodies(&collector, numbered(round * 1_000..round * 1_000 + 1_000)).await;
-    }
-    let (name, _, data) = stream.next().await.unwrap();
-    let missed = match name.as_str() {
-        "missed" => data["records"].as_u64().unwrap(),
-        // It had looked once when a part of them was there.
-        other => panic!("{other}: {data}"),
-    };
-    assert_eq!((missed, &data["reason"]), (2_000, &json!("too_slow")));
-    assert_eq!(stream.bodies(10_000).await, numbered(2_000..12_000));
-    send_bodies(&collector, ["tick at last".to_owned()]).await;
-    assert_eq!(stream.bodies(1).await, ["tick at last"]);
-    drop(stream);
-    assert_eq!(collector.used_memory_in_all(), collector.used_memory(), "what was sent is given back");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn clients_that_follow_are_bounded_and_their_places_are_given_back() {
     let collector = Harness::start();
     let mut streams = Vec::new();
@@ -220,28 +198,6 @@ async fn all_pages(collector: &Harness, path: &str) -> Vec<Value> {
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_export_has_the_records_of_the_search_in_its_order_and_form() {
-    let collector = stored(6_000).await;
-    let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;
-    assert_eq!(want.len(), 6_000);
-    let mut got = lines(&collector.get_text("/api/v1/logs/export?q=export").await);
-    let summary = got.pop().unwrap()["summary"].clone();
-    assert_eq!(got, want);
-    assert_eq!(
-        (&summary["records"], &summary["cut_short"], &summary["next"]),
-        (&json!(6_000), &Value::Null, &Value::Null)
-    );
-
-    let mut got = lines(&collector.get_text("/api/v1/logs/export?q=export&limit=7").await);
-    assert_eq!(got.pop().unwrap()["summary"]["records"], 7);
-    assert_eq!(got, want[..7]);
-    let location = want[9]["id"].as_str().unwrap();
-    let mut got = lines(&collector.get_text(&format!("/api/v1/logs/export?q=export&cursor={location}")).await);
-    got.pop();
-    assert_eq!(got, want[10..]);
 }
 
 /// Rows of CSV, read by the letter of RFC 4180.
@@ -338,23 +294,6 @@ async fn an_export_that_a_stop_cuts_short_says_so_and_where_it_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_export_ends_when_its_token_goes_and_goes_on_with_another() {
-    let collector = stored(6_000).await;
-    let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;
-    let kim = TokenHolder::new(&[Scope::Query]);
-    let path = "/api/v1/logs/export?q=export";
-    let text = interrupted_as(&collector, kim.caller.clone(), path, async || kim.revoke()).await;
-    let mut got = lines(&text);
-    let summary = got.pop().unwrap()["summary"].clone();
-    assert_eq!(summary["cut_short"], "revoked");
-    let next = summary["next"].as_str().unwrap();
-    let mut rest = lines(&collector.get_text(&format!("{path}&cursor={next}")).await);
-    assert_eq!(rest.pop().unwrap()["summary"]["cut_short"], Value::Null);
-    assert!(!got.is_empty() && !rest.is_empty());
-    assert_eq!([got, rest].concat(), want);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn the_tail_ends_when_its_token_goes() {
     let collector = Harness::start();
     let kim = TokenHolder::new(&[Scope::Query]);
@@ -407,5 +346,66 @@ mod suite_proofs {
         .await;
         let text = interrupted(&collector, "/api/v1/logs/export?q=export", async || ()).await;
         assert_eq!(text.lines().count(), 6_001);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_export_has_the_records_of_the_search_in_its_order_and_form() {
+        let collector = stored(6_000).await;
+        let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;
+        assert_eq!(want.len(), 6_000);
+        let mut got = lines(&collector.get_text("/api/v1/logs/export?q=export").await);
+        let summary = got.pop().unwrap()["summary"].clone();
+        assert_eq!(got, want);
+        assert_eq!(
+            (&summary["records"], &summary["cut_short"], &summary["next"]),
+            (&json!(6_000), &Value::Null, &Value::Null)
+        );
+
+        let mut got = lines(&collector.get_text("/api/v1/logs/export?q=export&limit=7").await);
+        assert_eq!(got.pop().unwrap()["summary"]["records"], 7);
+        assert_eq!(got, want[..7]);
+        let location = want[9]["id"].as_str().unwrap();
+        let mut got = lines(&collector.get_text(&format!("/api/v1/logs/export?q=export&cursor={location}")).await);
+        got.pop();
+        assert_eq!(got, want[10..]);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_reader_that_is_too_slow_is_told_how_many_it_missed() {
+        let collector = Harness::start();
+        let mut stream = Stream::open(&collector, "/api/v1/logs/tail?q=tick").await.begun().await;
+        // The client does not read while 12,000 arrive; 10,000 may wait.
+        for round in 0..12 {
+            send_bodies(&collector, numbered(round * 1_000..round * 1_000 + 1_000)).await;
+        }
+        let (name, _, data) = stream.next().await.unwrap();
+        let missed = match name.as_str() {
+            "missed" => data["records"].as_u64().unwrap(),
+            // It had looked once when a part of them was there.
+            other => panic!("{other}: {data}"),
+        };
+        assert_eq!((missed, &data["reason"]), (2_000, &json!("too_slow")));
+        assert_eq!(stream.bodies(10_000).await, numbered(2_000..12_000));
+        send_bodies(&collector, ["tick at last".to_owned()]).await;
+        assert_eq!(stream.bodies(1).await, ["tick at last"]);
+        drop(stream);
+        assert_eq!(collector.used_memory_in_all(), collector.used_memory(), "what was sent is given back");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_export_ends_when_its_token_goes_and_goes_on_with_another() {
+        let collector = stored(6_000).await;
+        let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;
+        let kim = TokenHolder::new(&[Scope::Query]);
+        let path = "/api/v1/logs/export?q=export";
+        let text = interrupted_as(&collector, kim.caller.clone(), path, async || kim.revoke()).await;
+        let mut got = lines(&text);
+        let summary = got.pop().unwrap()["summary"].clone();
+        assert_eq!(summary["cut_short"], "revoked");
+        let next = summary["next"].as_str().unwrap();
+        let mut rest = lines(&collector.get_text(&format!("{path}&cursor={next}")).await);
+        assert_eq!(rest.pop().unwrap()["summary"]["cut_short"], Value::Null);
+        assert!(!got.is_empty() && !rest.is_empty());
+        assert_eq!([got, rest].concat(), want);
     }
 }

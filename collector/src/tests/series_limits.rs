@@ -92,23 +92,6 @@ async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_d
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_reported() {
-    for form in Form::ALL {
-        let collector = Harness::with_memory(SMALL_BYTES);
-        let time_ms = now_ms();
-        let mut told = 0;
-        for first in (0..4_000).step_by(200) {
-            told += form.send(&collector, first..first + 200, time_ms).await;
-        }
-        assert!(told > 0, "{form:?}");
-        assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
-        let collector = Harness::open(Setup { memory_bytes: GIB, ..collector.stop() });
-        assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
-        assert_eq!(form.total(&collector).await, 4_000 - told, "{form:?}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
     let mut collector = Harness::open(with_series_max(150, Setup::default()));
     let time_ms = now_ms();
@@ -232,6 +215,23 @@ mod suite_proofs {
             small.save_metrics();
             let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
             assert_eq!(form.total(&large).await, if matches!(form, Form::Delta) { 6_000 } else { 5_000 }, "{form:?}");
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_reported() {
+        for form in Form::ALL {
+            let collector = Harness::with_memory(SMALL_BYTES);
+            let time_ms = now_ms();
+            let mut told = 0;
+            for first in (0..4_000).step_by(200) {
+                told += form.send(&collector, first..first + 200, time_ms).await;
+            }
+            assert!(told > 0, "{form:?}");
+            assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
+            let collector = Harness::open(Setup { memory_bytes: GIB, ..collector.stop() });
+            assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
+            assert_eq!(form.total(&collector).await, 4_000 - told, "{form:?}");
         }
     }
 }

@@ -114,26 +114,6 @@ fn a_stream_that_changes_while_it_is_copied_in_pieces_arrives_whole() {
 }
 
 #[test]
-fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
-    for seed in 1..8 {
-        let rng = &mut Rng::with_seed(seed);
-        let (stream, _) = any_stream(rng);
-        let bytes = encoded(&stream);
-        let payload = dump::encode(&stream.wrap());
-        let body = dump::checked(&payload).unwrap();
-        let restored = dump::decode(body, 7).unwrap();
-        assert!(encoded(Stream::from_value(&restored).unwrap()) == bytes, "seed {seed}");
-        assert!(restored.weight() < dump::measure(body).unwrap() * 11 / 10, "seed {seed}");
-        for _ in 0..20 {
-            let mut damaged = body.to_vec();
-            let index = rng.usize(..400);
-            damaged[if index.is_multiple_of(2) { index } else { body.len() - index }] ^= 1 << rng.usize(..8);
-            dump::fuzz(&damaged);
-        }
-    }
-}
-
-#[test]
 fn an_entry_takes_little_more_than_its_values() {
     let mut stream = Stream::default();
     for ms in 0..100_000 {
@@ -142,4 +122,28 @@ fn an_entry_takes_little_more_than_its_values() {
     }
     assert!((21..26).contains(&(stream.bytes() / stream.len())), "{}", stream.bytes());
     assert_eq!(stream.entries().blocks().len(), 100_000 / limits::STREAM_BLOCK_ENTRIES);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
+        for seed in 1..8 {
+            let rng = &mut Rng::with_seed(seed);
+            let (stream, _) = any_stream(rng);
+            let bytes = encoded(&stream);
+            let payload = dump::encode(&stream.wrap());
+            let body = dump::checked(&payload).unwrap();
+            let restored = dump::decode(body, 7).unwrap();
+            assert!(encoded(Stream::from_value(&restored).unwrap()) == bytes, "seed {seed}");
+            assert!(restored.weight() < dump::measure(body).unwrap() * 11 / 10, "seed {seed}");
+            for _ in 0..20 {
+                let mut damaged = body.to_vec();
+                let index = rng.usize(..400);
+                damaged[if index.is_multiple_of(2) { index } else { body.len() - index }] ^= 1 << rng.usize(..8);
+                dump::fuzz(&damaged);
+            }
+        }
+    }
 }

@@ -214,35 +214,6 @@ fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
     assert!(trims > seed_count() * 2, "{trims}");
 }
 
-#[test]
-fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
-    let cost = |elements: usize| {
-        let mut table = table();
-        for line in ["rpush kept:l", "sadd kept:s", "hset kept:h", "zadd kept:z", "append kept:t", "xadd kept:x * f"] {
-            let twice = |number: usize| if line.starts_with(['h', 'z']) { format!("{number} ") } else { String::new() };
-            for number in 0..elements {
-                drop(table.say(1, &format!("{line} {}{number}", twice(number))));
-            }
-        }
-        table.pass(1);
-        table.engine.clear_records();
-        table.engine.begin();
-        let changes = "lpush kept:l a,rpoplpush kept:l kept:l,lrem kept:l 1 a,ltrim kept:l 2 -1,zadd kept:z 1 a,zrem kept:z 1,\
-            hset kept:h a b,sadd kept:s a,append kept:t a,xadd kept:x * a b,expire kept:l 9,rename kept:l kept:m,move kept:m 1";
-        for line in changes.split(',') {
-            let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
-            let effort =
-                table.engine.effort(&CALLER, Command::find(request.borrow().arg(0)).unwrap(), &request.borrow());
-            assert!(effort < LONG_EFFORT, "{line}: {effort}");
-            assert!(!table.say(1, line).starts_with('-'), "{line}");
-        }
-        table.engine.undo_bytes()
-    };
-    let small = cost(10);
-    let large = cost(20_000);
-    assert!(large < small + 64, "{small} and {large} bytes");
-}
-
 /// A log with a list of 40,000 jobs that was copied in pieces.
 fn copied_queue() -> Vec<Vec<u8>> {
     let mut table = table();
@@ -422,18 +393,54 @@ fn an_evicted_key_that_may_have_been_work_is_reported() {
     assert!(evicted.last_key.starts_with(b"inbox:") && evicted.count == table.engine.counts().evicted);
 }
 
-#[test]
-fn undo_is_charged_to_the_memory_of_keys_and_evicts_no_more_than_it_needs() {
-    let mut table = Table::new(1 << 20);
-    table.say(1, "set kept:t first");
-    flood(&mut table);
-    let keys = table.engine.key_count();
-    table.engine.begin();
-    for _ in 0..20 {
-        assert_eq!(table.say(1, &format!("set kept:t {}", "x".repeat(1_000))), "+OK");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn undo_is_charged_to_the_memory_of_keys_and_evicts_no_more_than_it_needs() {
+        let mut table = Table::new(1 << 20);
+        table.say(1, "set kept:t first");
+        flood(&mut table);
+        let keys = table.engine.key_count();
+        table.engine.begin();
+        for _ in 0..20 {
+            assert_eq!(table.say(1, &format!("set kept:t {}", "x".repeat(1_000))), "+OK");
+        }
+        assert!(table.engine.key_count() > keys * 9 / 10);
+        assert!((0..100_000).any(|number| table.say(1, &format!("pexpire kept:t 9{number}")).starts_with("-OOM")));
+        table.engine.roll_back();
+        assert_eq!([table.say(1, "get kept:t"), table.say(1, "ttl kept:t")], ["$5 first", ":-1"]);
     }
-    assert!(table.engine.key_count() > keys * 9 / 10);
-    assert!((0..100_000).any(|number| table.say(1, &format!("pexpire kept:t 9{number}")).starts_with("-OOM")));
-    table.engine.roll_back();
-    assert_eq!([table.say(1, "get kept:t"), table.say(1, "ttl kept:t")], ["$5 first", ":-1"]);
+
+    #[test]
+    fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
+        let cost = |elements: usize| {
+            let mut table = table();
+            for line in
+                ["rpush kept:l", "sadd kept:s", "hset kept:h", "zadd kept:z", "append kept:t", "xadd kept:x * f"]
+            {
+                let twice =
+                    |number: usize| if line.starts_with(['h', 'z']) { format!("{number} ") } else { String::new() };
+                for number in 0..elements {
+                    drop(table.say(1, &format!("{line} {}{number}", twice(number))));
+                }
+            }
+            table.pass(1);
+            table.engine.clear_records();
+            table.engine.begin();
+            let changes = "lpush kept:l a,rpoplpush kept:l kept:l,lrem kept:l 1 a,ltrim kept:l 2 -1,zadd kept:z 1 a,zrem kept:z 1,\
+                hset kept:h a b,sadd kept:s a,append kept:t a,xadd kept:x * a b,expire kept:l 9,rename kept:l kept:m,move kept:m 1";
+            for line in changes.split(',') {
+                let request = OwnedRequest::from_arguments(line.split(' ').map(str::as_bytes));
+                let effort =
+                    table.engine.effort(&CALLER, Command::find(request.borrow().arg(0)).unwrap(), &request.borrow());
+                assert!(effort < LONG_EFFORT, "{line}: {effort}");
+                assert!(!table.say(1, line).starts_with('-'), "{line}");
+            }
+            table.engine.undo_bytes()
+        };
+        let small = cost(10);
+        let large = cost(20_000);
+        assert!(large < small + 64, "{small} and {large} bytes");
+    }
 }

@@ -58,11 +58,15 @@ fn numbers_and_ids_are_searched_by_their_text() {
     check("t*e", &records, &[3]);
 }
 
-#[test]
-fn many_pieces_in_a_long_text_of_the_same_character_take_no_time() {
-    let pieces = "aaaaaaaaaaaaaaaba".chars().map(|piece| piece.to_string().into()).collect();
-    let matcher = WildcardMatcher::new(&Wildcard { pieces, is_open_start: true, is_open_end: false });
-    assert!(!matcher.is_match(&"a".repeat(300_000)));
-    assert!(!matcher.is_match(&"a b".repeat(100_000)));
-    assert!(matcher.is_match(&("a".repeat(300_000) + "ba")));
+mod suite_properties {
+    use super::*;
+
+    #[test]
+    fn many_pieces_in_a_long_text_of_the_same_character_take_no_time() {
+        let pieces = "aaaaaaaaaaaaaaaba".chars().map(|piece| piece.to_string().into()).collect();
+        let matcher = WildcardMatcher::new(&Wildcard { pieces, is_open_start: true, is_open_end: false });
+        assert!(!matcher.is_match(&"a".repeat(300_000)));
+        assert!(!matcher.is_match(&"a b".repeat(100_000)));
+        assert!(matcher.is_match(&("a".repeat(300_000) + "ba")));
+    }
 }

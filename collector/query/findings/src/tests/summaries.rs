@@ -192,23 +192,6 @@ fn hour(disk: &FaultyDisk) -> (RecordStore, Snapshot) {
 }
 
 #[test]
-fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_services() {
-    let (store, in_memory) = hour(&FaultyDisk::new(1));
-    // Two hours make cells of a minute.
-    let range = seconds(0, 7_100);
-    let found = compute_findings(&store.snapshot(TENANT), range);
-    let want = compute_findings(&in_memory, range);
-    assert_eq!(exact(&(&found.patterns, &found.releases)), exact(&(want.patterns, want.releases)));
-    let mut released: Vec<&str> = found.releases.iter().map(|release| &*release.service).collect();
-    released.sort_unstable();
-    assert_eq!(released, ["cart.admin", "cart.shop"]);
-    let of_shop = found.patterns.iter().find(|pattern| &*pattern.service == "cart.shop").unwrap();
-    assert_eq!((&*of_shop.pattern, of_shop.before), ("charge <_> failed", 0));
-    // Both passes, except for the first piece: its first cell is not whole.
-    assert!(found.work.groups_counted >= 2 * 152, "{:?}", found.work);
-}
-
-#[test]
 fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     let store = open(&FaultyDisk::new(1));
     let word = |number: u32| -> String { number.to_string().bytes().map(|digit| char::from(digit + 49)).collect() };
@@ -222,32 +205,6 @@ fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     let guard = build_guard(1 << 30, 400_000);
     assert_eq!(find_patterns(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));
     assert!(guard.reserve(400_000).is_ok());
-}
-
-#[test]
-fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
-    const RECORDS: i64 = 330_000;
-    let of = |service: &str| {
-        Arc::new(Stream { resource: vec![("service.name".into(), text(service))], ..Stream::default() })
-    };
-    let at = |time: i64, mut record: Record| {
-        record.position.time = Timestamp(START + time);
-        record
-    };
-    let busy = Record { stream: of("busy"), ..record("ok") };
-    let quiet = of("quiet");
-    let store = RecordStore::new(Signal::Logs);
-    let calm: Vec<Record> = (0..RECORDS).map(|number| at(number * 3_600 * SECOND / RECORDS, busy.clone())).collect();
-    let error = Record { stream: quiet, severity: Severity(17), ..record("disk 1 is full") };
-    let errors: Vec<Record> = (0..40).map(|number| at((2_400 + number * 30) * SECOND, error.clone())).collect();
-    store.append(vec![new_logs(1, &calm, None), new_logs(2, &errors, None)]);
-    let found = compute_findings(&store.snapshot(TENANT), seconds(0, 3_600));
-    let [pattern] = found.patterns.as_slice() else { panic!("{:#?}", found.patterns) };
-    assert_eq!((&*pattern.message, pattern.records), ("disk 1 is full", 40));
-    assert_eq!(pattern.record.as_ref().map(|record| record.position.time), Some(errors[39].position.time));
-    // Two passes count all records. Unbounded searches for samples would add four thirds of them.
-    let searched = found.scanned - 2 * (RECORDS.cast_unsigned() + 40);
-    assert!(searched < 250_000, "{searched}");
 }
 
 mod suite_properties {
@@ -304,5 +261,49 @@ mod suite_properties {
             }
         }
         assert!(read_instead > 3, "{read_instead}");
+    }
+
+    #[test]
+    fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
+        const RECORDS: i64 = 330_000;
+        let of = |service: &str| {
+            Arc::new(Stream { resource: vec![("service.name".into(), text(service))], ..Stream::default() })
+        };
+        let at = |time: i64, mut record: Record| {
+            record.position.time = Timestamp(START + time);
+            record
+        };
+        let busy = Record { stream: of("busy"), ..record("ok") };
+        let quiet = of("quiet");
+        let store = RecordStore::new(Signal::Logs);
+        let calm: Vec<Record> =
+            (0..RECORDS).map(|number| at(number * 3_600 * SECOND / RECORDS, busy.clone())).collect();
+        let error = Record { stream: quiet, severity: Severity(17), ..record("disk 1 is full") };
+        let errors: Vec<Record> = (0..40).map(|number| at((2_400 + number * 30) * SECOND, error.clone())).collect();
+        store.append(vec![new_logs(1, &calm, None), new_logs(2, &errors, None)]);
+        let found = compute_findings(&store.snapshot(TENANT), seconds(0, 3_600));
+        let [pattern] = found.patterns.as_slice() else { panic!("{:#?}", found.patterns) };
+        assert_eq!((&*pattern.message, pattern.records), ("disk 1 is full", 40));
+        assert_eq!(pattern.record.as_ref().map(|record| record.position.time), Some(errors[39].position.time));
+        // Two passes count all records. Unbounded searches for samples would add four thirds of them.
+        let searched = found.scanned - 2 * (RECORDS.cast_unsigned() + 40);
+        assert!(searched < 250_000, "{searched}");
+    }
+
+    #[test]
+    fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_services() {
+        let (store, in_memory) = hour(&FaultyDisk::new(1));
+        // Two hours make cells of a minute.
+        let range = seconds(0, 7_100);
+        let found = compute_findings(&store.snapshot(TENANT), range);
+        let want = compute_findings(&in_memory, range);
+        assert_eq!(exact(&(&found.patterns, &found.releases)), exact(&(want.patterns, want.releases)));
+        let mut released: Vec<&str> = found.releases.iter().map(|release| &*release.service).collect();
+        released.sort_unstable();
+        assert_eq!(released, ["cart.admin", "cart.shop"]);
+        let of_shop = found.patterns.iter().find(|pattern| &*pattern.service == "cart.shop").unwrap();
+        assert_eq!((&*of_shop.pattern, of_shop.before), ("charge <_> failed", 0));
+        // Both passes, except for the first piece: its first cell is not whole.
+        assert!(found.work.groups_counted >= 2 * 152, "{:?}", found.work);
     }
 }

@@ -124,11 +124,6 @@ fn slow_from(minute: i64, tenants: &[&str]) -> impl Fn(&mut Request) {
     }
 }
 
-#[test]
-fn a_larger_tenant_is_named_instead_of_the_whole_operation() {
-    check_first(&fleet(4, 30, slow_from(20, &["hanul"])), "delay:billing:tenant.id=hanul");
-}
-
 /// A release at minute 7. From minute 10 on, half of its instances are away for 25 seconds every 9 minutes, until a minute.
 fn restarts(until: i64) -> impl Fn(&mut Request) {
     move |request| {
@@ -139,13 +134,6 @@ fn restarts(until: i64) -> impl Fn(&mut Request) {
             && age % (9 * MINUTE) < 3 * MINUTE + 25 * SECOND
             && request.pod < 5;
     }
-}
-
-#[test]
-fn bursts_are_over_when_the_next_one_is_overdue() {
-    let faults = find_faults(&fleet(13, 50, restarts(30)));
-    let [fault] = faults.as_slice() else { panic!("{faults:#?}") };
-    assert!(fault.episodes == 3 && fault.until.is_some(), "{fault:#?}");
 }
 
 #[test]
@@ -269,5 +257,17 @@ mod suite_properties {
     #[test]
     fn what_slows_most_of_the_work_is_no_fault_of_a_value() {
         check_first(&fleet(5, 30, slow_from(20, &["acme", "dune"])), "delay:billing:to:postgresql");
+    }
+
+    #[test]
+    fn a_larger_tenant_is_named_instead_of_the_whole_operation() {
+        check_first(&fleet(4, 30, slow_from(20, &["hanul"])), "delay:billing:tenant.id=hanul");
+    }
+
+    #[test]
+    fn bursts_are_over_when_the_next_one_is_overdue() {
+        let faults = find_faults(&fleet(13, 50, restarts(30)));
+        let [fault] = faults.as_slice() else { panic!("{faults:#?}") };
+        assert!(fault.episodes == 3 && fault.until.is_some(), "{fault:#?}");
     }
 }

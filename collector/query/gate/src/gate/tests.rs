@@ -191,28 +191,6 @@ fn failures_that_are_spread_over_small_or_renamed_operations_are_reported() {
     check(renamed, Verdict::Worse, &["new operations: 20.0% errors"]);
 }
 
-#[test]
-fn a_changed_mix_a_warm_up_a_small_difference_and_a_reworded_message_are_no_regressions() {
-    let mix = |it: &mut Visit| {
-        if (it.number % 10 == 0) == (it.second < 0) {
-            it.name = "POST /export";
-            it.own_ms = 900;
-            it.queries = 12;
-            it.fails = it.number % 3 == 0;
-        }
-    };
-    check(mix, Verdict::NoWorse, &[]);
-    let cold = |it: &mut Visit| {
-        (it.own_ms, it.fails) = if (0..50).contains(&it.second) { (900, it.number % 2 == 0) } else { (20, false) }
-    };
-    check(cold, Verdict::NoWorse, &[]);
-    check(|it| it.own_ms = if it.second < 0 { 100 } else { 120 }, Verdict::NoWorse, &[]);
-    let reworded = |it: &mut Visit| {
-        it.message = (it.number % 20 == 0).then_some(if it.second < 0 { "declined" } else { "refused" })
-    };
-    check(reworded, Verdict::NoWorse, &["error logged 54 times, was 0: refused"]);
-}
-
 fn canary(visit: &mut Visit) {
     visit.version = if visit.second >= 0 && visit.number % 5 == 0 { "2" } else { "1" };
 }
@@ -433,5 +411,27 @@ mod suite_properties {
             );
         }
         assert!(cut > 5, "{cut}");
+    }
+
+    #[test]
+    fn a_changed_mix_a_warm_up_a_small_difference_and_a_reworded_message_are_no_regressions() {
+        let mix = |it: &mut Visit| {
+            if (it.number % 10 == 0) == (it.second < 0) {
+                it.name = "POST /export";
+                it.own_ms = 900;
+                it.queries = 12;
+                it.fails = it.number % 3 == 0;
+            }
+        };
+        check(mix, Verdict::NoWorse, &[]);
+        let cold = |it: &mut Visit| {
+            (it.own_ms, it.fails) = if (0..50).contains(&it.second) { (900, it.number % 2 == 0) } else { (20, false) }
+        };
+        check(cold, Verdict::NoWorse, &[]);
+        check(|it| it.own_ms = if it.second < 0 { 100 } else { 120 }, Verdict::NoWorse, &[]);
+        let reworded = |it: &mut Visit| {
+            it.message = (it.number % 20 == 0).then_some(if it.second < 0 { "declined" } else { "refused" })
+        };
+        check(reworded, Verdict::NoWorse, &["error logged 54 times, was 0: refused"]);
     }
 }

@@ -68,14 +68,6 @@ fn a_text_is_not_cut_where_it_may_compose() {
     }
 }
 
-#[test]
-fn what_is_settled_stays_settled_when_it_is_composed() {
-    for character in (0..=0x10_ffff).filter_map(char::from_u32).filter(|character| character.nfc().eq([*character])) {
-        let first = character.nfd().next().unwrap();
-        assert!(!is_settled(first) || is_settled(character), "U+{:04X}", u32::from(character));
-    }
-}
-
 fn collect_word_keys(text: &str) -> BTreeSet<u64> {
     let mut keys = BTreeSet::new();
     for_each_word_key_as_written(text, &mut |key| {
@@ -123,5 +115,18 @@ proptest! {
         prop_assert_eq!(&folded, &fold(&text));
         prop_assert_eq!(keys, collect_word_keys(&text));
         prop_assert!(!split.shape.bytes().any(|byte| byte.is_ascii_digit()));
+    }
+}
+
+mod suite_properties {
+    use super::*;
+
+    #[test]
+    fn what_is_settled_stays_settled_when_it_is_composed() {
+        for character in (0..=0x10_ffff).filter_map(char::from_u32).filter(|character| character.nfc().eq([*character]))
+        {
+            let first = character.nfd().next().unwrap();
+            assert!(!is_settled(first) || is_settled(character), "U+{:04X}", u32::from(character));
+        }
     }
 }

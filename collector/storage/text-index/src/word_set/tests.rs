@@ -48,12 +48,6 @@ fn an_empty_set_holds_nothing() {
 }
 
 #[test]
-fn a_set_that_would_be_too_large_is_not_made() {
-    assert!(WordSet::pack(&keys(0..700_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_some());
-    assert!(WordSet::pack(&keys(0..900_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_none());
-}
-
-#[test]
 fn a_later_version_is_named() {
     let mut bytes = WordSet::pack(&[7], 80, usize::MAX).unwrap();
     bytes[8] = 3;
@@ -83,5 +77,11 @@ mod suite_properties {
         for length in 0..bytes.len() {
             assert!(WordSet::read(bytes[..length].to_vec()).is_err(), "{length} bytes");
         }
+    }
+
+    #[test]
+    fn a_set_that_would_be_too_large_is_not_made() {
+        assert!(WordSet::pack(&keys(0..700_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_some());
+        assert!(WordSet::pack(&keys(0..900_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_none());
     }
 }

@@ -289,24 +289,6 @@ fn a_part_in_quarantine_keeps_the_tombstone_that_hides_its_records() {
 }
 
 #[test]
-fn too_many_are_refused_before_anything_is_written() {
-    let disk = Arc::new(FaultyDisk::new(1));
-    let store = open(&disk).unwrap();
-    let calls = disk.call_count();
-    let most = HIDDEN_PER_DELETE_MAX as u64;
-    let error = delete(&store, TENANTS[0], (0..=most).collect()).unwrap_err();
-    assert_eq!(error.class(), basics::ErrorClass::TooLarge);
-    assert!(error.to_string().contains("shorter time ranges"), "{error}");
-    assert_eq!(disk.call_count(), calls);
-    for step in 0..4 {
-        delete(&store, TENANTS[0], (step * most..(step + 1) * most).collect()).unwrap();
-    }
-    let error = delete(&store, TENANTS[1], vec![9]).unwrap_err();
-    assert_eq!(error.class(), basics::ErrorClass::Overloaded);
-    assert!(error.to_string().contains("try again in a minute"), "{error}");
-}
-
-#[test]
 fn a_damaged_tombstone_stops_the_start_and_is_named() {
     let disk = Arc::new(FaultyDisk::new(1));
     {
@@ -419,5 +401,23 @@ mod suite_proofs {
             }
         }
         println!("{in_doubt} deletes were in doubt");
+    }
+
+    #[test]
+    fn too_many_are_refused_before_anything_is_written() {
+        let disk = Arc::new(FaultyDisk::new(1));
+        let store = open(&disk).unwrap();
+        let calls = disk.call_count();
+        let most = HIDDEN_PER_DELETE_MAX as u64;
+        let error = delete(&store, TENANTS[0], (0..=most).collect()).unwrap_err();
+        assert_eq!(error.class(), basics::ErrorClass::TooLarge);
+        assert!(error.to_string().contains("shorter time ranges"), "{error}");
+        assert_eq!(disk.call_count(), calls);
+        for step in 0..4 {
+            delete(&store, TENANTS[0], (step * most..(step + 1) * most).collect()).unwrap();
+        }
+        let error = delete(&store, TENANTS[1], vec![9]).unwrap_err();
+        assert_eq!(error.class(), basics::ErrorClass::Overloaded);
+        assert!(error.to_string().contains("try again in a minute"), "{error}");
     }
 }
