@@ -71,9 +71,11 @@ pub(crate) fn take(
 
 fn fetched(CountedBatch { records, groups }: CountedBatch) -> CountedRows {
     let mut counts = Vec::new();
-    for (row, slot) in (0..).zip(&groups).flat_map(|(row, group)| group.slots.iter().map(move |slot| (row, slot))) {
-        let rests = (0..slot.records).step_by(u32::MAX as usize).map(|counted| slot.records - counted);
-        counts.extend(rests.map(|rest| (slot.times, (row, u32::try_from(rest).unwrap_or(u32::MAX)))));
+    for (row, group) in (0..).zip(&groups) {
+        for slot in &group.slots {
+            let rests = (0..slot.records).step_by(u32::MAX as usize).map(|counted| slot.records - counted);
+            counts.extend(rests.map(|rest| (slot.times, (row, u32::try_from(rest).unwrap_or(u32::MAX)))));
+        }
     }
     counts.sort_by_key(|(times, _)| times.start);
     CountedRows::Fetched(Box::new(records), counts)

@@ -214,8 +214,10 @@ impl TraceResult {
             let Some(outline) = kept.next_if(|outline| outline.is_of(record)) else {
                 return false;
             };
-            if let Some(sent) =
-                std::mem::replace(&mut record.span_id, outline.id).filter(|sent| Some(*sent) != outline.id)
+            let sent_id = record.span_id;
+            record.span_id = outline.id;
+            if let Some(sent) = sent_id
+                && sent_id != outline.id
             {
                 record.attributes.insert(0, (SENT_SPAN_ID_KEY.into(), Value::Str(sent.to_string().into())));
             }

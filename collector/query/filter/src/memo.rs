@@ -55,7 +55,8 @@ impl Memo {
     /// The results for the streams of a part; empty if the last call was for another part.
     pub(crate) fn streams(&self, part: usize) -> RefMut<'_, Vec<Option<bool>>> {
         RefMut::map(self.streams.borrow_mut(), |(last, verdicts)| {
-            if std::mem::replace(last, part) != part {
+            if *last != part {
+                *last = part;
                 verdicts.clear();
             }
             verdicts

@@ -21,7 +21,8 @@ pub(crate) fn message(
     let start = slice.rows().start;
     let mut passed = RowBitmap::EMPTY;
     let mut others = candidates;
-    for (column, rows) in columns.batch().shredded().map(|lines| lines.message_columns()).unwrap_or_default() {
+    let message_columns = columns.batch().shredded().map(|lines| lines.message_columns()).unwrap_or_default();
+    for (column, rows) in message_columns {
         let here = candidates.and(slice.mask(rows));
         passed = passed.or(in_body_column(*column, test, slice, here, guard)?);
         others = others.and_not(here);

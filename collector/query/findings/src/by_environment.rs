@@ -75,7 +75,9 @@ pub fn findings(
         if *environment.0 == *Environment::NONE {
             result.end_silences(&tracked, window.end, |fault| has_moved(fault, sources, &known, window, guard));
         }
-        result.finished.extend(result.is_usable().then(|| environment.clone()));
+        if result.is_usable() {
+            result.finished.push(environment.clone());
+        }
         if is_split {
             result.mark(environment, &known.query(environment), &tracked);
         }

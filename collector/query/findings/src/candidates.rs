@@ -210,7 +210,9 @@ impl Search<'_> {
             && let Some((slow, episode, is_brief)) = self.at_margin(time_series, [p50, p90])
         {
             self.add(operation, time_series, episode, Trouble::Delay(slow)).is_brief = is_brief;
-            found.extend((!is_brief).then_some(episode));
+            if !is_brief {
+                found.push(episode);
+            }
         }
         // Finally keep the strongest faint rise, over all thresholds, outside the episodes that were found.
         let range_from = self.context.range_from();
@@ -227,8 +229,9 @@ impl Search<'_> {
     /// An episode in which the median or the 90th percentile is beyond the gate's margin, with the duration that shows it,
     /// and whether it is brief.
     fn at_margin(&self, series: &TimeSeries, usual: [i64; 2]) -> Option<(i64, Episode, bool)> {
-        let margins = usual.into_iter().zip(SLOWER_MARGINS).zip([50, 90]);
-        let found = margins.filter_map(|((usual, (share, factor)), percent)| {
+        let found = [50, 90].into_iter().enumerate().filter_map(|(index, percent)| {
+            let usual = usual[index];
+            let (share, factor) = SLOWER_MARGINS[index];
             let slow =
                 nanos_of_step(duration_step(crate::episodes::whole(slow_threshold(usual, factor)).cast_signed()));
             let share_min = (2.0 * (1.0 - share)).min(0.5);

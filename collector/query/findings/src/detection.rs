@@ -69,7 +69,10 @@ pub(crate) fn check(
         }
         context.limit(&mut result.faults);
         context.limit(&mut result.patterns);
-        result.incidents.extend((counts != (result.faults.len(), result.patterns.len())).then_some(incident));
+        let has_kept_findings = counts != (result.faults.len(), result.patterns.len());
+        if has_kept_findings {
+            result.incidents.push(incident);
+        }
     }
     let mut releases: Vec<Release> =
         series.releases.into_iter().filter(|release| range.contains(release.time)).collect();
@@ -116,7 +119,9 @@ fn detect(
     };
     for lasting in earlier::lasting(context, sources, evidence, &is_known)? {
         let is_new = found.iter().all(|known| !known.finding.is_same_as(&lasting.finding));
-        found.extend(is_new.then_some(lasting));
+        if is_new {
+            found.push(lasting);
+        }
     }
     // These detectors do not depend on each other. `incidents` relates their findings later.
     found.extend(stops::stops(context, evidence, &series.heard)?);

@@ -85,9 +85,13 @@ pub(crate) fn lasting(
 /// Whether the recent cells of `now` are clearly slower, or fail more often, than `then`.
 fn is_worse(recent: &std::ops::Range<usize>, now: &TimeSeries, then: &TimeSeries) -> bool {
     let failed = sum(&now.failures()[recent.clone()]);
-    let is_slower = reliable_median(now, recent.clone()).zip(reliable_median(then, 0..CELLS)).is_some_and(
-        |((now, _), (then, _))| now as f64 >= then as f64 * SLOWER_MARGINS[0].1 && now - then >= SLOWER_NANOS_MIN,
-    );
+    let is_slower = match (reliable_median(now, recent.clone()), reliable_median(then, 0..CELLS)) {
+        (Some((now_nanos, _)), Some((then_nanos, _))) => {
+            let (_, factor) = SLOWER_MARGINS[0];
+            now_nanos as f64 >= then_nanos as f64 * factor && now_nanos - then_nanos >= SLOWER_NANOS_MIN
+        }
+        _ => false,
+    };
     is_slower || (failed.share() >= FAILED_SHARE_MIN && is_clear(failed, sum(&then.failures())))
 }
 

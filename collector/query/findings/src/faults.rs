@@ -146,26 +146,27 @@ fn counted(
     // The exact counts must confirm the episode. An origin in the candidate's own operation was picked among many
     // stretches of time, and needs the full evidence. An origin that traces led to is tested in one stretch, and needs
     // less.
-    let is_enough = match () {
+    let is_enough = if fault.is_sampled_unevenly {
         // The shares of stored spans are biased here. The operation's own time series has applied the sampling weights.
-        () if fault.is_sampled_unevenly => draft.is_own,
-        // A new operation was compared with its siblings, and bursts with the pauses between them.
-        () if outside.all == 0 => within.bad >= BAD_MIN && (draft.has_failures || draft.is_own),
-        () if draft.is_own && draft.bursts.count > 1 => within.share() >= SLOW_TIMES_MORE * outside.share(),
+        draft.is_own
+    } else if outside.all == 0 {
+        // A new operation was compared with its siblings.
+        within.bad >= BAD_MIN && (draft.has_failures || draft.is_own)
+    } else if draft.is_own && draft.bursts.count > 1 {
+        // Bursts were compared with the pauses between them.
+        within.share() >= SLOW_TIMES_MORE * outside.share()
+    } else if draft.has_failures {
         // Traces of an episode may also lead to work that always behaves this way.
-        () if draft.has_failures => {
-            if draft.is_own {
-                is_clear(within, outside) || has_doubled(within, outside)
-            } else {
-                is_confirmed(within, outside)
-            }
+        if draft.is_own {
+            is_clear(within, outside) || has_doubled(within, outside)
+        } else {
+            is_confirmed(within, outside)
         }
-        () => {
-            let least = if draft.is_own { LIKELIER } else { LIKELIER_CONFIRMING };
-            within.bad >= BAD_MIN
-                && shifted(within, outside) >= least
-                && within.share() >= SLOW_TIMES_MORE * outside.share()
-        }
+    } else {
+        let least = if draft.is_own { LIKELIER } else { LIKELIER_CONFIRMING };
+        within.bad >= BAD_MIN
+            && shifted(within, outside) >= least
+            && within.share() >= SLOW_TIMES_MORE * outside.share()
     };
     let lasts = fault.kind == FaultKind::Failure || measured.counted.end.since(fault.since) >= DELAY_MIN;
     if !is_enough || !lasts {

@@ -330,10 +330,14 @@ fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
             }
         }
     }
-    // The first finding gives the incident its title, so it is kept even if it is redundant.
-    let kept =
-        ranked.into_iter().enumerate().filter(|(location, ((is_redundant, ..), _))| *location == 0 || !is_redundant);
-    let mut findings: Vec<Finding> = kept.map(|(_, (_, finding))| finding).collect();
+    let mut findings: Vec<Finding> = Vec::new();
+    for (index, (rank, finding)) in ranked.into_iter().enumerate() {
+        let (is_redundant, ..) = rank;
+        // The first finding gives the incident its title, so it is kept even if it is redundant.
+        if index == 0 || !is_redundant {
+            findings.push(finding);
+        }
+    }
     // The sort is stable: the suspect's findings move to the front, and the cause stays first.
     findings.sort_by_key(|finding| *finding.service() != *service);
     let since = findings.iter().map(Finding::since).min().unwrap_or(Timestamp::MIN);

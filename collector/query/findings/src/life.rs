@@ -81,7 +81,7 @@ impl Watcher {
             let index = all.iter().position(|known| known.id == incident.id);
             // An open incident is updated. Any other needs two consecutive checks, so that a blip or a late export
             // notifies no one.
-            if let Some(open) = index.map(|location| &mut all[location]).filter(|known| known.closed.is_none()) {
+            if let Some(open) = index.map(|index| &mut all[index]).filter(|known| known.closed.is_none()) {
                 open.update(findings, now);
             } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|finding| confirms(finding, seen))) {
                 open(&mut all, incident, findings, now);
@@ -141,10 +141,8 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
             Some(_) | None => return,
         }
     }
-    let earlier = all
-        .iter()
-        .rposition(|known| is_recurrence(incident, &findings, now, known))
-        .map(|location| all.remove(location));
+    let earlier =
+        all.iter().rposition(|known| is_recurrence(incident, &findings, now, known)).map(|index| all.remove(index));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
     for finding in &mut findings {
         finding.state().1.clone_from(&id);

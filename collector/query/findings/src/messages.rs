@@ -84,30 +84,31 @@ pub(crate) fn new_patterns(
     // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
     // may keep.
     let mut fresh: Vec<Candidate<'_>> = Vec::new();
-    for (service, all, pattern) in
-        joined.iter().flat_map(|(service, all)| all.iter().map(move |message| (service, all, message)))
-    {
-        if let Err(stop) = context.guard.spend(pattern.all.cells.len() * CELLS) {
-            context.count(0, Some(stop.cut_short()?), Default::default());
-            return Ok(Vec::new());
-        }
-        let mut cells = without_records.clone();
-        for times in &pattern.all.cells {
-            cells[times.cell].bad += times.count;
-        }
-        let mut joined_until = 0;
-        for episode in episodes(&cells, context.range_from(), LIKELIER_NEW) {
-            // A rare message may be absent from a short time by chance.
-            let before = sum(&cells[..episode.from]);
-            let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
-            if episode.from < joined_until || (!is_new && episode.likelier < context.likelier_min) {
-                continue;
+    for (service, all) in &joined {
+        for pattern in all {
+            if let Err(stop) = context.guard.spend(pattern.all.cells.len() * CELLS) {
+                context.count(0, Some(stop.cut_short()?), Default::default());
+                return Ok(Vec::new());
             }
-            let (episode, bursts) = with_recurrences(episode, &cells, grid);
-            joined_until = episode.until;
-            // It may have ended in the range's first cell, and yet before the range.
-            if within(pattern, episode.from..episode.until).any(|times| times.last >= context.request.range.start.0) {
-                fresh.push(Candidate { service, pattern, all, episode, bursts });
+            let mut cells = without_records.clone();
+            for times in &pattern.all.cells {
+                cells[times.cell].bad += times.count;
+            }
+            let mut joined_until = 0;
+            for episode in episodes(&cells, context.range_from(), LIKELIER_NEW) {
+                // A rare message may be absent from a short time by chance.
+                let before = sum(&cells[..episode.from]);
+                let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
+                if episode.from < joined_until || (!is_new && episode.likelier < context.likelier_min) {
+                    continue;
+                }
+                let (episode, bursts) = with_recurrences(episode, &cells, grid);
+                joined_until = episode.until;
+                // It may have ended in the range's first cell, and yet before the range.
+                if within(pattern, episode.from..episode.until).any(|times| times.last >= context.request.range.start.0)
+                {
+                    fresh.push(Candidate { service, pattern, all, episode, bursts });
+                }
             }
         }
     }

@@ -165,9 +165,12 @@ impl TimeSeriesSet {
         let names: BTreeSet<&str> = operations.iter().map(|operation| &*operation.name).collect();
         let kinds: BTreeSet<&str> = operations.iter().map(|operation| operation.kind.name()).collect();
         let mut conditions = vec![for_service(&first.service)];
-        conditions.extend((!kinds.contains("")).then(|| one_of("kind", kinds.iter().copied())));
-        conditions
-            .extend((names.len() <= NAMES_MAX && !names.contains("")).then(|| one_of("name", names.iter().copied())));
+        if !kinds.contains("") {
+            conditions.push(one_of("kind", kinds.iter().copied()));
+        }
+        if names.len() <= NAMES_MAX && !names.contains("") {
+            conditions.push(one_of("name", names.iter().copied()));
+        }
         conditions.extend(first.proxy.map(|role| equals(PROXY_ROLE_KEY, role.name())));
         let others = || self.for_service(&first.service).map(|(operation, _)| operation);
         // A sidecar reports under the name of its service, so its spans would count each request twice.
@@ -182,7 +185,9 @@ impl TimeSeriesSet {
             let ways: BTreeSet<&str> =
                 time_series.flat_map(|series| &series.peer_conditions).map(String::as_str).collect();
             let any = ways.iter().copied().collect::<Vec<_>>().join(") OR (");
-            conditions.extend((!ways.is_empty()).then(|| if ways.len() == 1 { any } else { format!("(({any}))") }));
+            if !ways.is_empty() {
+                conditions.push(if ways.len() == 1 { any } else { format!("(({any}))") });
+            }
         }
         if !first.is_duplicate && others().filter(is_namesake).any(|other| other.is_duplicate) {
             conditions.push(format!("NOT {}", equals(AddedAttribute::Uncounted.key(), DUPLICATE_CALL)));

@@ -178,7 +178,9 @@ fn hit_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
         if sample.class(below).kind == SpanKind::Consumer || !(is_hit || is_layer(sample, above, below)) {
             break;
         }
-        hit.extend(is_hit.then_some(above));
+        if is_hit {
+            hit.push(above);
+        }
         below = above;
     }
     hit

@@ -148,7 +148,13 @@ fn candidates<'a>(context: &FindingsContext<'_>, sample: &'a Sample) -> Vec<Cand
             by_outcome.entry((&operation.service, outcome)).or_default().push((operation, cells));
         }
     }
-    by_outcome.into_iter().filter_map(|((_, outcome), series)| find_candidate(context, outcome, series)).collect()
+    let mut candidates = Vec::new();
+    for ((_service, outcome), series) in by_outcome {
+        if let Some(candidate) = find_candidate(context, outcome, series) {
+            candidates.push(candidate);
+        }
+    }
+    candidates
 }
 
 /// Looks for an episode in which an outcome became more frequent in one service.

@@ -127,20 +127,18 @@ impl Readings {
         let cpu = reader.shares(&CPU_SHARES, &cores, &CPU_LIMITS);
         let memory = reader.shares(&MEMORY_SHARES, &MEMORY_BYTES, &MEMORY_LIMITS);
         let services = Services::new(context, sources, !cpu.is_empty() || !memory.is_empty());
-        for (kind, Series { labels, query, points }) in cpu
-            .into_iter()
-            .map(|reading| (FaultKind::Cpu, reading))
-            .chain(memory.into_iter().map(|reading| (FaultKind::Memory, reading)))
-        {
-            let subject =
-                ["pod", "instance", "job"].map(|name| labels.get(name)).into_iter().find(|value| !value.is_empty());
-            all.extend(services.named_by(&labels).map(|service| Reading {
-                kind,
-                service,
-                subject: subject.unwrap_or("").into(),
-                query,
-                points,
-            }));
+        for (kind, shares) in [(FaultKind::Cpu, cpu), (FaultKind::Memory, memory)] {
+            for Series { labels, query, points } in shares {
+                let subject =
+                    ["pod", "instance", "job"].map(|name| labels.get(name)).into_iter().find(|value| !value.is_empty());
+                all.extend(services.named_by(&labels).map(|service| Reading {
+                    kind,
+                    service,
+                    subject: subject.unwrap_or("").into(),
+                    query,
+                    points,
+                }));
+            }
         }
         for (template, consumer, queue) in BACKLOGS {
             all.extend(reader.series(template, 4 * CELLS).into_iter().map(|Series { labels, query, points }| {

@@ -88,17 +88,18 @@ fn later_ones(all: &First, seen_late: i64) -> Vec<Release> {
     for ((service, _), time) in all {
         began.entry(service).and_modify(|first| *first = *time.min(first)).or_insert(*time);
     }
-    let later = all.iter().filter(|((service, _), time)| {
-        began.get(&**service).is_some_and(|began| **time > *began && **time >= seen_late)
-    });
-    let mut releases: Vec<Release> = later
-        .map(|((service, version), time)| Release {
-            service: service.clone(),
-            version: version.clone(),
-            time: Timestamp(*time),
-            query: format!("{} {}", for_service(service), equals(VERSION_FIELD, version)),
-        })
-        .collect();
+    let mut releases: Vec<Release> = Vec::new();
+    for ((service, version), time) in all {
+        let is_later = began.get(&**service).is_some_and(|began| *time > *began);
+        if is_later && *time >= seen_late {
+            releases.push(Release {
+                service: service.clone(),
+                version: version.clone(),
+                time: Timestamp(*time),
+                query: format!("{} {}", for_service(service), equals(VERSION_FIELD, version)),
+            });
+        }
+    }
     releases.sort_by_key(|release| release.time);
     releases
 }

@@ -214,7 +214,9 @@ impl Sample {
             let operation = Operation::new(&self.classes[class], &context.names);
             let next = self.operations.len();
             self.of_class.push(*self.numbers.entry(operation.clone()).or_insert(next));
-            self.operations.extend((self.numbers.len() > next).then_some(operation));
+            if self.numbers.len() > next {
+                self.operations.push(operation);
+            }
         }
         Ok(true)
     }

@@ -236,7 +236,9 @@ fn steps_of_requests(context: &FindingsContext<'_>, sample: &Sample) -> (Vec<Req
                 continue;
             }
             let index = *by_trace.entry(span.trace()).or_insert(requests.len());
-            requests.extend((index == requests.len()).then_some(Request { operation, cell, span: at }));
+            if index == requests.len() {
+                requests.push(Request { operation, cell, span: at });
+            }
             for inner in
                 sample.walk(at, |inner| sample.is_one_service(inner, at) && !sample.operation(inner).is_request())
             {
@@ -244,7 +246,9 @@ fn steps_of_requests(context: &FindingsContext<'_>, sample: &Sample) -> (Vec<Req
                 // A pool opens connections now and then.
                 let is_step =
                     inner != at && sample.class(inner).uncounted.is_none() && sample.class(inner).proxy.is_none();
-                steps.extend(is_step.then(|| (operation, Step::Span(sample.number(inner)), index)));
+                if is_step {
+                    steps.push((operation, Step::Span(sample.number(inner)), index));
+                }
             }
         }
     }

@@ -98,8 +98,10 @@ fn seconds_heard(context: &FindingsContext<'_>, heard: &[bool; CELLS]) -> [f64; 
     let width = grid.time(1).since(grid.time(0));
     let mut seconds =
         std::array::from_fn(|cell| grid.time(cell + 1).min(grid.end()).since(grid.time(cell)).as_secs_f64());
-    for gap in runs(0..end, |cell| !heard[cell]).filter(|gap| gap.end < end) {
-        if width.saturating_mul(u32::try_from(gap.len()).unwrap_or(u32::MAX)) >= SILENCE_MIN {
+    for gap in runs(0..end, |cell| !heard[cell]) {
+        let has_ended = gap.end < end;
+        let length = width.saturating_mul(u32::try_from(gap.len()).unwrap_or(u32::MAX));
+        if has_ended && length >= SILENCE_MIN {
             seconds[gap].fill(0.0);
         }
     }

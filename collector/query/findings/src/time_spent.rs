@@ -77,6 +77,14 @@ impl<'a> Usual<'a> {
     }
 }
 
+/// The time that the spans of one spender took beyond their usual self time.
+#[derive(Default)]
+struct AdditionalTime {
+    total_nanos: i64,
+    /// The additional nanoseconds and the index of the span that has the most.
+    largest: (i64, usize),
+}
+
 /// The origin of a slow span's delay. `None` if it only did work that always takes that long.
 pub(crate) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
     let sample = usual.sample;
@@ -89,29 +97,29 @@ pub(crate) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
     if let Some(origin) = repeated(usual, slow, &members, enough) {
         return Some(origin);
     }
-    // The additional time of each place, and that of its span with the most.
-    let mut positions: BTreeMap<Spender<'_>, (i64, (i64, usize))> = BTreeMap::new();
+    let mut by_spender: BTreeMap<Spender<'_>, AdditionalTime> = BTreeMap::new();
     // A span with too little time to matter is not worth looking up.
     for (at, spent) in members.into_iter().filter(|(_, spent)| *spent >= additional / 200) {
         let more = spent - usual.own_nanos(at).unwrap_or(0);
         if more > 0 {
-            let (sum, most) = positions.entry(span_spender(sample, at)).or_default();
-            *sum = sum.saturating_add(more);
-            *most = (more, at).max(*most);
+            let time = by_spender.entry(span_spender(sample, at)).or_default();
+            time.total_nanos = time.total_nanos.saturating_add(more);
+            time.largest = (more, at).max(time.largest);
         }
     }
     // If self times have hardly grown, the request only took a path that is always slow.
-    if positions.values().map(|(sum, _)| *sum as f64).sum::<f64>() < enough {
+    if by_spender.values().map(|time| time.total_nanos as f64).sum::<f64>() < enough {
         return None;
     }
-    let (index, (_, (_, at))) = positions.into_iter().max_by_key(|(_, (sum, _))| *sum)?;
+    let (spender, time) = by_spender.into_iter().max_by_key(|(_, time)| time.total_nanos)?;
+    let (_, at) = time.largest;
     let at = counted(sample, call_of_step(sample, at));
     let at = request_of_attempt(sample, at).unwrap_or(at);
     let operation = sample.operation(at);
     let request = sample.request(at);
     let is_new = usual.nanos(operation).is_none();
     // A new call has no baseline to be counted against, so it is reported at the request that makes it.
-    Some(match index {
+    Some(match spender {
         Spender::Between(_, callee) if !is_new => Origin { callee: Some(callee.into()), ..Origin::at(at) },
         Spender::Call(..) if !is_new => Origin::at(at),
         // People know the route better than the spans within it, unless the route takes long anyway.
@@ -161,10 +169,11 @@ fn span_spender(sample: &Sample, at: usize) -> Spender<'_> {
 fn repeated(usual: &Usual<'_>, slow: usize, members: &[(usize, i64)], enough: f64) -> Option<Origin> {
     let sample = usual.sample;
     let mut by_operation: BTreeMap<&Operation, Vec<usize>> = BTreeMap::new();
-    for (at, _) in
-        members.iter().filter(|(at, _)| sample.operation(*at).is_outgoing() && sample.operation(*at).proxy.is_none())
-    {
-        by_operation.entry(sample.operation(*at)).or_default().push(*at);
+    for (at, _) in members {
+        let operation = sample.operation(*at);
+        if operation.is_outgoing() && operation.proxy.is_none() {
+            by_operation.entry(operation).or_default().push(*at);
+        }
     }
     let (operation, calls) = by_operation.into_iter().max_by_key(|(_, calls)| calls.len())?;
     if calls.len() < REPEATS_MIN {

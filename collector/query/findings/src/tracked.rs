@@ -65,11 +65,10 @@ pub(crate) fn merge(
     // What an open incident has already must not reopen a closed one.
     let (open, closed): (Vec<_>, Vec<_>) =
         checks.sources.tracked.iter().partition(|incident| incident.closed.is_none());
-    for (incident, tracked) in open
-        .into_iter()
-        .chain(closed)
-        .flat_map(|incident| incident.findings.iter().map(move |finding| (incident, finding)))
-    {
+    let incidents = open.into_iter().chain(closed);
+    let tracked_findings =
+        incidents.flat_map(|incident| incident.findings.iter().map(move |finding| (incident, finding)));
+    for (incident, tracked) in tracked_findings {
         let is_same = |found: &RelatedFinding| is_unclaimed(tracked, found) && found.finding.is_same_as(tracked);
         let may_refine =
             found.iter().filter(|candidate| is_same(candidate) || is_refinement(tracked, candidate)).count() == 1;
@@ -250,9 +249,12 @@ fn has_paused(
 ) -> Result<bool, QueryError> {
     let range = context.request.range;
     let minute = Duration::from_secs(60);
-    let ends = (0..PAUSE_MINUTES).map(|number| range.end.saturating_sub(SETTLE + minute * number));
-    for time in ends.map(|end| TimeRange { start: end.saturating_sub(minute), end }).filter(|time| time.start >= closed)
-    {
+    for number in 0..PAUSE_MINUTES {
+        let end = range.end.saturating_sub(SETTLE + minute * number);
+        let time = TimeRange { start: end.saturating_sub(minute), end };
+        if time.start < closed {
+            continue;
+        }
         if let Health::Good(_) = health_in(context, checks, finding, time)? {
             return Ok(true);
         }
@@ -306,10 +308,15 @@ fn health_of_fault(
         }
         FaultKind::Missing => {
             let Some(step) = fault.detail(DetailKind::MissingSpans) else { return Ok(Health::Good(recent.start)) };
-            let counts = count(&fault.query, recent)?
-                .zip(count(&step.query, recent)?)
-                .filter(|((requests, _), _)| *requests >= 5);
-            good_if(counts.map(|((requests, _), (steps, _))| steps as f64 >= BACK_PART * step.before * requests as f64))
+            let requests = count(&fault.query, recent)?;
+            let steps = count(&step.query, recent)?;
+            let is_back = match (requests, steps) {
+                (Some((requests, _)), Some((steps, _))) if requests >= 5 => {
+                    Some(steps as f64 >= BACK_PART * step.before * requests as f64)
+                }
+                _ => None,
+            };
+            good_if(is_back)
         }
         FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals => {
             let Some(now) = measure(context, evidence, fault, recent, recent)?.map(|now| now.during.unmasked()) else {
@@ -340,9 +347,12 @@ fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
     // A sequential probability ratio test: each bad span is evidence for the share during the fault, and each good span
     // for the share before it. Between the two thresholds the result stays undecided.
     let for_fault = now.bad as f64 * (high / low).ln() + now.inverted().bad as f64 * ((1.0 - high) / (1.0 - low)).ln();
-    match () {
-        () if for_fault >= LIKELIER_CONFIRMING || is_confirmed(now, before) => Some(false),
-        () => (for_fault <= -LIKELIER_CONFIRMING && now.all >= 3).then_some(true),
+    if for_fault >= LIKELIER_CONFIRMING || is_confirmed(now, before) {
+        Some(false)
+    } else if for_fault <= -LIKELIER_CONFIRMING && now.all >= 3 {
+        Some(true)
+    } else {
+        None
     }
 }
 

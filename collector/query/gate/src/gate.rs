@@ -273,16 +273,20 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     // Durations may still be those of a cold process, so alone they decide only in the second half.
     let is_warm = request.length.is_none_or(|length| end.since(since) >= length / 2);
     let is_worse = changes.iter().any(|it| it.effect == Effect::Worse && (is_warm || it.kind != ChangeKind::Duration));
-    let verdict = match () {
-        () if effort.cut_short.is_some() => Verdict::Inconclusive(InconclusiveReason::CutShort),
-        () if is_worse => Verdict::Worse,
-        () if !is_over => Verdict::Inconclusive(InconclusiveReason::TooEarly),
-        () if !has_enough_traffic => Verdict::Inconclusive(InconclusiveReason::TooLittleTraffic),
-        () if !new_runs => Verdict::Inconclusive(InconclusiveReason::Silent),
-        () if changes.iter().any(|change| change.effect == Effect::Unclear) => {
-            Verdict::Inconclusive(InconclusiveReason::Unclear)
-        }
-        () => Verdict::NoWorse,
+    let verdict = if effort.cut_short.is_some() {
+        Verdict::Inconclusive(InconclusiveReason::CutShort)
+    } else if is_worse {
+        Verdict::Worse
+    } else if !is_over {
+        Verdict::Inconclusive(InconclusiveReason::TooEarly)
+    } else if !has_enough_traffic {
+        Verdict::Inconclusive(InconclusiveReason::TooLittleTraffic)
+    } else if !new_runs {
+        Verdict::Inconclusive(InconclusiveReason::Silent)
+    } else if changes.iter().any(|change| change.effect == Effect::Unclear) {
+        Verdict::Inconclusive(InconclusiveReason::Unclear)
+    } else {
+        Verdict::NoWorse
     };
     let sides = [(new_side, new.observations()), (old_side, old.observations())];
     let is_final = effort.cut_short.is_none() && (is_worse || is_over);
@@ -424,8 +428,10 @@ fn first_seen(
         effort.add(scan.scanned, scan.cut_short);
     }
     let mut first = BTreeMap::new();
-    for ((_, version), time) in senders.into_iter().filter(|((id, _), _)| insights::query_text::is_meant(id, service)) {
-        keep_earlier(&mut first.entry(version).or_insert(Timestamp(time)).0, time);
+    for ((id, version), time) in senders {
+        if insights::query_text::is_meant(&id, service) {
+            keep_earlier(&mut first.entry(version).or_insert(Timestamp(time)).0, time);
+        }
     }
     Ok(first)
 }

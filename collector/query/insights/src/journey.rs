@@ -326,9 +326,9 @@ impl<'a> Way<'a> {
         }
         let mut found = BTreeMap::new();
         self.gather(spans, of, &mut found);
+        let has_wait = found.keys().any(|(kind, _)| *kind == StepKind::Waiting);
         let mut found: Vec<(StepKey, GatheredStep)> = found.into_iter().collect();
         found.sort_by_key(|(_, gathered)| gathered.members.iter().map(|member| self.spans[*member].start).min());
-        let has_wait = found.iter().any(|((kind, _), _)| *kind == StepKind::Waiting);
         for ((kind, name), GatheredStep { members, below }) in found {
             let service = &*self.spans[members[0]].service;
             let inner = if kind == StepKind::Waiting { None } else { Some(service) };

@@ -72,7 +72,8 @@ pub fn shape_texts(shape: &str) -> Vec<String> {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.
-    for piece in shape.split(|character: char| character == PLACEHOLDER || character.is_control()) {
+    let is_separator = |character: char| character == PLACEHOLDER || character.is_control();
+    for piece in shape.split(is_separator) {
         let words: Vec<&str> = piece.split_whitespace().collect();
         let mut text = words.join(" ");
         if text.chars().count() > left {

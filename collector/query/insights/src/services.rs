@@ -125,23 +125,18 @@ pub fn services(
         guard,
     )?;
     let names = traffic.names(request.for_snapshot(snapshot), guard);
-    let groups = Graph::new(&traffic.counts, &names, ServicesByAddress::default()).nodes.into_iter().filter_map(
-        |((_, service), tally)| {
-            let (stats, proxy) = tally.stats();
-            Some(GroupStats {
-                service,
-                operation: None,
-                stats,
-                proxy,
-                spans: tally.spans.rounded(),
-                last: Timestamp(tally.last?),
-            })
-        },
-    );
+    let nodes = Graph::new(&traffic.counts, &names, ServicesByAddress::default()).nodes;
+    let mut groups = Vec::new();
+    for ((_kind, service), tally) in nodes {
+        let Some(last) = tally.last else { continue };
+        let (stats, proxy) = tally.stats();
+        let spans = tally.spans.rounded();
+        groups.push(GroupStats { service, operation: None, stats, proxy, spans, last: Timestamp(last) });
+    }
     let scanned = traffic.scanned;
     let cut_short = traffic.cut_short;
     let work = traffic.work;
-    Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
+    Ok(ServicesResult { groups, scanned, cut_short, work })
 }
 
 /// The part of a range for which there may be spans: rates are computed from its length.
@@ -162,8 +157,13 @@ pub fn service_labels(
         ServicesByAddress::default(),
     )
     .nodes;
-    let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
-    Ok((labels.collect(), traffic.cut_short))
+    let mut labels = Vec::new();
+    for ((_kind, service), tally) in nodes {
+        if tally.last.is_some() {
+            labels.push(service);
+        }
+    }
+    Ok((labels, traffic.cut_short))
 }
 
 /// The labels of those senders in a range whose name alone does not tell them apart.
@@ -203,7 +203,9 @@ pub fn operations(
         requests.absorb_weighted(&total.durations, class.weight, class.is_error);
         *last = total.last.max(*last);
     }
-    let groups = found.into_iter().map(|((service, name, kind), (requests, last))| {
+    let groups = found.into_iter().map(|(key, counted)| {
+        let (service, name, kind) = key;
+        let (requests, last) = counted;
         let operation = Some(Operation { name: name.into(), kind: SpanKind::from_number(kind.into()) });
         let stats = requests.stats();
         GroupStats { service, operation, stats, proxy: None, spans: stats.requests, last: Timestamp(last) }

@@ -467,7 +467,8 @@ pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard
             each(stream);
         }
     };
-    for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
+    let batches_in_range = snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty());
+    for batch in batches_in_range {
         for stream in batch.streams() {
             if seen.insert(Arc::as_ptr(stream)) {
                 each(stream);

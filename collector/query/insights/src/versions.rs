@@ -90,9 +90,10 @@ pub fn scan_versions(
         }
         let first_times =
             streams.by_list.values().flatten().filter_map(|(stream, time)| Some((stream.as_ref()?, *time)));
-        for (stream, time) in
-            first_times.filter(|(stream, _)| snapshot.environment().is_none_or(|environment| environment.has(stream)))
-        {
+        for (stream, time) in first_times {
+            if snapshot.environment().is_some_and(|environment| !environment.has(stream)) {
+                continue;
+            }
             keep_earlier(senders.entry((stream.service_id(), stream_version(stream))).or_insert(time), time);
         }
     }

@@ -173,7 +173,9 @@ fn chosen<'c, E>(choices: &'c [LabelChoice], entry: &Entry<'_>, spend: Spend<'_,
             Some((test, is_negated)) => test.passes(entry.label(name)) != *is_negated,
             None => true,
         };
-        names.extend(is_chosen.then_some(&**name));
+        if is_chosen {
+            names.push(&**name);
+        }
     }
     Ok(names)
 }

@@ -150,14 +150,21 @@ impl LabelSteps {
     /// The indexes of those labels that are not dropped; `None` if one of them needs an entry.
     fn visible<'n>(&mut self, names: impl Iterator<Item = &'n str>) -> Option<Vec<usize>> {
         let mut indexes = Vec::new();
-        for name in names.filter(|name| !self.dropped.iter().any(|dropped| **dropped == **name)) {
+        for name in names {
+            if self.dropped.iter().any(|dropped| **dropped == *name) {
+                continue;
+            }
             let index = self.labels.iter().position(|known| **known == *name).unwrap_or(self.labels.len());
             let is_too_deep = name.matches('_').count() >= BODY_PATH_NAMES_MAX;
             if index >= LABELS_MAX || is_too_deep || RECORD_LABELS.contains(&parsed_name(name)) {
                 return None;
             }
-            self.labels.extend((index == self.labels.len()).then(|| name.into()));
-            indexes.extend((!indexes.contains(&index)).then_some(index));
+            if index == self.labels.len() {
+                self.labels.push(name.into());
+            }
+            if !indexes.contains(&index) {
+                indexes.push(index);
+            }
         }
         Some(indexes)
     }

@@ -255,11 +255,14 @@ impl TenantNames {
             matches.truncate(request.limit);
         }
         matches.sort_unstable_by_key(|(order, ..)| *order);
-        let found = matches.into_iter().map(|((_, name), totals, has_typo)| FoundName {
-            name: name.clone(),
-            signals: Telemetry::ALL.into_iter().filter(|signal| totals.occurs_in(*signal)).collect(),
-            records: totals.records(request.signal),
-            has_typo,
+        let found = matches.into_iter().map(|(order, totals, has_typo)| {
+            let (_, name) = order;
+            FoundName {
+                name: name.clone(),
+                signals: Telemetry::ALL.into_iter().filter(|signal| totals.occurs_in(*signal)).collect(),
+                records: totals.records(request.signal),
+                has_typo,
+            }
         });
         let is_truncated = request.kinds.iter().any(|kind| self.catalog.is_truncated(*kind));
         Ok(NamesResult { names: found.collect(), has_more, cut_short: None, is_truncated })

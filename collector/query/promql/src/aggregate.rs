@@ -30,10 +30,10 @@ pub(crate) fn rows(
     match aggregate.operator {
         AggregateOperator::Sum => fold::rows::<simple::Total>(evaluator, aggregate, grid),
         AggregateOperator::Avg => fold::rows::<average::Average>(evaluator, aggregate, grid),
-        AggregateOperator::Min => fold::rows::<simple::Least>(evaluator, aggregate, grid),
-        AggregateOperator::Max => fold::rows::<simple::Most>(evaluator, aggregate, grid),
+        AggregateOperator::Min => fold::rows::<simple::Minimum>(evaluator, aggregate, grid),
+        AggregateOperator::Max => fold::rows::<simple::Maximum>(evaluator, aggregate, grid),
         AggregateOperator::Count => fold::rows::<simple::Count>(evaluator, aggregate, grid),
-        AggregateOperator::Group => fold::rows::<simple::Any>(evaluator, aggregate, grid),
+        AggregateOperator::Group => fold::rows::<simple::Presence>(evaluator, aggregate, grid),
         AggregateOperator::Stddev => fold::rows::<simple::Deviation>(evaluator, aggregate, grid),
         AggregateOperator::Stdvar => fold::rows::<simple::Variance>(evaluator, aggregate, grid),
         AggregateOperator::Quantile => quantile::rows(evaluator, aggregate, grid),

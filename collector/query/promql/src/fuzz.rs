@@ -121,13 +121,13 @@ fn exponential(scale: i8, zero_threshold: f64) -> BucketLayout {
 
 impl SeriesSource for Dataset {
     fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let series =
-            self.0.iter().zip(0..).map(|((labels, _), position)| FoundSeries { labels: labels.clone(), position });
-        Ok(series
-            .filter(|found: &FoundSeries| {
-                selection.matchers.iter().all(|matcher| matcher.matches(found.labels.get(&matcher.name)))
-            })
-            .collect())
+        let mut found = Vec::new();
+        for (position, (labels, _)) in (0..).zip(&self.0) {
+            if selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name))) {
+                found.push(FoundSeries { labels: labels.clone(), position });
+            }
+        }
+        Ok(found)
     }
 
     fn read(

@@ -76,7 +76,9 @@ impl SourceFinder {
     ) -> Result<Option<GroupSources>, Stop> {
         let lines = batch.shredded().filter(|lines| lines.skeletons().texts().len() <= SKELETONS_MAX);
         let Some((lines, group)) = lines.zip(batch.group()) else { return Ok(None) };
-        if std::mem::replace(&mut self.part, group.part_key()) != self.part {
+        let part = group.part_key();
+        if part != self.part {
+            self.part = part;
             (self.known, self.known_bytes) = Default::default();
             guard.spend(batch.streams().len() * MARKS_BYTES)?;
             self.are_parsed = vec![true; steps.labels.len()];

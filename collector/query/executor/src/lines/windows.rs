@@ -143,9 +143,14 @@ pub(super) fn slide<E>(
     let mut back = 0;
     let mut newer = WindowStats::EMPTY;
     let mut window = 0;
-    while let Some(((first, _), _)) = cells.get(front) {
-        window = window.max(*first);
-        while let Some((_, statistic)) = cells.get(back).filter(|((first, _), _)| *first <= window) {
+    while let Some((oldest_cell, _)) = cells.get(front) {
+        let (earliest_window, _) = *oldest_cell;
+        window = window.max(earliest_window);
+        while let Some((cell, statistic)) = cells.get(back) {
+            let (first_window, _) = *cell;
+            if first_window > window {
+                break;
+            }
             newer = newer.and(*statistic);
             back += 1;
         }
@@ -157,7 +162,14 @@ pub(super) fn slide<E>(
             newer = WindowStats::EMPTY;
         }
         each(window, cells[front].1.and(newer))?;
-        front += cells[front..back].iter().take_while(|((_, last), _)| *last <= window).count();
+        // Cells that are in no later window leave the queue.
+        for (cell, _) in &cells[front..back] {
+            let (_, last_window) = *cell;
+            if last_window > window {
+                break;
+            }
+            front += 1;
+        }
         window += 1;
     }
     Ok(())

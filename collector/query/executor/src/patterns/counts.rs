@@ -227,7 +227,10 @@ impl Reader<'_, '_> {
         let mut list = None;
         for row in matches.rows() {
             let mut shape = STRUCTURED;
-            if let Some(((group, shapes), part)) = stored.zip(part).filter(|((_, shapes), _)| shapes.is_valid(row)) {
+            if let Some((group, shapes)) = stored
+                && let Some(part) = part
+                && shapes.is_valid(row)
+            {
                 let number = shapes.value(row);
                 shape = match self.tally.numbered(part, number) {
                     Some(shape) => shape,

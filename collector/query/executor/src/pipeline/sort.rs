@@ -108,11 +108,13 @@ pub(crate) fn sort(
 }
 
 pub(crate) fn by_keys(keys: &[SortKey], left: &[Cell], right: &[Cell]) -> Ordering {
-    let each = keys
-        .iter()
-        .zip(left.iter().zip(right))
-        .map(|(key, (left, right))| by_key(key, &left.borrowed(), &right.borrowed()));
-    each.into_iter().find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+    for (key, (left, right)) in keys.iter().zip(left.iter().zip(right)) {
+        let ordering = by_key(key, &left.borrowed(), &right.borrowed());
+        if ordering.is_ne() {
+            return ordering;
+        }
+    }
+    Ordering::Equal
 }
 
 #[inline(always)]

@@ -166,7 +166,11 @@ impl Slowest {
         let mut found: Vec<([u8; 16], Longest)> = self.found.into_iter().collect();
         found.sort_unstable_by_key(|(trace_id, longest)| slowest_rank(*trace_id, *longest));
         found.truncate(self.limit);
-        found.into_iter().map(|(trace_id, (_, time))| ChosenSpan { trace_id, time }).collect()
+        let chosen = found.into_iter().map(|(trace_id, longest)| {
+            let (_, time) = longest;
+            ChosenSpan { trace_id, time }
+        });
+        chosen.collect()
     }
 }
 

@@ -50,7 +50,8 @@ impl BestRecords {
     /// Roots and errors come first, in case memory runs out. The rest is ordered by time, as it is stored.
     pub(super) fn into_reading_order(self) -> Vec<FoundRecord> {
         let mut found = Vec::from_iter(self.found);
-        found.sort_unstable_by_key(|((rank, ..), found)| {
+        found.sort_unstable_by_key(|(candidate, found)| {
+            let (rank, ..) = candidate;
             Reverse((rank.map(|rank| (rank.is_root, rank.is_error)), found.position))
         });
         found.into_iter().map(|(_, found)| found).collect()

@@ -34,7 +34,9 @@ impl Tree {
         while let Some(span) = upwards.get(next) {
             if let Some(parent) = parents[*span] {
                 waiting[parent] -= 1;
-                upwards.extend((waiting[parent] == 0).then_some(parent));
+                if waiting[parent] == 0 {
+                    upwards.push(parent);
+                }
             }
             next += 1;
         }

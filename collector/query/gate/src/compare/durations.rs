@@ -116,7 +116,9 @@ pub fn slow_operations(
             sum.roots += counted.roots;
         }
     }
-    let ranked = all.into_iter().filter_map(|((service, name), DurationCounts { counts, roots })| {
+    let ranked = all.into_iter().filter_map(|(operation, counted)| {
+        let (service, name) = operation;
+        let DurationCounts { counts, roots } = counted;
         let (class, is_unusual) = match unusual_from(&counts) {
             Some(class) => (class, true),
             None => (slowest_tenth_from(&counts)?, false),

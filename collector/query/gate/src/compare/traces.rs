@@ -175,7 +175,8 @@ fn add_steps(steps: &mut Steps, side: Side, trace_id: TraceId, journey: Vec<Requ
 
 /// The steps that at least a tenth of the selected traces have; of too many, those that take longest. Also the number of all.
 fn compared_steps(steps: Steps, selected_traces: u64) -> (Vec<ComparedStep>, usize) {
-    let compared = steps.into_iter().filter_map(|((depth, kind, name, work), mut visits)| {
+    let compared = steps.into_iter().filter_map(|(key, mut visits)| {
+        let (depth, kind, name, work) = key;
         for side in SIDES {
             visits.get_mut(side).sort_by_key(|visit| visit.own_nanos);
         }

@@ -114,7 +114,9 @@ pub(super) fn between(new: &Profile, old: &Profile) -> Vec<Change> {
             change.effect = Effect::Unclear;
             change.text += "; not enough data to be sure";
         }
-        changes.extend((evidence >= clear * SUSPECT).then_some(change));
+        if evidence >= clear * SUSPECT {
+            changes.push(change);
+        }
     }
     let better = regressions([old, new], true).into_iter().filter(|(_, evidence)| *evidence >= clear);
     changes.extend(better.map(|(change, _)| change));

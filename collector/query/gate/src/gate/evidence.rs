@@ -66,7 +66,11 @@ impl Contrast {
         let mut cases = 0.0;
         let mut on_new = 0.0;
         let mut expected = 0.0;
-        for [new, old] in pairs.into_iter().filter(|pair| pair.iter().all(|side| side.all.weight > 0.0)) {
+        for [new, old] in pairs {
+            let is_comparable = new.all.weight > 0.0 && old.all.weight > 0.0;
+            if !is_comparable {
+                continue;
+            }
             work += new.all.weight;
             bad += new.bad.weight;
             usual += new.all.weight * old.bad.weight / old.all.weight;

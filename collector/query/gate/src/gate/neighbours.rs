@@ -105,8 +105,13 @@ impl Surroundings<'_> {
     /// The callers of `callee` that called it at both times.
     fn callers_for<'a>(&'a self, callee: &'a str) -> impl Iterator<Item = (&'a str, [&'a Calls; 2])> {
         let [now, before] = &self.times;
-        let calls = now.0.iter().filter(move |((to, _), _)| **to == *callee);
-        calls.filter_map(|(key, calls)| Some((&*key.1, [calls, before.0.get(key)?])))
+        now.0.iter().filter_map(move |(key, calls)| {
+            let (called, caller) = key;
+            if **called != *callee {
+                return None;
+            }
+            Some((&**caller, [calls, before.0.get(key)?]))
+        })
     }
 
     /// Failures that only callers see. While two versions run, a served call cannot be assigned to one of them.

@@ -262,7 +262,9 @@ impl Reader {
                 && tally.failed_operations.len() < OPERATIONS_MAX
             {
                 let name = cut(names.value(row), NAME_BYTES_MAX);
-                tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
+                if !tally.failed_operations.contains(name) {
+                    tally.failed_operations.insert(name.into());
+                }
             }
         }
         Ok(())

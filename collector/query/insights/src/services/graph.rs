@@ -128,8 +128,11 @@ pub fn service_graph(
     }
     let Graph { nodes, edges, queued: mut calls, .. } = graph;
     let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
-    for (pair, tally) in edges.iter().filter(|((from, to), _)| is_service(from) && is_service(to)) {
-        *calls.entry(pair.clone()).or_default() += tally.requests.durations.count();
+    for (pair, tally) in &edges {
+        let (from, to) = pair;
+        if is_service(from) && is_service(to) {
+            *calls.entry(pair.clone()).or_default() += tally.requests.durations.count();
+        }
     }
     let dependencies =
         calls.into_iter().map(|((from, to), calls)| Dependency { from, to, calls: calls.rounded() }).collect();

@@ -49,8 +49,15 @@ fn named_peer(class: &SpanClass) -> Option<(Peer, NamedBy)> {
     let found = PEER_KEYS.map(|key| class.attribute(key).map(Box::from));
     let mut rest = found.clone();
     let peer = Peer::named_by(&mut rest)?;
-    let used = PEER_KEYS.into_iter().zip(found).zip(rest).filter(|(_, rest)| rest.is_none());
-    Some((peer, used.filter_map(|((key, value), _)| Some((key, value?))).collect()))
+    let mut used = NamedBy::new();
+    for (index, value) in found.into_iter().enumerate() {
+        let Some(value) = value else { continue };
+        // `Peer::named_by` takes the values that it uses out of `rest`.
+        if rest[index].is_none() {
+            used.push((PEER_KEYS[index], value));
+        }
+    }
+    Some((peer, used))
 }
 
 /// What a record says about its request, if it is the span of a proxy.

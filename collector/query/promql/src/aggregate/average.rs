@@ -1,6 +1,6 @@
 //! `avg`.
 
-use super::fold::{Cell, OfHistograms};
+use super::fold::{Cell, HistogramHandling};
 use crate::rows::GAP;
 use crate::sum::Sum;
 
@@ -20,7 +20,7 @@ impl Average {
 
 impl Cell for Average {
     const EMPTY: Average = Average { sum: Sum::new(0.0), count: 0.0, is_mean: false };
-    const HISTOGRAMS: OfHistograms = OfHistograms::Average;
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Average;
 
     fn add(&mut self, value: f64) {
         self.join(&Average { sum: Sum::new(value), count: 1.0, is_mean: false });

@@ -16,7 +16,7 @@ use std::collections::HashMap;
 pub(super) trait Cell: Clone + Send {
     /// Before the first value.
     const EMPTY: Self;
-    const HISTOGRAMS: OfHistograms;
+    const HISTOGRAMS: HistogramHandling;
 
     fn add(&mut self, value: f64);
 
@@ -29,7 +29,7 @@ pub(super) trait Cell: Clone + Send {
 
 /// What an aggregation does with histograms.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum OfHistograms {
+pub(super) enum HistogramHandling {
     Sum,
     Average,
     /// The same as with floats, whose values do not matter to it.
@@ -85,12 +85,12 @@ impl<'m, C: Cell> Groups<'m, C> {
         group.loses_name |= row.loses_name;
         match C::HISTOGRAMS {
             _ if !row.has_histograms() => {}
-            OfHistograms::Count => {}
-            OfHistograms::Ignore(name) => {
+            HistogramHandling::Count => {}
+            HistogramHandling::Ignore(name) => {
                 row.take_histograms();
                 evaluator.notes.remarks(aggregate.argument.position, None).add(Remark::IgnoredInGroup(name));
             }
-            OfHistograms::Sum | OfHistograms::Average => {
+            HistogramHandling::Sum | HistogramHandling::Average => {
                 if group.totals.is_empty() {
                     self.tally.resize(0, row.values.len() * size_of::<Total>())?;
                     group.totals = vec![Total::default(); row.values.len()];
@@ -188,7 +188,7 @@ fn with_totals<C: Cell>(evaluator: &Evaluator<'_>, group: &Group<C>, position: u
                 remarks.add(Remark::MixedKindsInGroup);
                 Element::Float(GAP)
             }
-            (_, total) if C::HISTOGRAMS == OfHistograms::Average => total.average(&mut remarks).into(),
+            (_, total) if C::HISTOGRAMS == HistogramHandling::Average => total.average(&mut remarks).into(),
             (_, total) => total.sum(Operation::Aggregation, &mut remarks).into(),
         })
     })

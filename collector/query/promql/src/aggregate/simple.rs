@@ -1,6 +1,6 @@
 //! `sum`, `min`, `max`, `count`, `group`, `stddev` and `stdvar`.
 
-use super::fold::{Cell, OfHistograms};
+use super::fold::{Cell, HistogramHandling};
 use crate::moments::Moments;
 use crate::rows::{GAP, is_gap};
 use crate::sum::Sum;
@@ -10,7 +10,7 @@ pub(super) struct Total(Sum);
 
 impl Cell for Total {
     const EMPTY: Total = Total(Sum::new(GAP));
-    const HISTOGRAMS: OfHistograms = OfHistograms::Sum;
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Sum;
 
     fn add(&mut self, value: f64) {
         self.0 = if is_gap(self.0.total()) { Sum::new(value) } else { self.0.plus(Sum::new(value)) };
@@ -29,23 +29,23 @@ impl Cell for Total {
     }
 }
 
-/// Any number wins against NaN.
-fn better(known: f64, value: f64, wins: bool) -> f64 {
-    if wins || known.is_nan() { value } else { known }
+/// Returns `value` if it is more extreme than `known`. Any number replaces NaN, and so a gap.
+fn extreme(known: f64, value: f64, is_more_extreme: bool) -> f64 {
+    if is_more_extreme || known.is_nan() { value } else { known }
 }
 
 #[derive(Clone)]
-pub(super) struct Least(f64);
+pub(super) struct Minimum(f64);
 
-impl Cell for Least {
-    const EMPTY: Least = Least(GAP);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("min");
+impl Cell for Minimum {
+    const EMPTY: Minimum = Minimum(GAP);
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Ignore("min");
 
     fn add(&mut self, value: f64) {
-        self.0 = better(self.0, value, value < self.0);
+        self.0 = extreme(self.0, value, value < self.0);
     }
 
-    fn join(&mut self, later: &Least) {
+    fn join(&mut self, later: &Minimum) {
         if !is_gap(later.0) {
             self.add(later.0);
         }
@@ -57,17 +57,17 @@ impl Cell for Least {
 }
 
 #[derive(Clone)]
-pub(super) struct Most(f64);
+pub(super) struct Maximum(f64);
 
-impl Cell for Most {
-    const EMPTY: Most = Most(GAP);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("max");
+impl Cell for Maximum {
+    const EMPTY: Maximum = Maximum(GAP);
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Ignore("max");
 
     fn add(&mut self, value: f64) {
-        self.0 = better(self.0, value, value > self.0);
+        self.0 = extreme(self.0, value, value > self.0);
     }
 
-    fn join(&mut self, later: &Most) {
+    fn join(&mut self, later: &Maximum) {
         if !is_gap(later.0) {
             self.add(later.0);
         }
@@ -83,7 +83,7 @@ pub(super) struct Count(u32);
 
 impl Cell for Count {
     const EMPTY: Count = Count(0);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Count;
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Count;
 
     fn add(&mut self, _value: f64) {
         self.0 += 1;
@@ -100,17 +100,17 @@ impl Cell for Count {
 
 /// 1 wherever there is a value.
 #[derive(Clone)]
-pub(super) struct Any(bool);
+pub(super) struct Presence(bool);
 
-impl Cell for Any {
-    const EMPTY: Any = Any(false);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Count;
+impl Cell for Presence {
+    const EMPTY: Presence = Presence(false);
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Count;
 
     fn add(&mut self, _value: f64) {
         self.0 = true;
     }
 
-    fn join(&mut self, later: &Any) {
+    fn join(&mut self, later: &Presence) {
         self.0 |= later.0;
     }
 
@@ -124,7 +124,7 @@ pub(super) struct Variance(Option<Moments>);
 
 impl Cell for Variance {
     const EMPTY: Variance = Variance(None);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("stdvar");
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Ignore("stdvar");
 
     fn add(&mut self, value: f64) {
         self.join(&Variance(Some(Moments::from_value(value))));
@@ -147,7 +147,7 @@ pub(super) struct Deviation(Variance);
 
 impl Cell for Deviation {
     const EMPTY: Deviation = Deviation(Variance::EMPTY);
-    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("stddev");
+    const HISTOGRAMS: HistogramHandling = HistogramHandling::Ignore("stddev");
 
     fn add(&mut self, value: f64) {
         self.0.add(value);

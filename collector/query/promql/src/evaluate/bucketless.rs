@@ -29,9 +29,9 @@ impl<'p> Bucketless<'p> {
 
     fn search(&mut self, node: &'p Node, is_bucketless: bool) {
         match &node.kind {
-            Kind::Number(_) | Kind::Text(_) => {}
-            Kind::Selector(selector) => self.0.extend(is_bucketless.then_some(selector)),
-            Kind::Range(range) => self.0.extend(is_bucketless.then_some(&range.selector)),
+            Kind::Selector(selector) if is_bucketless => self.0.push(selector),
+            Kind::Range(range) if is_bucketless => self.0.push(&range.selector),
+            Kind::Number(_) | Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) => {}
             // A subquery drops the hints, so its resets must show in the buckets.
             Kind::Subquery(subquery) => self.search(&subquery.inner, false),
             Kind::Call(function, arguments) => {

@@ -193,7 +193,8 @@ impl Join<'_> {
         let is_filled = self.fill_many.is_some() || self.fill_one.is_some();
         let others = Evaluator::filled_steps(&self.many, self.grid);
         for group in self.groups.iter().filter(|group| group.one.len() > 1 && !group.has_resources) {
-            for step in (0..self.grid.count).filter(|&step| is_filled || others[step]) {
+            let checked_steps = (0..self.grid.count).filter(|&step| is_filled || others[step]);
+            for step in checked_steps {
                 self.meter.worked(group.one.len())?;
                 let mut there = group.one.iter().filter(|&&index| is_there(&self.one, index, step));
                 if let (Some(&first), Some(&second)) = (there.next(), there.next()) {

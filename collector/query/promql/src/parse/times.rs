@@ -57,8 +57,9 @@ impl Parser<'_, '_> {
                 std::mem::replace(&mut has_at, true)
             } else {
                 let Some(edges) = edges else { return self.fail(word.start, refusal("does not apply to a subquery")) };
-                let new = if word.is("anchored") { Edges::Anchored } else { Edges::Smoothed };
-                std::mem::replace(edges, new) != Edges::Plain
+                let had_modifier = *edges != Edges::Plain;
+                *edges = if word.is("anchored") { Edges::Anchored } else { Edges::Smoothed };
+                had_modifier
             };
             if is_repeated {
                 return self.fail(word.start, refusal("repeats or conflicts with an earlier modifier"));

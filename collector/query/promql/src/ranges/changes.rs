@@ -51,7 +51,9 @@ pub(super) fn positions(
     let mut tally = meter.tally();
     for index in 1..samples.values.len() {
         tally.worked(samples.histogram(index).map_or(1, work))?;
-        positions.extend(holds(samples, index).then_some(index));
+        if holds(samples, index) {
+            positions.push(index);
+        }
     }
     Ok(positions)
 }

@@ -132,7 +132,9 @@ fn unrepeated(column: &Column<'_>, groups: &[usize]) -> Vec<usize> {
     let mut count = 0;
     // Without branches, because neither condition is predictable.
     for (row, (group, index)) in groups.iter().zip(&column.indexes).enumerate() {
-        let is_new = std::mem::replace(&mut last_groups[*index], *group) != *group;
+        let last_group = &mut last_groups[*index];
+        let is_new = *last_group != *group;
+        *last_group = *group;
         rows[count] = row;
         count += usize::from(is_new & !matches!(column.value(*index), CellRef::Missing));
     }
