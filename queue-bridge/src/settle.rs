@@ -146,7 +146,8 @@ async fn settle(State(state): State<ApiState>, target: Target, request: Request)
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
     let settled = state.backend.settle(target.subscription(), actions).await?;
     let done = traced.iter().zip(&settled).filter(|(_, outcome)| **outcome == SettleOutcome::Done);
-    state.traces.settled(done.map(|((receipt, action), _)| (*receipt, action)));
+    let done_actions = done.map(|(action, _)| action);
+    state.traces.settled(done_actions.map(|(receipt, action)| (*receipt, action)));
     let results =
         settlements.into_iter().zip(settled).map(|(settlement, settled)| ResultBody::new(settlement.receipt, settled));
     whole.respond(Results { results: results.collect() }).await

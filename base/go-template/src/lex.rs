@@ -122,23 +122,28 @@ fn is_in_word(letter: char) -> bool {
 fn number(written: &str) -> Option<Value> {
     let text = written.replace('_', "").to_ascii_lowercase();
     if let Some(parts) = text.strip_suffix('i') {
+        // The imaginary part begins at the last sign that is not in an exponent.
         let sign = parts.rmatch_indices(['+', '-']).find(|(index, _)| !parts[..*index].ends_with('e'));
         let (real, imaginary) = parts.split_at(sign.map_or(0, |(index, _)| index));
         return Some(Value::Complex(if real.is_empty() { 0.0 } else { real.parse().ok()? }, imaginary.parse().ok()?));
     }
-    let (sign, size) = text.split_at(usize::from(text.starts_with(['+', '-'])));
-    match size.split_at_checked(2) {
+    let (sign, magnitude) = text.split_at(usize::from(text.starts_with(['+', '-'])));
+    match magnitude.split_at_checked(2) {
         Some(("0x", digits)) => {
             let Some((mantissa, exponent)) = digits.split_once('p') else { return parse_integer(sign, digits, 16) };
-            let positions = i32::try_from(mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len())).ok()?;
-            let exponent = exponent.parse::<i32>().ok()?.checked_sub(positions.checked_mul(4)?)?;
+            // Each hexadecimal digit after the point is four bits.
+            let fraction_digits =
+                i32::try_from(mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len())).ok()?;
+            let exponent = exponent.parse::<i32>().ok()?.checked_sub(fraction_digits.checked_mul(4)?)?;
             let Value::Int(mantissa) = parse_integer(sign, &mantissa.replace('.', ""), 16)? else { return None };
             Some(Value::Float(mantissa as f64 * 2f64.powi(exponent)))
         }
         Some(("0o", digits)) => parse_integer(sign, digits, 8),
         Some(("0b", digits)) => parse_integer(sign, digits, 2),
-        _ if size.contains(['.', 'e']) => text.parse().ok().filter(|value: &f64| value.is_finite()).map(Value::Float),
-        _ => parse_integer(sign, size, if size.starts_with('0') { 8 } else { 10 }),
+        _ if magnitude.contains(['.', 'e']) => {
+            text.parse().ok().filter(|value: &f64| value.is_finite()).map(Value::Float)
+        }
+        _ => parse_integer(sign, magnitude, if magnitude.starts_with('0') { 8 } else { 10 }),
     }
 }
 

@@ -173,7 +173,9 @@ impl<'t> Parser<'t> {
             match kind {
                 Kind::Text(text) => {
                     self.advance();
-                    nodes.extend((!text.is_empty()).then(|| Node::Text((*text).to_owned())));
+                    if !text.is_empty() {
+                        nodes.push(Node::Text((*text).to_owned()));
+                    }
                 }
                 Kind::Word(word @ ("end" | "else" | "break" | "continue" | "define" | "block" | "template"))
                 | Kind::Word(word @ ("if" | "with" | "range")) => {

@@ -220,7 +220,9 @@ fn altered<T: Entry>(
     let bytes_before = total_bytes(&entries);
     alter(&mut entries)?;
     let has_grown = total_bytes(&entries) > bytes_before;
-    all.extend((!entries.is_empty()).then(|| (tenant.clone(), Arc::new(entries))));
+    if !entries.is_empty() {
+        all.insert(tenant.clone(), Arc::new(entries));
+    }
     if has_grown && all.values().map(|entries| total_bytes(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
         let message = format!("the file `{}`, which all tenants share, is full; remove some entries", T::FILE);
         return Err(ApiError::new(ErrorClass::TooLarge, message));

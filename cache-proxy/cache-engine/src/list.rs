@@ -132,10 +132,11 @@ impl List {
             put_count(out, length - end);
         });
         self.recorder.undo(|out| {
-            for (kind, element) in (elements.range(..begin).rev().map(|element| (INSERT, element)))
-                .chain(elements.range(end..).map(|element| (INSERT | FROM_RIGHT, element)))
-            {
-                write_element(out, kind, 0, 0, element);
+            for element in elements.range(..begin).rev() {
+                write_element(out, INSERT, 0, 0, element);
+            }
+            for element in elements.range(end..) {
+                write_element(out, INSERT | FROM_RIGHT, 0, 0, element);
             }
         });
         self.payload_bytes -= self.elements.drain(end..).map(|element| allocated(element.len())).sum::<usize>();

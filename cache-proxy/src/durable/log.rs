@@ -197,7 +197,9 @@ impl Log {
     pub(super) fn set_full(&self, is_full: bool) -> bool {
         let mut state = self.state.lock();
         self.is_stalled.store(is_full || state.is_failing, Ordering::Relaxed);
-        std::mem::replace(&mut state.is_full, is_full) != is_full
+        let has_changed = state.is_full != is_full;
+        state.is_full = is_full;
+        has_changed
     }
 
     pub(super) fn is_failing(&self) -> bool {

@@ -35,8 +35,10 @@ pub(crate) struct Counters {
     pub(crate) keys: usize,
     /// Clients that wait for data.
     pub(crate) waiting: usize,
-    /// Clients that are told of changes, and for how many keys.
-    pub(crate) tracking: (usize, usize),
+    /// Clients that are notified of changes.
+    pub(crate) tracking_clients: usize,
+    /// Keys whose changes a client is notified of.
+    pub(crate) tracked_keys: usize,
     /// In the order of the configuration.
     pub(crate) namespaces: Vec<Namespace>,
 }
@@ -48,12 +50,14 @@ impl Counters {
     }
 
     pub(crate) fn from_engine(engine: &Engine, tally: Tally) -> Counters {
+        let (tracking_clients, tracked_keys) = engine.tracking_counts();
         Counters {
             tally,
             counts: engine.counts(),
             keys: engine.key_count(),
             waiting: engine.waiting_clients(),
-            tracking: engine.tracking_counts(),
+            tracking_clients,
+            tracked_keys,
             namespaces: engine.namespaces().to_vec(),
         }
     }
@@ -63,7 +67,8 @@ impl Counters {
         self.counts.add(&other.counts);
         self.keys += other.keys;
         self.waiting += other.waiting;
-        self.tracking = (self.tracking.0 + other.tracking.0, self.tracking.1 + other.tracking.1);
+        self.tracking_clients += other.tracking_clients;
+        self.tracked_keys += other.tracked_keys;
         for (total, other) in self.namespaces.iter_mut().zip(&other.namespaces) {
             total.counts.add(&other.counts);
         }

@@ -130,10 +130,14 @@ impl Peer {
 
     /// The kind of callee that a key of [`PEER_KEYS`] names by itself. A cache counts as a database here.
     pub fn kind_of_key(key: &str) -> Option<PeerKind> {
-        match () {
-            () if is_among(key, &DATABASE) => Some(PeerKind::Database),
-            () if is_among(key, &MESSAGING) || is_among(key, &DESTINATION) => Some(PeerKind::Queue),
-            () => (is_among(key, &SERVER) || is_among(key, &PARTICULAR)).then_some(PeerKind::External),
+        if is_among(key, &DATABASE) {
+            Some(PeerKind::Database)
+        } else if is_among(key, &MESSAGING) || is_among(key, &DESTINATION) {
+            Some(PeerKind::Queue)
+        } else if is_among(key, &SERVER) || is_among(key, &PARTICULAR) {
+            Some(PeerKind::External)
+        } else {
+            None
         }
     }
 }

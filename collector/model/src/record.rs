@@ -144,8 +144,9 @@ impl Record {
     /// The fields of a span that are kept as attributes.
     pub fn added_attributes(&self) -> impl Iterator<Item = (AddedAttribute, &Value)> {
         let added = self.span.map(|span| span.added).unwrap_or_default();
-        let values = &self.attributes[self.sent_attributes().len()..];
-        added.iter().zip(values).map(|(attribute, (_, value))| (attribute, value))
+        let pairs = &self.attributes[self.sent_attributes().len()..];
+        let values = pairs.iter().map(|(_, value)| value);
+        added.iter().zip(values)
     }
 }
 

@@ -156,7 +156,10 @@ impl ServiceNames {
             (&mut known.of_k8s, &id.k8s_namespace, &id.namespace),
         ] {
             if !stated.is_empty() {
-                seen.entry(stated.clone()).or_default().extend((!partner.is_empty()).then(|| partner.clone()));
+                let partners = seen.entry(stated.clone()).or_default();
+                if !partner.is_empty() {
+                    partners.insert(partner.clone());
+                }
             }
         }
     }

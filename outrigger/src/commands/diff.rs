@@ -54,12 +54,14 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     if urls.len() > 1 || versions.len() > 1 {
         return Err(Failure::usage("--against takes at most one version and one URL".to_owned()));
     }
-    let here = args.connection.resolve();
+    let new_connection = args.connection.resolve();
     let token_file = args.against_token_file.clone();
     let tenant = args.against_tenant.clone();
-    let there = match urls.first() {
-        Some(url) => Connection { url: (*url).clone(), token_file, tenant, typed_for_tls: None, ..here.clone() },
-        None if token_file.is_none() && tenant.is_none() => here.clone(),
+    let old_connection = match urls.first() {
+        Some(url) => {
+            Connection { url: (*url).clone(), token_file, tenant, typed_for_tls: None, ..new_connection.clone() }
+        }
+        None if token_file.is_none() && tenant.is_none() => new_connection.clone(),
         None => {
             return Err(Failure::usage("--against-token-file and --against-tenant require --against URL".to_owned()));
         }
@@ -68,10 +70,10 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
         Some((start, end)) => vec![("start", start), ("end", end)],
         None => args.times.parameters(),
     };
-    let new = side(&args, &here, args.version.as_ref(), args.times.parameters()).await?;
-    let old = side(&args, &there, versions.first().copied(), old_times).await?;
+    let new = fetch_side(&args, &new_connection, args.version.as_ref(), args.times.parameters()).await?;
+    let old = fetch_side(&args, &old_connection, versions.first().copied(), old_times).await?;
     let stats = json!(DiffSides { new: new.stats, old: old.stats });
-    let mut json = ApiClient::from_connection(&here, "/api/v1/diff")?.post(&stats, "").await?;
+    let mut json = ApiClient::from_connection(&new_connection, "/api/v1/diff")?.post(&stats, "").await?;
     let diff: Diff = decode(&json)?;
     let summary = match diff.changes.len() {
         0 => "no significant changes".to_owned(),
@@ -81,7 +83,7 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     let report = Report::from_diff(
         &diff,
         format!("{}: {summary}", escaped(&args.service)),
-        [(&new.side, &here), (&old.side, &there)],
+        [(&new.side, &new_connection), (&old.side, &old_connection)],
     );
     if let Some(fields) = json.as_object_mut() {
         fields.extend([("new".to_owned(), new.json), ("old".to_owned(), old.json)]);
@@ -96,8 +98,8 @@ struct FetchedSide {
     json: Value,
 }
 
-/// The figures of one side. An empty or incomplete side is refused, since everything would seem to have changed.
-async fn side(
+/// Fetches the statistics of one side. An empty or incomplete side is refused, since everything would seem to have changed.
+async fn fetch_side(
     args: &DiffArgs,
     connection: &Connection,
     version: Option<&String>,

@@ -40,7 +40,9 @@ pub(crate) struct FindArgs {
 pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     let text = args.text.join(" ");
     let mut parameters = vec![("q", text.clone()), ("limit", args.limit.to_string())];
-    parameters.extend((!args.kind.is_empty()).then(|| ("kind", args.kind.join(","))));
+    if !args.kind.is_empty() {
+        parameters.push(("kind", args.kind.join(",")));
+    }
     let connection = args.connection.resolve();
     let started = Instant::now();
     // Each request indexes some more, so there is no pause between them.

@@ -63,7 +63,8 @@ impl Report {
 
     /// `sources` are the new side and the old one.
     fn new(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
-        let sides = ["new", "old"].into_iter().zip(sources).map(|(name, (side, _))| {
+        let sides = ["new", "old"].into_iter().zip(sources).map(|(name, source)| {
+            let (side, _) = source;
             let start = super::values::second(side.range.start);
             let end = super::values::second(side.range.end);
             format!("{name}: {}, {start} to {end}, sample size {}", plain(&side.q), side.observations)
@@ -92,7 +93,9 @@ impl Report {
                 lines.extend(
                     self.changes.iter().map(|it| format!("\n{:<9} {}\n{:9} {}", it.effect, it.text, "", it.link)),
                 );
-                lines.extend(self.has_more.then(|| "\nmore changes are not shown".to_owned()));
+                if self.has_more {
+                    lines.push("\nmore changes are not shown".to_owned());
+                }
             }
             Format::Github => {
                 let head = std::iter::once(&self.summary).chain(&self.sides).cloned().collect::<Vec<_>>().join("\n");

@@ -188,7 +188,9 @@ impl Engine {
                 let id = *id;
                 let is_meant = tenant.is_none_or(|tenant| topic.tenant == *tenant);
                 examined += 1 + if is_meant { topic.subscriptions.len() } else { 0 };
-                views.extend(is_meant.then(|| state.view(id, now)).flatten());
+                if is_meant && let Some(view) = state.view(id, now) {
+                    views.push(view);
+                }
                 from = id + 1;
             }
         }

@@ -57,15 +57,18 @@ impl Engine {
         from: u64,
         limit: PageSize,
     ) -> Result<(Vec<DeadLetter>, Option<u64>), QueueError> {
-        let (topic, found) = {
-            let state = self.shared.lock();
-            let subscription = state.subscriptions.get(&state.subscription_id(&subscription_ref)?);
-            let subscription =
-                subscription.ok_or_else(|| QueueError::NoSubscription(subscription_ref.subscription.to_string()))?;
-            let dead = subscription.dead().range(from..).take(limit.messages.saturating_add(1));
-            let dead = dead.map(|(sequence, open)| (*sequence, open.clone()));
-            (subscription.topic, dead.collect::<Vec<(u64, OpenMessage)>>())
+        let state = self.shared.lock();
+        let id = state.subscription_id(&subscription_ref)?;
+        let Some(subscription) = state.subscriptions.get(&id) else {
+            return Err(QueueError::NoSubscription(subscription_ref.subscription.to_string()));
         };
+        let topic = subscription.topic;
+        // One more than the page holds tells where the next page begins.
+        let dead = subscription.dead().range(from..).take(limit.messages.saturating_add(1));
+        let found: Vec<(u64, OpenMessage)> = dead.map(|(sequence, open)| (*sequence, open.clone())).collect();
+        // The bodies are read from the disk without the lock.
+        drop(state);
+
         let now = self.shared.now();
         let mut letters = Vec::with_capacity(found.len());
         let mut bytes = 0;
@@ -99,12 +102,12 @@ impl Engine {
         done: WhenDurable,
     ) -> Result<Redriven, QueueError> {
         let mut redriven = Redriven::default();
-        let again = |open: OpenMessage| {
+        let count_and_reset = |open: OpenMessage| {
             redriven.count += 1;
             redriven.without_ttl += usize::from(open.expires.is_some());
             Some(reset_for_redrive(open))
         };
-        self.change_dead(subscription, selection, again, done)?;
+        self.change_dead(subscription, selection, count_and_reset, done)?;
         Ok(redriven)
     }
 
@@ -119,15 +122,17 @@ impl Engine {
         done: WhenDurable,
     ) -> Result<usize, QueueError> {
         let mut count = 0;
-        let forget = |_| {
+        let count_and_delete = |_| {
             count += 1;
             None
         };
-        self.change_dead(subscription, selection, forget, done)?;
+        self.change_dead(subscription, selection, count_and_delete, done)?;
         Ok(count)
     }
 
     /// Changes dead letters in sequence order, in batches, releasing the lock in between.
+    ///
+    /// `change` returns the new state of a message, or `None` to delete it.
     fn change_dead(
         &self,
         subscription: SubscriptionRef<'_>,
@@ -142,7 +147,7 @@ impl Engine {
             DeadLetterSelection::Sequences(sequences) => Some(sequences.iter().copied().collect()),
             DeadLetterSelection::All | DeadLetterSelection::Reason(_) => None,
         };
-        let is_meant = |sequence: u64, open: &OpenMessage| match selection {
+        let is_selected = |sequence: u64, open: &OpenMessage| match selection {
             DeadLetterSelection::All => true,
             DeadLetterSelection::Reason(reason) => open.state == OpenState::Dead(*reason),
             DeadLetterSelection::Sequences(_) => wanted.as_ref().is_some_and(|wanted| wanted.contains(&sequence)),
@@ -161,7 +166,10 @@ impl Engine {
             from = examined.last().map_or(from, |(last, _)| last + 1);
             let mut changes = Changes::new(&mut state, id);
             let mut keys = BTreeSet::new();
-            for (sequence, open) in examined.into_iter().filter(|(sequence, open)| is_meant(*sequence, open)) {
+            for (sequence, open) in examined {
+                if !is_selected(sequence, &open) {
+                    continue;
+                }
                 keys.insert(open.key);
                 match change(open) {
                     Some(message) => changes.open(sequence, message),

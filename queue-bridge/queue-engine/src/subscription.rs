@@ -164,7 +164,9 @@ impl Subscription {
         }
         if !backlog.is_empty() {
             alive.backlogs.insert(key, backlog);
-            alive.free_backlogs.extend((!alive.busy.contains_key(&key)).then_some((backlog.first, key)));
+            if !alive.busy.contains_key(&key) {
+                alive.free_backlogs.insert((backlog.first, key));
+            }
         }
     }
 

@@ -96,7 +96,11 @@ impl Broker for Kafka {
         match &queue.topic {
             Some(topic) => {
                 self.topics
-                    .ensure(&[(topic, Purpose::Messages), (&internal_topic, Purpose::Waiting), (&dead, Purpose::Kept)])
+                    .ensure(&[
+                        (topic, Purpose::Messages),
+                        (&internal_topic, Purpose::Waiting),
+                        (&dead, Purpose::Compacted),
+                    ])
                     .await
             }
             None => self.topics.ensure(&[(&internal_topic, Purpose::Waiting)]).await,
@@ -123,7 +127,7 @@ impl Broker for Kafka {
         let (topic, purpose) = match to {
             Destination::Topic(topic) => (topic.clone(), Purpose::Messages),
             Destination::Queue(queue) => (own_topic(queue), Purpose::Waiting),
-            Destination::DeadLetters(queue) => (dead_topic(queue), Purpose::Kept),
+            Destination::DeadLetters(queue) => (dead_topic(queue), Purpose::Compacted),
         };
         let send = || records::publish(&self.producers, &topic, purpose, messages);
         let outcomes = match send().await {

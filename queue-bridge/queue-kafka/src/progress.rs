@@ -87,7 +87,10 @@ impl Progress {
         let between = self.open.iter().zip(ends).map(|(open, end)| open + 1..end);
         let mut text = format!("{PREFIX}{lowest}");
         let mut end = lowest;
-        for range in between.chain(self.settled_ahead.iter().cloned()).filter(|range| !range.is_empty()) {
+        for range in between.chain(self.settled_ahead.iter().cloned()) {
+            if range.is_empty() {
+                continue;
+            }
             if text.len() > METADATA_BYTES_MAX {
                 break;
             }

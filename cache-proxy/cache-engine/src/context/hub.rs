@@ -151,8 +151,13 @@ impl Hub {
         }
         let mut sent = self.publish_to(Channel::Plain, "message", name, text, outbox);
         let patterns = self.listeners.range((Channel::Pattern, Box::default())..);
-        let patterns = patterns.take_while(|((way, _), _)| *way == Channel::Pattern);
-        for ((_, pattern), listeners) in patterns.filter(|((_, pattern), _)| glob::matches(pattern, name)) {
+        for ((channel, pattern), listeners) in patterns {
+            if *channel != Channel::Pattern {
+                break;
+            }
+            if !glob::matches(pattern, name) {
+                continue;
+            }
             send(listeners, &[b"pmessage", pattern, name, text], outbox);
             sent += listeners.len();
         }

@@ -57,7 +57,9 @@ impl WaitList {
     pub(crate) fn add(&mut self, waiter: Waiter) {
         self.bytes += waiter.bytes();
         self.large_bytes += waiter.large_bytes();
-        self.group_readers.extend((waiter.command == Command::Xreadgroup).then_some(waiter.caller.client));
+        if waiter.command == Command::Xreadgroup {
+            self.group_readers.insert(waiter.caller.client);
+        }
         for (database, key) in &waiter.keys {
             let queue = self.by_key.entry(*database).or_default().entry(key.clone()).or_default();
             if !queue.contains(&waiter.caller.client) {

@@ -53,7 +53,9 @@ impl Database {
                 rewrite.begun = self.begin_copy(ctx, &key, end).then_some((key, 0));
             } else if let Some(cursor) = rewrite.cursor {
                 let next = self.keys.scan(cursor, 1, &mut |key, _| {
-                    rewrite.wanted.extend(ctx.is_durable(self.id, key).then(|| key.into()));
+                    if ctx.is_durable(self.id, key) {
+                        rewrite.wanted.insert(key.into());
+                    }
                 });
                 rewrite.cursor = Some(next).filter(|next| *next != 0);
                 visited += 1;

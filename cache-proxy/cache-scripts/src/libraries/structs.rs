@@ -142,7 +142,9 @@ fn pack(arguments: &Arguments<'_>) -> Result<Value> {
                 let text = arguments.text(index)?.as_bytes();
                 let taken = text.get(..if field.size == 0 { text.len() } else { field.size });
                 arguments.append(&mut packed, taken.ok_or_else(|| arguments.bad(index + 1, "string too short"))?)?;
-                packed.extend((field.kind == Kind::Terminated).then_some(0));
+                if field.kind == Kind::Terminated {
+                    packed.push(0);
+                }
                 continue;
             }
         }

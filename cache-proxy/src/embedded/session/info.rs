@@ -13,7 +13,7 @@ pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bo
     let clients = if is_admin { cache.clients.count() } else { cache.clients.for_tenant(turn.tenant()).len() };
     let sections: [(&str, &dyn Fn() -> Vec<String>); 10] = [
         ("Server", &|| server(cache)),
-        ("Clients", &|| about_clients(cache, &counters, clients)),
+        ("Clients", &|| client_section(cache, &counters, clients)),
         ("Memory", &|| memory(cache, turn, &counters, policy(turn, database))),
         ("Persistence", &|| vec!["loading:0".to_owned(), "async_loading:0".to_owned()]),
         ("Stats", &|| stats(cache, turn, &counters, is_admin)),
@@ -63,12 +63,12 @@ fn server(cache: &Cache) -> Vec<String> {
     ]
 }
 
-fn about_clients(cache: &Cache, counters: &Counters, count: usize) -> Vec<String> {
+fn client_section(cache: &Cache, counters: &Counters, count: usize) -> Vec<String> {
     vec![
         format!("connected_clients:{count}"),
         format!("maxclients:{}", cache.slots.total_max()),
         format!("blocked_clients:{}", counters.waiting),
-        format!("tracking_clients:{}", counters.tracking.0),
+        format!("tracking_clients:{}", counters.tracking_clients),
     ]
 }
 
@@ -103,7 +103,7 @@ fn stats(cache: &Cache, turn: &Turn<'_>, counters: &Counters, is_admin: bool) ->
         format!("evicted_keys:{}", counts.evicted),
         format!("keyspace_hits:{}", counts.hits),
         format!("keyspace_misses:{}", counts.misses),
-        format!("tracking_total_keys:{}", counters.tracking.1),
+        format!("tracking_total_keys:{}", counters.tracked_keys),
         format!("tracking_total_items:{readings}"),
         format!("tracking_total_prefixes:{prefixes}"),
     ]

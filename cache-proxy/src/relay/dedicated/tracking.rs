@@ -116,18 +116,21 @@ impl Relay {
             return None;
         }
         let requests = self.dedicated.tracking.as_ref().map_or(0, |tracking| tracking.requests.len());
-        let refusal = match () {
-            () if !is_on && !is_off => Some("ERR syntax error"),
-            () if self.state.server_state.in_transaction() => {
-                Some("ERR a cluster client cannot switch tracking during a transaction")
-            }
-            () if is_on && self.topology.nodes().is_empty() => Some(NO_SLOT),
-            () if is_on && has_option(&request, "redirect") => Some(NO_REDIRECT),
-            () if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) => Some(
+        let refusal = if !is_on && !is_off {
+            Some("ERR syntax error")
+        } else if self.state.server_state.in_transaction() {
+            Some("ERR a cluster client cannot switch tracking during a transaction")
+        } else if is_on && self.topology.nodes().is_empty() {
+            Some(NO_SLOT)
+        } else if is_on && has_option(&request, "redirect") {
+            Some(NO_REDIRECT)
+        } else if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) {
+            Some(
                 "LIMIT the tracking prefixes exceed the limit; turn tracking off, then on again with fewer or \
                  shorter prefixes",
-            ),
-            () => None,
+            )
+        } else {
+            None
         };
         if let Some(refusal) = refusal {
             return Some(self.refuse(refusal, arrived));

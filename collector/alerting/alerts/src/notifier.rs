@@ -227,9 +227,11 @@ impl UnsentAlerts {
         for labels in &selected.withdrawn {
             self.alerts.remove(labels);
         }
-        for alert in
-            batch.alerts.iter().filter(|alert| self.router.as_ref().is_some_and(|router| router.has_told(alert)))
-        {
+        for alert in &batch.alerts {
+            let is_told = self.router.as_ref().is_some_and(|router| router.has_told(alert));
+            if !is_told {
+                continue;
+            }
             // It was delivered before a restart.
             if self.delivered.len() < DELIVERED_MAX {
                 self.delivered.entry(alert.labels.clone()).or_insert(now);

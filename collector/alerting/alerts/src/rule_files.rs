@@ -139,7 +139,9 @@ fn matching(pattern: &Path, unlisted: &mut Vec<PathBuf>) -> Vec<PathBuf> {
         let entries = paths.iter().flat_map(|folder| {
             let entries =
                 std::fs::read_dir(Path::new(".").join(folder)).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-            unlisted.extend(entries.as_ref().is_err_and(is_hidden).then(|| folder.clone()));
+            if entries.as_ref().is_err_and(is_hidden) {
+                unlisted.push(folder.clone());
+            }
             let names = entries.unwrap_or_default().into_iter().map(|entry| entry.file_name());
             names.filter(|name| regex.is_match(&name.to_string_lossy())).map(|name| folder.join(name))
         });

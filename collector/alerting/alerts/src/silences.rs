@@ -266,7 +266,11 @@ impl Silences {
         let end_of = |old: &Silence| ends.get(&*old.id).map_or(old.ends_ms, |ends_ms| old.ends_ms.min(*ends_ms));
         let mut foreign = self.foreign.lock();
         // The last list of a cluster's member that is down must not keep a silence that was ended on another.
-        for list in foreign.values_mut().filter(|list| list.iter().any(|old| end_of(old) < old.ends_ms)) {
+        for list in foreign.values_mut() {
+            let has_earlier_end = list.iter().any(|old| end_of(old) < old.ends_ms);
+            if !has_earlier_end {
+                continue;
+            }
             for old in Arc::make_mut(list).iter_mut() {
                 old.ends_ms = end_of(old);
             }

@@ -264,9 +264,10 @@ impl Run<'_> {
         for (_, past) in self.open.extract_if(.., |labels, _| !self.history.alerts.contains_key(labels)) {
             self.outcome.add(PastAlert { ended_ms: Some(now_ms), ..past });
         }
-        let template = ["summary", "description", "message"]
+        let annotation = ["summary", "description", "message"]
             .into_iter()
             .find_map(|key| self.alert.annotations.iter().find(|(name, _)| name == key));
+        let template = annotation.map(|(_, template)| template);
         for (labels, alert) in &self.history.alerts {
             if self.open.get(labels).is_some_and(|past| past.fired_ms == alert.fired_ms) {
                 continue;
@@ -274,8 +275,7 @@ impl Run<'_> {
             hold(0)?;
             let count = if alert.state == AlertState::Firing { self.outcome.fired } else { self.outcome.only_pending };
             let shown = if count < BACKTEST_ALERTS_MAX { template.zip(seen.get(labels)) } else { None };
-            let summary =
-                shown.map(|((_, template), point)| expander.expand(name, template, &point.labels, alert.value));
+            let summary = shown.map(|(template, point)| expander.expand(name, template, &point.labels, alert.value));
             let past = PastAlert {
                 labels: labels.clone(),
                 pending_ms: alert.active_ms,

@@ -179,7 +179,9 @@ impl RuleFile {
         let keys = ["name", "interval", "query_offset", "limit", "labels", "rules", "partial_response_strategy"];
         or_default(node.allow_keys(&keys), &mut errors);
         let name = node.text_for("name").unwrap_or_default();
-        errors.extend(name.is_empty().then(|| node.error("a group needs a name")));
+        if name.is_empty() {
+            errors.push(node.error("a group needs a name"));
+        }
         let interval =
             Some(or_default(read_duration(node, "interval"), &mut errors)).filter(|interval| !interval.is_zero());
         let offset = or_default(read_duration(node, "query_offset"), &mut errors);

@@ -7,7 +7,9 @@ use std::time::Duration;
 pub fn rule_file(input: &[u8]) {
     let file = RuleFile::parse("r.yml", &String::from_utf8_lossy(input), Duration::from_secs(60));
     assert!(file.problems.iter().all(|problem| problem.location.starts_with("r.yml")));
-    for search in file.groups.iter().flat_map(|group| &group.rules).filter_map(|state| state.rule.search()) {
+    let states = file.groups.iter().flat_map(|group| &group.rules);
+    for state in states {
+        let Some(search) = state.rule.search() else { continue };
         drop((search.sliding_request(0), search.conditions()));
     }
 }

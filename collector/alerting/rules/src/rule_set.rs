@@ -48,7 +48,9 @@ impl RuleSet {
         let mut kept = Vec::new();
         let mut incomplete = BTreeSet::new();
         for file in files {
-            incomplete.extend(file.has_hidden_rules.then(|| file.name.clone()));
+            if file.has_hidden_rules {
+                incomplete.insert(file.name.clone());
+            }
             if file.is_unreadable {
                 kept.extend(old.extract_if(.., |group| group.file == file.name && group.name != UNREADABLE_GROUP));
             }
@@ -62,7 +64,9 @@ impl RuleSet {
             removed.rules.extend(group.rules.extract_if(.., |state: &mut RuleState| {
                 !is_incomplete || !state.history.alerts.values().any(Alert::is_active)
             }));
-            kept.extend((!group.rules.is_empty()).then_some(group));
+            if !group.rules.is_empty() {
+                kept.push(group);
+            }
         }
         for state in &mut removed.rules {
             state.history.end_grace();
@@ -130,7 +134,11 @@ impl RuleSet {
             // Another rule may yield the same alerts and series; those have not ended.
             for ended in &mut group.rules {
                 let others = earlier.iter().flat_map(|group| &group.rules);
-                for live in others.filter(|live| live.rule.name() == ended.rule.name()).map(|live| &live.history) {
+                for other in others {
+                    if other.rule.name() != ended.rule.name() {
+                        continue;
+                    }
+                    let live = &other.history;
                     ended.history.alerts.retain(|labels, _| {
                         !live.alerts.get(labels).is_some_and(|alert: &Alert| alert.state == AlertState::Firing)
                     });

@@ -64,10 +64,12 @@ impl Exceptions {
         let mut texts = self.texts.iter();
         let mut copied = 0;
         for row in self.rows {
-            copy_records(&old, std::mem::replace(&mut copied, row + 1)..row + 1, attributes);
-            for ((key, number), text) in
-                KEYS.iter().zip(&mut numbers).zip(&mut texts).filter(|(_, text)| !text.is_empty())
-            {
+            copy_records(&old, copied..row + 1, attributes);
+            copied = row + 1;
+            for ((key, number), text) in KEYS.iter().zip(&mut numbers).zip(&mut texts) {
+                if text.is_empty() {
+                    continue;
+                }
                 attributes.key.push(*number.get_or_insert_with(|| field_number(key, &mut attributes.keys)));
                 attributes.kind.push(ValueKind::Str);
                 attributes.bits.push(0);

@@ -197,7 +197,9 @@ fn access_log(request: &str, time: &str, show: &mut dyn FnMut(Meaning, &str)) ->
     show(Meaning::Request, request);
     show(Meaning::ResponseFlags, words.next()?);
     // The default formats have no ids, and operators append the header.
-    for value in words.filter_map(|word| word.rsplit('=').next()).map(|value| value.trim_matches('"')) {
+    for word in words {
+        let Some(value) = word.rsplit('=').next() else { continue };
+        let value = value.trim_matches('"');
         if value.len() == TRACEPARENT_BYTES && value.starts_with("00-") {
             show(Meaning::Traceparent, value);
         }

@@ -78,9 +78,10 @@ fn report_parts(text: &str, report: &mut dyn FnMut(&str)) {
         if !is_name {
             report_part(report, item);
         }
-        let words = item.split_whitespace().enumerate();
-        for (_, word) in words.filter(|(at, word)| (is_first_value && *at == 0) || word.contains('@')) {
-            report_part(report, word);
+        for (index, word) in item.split_whitespace().enumerate() {
+            if (is_first_value && index == 0) || word.contains('@') {
+                report_part(report, word);
+            }
         }
         start += item.len() + 1;
     }

@@ -92,7 +92,9 @@ fn text(value: &str) -> String {
     json::elements(value, &mut |element| match element.parse() {
         Ok(byte) => bytes.push(byte),
         Err(_) => {
-            bytes.extend((!bytes.is_empty()).then_some(b'\n'));
+            if !bytes.is_empty() {
+                bytes.push(b'\n');
+            }
             bytes.extend(text(element).bytes());
         }
     });

@@ -52,11 +52,13 @@ impl RefusedStore {
         let mut store = RefusedStore { disk, dir, signal, kept: VecDeque::new(), expired: 0 };
         // Usually there is no such directory.
         let names = store.disk.list(&store.dir).unwrap_or_default();
-        for name in names.iter().filter_map(|entry| entry.name.strip_suffix(ENDING)?.parse().ok()) {
-            match store.read(name) {
+        for entry in &names {
+            let Some(stem) = entry.name.strip_suffix(ENDING) else { continue };
+            let Ok(position) = stem.parse::<u64>() else { continue };
+            match store.read(position) {
                 Ok((kept, _)) => store.kept.push_back(kept),
                 Err(error) => tracing::error!(
-                    file = %store.path(name).display(),
+                    file = %store.path(position).display(),
                     error = %error,
                     "cannot read a saved refused request; its file is kept"
                 ),

@@ -40,16 +40,19 @@ impl Discovery {
     pub(crate) fn changes(&mut self) -> Option<DiscoveredTargets> {
         // Taken first, so that a file that changes while it is read is read again.
         let stamps = Some(self.stamps());
-        if std::mem::replace(&mut self.stamps, stamps) == self.stamps {
+        if stamps == self.stamps {
             return None;
         }
+        self.stamps = stamps;
         let mut found = DiscoveredTargets::default();
         match config::load(&self.files) {
             Ok(jobs) => self.jobs = jobs,
             Err(config::ConfigError { problems: errors }) => found.errors = errors,
         }
         let mut earlier = std::mem::take(&mut self.groups);
-        for path in self.jobs.jobs.iter().flat_map(|job| &job.files).flat_map(|pattern| config::matching(pattern)) {
+        let patterns = self.jobs.jobs.iter().flat_map(|job| &job.files);
+        let paths = patterns.flat_map(|pattern| config::matching(pattern));
+        for path in paths {
             self.groups.entry(path).or_insert_with_key(|path| {
                 let groups = config::load_groups(path).inspect_err(|error| found.errors.push(error.clone()));
                 groups.unwrap_or_else(|_| earlier.remove(path).unwrap_or_default())

@@ -154,8 +154,9 @@ fn secret_headers(http: &HttpSettings) -> Result<HeaderMap, String> {
                 .map(|(scheme, credential): &(String, Credential)| Ok(format!("{scheme} {}", credential.read()?))),
         )
         .map(|value| (AUTHORIZATION, value));
+    let configured = http.headers.iter().map(|(name, value)| (name.clone(), value.read()));
     let mut headers = HeaderMap::new();
-    for (name, value) in authorization.chain(http.headers.iter().map(|(name, value)| (name.clone(), value.read()))) {
+    for (name, value) in authorization.chain(configured) {
         let mut value =
             HeaderValue::try_from(value?).map_err(|_| format!("the value of the header {name} has a line break"))?;
         value.set_sensitive(true);

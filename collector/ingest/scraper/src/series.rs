@@ -271,15 +271,17 @@ impl SeriesCache {
             let series = &mut self.series[owner];
             out.kept += usize::from(!series.labels.is_empty());
             // Of a series that is on the page twice, the first value counts.
-            if series.labels.is_empty() || std::mem::replace(&mut series.sampled, self.round) == self.round {
+            if series.labels.is_empty() || series.sampled == self.round {
                 continue;
             }
+            series.sampled = self.round;
             let own_time_ms = if job.honors_timestamps { sample.time_ms } else { None };
             if own_time_ms.is_some_and(|sample_ms| !(time_ms - behind_ms..=time_ms + ahead_ms).contains(&sample_ms)) {
                 out.out_of_bounds += 1;
             } else if own_time_ms.is_none_or(|sample_ms| sample_ms > series.own_time_ms) {
                 let time_ms = own_time_ms.unwrap_or(time_ms);
-                let is_new = std::mem::replace(&mut series.exemplar_hash, exemplar_hash) != exemplar_hash;
+                let is_new = series.exemplar_hash != exemplar_hash;
+                series.exemplar_hash = exemplar_hash;
                 let has_exemplar = is_new && !sample.exemplar.is_empty();
                 let exemplar = if has_exemplar { self.read_exemplar(sample.exemplar, time_ms)? } else { None };
                 self.charge.reserve(&mut out.samples, 1)?;

@@ -155,8 +155,11 @@ impl Adoption<'_> {
         let unfinished = dir.join(UNFINISHED_FILE);
         write_file(disk, &unfinished, &[])?;
         basics::sync_ancestors(disk, dir)?;
-        for earlier in data_dirs().map(|name| dir.join(name)).filter(|earlier| disk.list(earlier).is_ok()) {
-            disk.remove_dir_all(&earlier).map_err(PublishError::disk(&earlier))?;
+        for name in data_dirs() {
+            let earlier = dir.join(name);
+            if disk.list(&earlier).is_ok() {
+                disk.remove_dir_all(&earlier).map_err(PublishError::disk(&earlier))?;
+            }
         }
         for signal in Telemetry::ALL {
             let store = state.store(signal);

@@ -171,7 +171,9 @@ impl Insert {
         // The table of claims has no tenant column, and equal requests of two tenants are not retries.
         let hash = hash ^ xxh3_128(tenant.as_str().as_bytes());
         let (bytes, sequence) = self.last.clone();
-        self.requests.extend((!bytes.is_empty()).then_some((StoredRequest { hash, received, sequence }, bytes)));
+        if !bytes.is_empty() {
+            self.requests.push((StoredRequest { hash, received, sequence }, bytes));
+        }
     }
 
     /// Drops the requests that another collector has stored, if it received them within `window` of this one. Returns their number.

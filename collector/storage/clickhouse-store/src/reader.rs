@@ -103,9 +103,12 @@ impl ClickHouseStore {
         for (tenant, subject, run) in runs {
             all.entry((tenant, subject)).or_default().push(run);
         }
-        let runs =
-            all.into_iter().filter_map(|((name, subject), runs)| Some(((id_of(&name)?, subject), (name, runs.into()))));
-        let new = CommittedRuns { runs: runs.collect(), read_at };
+        let mut by_id: HashMap<(TenantId, Subject), NamedRuns> = HashMap::new();
+        for ((name, subject), runs) in all {
+            let Some(id) = id_of(&name) else { continue };
+            by_id.insert((id, subject), (name, runs.into()));
+        }
+        let new = CommittedRuns { runs: by_id, read_at };
         let mut committed = self.0.committed.write();
         // Refreshes can overlap. A slow one must not replace a newer result, which would hide visible rows again.
         if committed.read_at <= read_at {

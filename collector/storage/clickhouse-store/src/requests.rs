@@ -58,9 +58,8 @@ pub(crate) async fn claim(
     let mut announced = HashSet::new();
     loop {
         let copies = other_copies(client, this_collector, run, requests, window).await?;
-        let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
-            copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
-        });
+        let claimed = hashes_in_state(&copies, CopyState::Claimed);
+        let committed = hashes_in_state(&copies, CopyState::Committed);
         // A request with a committed copy is dropped whatever its other claimants do, so only the remaining claims are
         // worth waiting for. A claimant that has crashed never commits. At the deadline this writer therefore keeps its
         // own copy, and risks a duplicate rather than a loss.
@@ -74,6 +73,17 @@ pub(crate) async fn claim(
         store(client, Run(this_collector.0.into()), waiting.into_iter()).await?;
         tokio::time::sleep(CLAIM_POLL_INTERVAL).await;
     }
+}
+
+/// Returns the hashes of the requests that have a copy in the `wanted` state.
+fn hashes_in_state(copies: &HashMap<(u128, Timestamp), CopyState>, wanted: CopyState) -> HashSet<u128> {
+    let mut hashes = HashSet::new();
+    for ((hash, _), state) in copies {
+        if *state == wanted {
+            hashes.insert(*hash);
+        }
+    }
+    hashes
 }
 
 async fn store(

@@ -321,7 +321,9 @@ impl<'a> GatheredColumns<'a> {
             let kind = ValueKind::from_byte(*kind)?;
             let next = u32::try_from(attributes.keys.len()).ok()?;
             let number = *self.key_numbers.entry(key).or_insert(next);
-            attributes.keys.extend((number == next).then(|| key.into()));
+            if number == next {
+                attributes.keys.push(key.into());
+            }
             let (bits, text) = match kind {
                 ValueKind::Bool => (u64::from(text == "true"), ""),
                 ValueKind::Int => (text.parse::<i64>().ok()?.cast_unsigned(), ""),

@@ -68,8 +68,10 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.text(&source.replaced);
         out.text(&source.identity);
     }
-    let positions: HashMap<u32, usize> =
-        sources.iter().enumerate().map(|(index, (number, _))| (*number, index)).collect();
+    let mut source_indexes: HashMap<u32, usize> = HashMap::with_capacity(sources.len());
+    for (index, (number, _)) in sources.iter().enumerate() {
+        source_indexes.insert(*number, index);
+    }
     let families = table.families.iter().map(|(_, family)| (family, family_series(table, family)));
     let families: Vec<(&Family, Vec<&Series>)> = families.filter(|(_, series)| !series.is_empty()).collect();
     out.count(families.len());
@@ -80,7 +82,7 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.0.push(family.kind as u8);
         out.count(series.len());
         for series in series {
-            out.count(positions.get(&series.source).copied().unwrap_or_default());
+            out.count(source_indexes.get(&series.source).copied().unwrap_or_default());
             write_series(out, series);
         }
     }

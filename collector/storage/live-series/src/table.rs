@@ -329,7 +329,9 @@ impl Table {
             own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
             let growth = self.growth();
             let Some((index, times)) = index.and_then(|index| self.writer(index, kind, &value, times)) else {
-                if std::mem::replace(&mut over_limit, self.left_out.over_limit) < self.left_out.over_limit {
+                let has_hit_limit = self.left_out.over_limit > over_limit;
+                over_limit = self.left_out.over_limit;
+                if has_hit_limit {
                     dropped.push(row);
                 }
                 continue;

@@ -83,7 +83,9 @@ impl<'a> ClassicView<'a> {
         for name in self.classic_names(selection, watch)? {
             for series in self.stored.find_histograms(&name.histograms_in(selection), watch)? {
                 names.extend(series.labels.iter().map(|(name, _)| Box::from(&**name)));
-                names.extend((name.suffix == Suffix::Bucket).then(|| BOUND_LABEL.into()));
+                if name.suffix == Suffix::Bucket {
+                    names.insert(BOUND_LABEL.into());
+                }
             }
         }
         Ok(names)

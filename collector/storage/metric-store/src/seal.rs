@@ -18,7 +18,7 @@ const MILLIS_PER_DAY: i64 = 86_400_000;
 
 /// A series of the head: its slot, and its birth, which tells whether the slot was reused.
 pub(crate) struct SortedSeries {
-    position: u32,
+    index: u32,
     birth: u32,
 }
 
@@ -33,8 +33,11 @@ pub(crate) fn write_slots(
 ) -> Result<(), StoreError> {
     *order = in_order(slots, std::mem::take(order));
     let mut tenants: BTreeMap<TenantId, Vec<&Slot>> = BTreeMap::new();
-    for slot in order.iter().map(|ordered| &slots[ordered.position as usize]).filter(|slot| slot.open.is_some()) {
-        tenants.entry(slot.tenant).or_default().push(slot);
+    for ordered in order.iter() {
+        let slot = &slots[ordered.index as usize];
+        if slot.open.is_some() {
+            tenants.entry(slot.tenant).or_default().push(slot);
+        }
     }
     for (tenant, series) in tenants {
         for day in days(&series) {
@@ -81,15 +84,18 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
     let mut known = order;
     known.retain(|ordered| {
         let is_same =
-            slots.get(ordered.position as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
+            slots.get(ordered.index as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
         if is_same {
-            is_known[ordered.position as usize] = true;
+            is_known[ordered.index as usize] = true;
         }
         is_same
     });
-    let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
-    let mut new: Vec<SortedSeries> =
-        new.map(|((position, slot), _)| SortedSeries { position, birth: slot.birth }).collect();
+    let mut new: Vec<SortedSeries> = Vec::new();
+    for (index, slot) in (0u32..).zip(slots) {
+        if !is_known[index as usize] && slot.open.is_some() {
+            new.push(SortedSeries { index, birth: slot.birth });
+        }
+    }
     if new.is_empty() {
         return known;
     }
@@ -108,8 +114,8 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
 
 /// Orders series by tenant, then by labels.
 fn compare_series(slots: &[Slot], left: &SortedSeries, right: &SortedSeries) -> Ordering {
-    let left = &slots[left.position as usize];
-    let right = &slots[right.position as usize];
+    let left = &slots[left.index as usize];
+    let right = &slots[right.index as usize];
     left.tenant.cmp(&right.tenant).then_with(|| compare_labels(&left.labels, &right.labels))
 }
 

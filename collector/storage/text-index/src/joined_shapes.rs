@@ -69,7 +69,10 @@ pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
 fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
     // The hash of all tokens but one, the place of that one, and the group.
     let mut keys: Vec<(u64, usize, usize)> = Vec::new();
-    for (member, (tokens, _)) in groups.iter().enumerate().filter(|(_, (tokens, _))| tokens.len() <= TOKENS_MAX) {
+    for (member, (tokens, _)) in groups.iter().enumerate() {
+        if tokens.len() > TOKENS_MAX {
+            continue;
+        }
         let hashes: Vec<u64> = tokens
             .iter()
             .enumerate()
@@ -81,8 +84,8 @@ fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
             .collect();
         let all = hashes.iter().fold(0, |all, hash| all ^ hash);
         let words = tokens.iter().flatten().count();
-        let positions = (1..tokens.len()).filter(|index| words - usize::from(tokens[*index].is_some()) >= WORDS_MIN);
-        keys.extend(positions.map(|index| (all ^ hashes[index], index, member)));
+        let indexes = (1..tokens.len()).filter(|index| words - usize::from(tokens[*index].is_some()) >= WORDS_MIN);
+        keys.extend(indexes.map(|index| (all ^ hashes[index], index, member)));
     }
     keys.sort_unstable();
     let runs = keys.chunk_by(|current, next| (current.0, current.1) == (next.0, next.1)).filter(|run| run.len() > 1);

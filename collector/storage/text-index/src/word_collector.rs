@@ -46,7 +46,8 @@ impl WordCollector {
     /// Adds the words and the letters of a text.
     pub fn add_text(&mut self, text: &str) {
         if self.plain.read(text.as_bytes()) && !self.plain.has_escapes() {
-            return self.plain.for_each_word(|word| self.found.add::<true>(text, &self.plain, word));
+            self.plain.for_each_word(|word| self.found.add::<true>(text, &self.plain, word));
+            return;
         }
         self.found.letters.insert(text);
         for_each_word_key(text, &mut |key| self.found.add_key(key));
@@ -55,7 +56,8 @@ impl WordCollector {
     /// Adds the words of a text, but not its letters.
     pub fn add_words(&mut self, text: &str) {
         if self.plain.read(text.as_bytes()) && !self.plain.has_escapes() {
-            return self.plain.for_each_word(|word| self.found.add::<false>(text, &self.plain, word));
+            self.plain.for_each_word(|word| self.found.add::<false>(text, &self.plain, word));
+            return;
         }
         for_each_word_key(text, &mut |key| self.found.add_key(key));
     }
@@ -66,7 +68,8 @@ impl WordCollector {
             for variable in split.variables() {
                 self.found.letters.insert(variable);
             }
-            return for_each_key_in_variables(split, &mut |key| self.found.add_key(key));
+            for_each_key_in_variables(split, &mut |key| self.found.add_key(key));
+            return;
         };
         for variable in split.ranges {
             self.found.add::<true>(split.text(), plain, variable.clone());
@@ -95,7 +98,8 @@ impl WordCollector {
         scratch.resize(keys.len(), 0);
         order_by_digit(keys, scratch, u64::BITS - 2 * DIGIT_BITS);
         order_by_digit(scratch, keys, u64::BITS - DIGIT_BITS);
-        for run in keys.chunk_by_mut(|left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS) {
+        let share_high_bits = |left: &u64, right: &u64| (left ^ right).leading_zeros() >= 2 * DIGIT_BITS;
+        for run in keys.chunk_by_mut(share_high_bits) {
             run.sort_unstable();
         }
         keys.dedup();
@@ -118,7 +122,8 @@ impl FoundWords {
     #[inline(always)]
     fn add<const WITH_LETTERS: bool>(&mut self, text: &str, plain: &PlainText, word: Range<usize>) {
         if word.len() > LANE_BYTES {
-            return self.add_long(&text[word], WITH_LETTERS);
+            self.add_long(&text[word], WITH_LETTERS);
+            return;
         }
         let folded = plain.short_folded(word);
         self.add_key(key_of_short_word(folded));
@@ -139,7 +144,9 @@ impl FoundWords {
 
     #[inline]
     fn add_key(&mut self, key: u64) {
-        let is_recent = mem::replace(&mut self.recent[key_digit(key, 0, RECENT)], key) == key;
+        let slot = &mut self.recent[key_digit(key, 0, RECENT)];
+        let is_recent = *slot == key;
+        *slot = key;
         // No branch: whether a word repeats is not predictable.
         self.keys.push(key);
         self.keys.truncate(self.keys.len() - usize::from(is_recent));
@@ -158,9 +165,12 @@ fn order_by_digit(keys: &[u64], ordered: &mut [u64], shift: u32) {
     for key in keys {
         positions[key_digit(*key, shift, DIGITS)] += 1;
     }
+    // Turn the count of each digit into the position of its first key.
     let mut before = 0;
-    for index in &mut positions {
-        before += mem::replace(index, before);
+    for position in &mut positions {
+        let count = *position;
+        *position = before;
+        before += count;
     }
     for key in keys {
         let index = &mut positions[key_digit(*key, shift, DIGITS)];

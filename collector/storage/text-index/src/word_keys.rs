@@ -42,8 +42,10 @@ pub fn for_each_key_behind_escapes(split: Split<'_>, each: &mut dyn FnMut(u64)) 
     for_each_word_key_as_written(split.shape, &mut |key| written.push(key));
     // A group of a UUID may have no digit. A search may then expect that word in the shape, so it counts as new.
     let pieces = split.variables().flat_map(|variable| variable.split('-'));
-    for piece in pieces.filter(|piece| piece.bytes().any(|byte| byte.is_ascii_digit())) {
-        for_each_word_key_as_written(piece, &mut |key| written.push(key));
+    for piece in pieces {
+        if piece.bytes().any(|byte| byte.is_ascii_digit()) {
+            for_each_word_key_as_written(piece, &mut |key| written.push(key));
+        }
     }
     written.sort_unstable();
     for_each_other_reading(split.text(), &mut |reading| {

@@ -63,10 +63,11 @@ impl Values {
         }
         self.add_secret_part(secret);
         // A header holds its secret after a scheme, or among other cookies.
-        for word in
-            secret.split([' ', ';', '=', ',']).filter(|word| !word.bytes().all(|byte| byte.is_ascii_alphabetic()))
-        {
-            self.add_secret_part(word);
+        for word in secret.split([' ', ';', '=', ',']) {
+            let is_alphabetic = word.bytes().all(|byte| byte.is_ascii_alphabetic());
+            if !is_alphabetic {
+                self.add_secret_part(word);
+            }
         }
     }
 

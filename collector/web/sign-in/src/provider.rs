@@ -85,9 +85,12 @@ pub async fn probe(config: &OidcConfig) -> Result<ProviderReport, ProviderError>
     let keys = provider.fetch(endpoint(&description, "jwks_uri")?).await?;
     let scopes = config.request_scopes.iter().filter(|scope| lacks(&description, "scopes_supported", scope));
     let mut missing: Vec<String> = scopes.map(|scope| format!("the scope {scope}")).collect();
-    missing.extend(lacks(&description, "grant_types_supported", "refresh_token").then(|| "refresh tokens".to_owned()));
-    missing
-        .extend(lacks(&description, "code_challenge_methods_supported", "S256").then(|| "PKCE with S256".to_owned()));
+    if lacks(&description, "grant_types_supported", "refresh_token") {
+        missing.push("refresh tokens".to_owned());
+    }
+    if lacks(&description, "code_challenge_methods_supported", "S256") {
+        missing.push("PKCE with S256".to_owned());
+    }
     if ALGORITHMS.iter().all(|name| lacks(&description, "id_token_signing_alg_values_supported", name)) {
         missing.push("ID tokens signed with RS256, PS256, ES256 or EdDSA".to_owned());
     }

@@ -44,8 +44,12 @@ fn check_rules(data: &Value) -> Vec<Finding> {
         .collect();
     let more = failing.len() - found.len();
     let working = rules.count() - failing.len();
-    found.extend((more > 0).then(|| Finding::fail(format!("other failing rules: {more}"), advice)));
-    found.extend((working > 0).then(|| Finding::ok(format!("healthy rules: {working}"))));
+    if more > 0 {
+        found.push(Finding::fail(format!("other failing rules: {more}"), advice));
+    }
+    if working > 0 {
+        found.push(Finding::ok(format!("healthy rules: {working}")));
+    }
     found
 }
 

@@ -171,10 +171,13 @@ async fn refusals(connection: &Connection, since: &str) -> Vec<Finding> {
 /// Lists the ways by which records have come.
 fn protocols(accounts: &[Account]) -> Option<Finding> {
     let mut counts = BTreeMap::<&str, u64>::new();
-    for (protocol, count) in
-        accounts.iter().filter(|account| account.tenant != "_self").flat_map(|account| &account.received_by_protocol)
-    {
-        *counts.entry(protocol).or_default() += count;
+    for account in accounts {
+        if account.tenant == "_self" {
+            continue;
+        }
+        for (protocol, count) in &account.received_by_protocol {
+            *counts.entry(protocol).or_default() += count;
+        }
     }
     let counts: Vec<String> = counts.iter().map(|(protocol, count)| format!("{} {count}", escaped(protocol))).collect();
     (!counts.is_empty()).then(|| Finding::ok(format!("records received since start-up: {}", counts.join(", "))))

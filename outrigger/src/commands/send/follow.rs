@@ -139,7 +139,8 @@ impl Follower {
                 _ => self.source.cannot_read(error),
             };
             // The path is retried at every poll, so a problem is reported only when it differs from the last one.
-            if std::mem::replace(&mut self.problem, problem) != self.problem {
+            if problem != self.problem {
+                self.problem = problem;
                 out.progress.suspend(|| eprintln!("warning: {}", self.problem));
             }
         });

@@ -69,12 +69,14 @@ impl Counts {
         }
         let retries = &mut self.queues.entry(queue.name.clone()).or_default().retries;
         *retries = retries.split_off(&(now.0 / RETRY_BUCKET_NANOS));
-        for due in republishes
-            .filter(|republish: &&Republish| matches!(republish.destination, Destination::Queue(_)))
-            .filter_map(|republish| republish.envelope.deliver_at)
-            .filter(|due| *due > now)
-        {
-            *retries.entry(due.0 / RETRY_BUCKET_NANOS).or_default() += 1;
+        for republish in republishes {
+            if !matches!(republish.destination, Destination::Queue(_)) {
+                continue;
+            }
+            let Some(due) = republish.envelope.deliver_at else { continue };
+            if due > now {
+                *retries.entry(due.0 / RETRY_BUCKET_NANOS).or_default() += 1;
+            }
         }
     }
 }

@@ -146,10 +146,16 @@ impl BrokerBackend {
             if batch.is_empty() {
                 return Ok(taken);
             }
-            let opened = batch.into_iter().map(|received| (received.tag, self.open_dead(received)));
-            let selected = opened.filter(|(_, (letter, _))| is_selected(letter));
-            let (mut tags, letters): (Vec<u64>, Vec<_>) =
-                selected.map(|(tag, (letter, envelope))| (tag, (letter.message.to_new(), envelope))).unzip();
+            let mut tags: Vec<u64> = Vec::new();
+            let mut letters = Vec::new();
+            for received in batch {
+                let tag = received.tag;
+                let (letter, envelope) = self.open_dead(received);
+                if is_selected(&letter) {
+                    tags.push(tag);
+                    letters.push((letter.message.to_new(), envelope));
+                }
+            }
             let mut failure = Ok(());
             if fate == Fate::Redrive {
                 taken.without_ttl += letters.iter().filter(|(_, envelope)| envelope.expires_at.is_some()).count();

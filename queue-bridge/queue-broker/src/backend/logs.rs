@@ -237,7 +237,9 @@ impl BrokerBackend {
         let mut is_first = false;
         self.startup.send_modify(|Startup { error, logged, .. }| {
             is_first = logged.len() < LOGGED_REASONS_MAX && !logged.contains(&reason);
-            logged.extend(is_first.then(|| reason.clone()));
+            if is_first {
+                logged.push(reason.clone());
+            }
             *error = Some(reason.clone());
         });
         if is_first {

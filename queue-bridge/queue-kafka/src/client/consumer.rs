@@ -244,8 +244,11 @@ impl Feed<'_> {
     fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<Option<ReceivedMessage>, BackendError> {
         let member = self.consumer.context();
         let mut positions = member.positions.lock();
-        let index = (record.topic(), record.partition());
-        let found = positions.binary_search_by(|((topic, partition), _)| (topic.as_str(), *partition).cmp(&index));
+        let wanted = (record.topic(), record.partition());
+        let found = positions.binary_search_by(|(assigned, _)| {
+            let (topic, partition) = assigned;
+            (topic.as_str(), *partition).cmp(&wanted)
+        });
         let index = found.map_err(|_| KIND.unavailable("the group is rebalancing"))?;
         match positions[index].1.fetched(record.offset()) {
             // Offsets are unique only within a partition, so the session gets tags that grow in the order of delivery.

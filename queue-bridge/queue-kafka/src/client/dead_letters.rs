@@ -141,7 +141,7 @@ impl DeadLetterScan for Scan {
                 let tag = record.offset().unsigned_abs();
                 bytes += record.payload_len() as u64;
                 self.keys.insert(tag, record.key().unwrap_or_default().to_vec());
-                batch.push(received(tag, &record, Purpose::Kept));
+                batch.push(received(tag, &record, Purpose::Compacted));
             }
         }
         Ok(batch)

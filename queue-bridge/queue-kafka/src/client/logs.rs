@@ -31,8 +31,8 @@ pub(super) struct Reader {
 impl Reader {
     pub(super) async fn begin(kafka: &Kafka, log: Log) -> Result<Reader, BackendError> {
         let (purpose, from) = match log {
-            Log::Catalogue => (Purpose::Kept, Offset::Beginning),
-            Log::Replicas => (Purpose::Passing, Offset::End),
+            Log::Catalogue => (Purpose::Compacted, Offset::Beginning),
+            Log::Replicas => (Purpose::Announcements, Offset::End),
         };
         kafka.topics.ensure(&[(&log.name(), purpose)]).await?;
         Ok(Reader { consumer: kafka.clients.reader(&log.name(), from)?, clients: kafka.clients.clone() })

@@ -97,7 +97,7 @@ fn send(
         headers = with_header(headers, &name, value.bytes());
     }
     let mut key = message.ordering_key.as_deref().filter(|key| !key.is_empty()).map(Cow::from);
-    if purpose == Purpose::Kept {
+    if purpose == Purpose::Compacted {
         headers = key.iter().fold(headers, |headers, key| with_header(headers, ORDERING_KEY, key.as_bytes()));
         key = Some(format!("{:x}-{:x}", envelope.sequence, random_u64()).into());
     }
@@ -122,8 +122,9 @@ fn with_header(headers: OwnedHeaders, key: &str, value: &[u8]) -> OwnedHeaders {
 pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose) -> ReceivedMessage {
     let mut headers = Vec::new();
     if let Some(all) = record.headers() {
-        // The library panics at a name that is not UTF-8, which then costs only that header.
-        for header in (0..all.count()).filter_map(|index| basics::contain_panic(|| all.try_get(index)).flatten()) {
+        for index in 0..all.count() {
+            // The library panics at a name that is not UTF-8, which then costs only that header.
+            let Some(header) = basics::contain_panic(|| all.try_get(index)).flatten() else { continue };
             let name = header
                 .key
                 .strip_prefix(KAFKA_EVENT_PREFIX)
@@ -137,7 +138,7 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
         .filter(|id| !id.is_empty());
     let content_type = take_text_header(&mut headers, CONTENT_TYPE)
         .or_else(|| Some(take_text_header(&mut headers, SPRING_CONTENT_TYPE)?.trim_matches('"').to_owned()));
-    let record_key = if purpose == Purpose::Kept { None } else { record.key() };
+    let record_key = if purpose == Purpose::Compacted { None } else { record.key() };
     let record_key =
         record_key.map(|key| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned));
     let ordering_key = take_text_header(&mut headers, ORDERING_KEY).or(record_key);

@@ -36,9 +36,9 @@ pub(super) enum Purpose {
     /// Retries and delayed messages, which are kept for 30 days.
     Waiting,
     /// Dead letters and the catalogue, which are kept until their keys are written again.
-    Kept,
+    Compacted,
     /// Announcements, which are kept for an hour.
-    Passing,
+    Announcements,
 }
 
 impl Purpose {
@@ -49,8 +49,8 @@ impl Purpose {
             Purpose::Waiting => {
                 &[LARGE, ("cleanup.policy", "delete"), ("retention.ms", "2592000000"), ("retention.bytes", "-1")]
             }
-            Purpose::Kept => &[LARGE, ("cleanup.policy", "compact")],
-            Purpose::Passing => {
+            Purpose::Compacted => &[LARGE, ("cleanup.policy", "compact")],
+            Purpose::Announcements => {
                 &[("cleanup.policy", "delete"), ("retention.ms", "3600000"), ("segment.ms", "14400000")]
             }
         }
@@ -121,7 +121,9 @@ impl Topics {
         for (topic, purpose) in topics {
             let found = self.look_up(topic).await?;
             broker_count = found.broker_count;
-            missing.extend(found.partitions.is_none().then_some((*topic, *purpose)));
+            if found.partitions.is_none() {
+                missing.push((*topic, *purpose));
+            }
         }
         if missing.is_empty() {
             return Ok(());

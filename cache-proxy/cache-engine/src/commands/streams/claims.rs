@@ -160,8 +160,12 @@ pub(crate) fn xautoclaim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut deleted = Vec::new();
     for (id, delivery) in pending.by_ref().take(count.saturating_mul(STREAM_CLAIM_ATTEMPTS)) {
         let is_deleted = stream.entries().get(*id).is_none();
-        deleted.extend(is_deleted.then_some(*id));
-        ids.extend((is_deleted || claim.may_take(delivery)).then_some(*id));
+        if is_deleted {
+            deleted.push(*id);
+        }
+        if is_deleted || claim.may_take(delivery) {
+            ids.push(*id);
+        }
         if ids.len() == count {
             break;
         }

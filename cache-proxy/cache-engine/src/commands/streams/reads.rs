@@ -392,7 +392,8 @@ impl GroupRead<'_> {
         begin_stream(reply, key);
         reply.array(count);
         let mut delivered = Vec::with_capacity(count);
-        for (index, entry) in claimed.iter().filter_map(|id| stream.entries().get(*id)).chain(new).enumerate() {
+        let claimed_entries = claimed.iter().filter_map(|id| stream.entries().get(*id));
+        for (index, entry) in claimed_entries.chain(new).enumerate() {
             let earlier = if index < claimed.len() { group.pending.get(&entry.id) } else { None };
             if self.read.claims_after_ms.is_some() {
                 reply.array(4);

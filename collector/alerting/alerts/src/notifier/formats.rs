@@ -122,7 +122,9 @@ impl ChatFormat {
             lines.push(line);
         }
         let rest = alerts.len() + 1 - lines.len();
-        lines.extend((rest > 0).then(|| Line { text: format!("and {rest} more"), url: String::new() }));
+        if rest > 0 {
+            lines.push(Line { text: format!("and {rest} more"), url: String::new() });
+        }
         lines
     }
 

@@ -161,7 +161,11 @@ impl Lease {
 
     /// Says whether this process wants the job.
     pub fn set_need(&self, need: Need) {
-        self.wish.send_if_modified(|wish| std::mem::replace(&mut wish.need, need) != need);
+        self.wish.send_if_modified(|wish| {
+            let has_changed = wish.need != need;
+            wish.need = need;
+            has_changed
+        });
     }
 
     /// Publishes the state with the next renewal.
@@ -236,7 +240,9 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
             let record = self.document.newest().1.and_then(Record::decode);
             let age = self.observe(record.as_ref());
             let is_following = self.status.borrow().role == Role::Follower;
-            if std::mem::replace(&mut self.edition, wish.edition) != wish.edition && !is_following {
+            let is_new_edition = self.edition != wish.edition;
+            self.edition = wish.edition;
+            if is_new_edition && !is_following {
                 self.state = wish.state.clone();
             }
             let Some(rank) = self.decide(wish, record.as_ref(), age) else { return Ok(()) };
@@ -297,7 +303,11 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
     }
 
     fn set_role(&self, role: Role) {
-        self.status.send_if_modified(|status| std::mem::replace(&mut status.role, role) != role);
+        self.status.send_if_modified(|status| {
+            let has_changed = status.role != role;
+            status.role = role;
+            has_changed
+        });
     }
 }
 

@@ -42,7 +42,8 @@ fn outline(text: &str) -> String {
                 quote = Some(letter);
                 out.push('"');
             }
-            (None, _) => out.extend((!letter.is_whitespace()).then_some(letter)),
+            (None, _) if letter.is_whitespace() => {}
+            (None, _) => out.push(letter),
         }
     }
     out

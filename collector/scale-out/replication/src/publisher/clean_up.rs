@@ -76,8 +76,12 @@ impl CleanUp {
             }
             let is_due =
                 |since: Duration| since < owned_at && now.saturating_sub(since) >= shared.settings.delete_after;
-            let due = self.unnamed.iter().filter(|((of, _), since)| *of == section && is_due(**since));
-            let names: Vec<&String> = due.map(|((_, name), _)| name).collect();
+            let mut names: Vec<&String> = Vec::new();
+            for ((object_section, name), since) in &self.unnamed {
+                if *object_section == section && is_due(*since) {
+                    names.push(name);
+                }
+            }
             // Before the requests, whose outcome may stay unknown.
             for name in &names {
                 uploaded.remove(*name);

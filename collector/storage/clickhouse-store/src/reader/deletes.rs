@@ -37,17 +37,19 @@ impl ClickHouseStore {
     /// The deletes of series among the commits that were last read.
     pub fn series_deletes(&self) -> Vec<CommittedDelete> {
         let committed = self.0.committed.read();
-        let of_tenants =
-            committed.runs.iter().filter(|((_, subject), _)| *subject == Subject::Deleted(Telemetry::Metrics));
-        let deletes = of_tenants.flat_map(|((tenant, _), (_, runs))| {
-            runs.iter().map(|run| CommittedDelete {
+        let mut deletes = Vec::new();
+        for ((tenant, subject), (_, runs)) in &committed.runs {
+            if *subject != Subject::Deleted(Telemetry::Metrics) {
+                continue;
+            }
+            deletes.extend(runs.iter().map(|run| CommittedDelete {
                 tenant: *tenant,
                 range_ms: run.times.start.0..run.times.end.0,
                 written_before_ms: run.next_sequence.cast_signed(),
                 run: run.run,
-            })
-        });
-        deletes.collect()
+            }));
+        }
+        deletes
     }
 
     /// Fetches the list of a delete, and returns a test of whether a series is in it.

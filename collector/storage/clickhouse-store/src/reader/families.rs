@@ -69,7 +69,9 @@ fn sql(pages: &Pages, has_links: bool) -> String {
         members_sql(pages, &key("span_id"), "0", &has(role::PROXY), &has(role::SENDER), role::PARENT),
         members_sql(pages, &key("parent_span_id"), &format!("if({}, 3, 1)", has(role::LINKED)), "0", "0", role::CHILD),
     ];
-    all.extend(has_links.then(|| members_sql(pages, "arrayJoin(links)", "2", "0", "1", role::LINKED)));
+    if has_links {
+        all.push(members_sql(pages, "arrayJoin(links)", "2", "0", "1", role::LINKED));
+    }
     let of_shard =
         format!("SELECT family, groupArray(member) AS members FROM ({}) GROUP BY family", all.join(" UNION ALL "));
     // Each shard counts the families of calls itself. The members of a message's family may be on several shards, so

@@ -104,7 +104,8 @@ impl InMemory {
     fn sharing(mut self, first_typed: usize) -> InMemory {
         for index in STREAM..first_typed {
             if let Some(shared) = shared::shared(&self.columns[index], &self.columns[0]) {
-                self.bytes -= std::mem::replace(&mut self.columns[index], shared).get_buffer_memory_size();
+                self.bytes -= self.columns[index].get_buffer_memory_size();
+                self.columns[index] = shared;
             }
         }
         self

@@ -335,8 +335,10 @@ impl<K: PartKind> Store<K> {
         }
         view.state = state.clone();
         also(&mut view);
-        for part in left.iter().filter(|part| state.part(part.id()).is_none()) {
-            part.delete_on_drop();
+        for part in &left {
+            if state.part(part.id()).is_none() {
+                part.delete_on_drop();
+            }
         }
         Ok(left)
     }

@@ -147,9 +147,10 @@ impl Fields {
         if self.may_be_located(key, |locations| locations.is_in_rest) {
             sources.push(format!("outrigger_rest(rest, {})", string(key)));
         }
-        for (map, path) in
-            path::halves(key).filter(|(map, _)| self.may_be_located(map, |locations| locations.is_in_rest))
-        {
+        for (map, path) in path::halves(key) {
+            if !self.may_be_located(map, |locations| locations.is_in_rest) {
+                continue;
+            }
             // Kinds 6 and 7 are lists and maps. A path does not lead into a string.
             sources.push(json_source(
                 &format!("outrigger_rest(list_filter(rest, lambda entry: entry.kind >= 6), {})", string(map)),

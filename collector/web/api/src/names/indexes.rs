@@ -60,7 +60,8 @@ impl NameIndexes {
         let entry = entry.clone();
         let is_memory_short = self.memory.whole.used_bytes() > self.memory.whole.limit_bytes() / 2;
         let is_evicted = |used: Duration| tenants.len() > INDEXES_MAX || (is_memory_short && now > used + IDLE_MAX);
-        if tenants.peek_lru().is_some_and(|(_, (_, used))| is_evicted(*used)) {
+        let least_recent = tenants.peek_lru().map(|(_, cached)| cached);
+        if least_recent.is_some_and(|(_, used)| is_evicted(*used)) {
             let evicted = tenants.pop_lru();
             // Freeing a large index takes milliseconds, which the event loop does not have.
             drop(tokio::task::spawn_blocking(move || drop(evicted)));

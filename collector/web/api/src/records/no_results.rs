@@ -88,13 +88,16 @@ fn unknown_fields(
     }
     let conditions = fields.iter().cloned().map(Filter::Exists).collect();
     let response = names::nothing(snapshot, &NoResultsRequest { filter: Filter::And(conditions), range }, guard)?;
-    let counted = fields.iter().zip(&response.conditions).enumerate();
-    let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(index, (field, _))| {
+    let mut unknown = Vec::new();
+    for (index, (field, condition)) in fields.iter().zip(&response.conditions).enumerate() {
+        if condition.records != 0 {
+            continue;
+        }
         let near = response.near.iter().filter(|near| near.condition == index);
         let near = near.map(|near| near.found.clone()).collect();
-        UnknownField { name: search_lang::field_name(field, snapshot.signal()), near }
-    });
-    Ok(unknown.collect())
+        unknown.push(UnknownField { name: search_lang::field_name(field, snapshot.signal()), near });
+    }
+    Ok(unknown)
 }
 
 fn to_response(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {

@@ -175,7 +175,9 @@ fn sample(
             }
             let field = fields.entry(name.to_owned()).or_default();
             field.values.insert(value.to_owned());
-            field.parsers.extend((kind == LabelKind::Parsed).then_some(parser));
+            if kind == LabelKind::Parsed {
+                field.parsers.insert(parser);
+            }
         }
     }
     Ok(fields)

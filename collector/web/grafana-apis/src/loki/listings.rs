@@ -41,7 +41,9 @@ pub(super) fn series(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
     let range = request.listing_range(ctx.state.clock.now())?;
     let mut selectors: Vec<&str> = request.params.all("match[]").chain(request.params.all("match")).collect();
     selectors.retain(|selector| !selector.is_empty());
-    selectors.extend(selectors.is_empty().then_some("{}"));
+    if selectors.is_empty() {
+        selectors.push("{}");
+    }
     let found: Vec<_> = selectors
         .into_iter()
         .map(|selector| reader.series(&reader.logs(selector)?, &Grouping::Streams, range))

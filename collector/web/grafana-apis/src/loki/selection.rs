@@ -106,7 +106,9 @@ impl<'g> Reader<'g> {
 
     /// Adds the warning for a list that has more items than are shown.
     pub(super) fn note_cut(&mut self, count: usize, limit: usize) {
-        self.warnings.extend((count > limit).then(|| format!("the list is cut: it shows {limit} of {count} items")));
+        if count > limit {
+            self.warnings.push(format!("the list is cut: it shows {limit} of {count} items"));
+        }
     }
 
     /// Adds the warning for a response that was cut short.

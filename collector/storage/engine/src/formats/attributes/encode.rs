@@ -163,7 +163,10 @@ impl FirstOccurrences {
 
     #[inline]
     pub(crate) fn is_first(&mut self, row: usize, key: u32) -> bool {
-        std::mem::replace(&mut self.last[key as usize], row + 1) != row + 1
+        let last = &mut self.last[key as usize];
+        let is_first = *last != row + 1;
+        *last = row + 1;
+        is_first
     }
 }
 

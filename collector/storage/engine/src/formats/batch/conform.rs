@@ -75,7 +75,10 @@ pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> ConformedAttributes 
     };
     let batch_columns: Vec<(Option<u32>, u8)> =
         batch.typed_keys().iter().map(|typed_key| columns.find(&typed_key.key, typed_key.kind)).collect();
-    for (number, (_, index)) in batch_columns.iter().enumerate().filter(|(_, (_, index))| *index != IN_REST) {
+    for (number, (_, index)) in batch_columns.iter().enumerate() {
+        if *index == IN_REST {
+            continue;
+        }
         conformed.typed[usize::from(*index)] = Some(batch.column_ref(layout.first_typed + number));
     }
     match columns.positions(batch) {

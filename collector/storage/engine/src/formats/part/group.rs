@@ -459,8 +459,9 @@ impl StoredGroup {
         let group = metadata.metadata().row_group(self.number);
         let records = self.all_records();
         let only = self.only.as_deref();
+        let chunk_bytes = chunks.iter().map(|(_, chunk)| &chunk[..]);
         let leaves: Vec<(&[u8], &ColumnChunkMetaData)> =
-            leaves.zip(chunks).map(|(leaf, (_, chunk))| (&chunk[..], group.column(leaf))).collect();
+            leaves.zip(chunk_bytes).map(|(leaf, chunk)| (chunk, group.column(leaf))).collect();
         match leaves.as_slice() {
             [(chunk, column)] => FlatColumn { chunk, column, data_type, records, only }.read(distinct),
             leaves => ListColumn { leaves, data_type, records, only }.read(),

@@ -35,9 +35,11 @@ impl DeletedRecords {
         let groups = part.groups().map_err(|error| MergeFailure::input(number, &error))?;
         let all = groups.iter().map(|group| group.records() as u64).sum();
         let mut left_out = DeletedRecords { all, ..DeletedRecords::default() };
-        for group in
-            groups.iter().filter(|group| selection.window.is_some() || selection.hidden.meets(group.sequence_range()))
-        {
+        for group in &groups {
+            let may_lose_records = selection.window.is_some() || selection.hidden.meets(group.sequence_range());
+            if !may_lose_records {
+                continue;
+            }
             let batch = group.clone().open();
             let stays = selection.staying(layout, &batch).unwrap_or_default();
             sound(number, &batch)?;

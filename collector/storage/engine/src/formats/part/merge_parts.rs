@@ -372,9 +372,11 @@ impl ActiveMerge<'_> {
         let batch = Arc::new(source.group.open());
         let number = self.open.len();
         let stays = self.selection.staying(self.layout, &batch);
-        let positions = batch.times().iter().zip(batch.sequences()).enumerate();
-        let positions = positions.filter(|(row, _)| stays.as_ref().is_none_or(|stays| stays[*row]));
-        self.rows.extend(positions.map(|(row, (time, sequence))| (*time, *sequence, RowAt::new(number, row))));
+        for (row, (time, sequence)) in batch.times().iter().zip(batch.sequences()).enumerate() {
+            if stays.as_ref().is_none_or(|stays| stays[row]) {
+                self.rows.push((*time, *sequence, RowAt::new(number, row)));
+            }
+        }
         sound(source.input, &batch)?;
         self.rows.sort_unstable_by_key(|(time, sequence, _)| (*time, *sequence));
         self.open.push(batch);

@@ -180,7 +180,10 @@ impl WordReader {
     /// Words of all strings that a term is looked for in besides the message, and the digits of ids.
     fn values(&mut self, layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) {
         let mut seen = TextNumbers::default();
-        for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)).filter(|(_, rows)| !rows.is_empty()) {
+        for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)) {
+            if rows.is_empty() {
+                continue;
+            }
             // Column by column, since the values of a column are contiguous.
             for column in batch.string_attribute_columns() {
                 if let Strings::Distinct { numbers, values } = column {

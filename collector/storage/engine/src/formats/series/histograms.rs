@@ -52,7 +52,11 @@ pub(crate) fn put_row<'h>(
     let first = samples[0].as_deref().expect("a row of histograms begins with one");
     let mut row = Vec::new();
     let mut runs = Runs::default();
-    for histogram in samples.iter().map_while(|sample| sample.as_deref().filter(|other| share_row(first, other))) {
+    for sample in samples {
+        let Some(histogram) = sample.as_deref() else { break };
+        if !share_row(first, histogram) {
+            break;
+        }
         runs.add(row.len(), histogram);
         row.push(histogram);
         if runs.counts + row.len() * HISTOGRAM_COUNTS >= ROW_COUNTS {

@@ -79,13 +79,12 @@ pub fn merge_series(
     window: Option<&ExpiryWindow<'_>>,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<MergedSeries, MergeFailure> {
-    let mut inputs: Vec<Input> = inputs
-        .iter()
-        .enumerate()
-        .map(|(number, (part, deletes))| {
-            Input::open(part, deletes.clone()).map_err(|error| MergeFailure::input(number, &error))
-        })
-        .collect::<Result<_, _>>()?;
+    let mut opened: Vec<Input> = Vec::with_capacity(inputs.len());
+    for (number, (part, deletes)) in inputs.iter().enumerate() {
+        let input = Input::open(part, deletes.clone()).map_err(|error| MergeFailure::input(number, &error))?;
+        opened.push(input);
+    }
+    let mut inputs = opened;
     let columns = inputs.iter().filter_map(|input| Some(input.contents.groups.first()?.columns())).max();
     let mut writer = SeriesWriter::create(disk, dir, settings, columns.unwrap_or(SeriesColumns::Basic))
         .map_err(MergeFailure::Output)?;

@@ -153,7 +153,10 @@ impl Group {
     /// Notes how long the further lists of the last row are.
     fn note_lengths(&mut self) {
         let further = self.lists.numbers[BASIC_LISTS..].iter().zip(&mut self.ends).zip(&mut self.rows.lengths);
-        for ((numbers, end), lengths) in further.filter(|((numbers, _), _)| !numbers.is_empty()) {
+        for ((numbers, end), lengths) in further {
+            if numbers.is_empty() {
+                continue;
+            }
             lengths.resize(self.rows.rows.len() - 1, 0);
             lengths.push(u32::try_from(numbers.len() - *end).expect("a row has fewer than four billion elements"));
             *end = numbers.len();

@@ -73,7 +73,9 @@ impl BodyKey {
     pub fn column_name(&self) -> String {
         let mut name = format!("body:{}:", self.kind.name());
         for character in self.path.chars() {
-            name.extend((character == '^' || character.is_uppercase()).then_some('^'));
+            if character == '^' || character.is_uppercase() {
+                name.push('^');
+            }
             name.push(character);
         }
         name

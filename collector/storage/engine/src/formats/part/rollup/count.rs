@@ -376,7 +376,8 @@ impl ByValue {
         for (index, number) in combined.positions.iter().zip(&numbers) {
             counts[*index as usize * width + *number as usize] += 1;
         }
-        let entries = counts.chunks(width).zip(&combined.found).flat_map(|(counts, ([stream, combination], _))| {
+        let combinations = combined.found.iter().map(|(combination, _)| combination);
+        let entries = counts.chunks(width).zip(combinations).flat_map(|(counts, [stream, combination])| {
             let there = counts.iter().enumerate().filter(|(_, count)| **count > 0);
             there.map(|(number, count)| {
                 let value = number.checked_sub(1).map_or(0, |number| of_part[number]);

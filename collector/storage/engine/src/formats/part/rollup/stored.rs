@@ -60,10 +60,14 @@ impl StoredRollup {
             put_bytes(&mut out, value);
         }
         put_varint(&mut out, self.rows.len() as u64);
-        for part in [|row: &Row| row.stream, |row: &Row| row.own, |row: &Row| row.value] {
-            for row in &self.rows {
-                put_varint(&mut out, u64::from(part(row)));
-            }
+        for row in &self.rows {
+            put_varint(&mut out, u64::from(row.stream));
+        }
+        for row in &self.rows {
+            put_varint(&mut out, u64::from(row.own));
+        }
+        for row in &self.rows {
+            put_varint(&mut out, u64::from(row.value));
         }
         put_varint(&mut out, self.pieces.len() as u64);
         for piece in &self.pieces {

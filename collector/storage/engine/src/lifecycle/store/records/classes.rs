@@ -58,7 +58,10 @@ pub(super) fn failed_traces(
     for batch in snapshot.batches().filter(|batch| is_near(batch.extent())) {
         add_failed_traces(&mut failed, layout, retention, batch);
     }
-    for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
+    for part in snapshot.parts() {
+        if !is_near(part.entry().extent()) {
+            continue;
+        }
         match part.part().groups() {
             Err(error) => tolerate_damage(&error)?,
             Ok(groups) => {

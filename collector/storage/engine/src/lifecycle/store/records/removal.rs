@@ -24,15 +24,18 @@ impl PartStore {
         now: Timestamp,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<Option<MergeOutcome>, StoreError> {
-        for (tenant, hidden) in self.due(now) {
+        for (tenant, hidden) in self.tenants_due_for_removal(now) {
             let parts = self.view().parts(tenant);
             let newest = TombstoneId(hidden.newest());
-            // A part with a damaged index waits for a rebuild; its deleted records stay hidden.
-            for part in parts.iter().filter(|part| !part.is_free_of(newest) && part.part().index_damage().is_none()) {
+            for part in parts.iter() {
+                // A part with a damaged index waits for a rebuild; its deleted records stay hidden.
+                if part.is_free_of(newest) || part.part().index_damage().is_some() {
+                    continue;
+                }
                 if is_stopped() {
                     return Ok(Some(MergeOutcome::Stopped));
                 }
-                match holds(part, &hidden) {
+                match holds_deleted_record(part, &hidden) {
                     Ok(false) => part.note_free_of(&hidden),
                     Ok(true) => {
                         return self
@@ -46,11 +49,12 @@ impl PartStore {
                 }
             }
         }
-        self.drop_obsolete().map(|()| None)
+        self.drop_obsolete()?;
+        Ok(None)
     }
 
     /// The tenants whose deletes are old enough.
-    fn due(&self, now: Timestamp) -> Vec<(TenantId, Arc<HiddenSequences>)> {
+    fn tenants_due_for_removal(&self, now: Timestamp) -> Vec<(TenantId, Arc<HiddenSequences>)> {
         let view = self.view();
         let are_many = view.state.hidden_records() > HIDDEN_RECORDS_MAX as u64 / 2;
         let due = view
@@ -72,22 +76,19 @@ impl PartStore {
             let obsolete = view.state.tombstones().filter(|tombstone| view.is_obsolete(tombstone));
             obsolete.map(|tombstone| (tombstone.id, tombstone.tenant)).collect()
         };
-        self.drop_tombstones(&mut durable, &obsolete.iter().map(|(id, _)| *id).collect::<Vec<_>>(), &|_| {})?;
+        let ids: Vec<TombstoneId> = obsolete.iter().map(|(id, _)| *id).collect();
+        let tenants: BTreeSet<TenantId> = obsolete.iter().map(|(_, tenant)| *tenant).collect();
+        self.drop_tombstones(&mut durable, &ids, &|_| {})?;
         let disk = &*durable.dir.disk;
         let dir = &durable.dir.path;
-        for tenant in obsolete.iter().map(|(_, tenant)| *tenant).collect::<BTreeSet<_>>() {
-            let left = read_hidden_sequences(disk, dir, durable.manifest.state(), tenant);
-            match ignore_error(
-                left,
-                "the old set also hides sequences that no record has, until the next tombstone is dropped",
-            ) {
-                Some(hidden) if hidden.is_empty() => {
-                    self.view_mut().hidden.remove(&tenant);
-                }
-                Some(hidden) => {
-                    self.view_mut().hidden.insert(tenant, Arc::new(hidden));
-                }
-                None => {}
+        for tenant in tenants {
+            let remaining = read_hidden_sequences(disk, dir, durable.manifest.state(), tenant);
+            let harmless = "the old set also hides sequences that no record has, until the next tombstone is dropped";
+            let Some(hidden) = ignore_error(remaining, harmless) else { continue };
+            if hidden.is_empty() {
+                self.view_mut().hidden.remove(&tenant);
+            } else {
+                self.view_mut().hidden.insert(tenant, Arc::new(hidden));
             }
         }
         Ok(())
@@ -110,7 +111,7 @@ impl View<Records> {
 }
 
 /// True when a part holds a deleted record.
-fn holds(part: &LivePart, hidden: &HiddenSequences) -> Result<bool, PartReadError> {
+fn holds_deleted_record(part: &LivePart, hidden: &HiddenSequences) -> Result<bool, PartReadError> {
     if !hidden.meets(part.sequence_range()) {
         return Ok(false);
     }
