@@ -244,7 +244,7 @@ impl Backend {
         }
         let result = within(BACKEND_CONNECT_TIMEOUT, connecting).await;
         match &result {
-            Ok(_) | Err(BackendError::Busy | BackendError::Setting(_)) => node.breaker.note_success(),
+            Ok(_) | Err(BackendError::Busy | BackendError::Setting(_)) => self.note_reachable(node),
             Err(error) => {
                 node.breaker.note_failure(Instant::now());
                 if matches!(error, BackendError::Unreachable(error) if error.kind() == io::ErrorKind::TimedOut) {
@@ -256,6 +256,15 @@ impl Backend {
             }
         }
         result
+    }
+
+    /// Closes the node's circuit breaker, and logs the end of an outage.
+    fn note_reachable(&self, node: &Node) {
+        let ends_outage = node.breaker.note_success();
+        if ends_outage {
+            let address = node.address.as_deref().unwrap_or(&self.url.address);
+            tracing::info!(backend = address, "the cache backend is reachable again");
+        }
     }
 
     /// Opens a client and checks the node's health. A hung server still accepts connections, so only a reply counts; and

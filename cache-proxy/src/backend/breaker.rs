@@ -21,6 +21,8 @@ struct Circuit {
     state: State,
     /// The pauses since the breaker last opened.
     backoff: Backoff,
+    /// A connection has failed since the last success. A mere timeout of a request does not count.
+    is_in_outage: bool,
 }
 
 impl Circuit {
@@ -37,7 +39,7 @@ pub(crate) struct Breaker(Mutex<Circuit>);
 impl Default for Breaker {
     fn default() -> Breaker {
         let backoff = Backoff::new(BACKEND_PAUSE, BACKEND_PAUSE_MAX);
-        Breaker(Mutex::new(Circuit { state: State::Closed, backoff }))
+        Breaker(Mutex::new(Circuit { state: State::Closed, backoff, is_in_outage: false }))
     }
 }
 
@@ -57,8 +59,11 @@ impl Breaker {
         may_probe
     }
 
-    pub(crate) fn note_success(&self) {
-        self.0.lock().state = State::Closed;
+    /// Closes the breaker. Returns whether that ends an outage.
+    pub(crate) fn note_success(&self) -> bool {
+        let mut circuit = self.0.lock();
+        circuit.state = State::Closed;
+        std::mem::take(&mut circuit.is_in_outage)
     }
 
     /// Begins a pause, which grows with each failed probe. Jitter keeps the replicas of the proxy from probing together.
@@ -71,6 +76,7 @@ impl Breaker {
             State::HalfOpen { .. } => circuit.backoff.next_pause(),
         };
         circuit.state = State::Open { until: now + pause, pause };
+        circuit.is_in_outage = true;
     }
 
     /// Notes a timeout: the next caller probes the node at once, and the others fail until it has replied.

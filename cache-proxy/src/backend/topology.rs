@@ -227,7 +227,7 @@ impl Backend {
             let topology = self.topology.borrow().clone();
             for node in topology.nodes().iter().filter(|node| !node.breaker.is_closed()) {
                 if within(BACKEND_CONNECT_TIMEOUT, self.healthy_client(node)).await.is_ok() {
-                    node.breaker.note_success();
+                    self.note_reachable(node);
                 }
             }
         }

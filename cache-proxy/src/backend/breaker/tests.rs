@@ -39,6 +39,16 @@ fn failed_probes_lengthen_the_pause_and_a_new_outage_starts_with_a_short_one() {
 }
 
 #[test]
+fn only_the_first_success_after_a_failure_ends_an_outage() {
+    let breaker = Breaker::default();
+    breaker.mark_stale(Instant::now());
+    assert!(!breaker.note_success());
+    breaker.note_failure(Instant::now());
+    assert!(breaker.note_success());
+    assert!(!breaker.note_success());
+}
+
+#[test]
 fn a_cancelled_probe_blocks_the_next_one_only_briefly() {
     let breaker = Breaker::default();
     let start = Instant::now();
