@@ -106,7 +106,7 @@ impl Fingerprint {
         Some(Duration::from_secs(seconds))
     }
 
-    /// Calls `run_suite`, which tells whether the suite has passed. The result is recorded at once, so that a command that is
+    /// Calls `run_suite`, which returns `false` if a test has failed. The result is recorded at once, so that a command that is
     /// cut off later keeps it.
     pub(crate) fn record_run(&self, coverage: Coverage, run_suite: impl FnOnce() -> bool) -> Result<(), Failure> {
         // A run that is stopped after a failure, or because a test hangs, must not leave the earlier pass behind.

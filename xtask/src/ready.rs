@@ -216,7 +216,14 @@ fn unpacked_folder() -> PathBuf {
 
 impl TestData {
     fn description(self) -> String {
-        format!("{} in {} (tests/real-input/fetch-data.sh downloads it)", self.what, self.variable)
+        let TestData { what, variable, .. } = self;
+        let folder = self.folder();
+        let advice = if std::env::var_os(variable).is_some() {
+            format!("{variable} names that folder")
+        } else {
+            format!("run `sh tests/real-input/fetch-data.sh`, or set {variable}")
+        };
+        format!("{what} in {} ({advice})", folder.display())
     }
 
     /// The folder that the variable names, else one beside the checkout, else the one that fetch-data.sh fills.

@@ -35,13 +35,16 @@ pub(crate) struct Runner {
     optimised_crates: BTreeMap<&'static str, BTreeSet<String>>,
     /// Only the tests whose path contains one of these run. Without any, all do, and the checks too.
     filter: Vec<String>,
+    /// The [`lock`] of the target folder, which nextest holds too.
+    lock: Option<fs::File>,
 }
 
 impl Runner {
     /// Finds or installs cargo-nextest, and lists the programs that the builds have made.
-    pub(crate) fn new(builds: &Builds, filter: &[String]) -> Result<Runner, Failure> {
+    pub(crate) fn new(builds: &Builds, filter: &[String], lock: fs::File) -> Result<Runner, Failure> {
         let nextest = ready::nextest().inspect_err(|failure| println!("using `cargo test`: {failure}")).ok();
-        let runner = Runner { nextest, optimised_crates: builds.optimised_crates.clone(), filter: filter.to_vec() };
+        let optimised_crates = builds.optimised_crates.clone();
+        let runner = Runner { nextest, optimised_crates, filter: filter.to_vec(), lock: Some(lock) };
         let Some(nextest) = &runner.nextest else { return Ok(runner) };
         let metadata = files::output(&mut stage::cargo(&["metadata", "--locked", "--no-deps", "--format-version=1"]))?;
         files::write(&run_folder().join("metadata.json"), &metadata)?;
@@ -75,6 +78,7 @@ impl Runner {
             }
         }
         if tally.passed + tally.failed == 0 {
+            tally.is_empty_selection = true;
             tally.fail(format!("{}: no test matches `{}`", suite.name, self.filter.join(" ")));
         }
         tally
@@ -142,6 +146,11 @@ impl Runner {
         set_environment(&mut command, selection, form, "NEXTEST_TEST_THREADS");
         // Otherwise nextest starts itself once more for each test, which takes longer than most tests do.
         command.env("NEXTEST_DOUBLE_SPAWN", "0");
+        // Tests outlive a command that is killed. With the empty lock file as its input, nextest keeps the next run waiting.
+        if let Some(lock) = &self.lock {
+            let failed = |source| Failure::Start { program: "cargo nextest".to_string(), source };
+            command.stdin(lock.try_clone().map_err(failed)?);
+        }
         let result = if suite.load == Load::Machine {
             stage::run_quietly(&mut command, "cargo nextest")
         } else {
@@ -186,6 +195,7 @@ fn run_and_print_at_once(command: &mut Command, suite: &Suite, log: &Path) -> Re
     let file = files::create(log)?;
     let failed = |source| Failure::Disk { action: "write", path: log.display().to_string(), source };
     command.stderr(file.try_clone().map_err(failed)?).stdout(file);
+    println!("the output of {} follows when it ends; until then it is in {}", suite.name, log.display());
     let result = stage::run_quietly(command, "cargo nextest");
     print!("\n-- the tests of {}:\n{}", suite.name, files::read(log)?);
     result

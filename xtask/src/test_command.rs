@@ -42,7 +42,7 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
         list(&request.chosen(), request.form());
         return Ok(());
     }
-    let _lock = runner::lock()?;
+    let lock = runner::lock()?;
     let sources = Sources::new(Tree::read(&crate::repository())?);
     let chosen = request.chosen();
     let affected = change::affected_suites(request, &sources)?;
@@ -78,7 +78,7 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     jobs.extend(install(candidates, request.form(), &mut installer, &mut report));
     jobs.sort_by_key(|job| job.suite.position());
     let builds = build(&jobs, &sources)?;
-    let runner = Runner::new(&builds, &request.filter)?;
+    let runner = Runner::new(&builds, &request.filter, lock)?;
     report.preparation = started.elapsed();
 
     run_jobs(&jobs, &runner, request, &mut report);
@@ -197,7 +197,8 @@ fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
     let mut tally = Tally::default();
     let recorded = job.fingerprint.record_run(coverage, || {
         tally = runner.run_suite(suite, request.form());
-        tally.failed == 0
+        // A mistyped filter fails the command, but leaves the suite's earlier pass.
+        tally.failed == 0 || (tally.is_empty_selection && coverage == Coverage::Other)
     });
     let took = begun.elapsed();
     if let Err(failure) = recorded {

@@ -9,6 +9,8 @@ pub(crate) struct Tally {
     pub(crate) failures: Vec<String>,
     /// Seconds and name of each test. Only nextest reports them.
     pub(crate) times: Vec<(f64, String)>,
+    /// The only failure is that the filter matched no test, which says nothing about the suite.
+    pub(crate) is_empty_selection: bool,
 }
 
 impl Tally {

@@ -14,7 +14,9 @@ fn a_failed_check_counts_as_a_failure_and_stops_no_later_step() {
 #[test]
 fn a_suite_in_which_nothing_ran_has_failed() {
     let runner = Runner { filter: vec!["a_typo".to_string()], ..Runner::default() };
-    assert_eq!(runner.run_suite(named("clippy").unwrap(), Form::Short).failures, ["clippy: no test matches `a_typo`"]);
+    let tally = runner.run_suite(named("clippy").unwrap(), Form::Short);
+    assert_eq!(tally.failures, ["clippy: no test matches `a_typo`"]);
+    assert!(tally.is_empty_selection);
 }
 
 #[test]
