@@ -33,7 +33,8 @@ const REQUESTS: [(&str, &str); 35] = [
     ("/api/v1/spans/query?q=", "* | stats count() by http.response.status_code | sort http.response.status_code"),
     ("/api/v1/services/payment/operations?", ""),
     ("/api/v1/services/series?service=checkout&", ""),
-    ("/api/v1/query_range?step=60&query=", "count by (job) ({job=~\".+\", __name__!~\"traces_.*|log.*\"})"),
+    // Each collector samples the excluded series on its own timer, so two collectors differ in when a series begins.
+    ("/api/v1/query_range?step=60&query=", "count by (job) ({job=~\".+\", __name__!~\"traces_.*|log.*|target_info\"})"),
     ("/api/v1/query_range?step=60&query=", "max by (job) (rate(process_cpu_time_seconds_total[5m]))"),
     ("/api/v1/query_range?step=60&query=", "process_memory_usage_bytes{job=~\".*payment\"}"),
     ("/api/v1/label/job/values?", ""),
@@ -156,6 +157,14 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
         difference(&expected, &other, &format!("{path}{query}"))
     });
     assert_eq!(differences.collect::<Vec<_>>().join("\n"), "");
+    eventually("both collectors have sampled every target_info", || {
+        let query = percent_encoded("count by (job, instance) (target_info)");
+        let target = format!("/api/v1/query?query={query}&time={}", now().0 / 1_000_000_000);
+        let expected = json(embedded.web, &target)["data"]["result"].take();
+        let other = json(reader.web, &target)["data"]["result"].take();
+        let has_series = expected.as_array().is_some_and(|series| !series.is_empty());
+        if has_series && expected == other { Ok(()) } else { Err(format!("{other} against {expected}")) }
+    });
     for path in ["spans/histogram", "logs/patterns"] {
         let explained = json(reader.web, &format!("/api/v1/{path}?explain=true&start={start}&end={end}"));
         let fetched = &explained["explain"]["clickhouse"];
