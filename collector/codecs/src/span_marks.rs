@@ -3,6 +3,7 @@
 //!
 //! A span without a status fails if its protocol's status code, an error attribute or an exception says so. It gets the status
 //! `error` and [`AddedAttribute::Failure`]. Where several spans report one call, all but one get [`AddedAttribute::Uncounted`].
+//! Calls to language models have rules of their own, in [`model_calls`].
 //!
 //! Always true:
 //! - a status that was sent is never changed;
@@ -11,11 +12,13 @@
 //!
 //! Start at [`mark`].
 
+mod model_calls;
+
 use crate::new_attributes::{self, NewAttribute, NewKey};
 use basics::TextHash;
 use model::{
-    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, DecodedRecords, Peer, PeerKind, SpanKind,
-    SpanStatus, ValueKind,
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, DecodedRecords, ModelCallReader, Peer, PeerKind,
+    SENT_KIND_KEY, SpanKind, SpanStatus, ValueKind,
 };
 use std::collections::HashMap;
 
@@ -78,18 +81,23 @@ struct Call<'a> {
     start: u64,
     end: u64,
     facts: Facts<'a>,
+    is_model_call: bool,
     uncounted: Option<&'static str>,
 }
 
 /// Marks the spans of a request.
 pub(crate) fn mark(batch: &mut DecodedRecords) {
+    let sent_as_internal = model_calls::make_client_spans(batch);
     let (failures, uncounted) = evaluate(batch);
     for (row, _) in &failures {
         if let Some(status) = batch.spans.status.get_mut(*row) {
             *status = SpanStatus::Error.number();
         }
     }
-    let mut marks = Vec::with_capacity(failures.len() + uncounted.len());
+    let mut marks = Vec::with_capacity(sent_as_internal.len() + failures.len() + uncounted.len());
+    for row in sent_as_internal {
+        marks.push(NewAttribute { row, key: NewKey::Own(SENT_KIND_KEY), text: SpanKind::Internal.name() });
+    }
     for (row, text) in failures {
         marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Failure), text });
     }
@@ -107,6 +115,7 @@ type MarkedRows = Vec<(usize, &'static str)>;
 fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
     let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| key_meaning(key)).collect();
     let is_proxy: Vec<bool> = batch.streams.iter().map(|stream| stream.proxy().is_some()).collect();
+    let models = ModelCallReader::new(&batch.attributes);
     let mut failures = Vec::new();
     let mut calls = Vec::new();
     let spans = &batch.spans;
@@ -135,11 +144,15 @@ fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
                 start: *start,
                 end,
                 facts,
+                is_model_call: models.as_ref().is_some_and(|models| models.read(row).is_some()),
                 uncounted,
             });
         }
     }
     mark_nested(batch, &mut calls);
+    if let Some(models) = &models {
+        model_calls::mark(batch, models, &mut calls);
+    }
     mark_siblings(&mut calls);
     mark_roots(batch, &mut calls);
     (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
@@ -235,7 +248,7 @@ fn find_duplicate(
     let above = *positions.get(&span_key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
     let outer = calls.get(above).filter(|outer| calling_service(batch, outer) == calling_service(batch, inner))?;
     match (outer.facts.peer, inner.facts.peer) {
-        _ if inner.uncounted.is_some() => None,
+        _ if inner.uncounted.is_some() || outer.is_model_call => None,
         (Some(PeerKind::Database | PeerKind::Cache), _) => Some(at),
         // A job queue that is kept in a cache calls both.
         (_, Some(PeerKind::Database | PeerKind::Cache)) => None,

@@ -15,6 +15,7 @@ mod hostile;
 mod log_lines;
 mod memory;
 mod metrics;
+mod model_calls;
 mod senders;
 mod spans;
 pub(crate) mod translated;

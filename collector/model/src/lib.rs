@@ -19,6 +19,7 @@ pub mod json;
 pub mod limits;
 pub mod logfmt;
 mod message;
+mod model_call;
 mod peer;
 mod pipe;
 mod proxy;
@@ -57,6 +58,7 @@ pub use histogram::{
 pub use ids::{CollectorId, IdError, SpanId, TraceId};
 pub use interruptible_regex::{InterruptibleRegex, Spend};
 pub use message::{EXCEPTION_KEYS, LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, message_in_body, message_without_body};
+pub use model_call::{ModelCall, ModelCallReader, SENT_KIND_KEY, TOKEN_TYPES};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
 pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, ProxyRefusal, ProxyRole};

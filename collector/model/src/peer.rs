@@ -1,4 +1,5 @@
-//! The callee of a span, which may send no spans itself: a database, a cache, a queue, an external server.
+//! The callee of a span, which may send no spans itself: a database, a cache, a queue, a provider of language models, an
+//! external server.
 //!
 //! It is read from the attributes that OpenTelemetry defines for it; current names take precedence over former ones.
 
@@ -20,12 +21,12 @@ pub enum PeerKind {
     Cache,
     /// A queue or topic.
     Queue,
-    /// Any other server.
+    /// Any other server, or a provider of language models.
     External,
 }
 
 /// The attributes that are read. Their index in this list is their number.
-pub const PEER_KEYS: [&str; 18] = [
+pub const PEER_KEYS: [&str; 22] = [
     "db.system.name",
     "db.system",
     "db.namespace",
@@ -44,6 +45,10 @@ pub const PEER_KEYS: [&str; 18] = [
     "server.port",
     "net.peer.port",
     "messaging.rabbitmq.destination.routing_key",
+    "gen_ai.provider.name",
+    "gen_ai.system",
+    "llm.provider",
+    "llm.system",
 ];
 const DATABASE: [usize; 2] = [0, 1];
 const DATABASE_NAME: [usize; 2] = [2, 3];
@@ -54,6 +59,7 @@ const URL: [usize; 2] = [11, 12];
 const RPC_SERVICE: usize = 14;
 const PORT: [usize; 2] = [15, 16];
 const ROUTING_KEY: usize = 17;
+pub(crate) const MODEL_PROVIDER: [usize; 4] = [18, 19, 20, 21];
 const PARTICULAR: [usize; 4] = [10, 11, 12, RPC_SERVICE];
 
 /// Databases that are used as caches.
@@ -76,6 +82,10 @@ impl Peer {
             let name = destination.as_deref().map(|name| without_routing_key(name, &routing_key).trim_end_matches(':'));
             return Some(Peer { kind: PeerKind::Queue, name: joined(system.as_deref(), name) });
         }
+        // Only some instrumentations of a provider send its address, and all must lead to one node.
+        if let Some(name) = take_first(found, &MODEL_PROVIDER) {
+            return Some(Peer { kind: PeerKind::External, name });
+        }
         let name = match take_first(found, &SERVER) {
             Some(host) if needs_port(&host) => {
                 take_first(found, &PORT).map_or(host.clone(), |port| format!("{host}:{port}").into())
@@ -93,7 +103,8 @@ impl Peer {
     ///
     /// A destination that loses its routing key ends with a colon.
     pub fn drop_particulars(values: &mut [&str; PEER_KEYS.len()]) {
-        let is_server = DATABASE.iter().chain(&MESSAGING).chain(&DESTINATION).all(|number| values[*number].is_empty());
+        let mut other_names = DATABASE.iter().chain(&MESSAGING).chain(&DESTINATION).chain(&MODEL_PROVIDER);
+        let is_server = other_names.all(|number| values[*number].is_empty());
         let host = SERVER.iter().map(|number| values[*number]).find(|host| !host.is_empty());
         if !(is_server && host.is_some_and(needs_port)) {
             for number in &PORT {
@@ -134,7 +145,7 @@ impl Peer {
             Some(PeerKind::Database)
         } else if is_among(key, &MESSAGING) || is_among(key, &DESTINATION) {
             Some(PeerKind::Queue)
-        } else if is_among(key, &SERVER) || is_among(key, &PARTICULAR) {
+        } else if is_among(key, &SERVER) || is_among(key, &PARTICULAR) || is_among(key, &MODEL_PROVIDER) {
             Some(PeerKind::External)
         } else {
             None

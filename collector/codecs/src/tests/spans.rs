@@ -17,14 +17,14 @@ fn seed(target: &str, name: &str) -> Vec<u8> {
     seeds.iter().find(|seed| seed.name == name).unwrap_or_else(|| panic!("{target} has no {name}")).bytes.clone()
 }
 
-fn taken(body: &[u8]) -> (DecodedRecords, Vec<RejectReason>) {
+pub(super) fn taken(body: &[u8]) -> (DecodedRecords, Vec<RejectReason>) {
     let validation = validate(body, &limits(), RECEIVED).unwrap();
     let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let reasons = validation.rejected.iter().map(|rejection| rejection.reason).collect();
     (decode(Signal::Spans, body, &rejected).unwrap(), reasons)
 }
 
-fn transcoded(json: &[u8]) -> Vec<u8> {
+pub(super) fn transcoded(json: &[u8]) -> Vec<u8> {
     let mut message = Vec::new();
     to_protobuf(json, &limits(), &mut message).unwrap();
     message

@@ -91,7 +91,12 @@ pub fn stored_record(record: &Record) -> Json {
 fn span(trace_id: TraceId, record: &Record, warnings: &[String], dialect: Dialect) -> Json {
     let mut name = String::new();
     record.body.plain_text(&mut name);
-    let mut sent = attributes(record.sent_attributes());
+    // A model call that is stored as a client span is returned as it was sent.
+    let (sent, sent_kind) = match record.sent_attributes() {
+        [sent @ .., (key, _)] if **key == *model::SENT_KIND_KEY => (sent, Some(model::SpanKind::Internal)),
+        sent => (sent, None),
+    };
+    let mut sent = attributes(sent);
     if !warnings.is_empty() {
         let texts = warnings.iter().map(|text| Value::Str(text.as_str().into()));
         sent.push(attribute(dialect.warnings_key, &Value::Array(texts.collect())));
@@ -107,7 +112,7 @@ fn span(trace_id: TraceId, record: &Record, warnings: &[String], dialect: Dialec
         "droppedAttributesCount": record.dropped_attributes,
     });
     if let Some(span) = record.span {
-        shown["kind"] = span.kind.number().into();
+        shown["kind"] = sent_kind.unwrap_or(span.kind).number().into();
         shown["endTimeUnixNano"] = start.saturating_add(span.duration_nanos.max(0)).to_string().into();
         shown["status"] = json!({ "code": SpanStatus::ALL.iter().position(|status| *status == span.sent_status()) });
         if let Some(parent) = span.parent_span_id {

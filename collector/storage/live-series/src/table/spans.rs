@@ -10,6 +10,7 @@
 mod reader;
 mod remote;
 mod repeats;
+mod tokens;
 
 use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, SIDE_BYTES, Service, Side, SpanKey, key_of};
 use crate::labels::cut;
@@ -298,6 +299,9 @@ impl Table {
         let is_request = span.kind.is_request_as(parent.is_none() && span.service.proxy.is_none());
         let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
         self.count_operation(span.service, key, &span.measured);
+        if let Some(call) = span.spans.model_call(span.row) {
+            self.count_tokens(span, &call);
+        }
         let calls = &mut self.counted.calls;
         let outcome = match span.kind {
             SpanKind::Client => span_key.and_then(|span_key| calls.call(span_key, calling_side(span), now)),

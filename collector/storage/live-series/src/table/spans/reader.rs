@@ -4,8 +4,8 @@ use crate::calls::{Service, SpanKey, key_of};
 use crate::labels::cut;
 use crate::limits::{LABEL_BYTES_MAX, LINKS_MAX};
 use model::{
-    AddedAttribute, AddedAttributes, DecodedRecords, PEER_KEYS, PROXY_KEYS, Peer, ProxyFacts, ProxyRole, SpanId,
-    SpanKind, TraceId, Value, ValueKind, sampling_weight,
+    AddedAttribute, AddedAttributes, DecodedRecords, ModelCall, ModelCallReader, PEER_KEYS, PROXY_KEYS, Peer,
+    ProxyFacts, ProxyRole, SpanId, SpanKind, TraceId, Value, ValueKind, sampling_weight,
 };
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -21,6 +21,7 @@ pub(super) struct SpanReader<'a> {
     direction_key: Option<usize>,
     /// The server spans of proxies, each with its stream.
     proxy_servers: HashSet<(u32, [u8; 8])>,
+    models: Option<ModelCallReader<'a>>,
 }
 
 impl<'a> SpanReader<'a> {
@@ -30,6 +31,7 @@ impl<'a> SpanReader<'a> {
         let numbers = |known: &[&str]| keys.iter().map(|key| known.iter().position(|known| *known == &**key)).collect();
         SpanReader {
             batch,
+            models: ModelCallReader::new(&batch.attributes),
             peer_keys: numbers(&PEER_KEYS),
             proxy_keys: numbers(&PROXY_KEYS),
             direction_key: keys.iter().position(|key| &**key == "direction"),
@@ -59,6 +61,19 @@ impl<'a> SpanReader<'a> {
             }
         }
         Peer::named_by(&mut found)
+    }
+
+    /// The call to a language model that a span reports; `None` if it is not counted as one.
+    #[inline]
+    pub(super) fn model_call(&self, row: usize) -> Option<ModelCall<'a>> {
+        let models = self.models.as_ref()?;
+        let spans = &self.batch.spans;
+        if spans.kind[row] != SpanKind::Client.number()
+            || AddedAttributes(spans.added[row]).has(AddedAttribute::Uncounted)
+        {
+            return None;
+        }
+        models.read(row)
     }
 
     /// How many spans a span stands for.

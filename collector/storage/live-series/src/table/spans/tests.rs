@@ -10,7 +10,7 @@ use model::{
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A request with one span, from `SERVICE[.NAMESPACE] ROLE KIND ID PARENT NAME [failed] [key=value]… [th:HEX] [links:ID,…]`.
+/// A request with one span, from `SERVICE[.NAMESPACE] ROLE KIND ID PARENT NAME [failed] [key=value]… [th:HEX] [links:ID,…] [duplicate]`.
 fn request(fleet: &Fleet, text: &str) -> DecodedRecords {
     let words: Vec<&str> = text.split(' ').collect();
     let (service, namespace) = words[0].split_once('.').unwrap_or((words[0], ""));
@@ -44,6 +44,10 @@ fn request(fleet: &Fleet, text: &str) -> DecodedRecords {
             &format!("[{}]", ids.split(',').map(link).collect::<Vec<_>>().join(",")),
         );
         added = added.with(AddedAttribute::Links);
+    }
+    if words.contains(&"duplicate") {
+        push_attribute(&mut batch.attributes, AddedAttribute::Uncounted.key(), model::DUPLICATE_CALL);
+        added = added.with(AddedAttribute::Uncounted);
     }
     batch.spans.added.push(added.0);
     batch.attributes.ends.push(u32::try_from(batch.attributes.key.len()).unwrap());
@@ -496,4 +500,16 @@ fn shares_and_waiting_calls_survive_a_restart() {
         let totals = after.history.borrow().get("traces_service_graph_request_total", ("server", server));
         assert_eq!(totals.last().unwrap().1.to_string(), "1", "{server}");
     }
+}
+
+#[test]
+fn model_calls_lead_to_their_provider_and_their_tokens_count_once_by_their_weight() {
+    let spans = [
+        "shop - client 1 9 chat gen_ai.system=openai gen_ai.request.model=m gen_ai.usage.input_tokens=10 duplicate",
+        "shop - client 2 1 chat gen_ai.system=openai gen_ai.request.model=m gen_ai.usage.input_tokens=10 th:c",
+        "shop - client 3 9 chat llm.system=openai llm.model_name=m llm.token_count.completion=7 server.address=a.test",
+        "llm - server 4 8 chat gen_ai.system=openai gen_ai.request.model=m gen_ai.usage.input_tokens=10",
+    ];
+    check_counters("traces_model_", &spans, &["tokens m openai shop input 40", "tokens m openai shop output 7"]);
+    check_edges(&spans, &["request shop virtual_node openai 5"]);
 }

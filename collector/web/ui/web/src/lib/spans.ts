@@ -136,6 +136,7 @@ export async function tableOfSpans(params: Params, signal: AbortSignal): Promise
 }
 
 const SERVER = ['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'];
+const MODEL_PROVIDER = ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system'];
 const DESTINATION = ['messaging.destination.name', 'messaging.destination', 'bullmq.queue.name'];
 /** Hosts that are named with their port, because the services on one machine differ only in that. */
 const LOCAL = /^(localhost|::1|0\.0\.0\.0|host\.docker\.internal|127\.[\d.]+):(\d+)$/;
@@ -155,6 +156,7 @@ function serverOf(name: string): string {
   const unnamed = either(having('url.full', name), having('http.url', name), condition('rpc.service', name));
   const ways = either(
     ...equal(SERVER, name),
+    ...equal(MODEL_PROVIDER, name),
     port && `(${either(...equal(SERVER, host))} ${either(...equal(['server.port', 'net.peer.port'], port))})`,
     having('upstream_cluster', name),
     `(${unnamed} NOT ${either(...SERVER.map((field) => `${field}:*`))})`,

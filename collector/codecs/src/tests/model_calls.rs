@@ -1,0 +1,160 @@
+//! A call to a language model counts once, whichever libraries report it (issue 72).
+
+use super::build::RECEIVED;
+use super::spans::{taken, transcoded};
+use model::{AddedAttribute, AddedAttributes, ModelCallReader, SpanKind, SpanStatus};
+use serde_json::{Value as Json, json};
+use testkit::faulty_disk::Chance;
+
+const ROOT: u64 = 1;
+const API_URL: &str = "https://models.test/v1/chat/completions?version=1";
+
+/// The kind of an instrumentation's spans, their fixed attribute, and their keys for the provider and the input tokens.
+const VOCABULARIES: [(SpanKind, [&str; 2], &str, &str); 3] = [
+    (SpanKind::Client, ["gen_ai.operation.name", "chat"], "gen_ai.provider.name", "gen_ai.usage.input_tokens"),
+    (SpanKind::Client, ["gen_ai.request.model", "m"], "gen_ai.system", "gen_ai.usage.prompt_tokens"),
+    (SpanKind::Internal, ["openinference.span.kind", "LLM"], "llm.system", "llm.token_count.prompt"),
+];
+
+#[derive(Debug, Clone)]
+struct SentSpan {
+    library: &'static str,
+    id: u64,
+    parent: u64,
+    kind: SpanKind,
+    start: u64,
+    end: u64,
+    is_failed: bool,
+    attributes: Vec<(&'static str, Json)>,
+}
+
+#[derive(Debug, Default, PartialEq)]
+struct Totals {
+    calls: u32,
+    failures: u32,
+    tokens: u32,
+}
+
+fn text(value: &str) -> Json {
+    json!({ "stringValue": value })
+}
+
+fn http_span(id: u64, parent: u64, url: &str) -> SentSpan {
+    let attributes = vec![("url.full", text(url))];
+    SentSpan { library: "http", id, parent, kind: SpanKind::Client, start: 0, end: 1, is_failed: false, attributes }
+}
+
+fn model_span(id: u64, parent: u64, vocabulary: usize, tokens: u32) -> SentSpan {
+    let (kind, [key, value], provider_key, tokens_key) = VOCABULARIES[vocabulary];
+    let attributes =
+        vec![(key, text(value)), (provider_key, text("openai")), (tokens_key, json!({ "intValue": tokens }))];
+    SentSpan { library: "model", id, parent, kind, start: 10, end: 20, is_failed: tokens == 0, attributes }
+}
+
+fn root_span() -> SentSpan {
+    SentSpan { kind: SpanKind::Server, ..http_span(ROOT, 0, "") }
+}
+
+fn scope_spans(span: &SentSpan) -> Json {
+    let attributes = Vec::from_iter(span.attributes.iter().map(|(key, value)| json!({ "key": key, "value": value })));
+    json!({ "scope": { "name": span.library }, "spans": [{
+        "traceId": "07".repeat(16),
+        "spanId": format!("{:016x}", span.id),
+        "parentSpanId": format!("{:016x}", span.parent),
+        "kind": span.kind.number(),
+        "startTimeUnixNano": (RECEIVED.0 as u64 + span.start).to_string(),
+        "endTimeUnixNano": (RECEIVED.0 as u64 + span.end).to_string(),
+        "status": { "code": if span.is_failed { 2 } else { 0 } },
+        "attributes": attributes,
+    }] })
+}
+
+/// Decodes the spans as one request, and adds up those that count as calls.
+fn count(spans: &[SentSpan]) -> Totals {
+    let request = json!({ "resourceSpans": [{ "scopeSpans": Vec::from_iter(spans.iter().map(scope_spans)) }] });
+    let (batch, _) = taken(&transcoded(request.to_string().as_bytes()));
+    let models = ModelCallReader::new(&batch.attributes);
+    let mut totals = Totals::default();
+    for row in 0..spans.len() {
+        let is_uncounted = AddedAttributes(batch.spans.added[row]).has(AddedAttribute::Uncounted);
+        if batch.spans.kind[row] == SpanKind::Client.number() && !is_uncounted {
+            totals.calls += 1;
+            totals.failures += u32::from(batch.spans.status[row] == SpanStatus::Error.number());
+            totals.tokens += models.as_ref().and_then(|models| models.read(row)).map_or(0, |call| call.tokens[0]);
+        }
+    }
+    totals
+}
+
+/// Draws the overlapping calls of an application with a random set of libraries.
+fn draw_calls(chance: &mut Chance) -> (Vec<SentSpan>, Totals) {
+    let vocabulary = chance.index(3);
+    let has_children = chance.once_in(2);
+    let has_sdk_spans = chance.once_in(2);
+    let mut spans = vec![root_span()];
+    let mut totals = Totals::default();
+    for call in 1..=1 + chance.number() % 5 {
+        let id = call * 10;
+        let tokens = chance.index(4) as u32 * 100;
+        let start = chance.number() % 50 * 100 + call * 10;
+        let end = start + 100 + chance.number() % 5_000;
+        spans.push(SentSpan { start, end, ..model_span(id, ROOT, vocabulary, tokens) });
+        let mut parent = if has_children { id } else { ROOT };
+        if has_sdk_spans {
+            spans.push(SentSpan {
+                library: "sdk",
+                start: start + 1,
+                end: end - 1,
+                ..model_span(id + 1, parent, 0, tokens)
+            });
+            parent = id + 1;
+        }
+        let attempts = chance.number() % 4;
+        for attempt in 1..=attempts {
+            let start = start + 2 * attempt;
+            let is_failed = attempt < attempts || tokens == 0;
+            spans.push(SentSpan { start, end: start + 1, is_failed, ..http_span(id + 1 + attempt, parent, API_URL) });
+        }
+        // A call to another server during the model call is a call of its own.
+        spans.push(SentSpan { start: start + 1, end: start + 2, ..http_span(id + 9, ROOT, "https://stock.test/") });
+        totals.calls += 2;
+        totals.failures += u32::from(tokens == 0);
+        totals.tokens += tokens;
+    }
+    spans.sort_by_cached_key(|_| chance.number());
+    (spans, totals)
+}
+
+#[test]
+fn calls_failures_and_tokens_count_once_with_any_libraries_in_any_order() {
+    for seed in 0..200 {
+        let (spans, totals) = draw_calls(&mut Chance::new(seed));
+        assert_eq!(count(&spans), totals, "seed {seed}: {spans:?}");
+    }
+}
+
+#[test]
+fn a_span_that_adds_up_its_children_counts_nothing() {
+    for operation in ["LLM", "AGENT"] {
+        let mut outer = model_span(2, ROOT, 2, 30);
+        outer.attributes[0].1 = text(operation);
+        let spans = [outer, model_span(3, 2, 0, 10), model_span(4, 2, 0, 20)];
+        assert_eq!(count(&spans), Totals { calls: 2, failures: 0, tokens: 30 });
+    }
+}
+
+#[test]
+fn a_call_that_a_framework_retries_successfully_is_no_failure() {
+    let spans = [model_span(2, ROOT, 2, 10), model_span(3, 2, 0, 0), model_span(4, 2, 0, 10)];
+    assert_eq!(count(&spans), Totals { calls: 1, failures: 0, tokens: 10 });
+}
+
+#[test]
+fn the_attempt_of_a_running_stream_is_known_by_the_other_calls_of_its_service() {
+    let earlier = model_span(2, ROOT, 0, 10);
+    assert_eq!(count(&[earlier.clone(), http_span(4, 3, API_URL)]).calls, 1);
+    assert_eq!(count(&[earlier.clone(), http_span(4, 3, "https://sms.test/v1/messages")]).calls, 2);
+    assert_eq!(count(&[earlier, root_span(), http_span(4, ROOT, API_URL)]).calls, 2);
+    // Its service may have no instrumentation for models.
+    assert_eq!(count(&[http_span(4, 3, API_URL)]).calls, 1);
+}
