@@ -54,6 +54,7 @@ pub(crate) struct ComponentSettings {
     /// The retention in it is replaced by that of each signal.
     pub(crate) ingest: IngestSettings,
     pub(crate) api: QuerySettings,
+    pub(crate) application_packages: Arc<[Box<str>]>,
     pub(crate) logs: StorageSettings,
     pub(crate) spans: StorageSettings,
     pub(crate) metrics: LiveSeriesSettings,
@@ -389,8 +390,9 @@ fn open_signal(
 ) -> Result<(RecordComponents, StorePlan), CollectorError> {
     let part_settings = PartSettings::SEALED.fit_into(budget.limit_bytes());
     let dir = settings.data_dir.join(store_dir(signal));
-    let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings)
-        .map(|store| store.charging(admission.budget()));
+    let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings).map(|store| {
+        store.charging(admission.budget()).with_application_packages(settings.application_packages.clone())
+    });
     let store = Arc::new(store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?);
     check_log_covers(admission.log(), signal.into(), store.parts().reached())?;
     for (tenant, records) in store.parts().ledger_bases() {

@@ -4,6 +4,7 @@ mod bridges;
 mod bucket;
 mod chats;
 mod clickhouse;
+mod exceptions;
 mod forward;
 mod mask;
 mod quotas;
@@ -16,6 +17,7 @@ pub use self::bucket::BucketConfig;
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub use chats::ChatConfig;
 pub use clickhouse::ClickHouseConfig;
+pub use exceptions::ExceptionsConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
 pub use mask::{
@@ -85,6 +87,8 @@ pub struct CollectorConfig {
     pub metrics: MetricsConfig,
     /// Query limits.
     pub query: QueryConfig,
+    /// How exceptions are grouped.
+    pub exceptions: ExceptionsConfig,
     /// Recording and alerting rules, and where alerts are sent.
     pub rules: RulesConfig,
     /// Ingestion quotas per tenant; unlimited by default. Requests over a quota are refused with a retry hint.
@@ -299,6 +303,7 @@ impl CollectorConfig {
             let message = format!("{} is not a multiple of the page size", self.wal.segment_size);
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
+        self.exceptions.check(check);
         let lists = [
             ("resource_labels", &self.metrics.resource_labels),
             ("resource_labels_excluded", &self.metrics.resource_labels_excluded),
@@ -369,6 +374,12 @@ impl CollectorConfig {
                 query_memory_bytes: self.query.memory.0,
                 query_threads: usize::from(self.query.concurrency),
             },
+            application_packages: self
+                .exceptions
+                .application_packages
+                .iter()
+                .map(|name| name.as_str().into())
+                .collect(),
             logs: self.logs.settings(),
             spans: self.traces.settings(),
             metrics: LiveSeriesSettings {

@@ -36,7 +36,7 @@ pub use clickhouse_writer::{MoveProgress, has_written as uses_clickhouse};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DropRuleConfig,
-    DropSignal, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig,
+    DropSignal, ExceptionsConfig, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig,
     MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig,
     QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig,
     StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig, WalConfig,

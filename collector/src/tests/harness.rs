@@ -163,6 +163,7 @@ impl Harness {
             wal_budget_bytes: setup.wal_budget_bytes,
             ingest: setup.ingest.clone(),
             api: setup.api.clone(),
+            application_packages: Arc::default(),
             logs: storage,
             spans: storage,
             metrics: setup.metrics.clone(),

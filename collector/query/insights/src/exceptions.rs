@@ -2,15 +2,18 @@
 //!
 //! Always true:
 //! - an exception that is logged and recorded on several spans of its trace counts once;
+//! - a wrapped exception of the JVM has the type, the message and the frame of its root cause;
 //! - a group does not depend on the message, unless the exception has no stack trace.
 //!
 //! Start at [`exceptions`].
 
 mod frames;
+mod jvm;
 mod reader;
 mod search;
 
 pub use frames::Frame;
+pub use jvm::{Cause, root_cause};
 pub use reader::GroupNotes;
 
 use crate::baseline::compared_from;
@@ -19,6 +22,7 @@ use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::scanning::scan_all;
 use executor::{CutShort, QueryError, QueryGuard, Work};
+use frames::Origin;
 use model::{Field, Filter, Signal, SpanId, TimeRange, TraceId};
 use reader::{KEYS, Reader, Report, Tally};
 use record_store::Snapshot;
@@ -67,7 +71,7 @@ pub struct ExceptionGroup {
     pub id: u64,
     /// The service that reported it.
     pub service: Box<str>,
-    /// The type, with its module if some sender names that; empty if none names it.
+    /// The type of the root cause, with its module if some sender names that; empty if none names it.
     pub kind: Box<str>,
     /// Where the example was thrown.
     pub frame: Option<Frame>,
@@ -131,6 +135,7 @@ pub fn exceptions_since(
     let known_from = crate::environments::known_from(&snapshots, window, guard);
     let mut result = ExceptionsResult { known_from, ..ExceptionsResult::default() };
     let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
+    let packages = snapshots[0].application_packages();
     for snapshot in snapshots {
         let logged = match snapshot.signal() {
             Signal::Logs => Some(Filter::Or(vec![attribute_exists(KEYS[0]), attribute_exists(KEYS[2])])),
@@ -140,7 +145,7 @@ pub fn exceptions_since(
         let conditions: Vec<Filter> =
             logged.into_iter().chain(request.service.as_deref().map(crate::service_filter)).collect();
         let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
-        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::new(noted)))?;
+        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::new(noted, packages.clone())))?;
         result.scanned += scan.scanned;
         result.cut_short = result.cut_short.into_iter().chain(scan.cut_short).min();
         result.work = result.work.and(scan.work);
@@ -152,7 +157,9 @@ pub fn exceptions_since(
             }
         }
     }
-    drop_partial_reports(&mut tallies);
+    for origin in [Origin::Unknown, Origin::Named] {
+        drop_partial_reports(&mut tallies, |tally| frame_origin(tally, packages) >= origin);
+    }
     let mut names = model::ServiceNames::default();
     if !tallies.is_empty() {
         for snapshot in snapshots {
@@ -180,7 +187,7 @@ fn attribute_exists(key: &str) -> Filter {
 
 /// A library's span records an exception before that has reached the application, so its stack trace has none of the application's
 /// frames. Drops such a report if its trace has a fuller one.
-fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
+fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>, has_application_frame: impl Fn(&Tally) -> bool) {
     let mut full: HashMap<_, Vec<Report>> = tallies
         .values()
         .filter(|tally| !has_application_frame(tally))
@@ -205,13 +212,13 @@ fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
 }
 
 /// Returns the service and the short exception type, which partial and full reports share.
-fn report_key(tally: &Tally) -> (model::ServiceId, Option<String>) {
-    (tally.service.clone(), tally.types.iter().flatten().next().map(|kind| short_type(kind).to_owned()))
+fn report_key(tally: &Tally) -> (model::ServiceId, String) {
+    (tally.service.clone(), short_type(tally.kind()).to_owned())
 }
 
-/// Whether the group's stack trace reaches the application's own code.
-fn has_application_frame(tally: &Tally) -> bool {
-    tally.frame.as_ref().is_some_and(|frame| frame.is_application)
+/// Whose code the group's stack trace reaches.
+fn frame_origin(tally: &Tally, packages: &[Box<str>]) -> Origin {
+    tally.frame.as_ref().map_or(Origin::Library, |frame| Origin::new(&frame.function, &frame.file, packages))
 }
 
 /// `None` if it did not occur in the range.
@@ -237,6 +244,7 @@ fn build_group(
     let [calm, since] = [first.since(known_from), occurrences.last()?.0.since(first)];
     // The time after its last occurrence says nothing about its start. A short burst is not more surprising than one of ten seconds.
     let surprise = occurrences.len() as f64 * (calm.as_secs_f64() / since.as_secs_f64().max(10.0)).ln_1p();
+    let kind = tally.kind().into();
     let mut versions: Vec<(i64, Box<str>)> =
         tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
     versions.sort_unstable();
@@ -244,7 +252,7 @@ fn build_group(
         searches.map(|conditions| Some(format!("{} {}", for_service(&service), conditions?.join(" "))));
     Some(ExceptionGroup {
         id,
-        kind: tally.types.iter().flatten().max_by_key(|kind| kind.len())?.clone(),
+        kind,
         logs_query,
         spans_query,
         service,
@@ -276,7 +284,14 @@ impl ExceptionGroup {
     }
 }
 
-/// A type without its module or package.
+/// A type without its module, package or outer class. The JVM writes `Outer$Inner` where its agent writes `Outer.Inner`.
 pub fn short_type(kind: &str) -> &str {
-    kind.rsplit(['.', '\\']).next().unwrap_or(kind)
+    let class = kind.rsplit(['.', '\\']).next().unwrap_or(kind);
+    match class.rsplit_once('$') {
+        Some((_, inner)) if inner.starts_with(char::is_alphabetic) => inner,
+        Some(_) | None => class,
+    }
 }
+
+#[cfg(test)]
+mod tests;

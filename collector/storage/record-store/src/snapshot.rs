@@ -29,6 +29,7 @@ pub struct Snapshot {
     pub(crate) quarantined: Arc<[Arc<PartEntry>]>,
     pub(crate) is_replaying: bool,
     pub(crate) environment: Option<Environment>,
+    pub(crate) application_packages: Arc<[Box<str>]>,
     pub(crate) external: Option<Arc<dyn ExternalRecords>>,
 }
 
@@ -52,6 +53,11 @@ impl Snapshot {
     /// What its records are.
     pub fn signal(&self) -> Signal {
         self.signal
+    }
+
+    /// The packages of the senders' own code, for reading the stack traces in its records.
+    pub fn application_packages(&self) -> &Arc<[Box<str>]> {
+        &self.application_packages
     }
 
     /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.

@@ -30,6 +30,7 @@ pub struct RecordStore {
     writing: Mutex<WriterState>,
     is_replaying: AtomicBool,
     arrivals: Arc<ArrivalLog>,
+    application_packages: Arc<[Box<str>]>,
     /// The database that gets new records, and the position of the write-ahead log up to which it had them at the start.
     external: OnceLock<(Arc<dyn ExternalStore>, u64)>,
 }
@@ -94,6 +95,12 @@ impl RecordStore {
         RecordStore { parts: self.parts.charging(budget), ..self }
     }
 
+    /// Names the packages of the senders' own code. Snapshots carry them, so that all readers group exceptions alike.
+    #[must_use]
+    pub fn with_application_packages(self, application_packages: Arc<[Box<str>]>) -> RecordStore {
+        RecordStore { application_packages, ..self }
+    }
+
     fn with(signal: Signal, parts: PartStore) -> RecordStore {
         let writing = WriterState { streams: HashMap::new(), next: parts.sealed() };
         RecordStore {
@@ -102,6 +109,7 @@ impl RecordStore {
             writing: Mutex::new(writing),
             is_replaying: AtomicBool::new(false),
             arrivals: Arc::default(),
+            application_packages: Arc::default(),
             external: OnceLock::new(),
         }
     }
@@ -231,6 +239,7 @@ impl RecordStore {
             collectors: collectors.into(),
             quarantined: stored.quarantined().into(),
             environment: None,
+            application_packages: self.application_packages.clone(),
         }
     }
 

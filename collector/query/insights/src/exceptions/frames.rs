@@ -1,10 +1,11 @@
 //! Finds the innermost frame of the application in a stack trace of Python, Java, Node.js, Go, Rust, .NET or Ruby.
 //!
 //! A stack trace does not say which frames are the application's. Libraries are known by where they are installed, and on the
-//! JVM and in .NET by their packages.
+//! JVM and in .NET by their packages. The packages that the operator names as the application's take precedence.
 //!
 //! Start at [`innermost`].
 
+use super::jvm;
 use basics::TextHash;
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -41,7 +42,10 @@ const LIBRARY_PACKAGES: &str = "java. javax. jakarta. jdk. sun. com.sun. kotlin.
     org.codehaus. org.junit. io.netty. io.grpc. io.opentelemetry. io.micrometer. io.micronaut. io.quarkus. io.vertx. io.undertow. \
     io.ktor. io.lettuce. io.reactivex. io.smallrye. io.r2dbc. io.github.resilience4j. com.fasterxml. com.zaxxer. com.mysql. \
     com.microsoft.sqlserver. com.mongodb. com.rabbitmq. com.amazonaws. software.amazon. com.google.common. com.google.gson. \
-    com.google.protobuf. com.netflix.hystrix. System. Microsoft. Npgsql. Newtonsoft. StackExchange. Polly. Grpc. Dapper.";
+    com.google.protobuf. com.netflix.hystrix. org.egovframe.rte. org.egovframe.boot. egovframework.rte. com.ibatis. net.sf. \
+    net.bytebuddy. javassist. com.google.inject. com.querydsl. com.p6spy. net.ttddyy. com.github.benmanes. org.redisson. \
+    org.quartz. org.thymeleaf. freemarker. org.xnio. org.sqlite. com.ibm.db2. com.tmax. cubrid. jeus. weblogic. \
+    System. Microsoft. Npgsql. Newtonsoft. StackExchange. Polly. Grpc. Dapper.";
 /// Most parts of one of these.
 const PACKAGE_PARTS_MAX: usize = 3;
 /// The first parts of the paths of Go's own packages, as far as they appear in stack traces.
@@ -80,7 +84,7 @@ impl<Text: AsRef<str>> Frame<Text> {
 
     /// What is equal for one place in all versions. Lines move, so they only stand in for a function without a name.
     pub(super) fn location(&self) -> (&str, &str, Option<u32>) {
-        let function = self.function.as_ref();
+        let function = jvm::without_lambda_number(self.function.as_ref());
         (function, self.file_name(), if function.is_empty() { self.line } else { None })
     }
 
@@ -92,43 +96,92 @@ impl<Text: AsRef<str>> Frame<Text> {
     }
 }
 
+/// Whose code a frame is in, from the least to the most telling.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Origin {
+    Library,
+    /// No known library, so probably the application.
+    Unknown,
+    /// A package that the operator named as the application's.
+    Named,
+}
+
+impl Origin {
+    pub(super) fn new(function: &str, file: &str, packages: &[Box<str>]) -> Origin {
+        let mut rests = packages.iter().filter_map(|package| function.strip_prefix(&**package));
+        if rests.any(|rest| rest.starts_with(['.', '/', ':'])) {
+            Origin::Named
+        } else if is_library(function, file) {
+            Origin::Library
+        } else {
+            Origin::Unknown
+        }
+    }
+}
+
+/// A line of a stack trace that may be a frame.
+#[derive(Debug, Clone, Copy)]
+struct StackLine<'a> {
+    index: usize,
+    text: &'a str,
+    previous: &'a str,
+}
+
 /// The innermost frame of the application, or else of any code. `None` for a text without frames.
 ///
-/// Python prints the innermost frame last, and all others first. On the JVM the last cause that has such a frame counts, since
-/// frameworks wrap what the application throws.
-pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
-    let mut application_frame = None;
-    let mut any = None;
-    let mut is_replaced = true;
-    let mut is_suppressed = false;
-    let mut before = "";
-    for (stack_line, whole) in stack.lines().take(LINES_MAX).enumerate() {
-        let line = whole.trim();
-        let previous = std::mem::replace(&mut before, whole);
-        // A recovered panic of Go begins with the frames of its handler.
-        if whole.starts_with("Caused by: ") || whole.starts_with("panic(") {
-            is_replaced = true;
-            is_suppressed = false;
-        }
-        is_suppressed |= line.starts_with("Suppressed: ");
-        let of_python = python(line);
-        if application_frame.is_some() && !is_replaced && of_python.is_none() {
+/// The frames of the root cause come first, so its wrappers matter only if it was thrown in a library's own thread.
+pub(super) fn innermost<'a>(stack: &'a str, packages: &[Box<str>]) -> Option<Frame<&'a str>> {
+    let wanted = if packages.is_empty() { Origin::Unknown } else { Origin::Named };
+    let mut best: Option<(Origin, Frame<&str>)> = None;
+    for StackLine { index, text, previous } in innermost_first(stack) {
+        let Some(((function, file, line), _)) = position_in(text, previous) else { continue };
+        if jvm::is_generated(function) {
             continue;
         }
-        let Some((location, _)) = position_in(whole, previous) else { continue };
+        let origin = Origin::new(function, file, packages);
+        if best.as_ref().is_none_or(|(known, _)| origin > *known) {
+            let is_application = origin != Origin::Library;
+            best = Some((origin, Frame { function, file, line, is_application, stack_line: index }));
+        }
+        if origin == wanted {
+            break;
+        }
+    }
+    best.map(|(_, frame)| frame)
+}
+
+/// Orders the lines of a stack trace from the place of the first throw outwards. It leaves out suppressed exceptions.
+fn innermost_first(stack: &str) -> impl Iterator<Item = StackLine<'_>> {
+    let mut python_frames = Vec::new();
+    let mut wrappers: Vec<Vec<StackLine<'_>>> = Vec::new();
+    let mut current = Vec::new();
+    let mut is_suppressed = false;
+    let mut previous = "";
+    for (index, text) in stack.lines().take(LINES_MAX).enumerate() {
+        let line = StackLine { index, text, previous };
+        let trimmed = text.trim();
+        previous = text;
+        // A recovered panic of Go begins with the frames of its handler.
+        if text.starts_with(jvm::CAUSED_BY) || text.starts_with("panic(") {
+            wrappers.push(std::mem::take(&mut current));
+            is_suppressed = false;
+        }
+        is_suppressed |= trimmed.starts_with("Suppressed: ");
         if is_suppressed {
             continue;
         }
-        let (function, file, line) = location;
-        let frame = Frame { function, file, line, is_application: !is_library(function, file), stack_line };
-        if frame.is_application && (is_replaced || of_python.is_some()) {
-            application_frame = Some(frame);
-            is_replaced = false;
-        } else if any.is_none() || of_python.is_some() {
-            any = Some(frame);
+        if let Some(count) = jvm::parse_shared_count(trimmed)
+            && let Some(wrapper) = wrappers.last_mut()
+        {
+            current.extend(wrapper.drain(wrapper.len().saturating_sub(count)..));
+        } else if python(trimmed).is_some() {
+            python_frames.push(line);
+        } else {
+            current.push(line);
         }
     }
-    application_frame.or(any)
+    // Python prints the innermost frame last, and all others first.
+    python_frames.into_iter().rev().chain(current).chain(wrappers.into_iter().rev().flatten())
 }
 
 /// The [`Frame::key`] of each frame of a stack trace.
@@ -220,6 +273,8 @@ fn at(line: &str) -> Option<CodeLocation<'_>> {
         Some(function) => {
             number.map(|_| (function.trim_start_matches("Object.").trim_end_matches("<anonymous>"), file, number))
         }
+        // The name of a hidden class has a slash of its own.
+        None if jvm::is_generated(function) => Some((function, "", None)),
         // A module or a class loader may come first.
         None => {
             Some((function.rsplit('/').next().unwrap_or(function), if number.is_some() { file } else { "" }, number))

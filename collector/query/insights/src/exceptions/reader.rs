@@ -2,6 +2,8 @@
 
 use super::ExceptionExample;
 use super::frames::{Frame, frame_keys, frame_lines, innermost};
+use super::jvm::{causes, root_cause};
+use super::short_type;
 use crate::text_attributes::TextAttributes;
 use crate::trace_key::trace_key;
 use crate::versions::VERSION_FIELD;
@@ -13,6 +15,7 @@ use record_store::CheckedColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 use text_index::Splitter;
 
 /// The attributes of an exception, in a log record and in a span's event.
@@ -23,6 +26,8 @@ const MESSAGE_BYTES_MAX: usize = 2_000;
 const STACK_BYTES_MAX: usize = 64 * 1_024;
 /// Most names of spans that a group keeps.
 const OPERATIONS_MAX: usize = 17;
+/// Most types of wrappers that a group keeps.
+const WRAPPERS_MAX: usize = 32;
 /// The most memory of a report while those of a slice are grouped. It is reserved for this many at a time.
 const ALIKE_BYTES: u64 = 320;
 const ALIKE_STEP: u64 = 64;
@@ -41,8 +46,12 @@ pub(super) struct Report {
 #[derive(Debug)]
 pub(super) struct Tally {
     pub(super) service: ServiceId,
-    /// Its type as log records and as spans write it; `None` if they have not reported it.
+    /// Its type as log records and as spans write it; `None` if they have not reported it without a wrapper.
     pub(super) types: [Option<Box<str>>; 2],
+    /// The same as their stack traces write it below a wrapper.
+    pub(super) wrapped_types: [Option<Box<str>>; 2],
+    /// The short types of the exceptions that wrapped it.
+    pub(super) wrappers: BTreeSet<Box<str>>,
     /// For a group without a frame, the fixed words of its message.
     pub(super) shape: Box<str>,
     pub(super) frame: Option<Frame>,
@@ -69,6 +78,10 @@ impl Tally {
         for (total, other) in self.types.iter_mut().zip(other.types) {
             *total = total.take().or(other);
         }
+        for (total, other) in self.wrapped_types.iter_mut().zip(other.wrapped_types) {
+            *total = total.take().or(other);
+        }
+        self.wrappers.extend(other.wrappers);
         self.reports.extend(other.reports);
         for (version, time) in other.versions {
             self.versions.entry(version).and_modify(|first| *first = time.min(*first)).or_insert(time);
@@ -79,6 +92,17 @@ impl Tally {
         self.known_stacks.extend(other.known_stacks);
     }
 
+    /// Its type in the fullest spelling.
+    pub(super) fn kind(&self) -> &str {
+        let spellings = self.wrapped_types.iter().chain(&self.types).flatten();
+        spellings.max_by_key(|kind| kind.len()).map_or("", |kind| kind)
+    }
+
+    /// Whether a signal has reported it. `signal` is an index into [`Tally::types`].
+    pub(super) fn is_in(&self, signal: usize) -> bool {
+        self.types[signal].is_some() || self.wrapped_types[signal].is_some()
+    }
+
     /// Whether any of its reports has a stack trace, with or without frames.
     pub(super) fn has_stack(&self) -> bool {
         !self.known_stacks.is_empty()
@@ -87,6 +111,18 @@ impl Tally {
     /// Whether any of its stack traces has this frame.
     pub(super) fn passes_through(&self, frame: &Frame) -> bool {
         self.frame_keys.contains(&frame.key())
+    }
+
+    fn add_wrappers(&mut self, outermost: &str, stack: &str, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let between = causes(stack).rev().skip(1).map(|cause| cause.kind);
+        for kind in [outermost].into_iter().chain(between) {
+            let kind = short_type(cut(kind, NAME_BYTES_MAX));
+            if self.wrappers.len() < WRAPPERS_MAX && !self.wrappers.contains(kind) {
+                held.take(ENTRY_BYTES + kind.len() as u64)?;
+                self.wrappers.insert(kind.into());
+            }
+        }
+        Ok(())
     }
 
     fn add_frames(&mut self, stack: &str, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
@@ -127,6 +163,7 @@ pub(super) struct Reader {
     groups: HashMap<u64, Tally, TextHash>,
     splitter: Splitter,
     noted: GroupNotes,
+    application_packages: Arc<[Box<str>]>,
 }
 
 impl ParallelAccumulator for Reader {
@@ -185,8 +222,8 @@ impl Accumulator for Reader {
 }
 
 impl Reader {
-    pub(super) fn new(noted: GroupNotes) -> Reader {
-        Reader { groups: HashMap::default(), splitter: Splitter::default(), noted }
+    pub(super) fn new(noted: GroupNotes, application_packages: Arc<[Box<str>]>) -> Reader {
+        Reader { groups: HashMap::default(), splitter: Splitter::default(), noted, application_packages }
     }
 
     /// Adds the reports of one sender with equal texts, each with its time and its row.
@@ -194,7 +231,7 @@ impl Reader {
         &mut self,
         matches: &Matches<'_>,
         reports: &[(i64, usize)],
-        [kind, message, stack]: [&str; 3],
+        [reported_kind, message, stack]: [&str; 3],
         held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let columns = matches.columns();
@@ -205,16 +242,18 @@ impl Reader {
             Some(_) | None => None,
         };
         let best = reports.iter().max_by_key(|(time, row)| (TraceId::new(trace_ids[*row]).is_some(), *time));
-        if kind.is_empty() && stack.is_empty() {
+        if reported_kind.is_empty() && stack.is_empty() {
             return Ok(());
         }
         let Some(&(time, row)) = best else { return Ok(()) };
         let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
-        let kind = cut(kind, NAME_BYTES_MAX);
-        let message = cut(message, MESSAGE_BYTES_MAX);
         let stack = cut_stack(stack);
+        let frame = innermost(stack, &self.application_packages);
+        // A group without frames is searched by the reported message, so it keeps the reported type too.
+        let cause = if frame.is_some() { root_cause(stack) } else { None };
+        let kind = cut(cause.map_or(reported_kind, |cause| cause.kind), NAME_BYTES_MAX);
+        let message = cut(cause.map_or(message, |cause| cause.message), MESSAGE_BYTES_MAX);
         let service = stream.service_id();
-        let frame = innermost(stack);
         let trace_id = TraceId::new(trace_ids[row]);
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
         let shape =
@@ -226,6 +265,8 @@ impl Reader {
         let tally = self.groups.entry(id).or_insert_with(|| Tally {
             service,
             types: [None, None],
+            wrapped_types: [None, None],
+            wrappers: BTreeSet::new(),
             shape: shape.into(),
             frame: frame.as_ref().map(Frame::owned),
             frame_keys: HashSet::default(),
@@ -243,7 +284,13 @@ impl Reader {
             tally.frame = frame.as_ref().map(Frame::owned);
         }
         tally.add_frames(stack, held)?;
-        tally.types[usize::from(columns.signal() == Signal::Spans)].get_or_insert_with(|| kind.into());
+        let signal = usize::from(columns.signal() == Signal::Spans);
+        if cause.is_some() {
+            tally.wrapped_types[signal].get_or_insert_with(|| kind.into());
+            tally.add_wrappers(reported_kind, stack, held)?;
+        } else {
+            tally.types[signal].get_or_insert_with(|| kind.into());
+        }
         if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
             let earliest = reports.iter().fold(time, |earliest, (time, _)| earliest.min(*time));
             match tally.versions.get_mut(version) {
@@ -295,7 +342,7 @@ fn build_example(
 /// Loggers write a type without its module, and tracers with it.
 fn group_id(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (service, super::short_type(kind), frame.map(Frame::location), shape).hash(&mut hasher);
+    (service, short_type(kind), frame.map(Frame::location), shape).hash(&mut hasher);
     hasher.finish()
 }
 

@@ -1,18 +1,20 @@
 //! Writes the searches for the records and spans of a group.
 //!
 //! A search cannot ask for the innermost frame of a stack trace, only for a frame anywhere in it. So it also excludes the frames of
-//! the groups of the same type that were thrown further in, and the words of those with a longer message.
+//! the groups of the same type that were thrown further in, and the words of those with a longer message. Likewise it cannot ask
+//! for the last cause, so it excludes the root causes that its type has wrapped.
 //!
 //! Start at [`searches`].
 
 use super::frames::{Frame, Layout, frame_layout};
+use super::jvm::{CAUSED_BY, without_lambda_number};
 use super::reader::{KEYS, Tally};
 use super::short_type;
 use crate::query_text::{equals, for_texts, phrase, push_literally, shape_texts};
 use basics::TextHash;
 use model::limits::REGEX_BYTES_MAX;
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 /// The prefix of an exception's attributes in the search language, for log records and for the events of spans.
 const PREFIXES: [&str; 2] = ["", "events.attributes."];
@@ -38,35 +40,54 @@ struct Sibling<'a> {
 /// The searches of all groups, by their ids.
 pub(super) fn searches(tallies: &HashMap<u64, Tally, TextHash>) -> HashMap<u64, Searches, TextHash> {
     let mut by_type: HashMap<_, Vec<Sibling<'_>>> = HashMap::new();
+    let mut causes_by_wrapper: HashMap<_, BTreeSet<&str>> = HashMap::new();
     for (id, tally) in tallies {
-        let kind = tally.types.iter().flatten().next().map(|kind| short_type(kind));
+        for wrapper in &tally.wrappers {
+            let causes = causes_by_wrapper.entry((&tally.service, &**wrapper)).or_default();
+            causes.extend(tally.wrapped_types.iter().flatten().map(|kind| &**kind));
+        }
+        let kind = short_type(tally.kind());
         let frame_regex = tally.frame.as_ref().and_then(|frame| frame_regex(frame, &tally.example.stack_trace));
         let sibling = Sibling { id: *id, tally, texts: shape_texts(&tally.shape), frame_regex };
         by_type.entry((&tally.service, kind)).or_default().push(sibling);
     }
     let mut searches = HashMap::default();
-    for siblings in by_type.values_mut() {
+    for (key, siblings) in &mut by_type {
+        let causes = causes_by_wrapper.remove(key).unwrap_or_default();
         siblings.sort_by_key(|sibling| (Reverse(sibling.tally.reports.len()), sibling.id));
         let compared = &siblings[..siblings.len().min(COMPARED_MAX)];
         for sibling in siblings.iter() {
-            searches.insert(sibling.id, [0, 1].map(|signal| conditions(sibling, compared, signal)));
+            searches.insert(sibling.id, [0, 1].map(|signal| conditions(sibling, compared, &causes, signal)));
         }
     }
     searches
 }
 
-/// `signal` is an index into [`Tally::types`].
-fn conditions(group: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> Option<Vec<String>> {
-    let kind = group.tally.types[signal].as_deref()?;
+/// `signal` is an index into [`Tally::types`]. `causes` are the root causes that exceptions of this type have wrapped.
+fn conditions(
+    group: &Sibling<'_>,
+    siblings: &[Sibling<'_>],
+    causes: &BTreeSet<&str>,
+    signal: usize,
+) -> Option<Vec<String>> {
     let [type_field, message_field, stack_field] = KEYS.map(|key| format!("{}{key}", PREFIXES[signal]));
     let others: Vec<&Sibling<'_>> =
-        siblings.iter().filter(|other| other.id != group.id && other.tally.types[signal].is_some()).collect();
+        siblings.iter().filter(|other| other.id != group.id && other.tally.is_in(signal)).collect();
     let has_other_frames = others.iter().any(|other| other.tally.frame.is_some());
 
-    let mut conditions =
-        vec![if kind.is_empty() { format!("NOT {type_field}:/./") } else { equals(&type_field, kind) }];
+    let as_reported = group.tally.types[signal].as_deref().map(|kind| type_condition(&type_field, kind));
+    let as_cause = group.tally.wrapped_types[signal].as_deref().map(|kind| cause_condition(&stack_field, kind));
+    let mut conditions = match (as_reported, as_cause) {
+        (Some(as_reported), Some(as_cause)) => vec![format!("({as_reported} OR {as_cause})")],
+        (as_reported, as_cause) => vec![as_reported.or(as_cause)?],
+    };
+    for cause in causes.iter().filter(|cause| !is_in_chain(group.tally, cause)).take(EXCLUDED_MAX) {
+        conditions.push(format!("NOT {}", cause_condition(&stack_field, cause)));
+    }
     if let Some(frame) = &group.tally.frame {
-        let texts = [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
+        let texts = [without_lambda_number(&frame.function).trim_end_matches('$'), frame.file_name()]
+            .into_iter()
+            .filter(|text| text.contains(char::is_alphabetic));
         conditions.extend(texts.map(|text| phrase(&stack_field, text)));
     }
     if !group.texts.is_empty() {
@@ -86,6 +107,20 @@ fn conditions(group: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> O
     });
     conditions.extend(exclusions.take(EXCLUDED_MAX));
     Some(conditions)
+}
+
+fn type_condition(type_field: &str, kind: &str) -> String {
+    if kind.is_empty() { format!("NOT {type_field}:/./") } else { equals(type_field, kind) }
+}
+
+fn cause_condition(stack_field: &str, kind: &str) -> String {
+    phrase(stack_field, &format!("{CAUSED_BY}{kind}"))
+}
+
+/// Whether a type is that of the group, or of one of its wrappers.
+fn is_in_chain(group: &Tally, kind: &str) -> bool {
+    let kind = short_type(kind);
+    kind == short_type(group.kind()) || group.wrappers.contains(kind)
 }
 
 /// Whether the search for `group` would find stack traces of `other`, and no stack trace of `group` has the frame of `other`.
@@ -113,7 +148,11 @@ fn frame_regex(frame: &Frame, stack: &str) -> Option<String> {
     }
     push_literally(&mut file, frame.file_name());
     let mut function = String::new();
-    push_literally(&mut function, &frame.function);
+    let name = without_lambda_number(&frame.function);
+    push_literally(&mut function, name);
+    if name.len() < frame.function.len() {
+        function.push_str("[0-9]+");
+    }
     // Node.js prints `Object.` before some calls of a function.
     let start = format!(r"(?:^|{NAME_END}|Object\.)");
     let regex = match frame_layout(frame, stack) {

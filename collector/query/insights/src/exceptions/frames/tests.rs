@@ -3,7 +3,7 @@ use proptest::prelude::*;
 
 #[track_caller]
 fn check(stack: &str, want: &str) {
-    let frame = innermost(stack).unwrap();
+    let frame = innermost(stack, &[]).unwrap();
     let kind = if frame.is_application { "" } else { " (library)" };
     assert_eq!(format!("{} {}:{}{kind}", frame.function, frame.file_name(), frame.line.unwrap_or(0)), want);
     assert!(stack.lines().nth(frame.stack_line).unwrap().contains(frame.file), "{frame:?}");
@@ -51,12 +51,12 @@ fn without_a_frame_of_the_application_the_innermost_one_counts() {
         "Error: x\n    at connect (node:net:16:1)\n    at run (/app/node_modules/pg/a.js:1:1)",
         "connect node:net:16 (library)",
     );
-    assert_eq!(innermost("payment failed at 12:30\nat once"), None);
+    assert_eq!(innermost("payment failed at 12:30\nat once", &[]), None);
 }
 
 proptest! {
     #[test]
-    fn any_text_is_read_without_a_panic(stack in r#"(at |File "|", line |[ \t():\n]|\.go|:in |\) in |[0-9é]|Caused by: ){0,30}"#) {
-        innermost(&stack);
+    fn any_text_is_read_without_a_panic(stack in r#"(at |File "|", line |[ \t():\n]|\.go|:in |\) in |[0-9é]|Caused by: |\.\.\. 3 more){0,30}"#) {
+        innermost(&stack, &[]);
     }
 }

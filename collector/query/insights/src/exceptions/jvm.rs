@@ -1,0 +1,74 @@
+//! Reads what is special in a stack trace of the JVM: its chain of causes, and generated code.
+//!
+//! Each layer of an application may wrap an exception, and each reporter sees other wrappers. All of them print the root cause.
+//!
+//! Start at [`root_cause`].
+
+/// Begins the line of a cause. The causes of suppressed exceptions are indented.
+pub(super) const CAUSED_BY: &str = "Caused by: ";
+
+/// Parts of the names of generated classes and methods. Most go on with a number or with random letters.
+const GENERATED: [&str; 16] = [
+    "$$Lambda",
+    "CGLIB$",
+    "ByGuice$",
+    "$$_hibernate_",
+    "_$$_",
+    "$HibernateProxy",
+    "$HibernateInstantiator",
+    "$HibernateAccessOptimizer",
+    "$ByteBuddy$",
+    "$auxiliary$",
+    "$accessor$",
+    ".access$",
+    ".$Proxy",
+    "_Accessor_",
+    "_Instantiator_",
+    "_ClientProxy.",
+];
+
+/// An exception that another one wraps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Cause<'a> {
+    /// Its class, with the package.
+    pub kind: &'a str,
+    /// The first line of its message.
+    pub message: &'a str,
+}
+
+/// Returns the innermost cause in a stack trace of the JVM; `None` if the exception wraps no other.
+pub fn root_cause(stack: &str) -> Option<Cause<'_>> {
+    causes(stack).next_back()
+}
+
+/// Returns the causes in a stack trace, the outermost first.
+pub(super) fn causes(stack: &str) -> impl DoubleEndedIterator<Item = Cause<'_>> {
+    stack.lines().filter_map(parse_cause)
+}
+
+/// Reads `Caused by: java.io.IOException: disk full`.
+fn parse_cause(line: &str) -> Option<Cause<'_>> {
+    let rest = line.strip_prefix(CAUSED_BY)?;
+    let (kind, message) = rest.split_once(':').unwrap_or((rest, ""));
+    let is_name = kind.chars().all(|character| character.is_alphanumeric() || matches!(character, '.' | '$' | '_'));
+    (is_name && kind.contains('.')).then_some(Cause { kind, message: message.trim() })
+}
+
+/// Reads how many outer frames a cause shares with its wrapper: `... 12 more`, or Logback's `... 12 common frames omitted`.
+pub(super) fn parse_shared_count(line: &str) -> Option<usize> {
+    let (count, words) = line.strip_prefix("... ")?.split_once(' ')?;
+    if matches!(words, "more" | "common frames omitted") { count.parse().ok() } else { None }
+}
+
+/// Whether a compiler or a framework made the method, so that it only passes a call on.
+pub(super) fn is_generated(function: &str) -> bool {
+    function.contains(['$', '_']) && GENERATED.iter().any(|part| function.contains(part))
+}
+
+/// Removes the number from Java's `lambda$pay$3` and Kotlin's `pay$lambda$3`. It changes when the class gets another lambda.
+pub(super) fn without_lambda_number(function: &str) -> &str {
+    if function.contains("lambda$") {
+        return function.trim_end_matches(|last: char| last.is_ascii_digit());
+    }
+    function
+}
