@@ -227,6 +227,8 @@ fn value_text(value: &Value) -> Option<Box<str>> {
         Value::Double(number) => {
             Some(number.to_string()).filter(|text| number.is_finite() && text.len() <= 32).map(Into::into)
         }
+        // A captured header is a list, nearly always of one value. A condition on a list matches its elements.
+        Value::Array(values) if matches!(values[..], [Value::Str(_)]) => value_text(&values[0]),
         Value::Empty | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => None,
     }
 }

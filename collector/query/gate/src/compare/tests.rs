@@ -313,3 +313,14 @@ fn a_comparison_says_when_there_are_more_fields_than_it_holds() {
     };
     assert_eq!((with_keys(1_900), with_keys(2_100)), (false, true));
 }
+
+#[test]
+fn a_captured_header_is_compared_by_its_value() {
+    let all = records(100, 1_000, |number, is_in| {
+        let tenant = if is_in { "coral".to_owned() } else { format!("t{}", chance(number, 1, 5)) };
+        vec![("http.request.header.x-tenant-id", Value::Array(vec![text(&tenant)]))]
+    });
+    check(&all, &["http.request.header.x-tenant-id=coral 100/0"]);
+    let found = run_query(&build_snapshot(&all), "", "http.request.header.x-tenant-id=coral");
+    assert_eq!(found.records.differences[0].counts.selected, 100);
+}
