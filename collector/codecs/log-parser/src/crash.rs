@@ -57,6 +57,11 @@ pub fn find(text: &str) -> Option<Crash<'_>> {
         if let Some((kind, message)) = uncaught(line, rest) {
             return Some(Crash { start, kind, message: message_or_below(message, line, rest) });
         }
+        if is_goroutine(line)
+            && let Some(message) = recovered_panic(text)
+        {
+            return Some(Crash { start: 0, kind: "panic", message });
+        }
         if is_frame(line) && start > 0 {
             let crash = named.unwrap_or(Crash { start: 0, kind: "", message: "" });
             return Some(Crash { start: preamble.unwrap_or(crash.start), ..crash });
@@ -93,6 +98,22 @@ pub fn is_frame(line: &str) -> bool {
     frame.len() < line.len()
         && (frame.starts_with("at ") && frame.contains(['(', ':'])
             || frame.starts_with("from ") && frame.contains(":in "))
+}
+
+/// True for `goroutine 7 [running]:`, which begins a stack trace of Go.
+pub fn is_goroutine(line: &str) -> bool {
+    line.starts_with("goroutine ") && line.ends_with("]:")
+}
+
+/// The message of a panic that a handler of Go has logged with its stack trace. `None` for a mere dump of goroutines.
+fn recovered_panic(text: &str) -> Option<&str> {
+    if !text.contains("\npanic(") {
+        return None;
+    }
+    let first = text.lines().next()?;
+    // net/http writes `http: panic serving 10.0.0.7:51234: MESSAGE`.
+    let labelled = first.split_once("panic").and_then(|(_, rest)| rest.split_once(": "));
+    Some(labelled.map_or(first, |(_, message)| message))
 }
 
 /// True for `/srv/shop.js:12`, which Node.js prints above the line that threw.

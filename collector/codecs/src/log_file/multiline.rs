@@ -114,7 +114,7 @@ impl Trace {
         match self {
             Trace::Outside { .. } => {
                 is_php_frame
-                    || is_go_start(line)
+                    || crash::is_goroutine(line)
                     || (crash::headline(line).is_some() || is_ruby_frame(line)) && is_problem()
             }
             Trace::Message
@@ -140,7 +140,7 @@ impl Trace {
                 Trace::PythonFrames
             }
             _ if PYTHON_CHAINS.iter().any(|start| line.starts_with(start)) => Trace::PythonChain,
-            _ if is_go_start(line) => Trace::Go,
+            _ if crash::is_goroutine(line) => Trace::Go,
             Trace::Outside { .. }
             | Trace::Message
             | Trace::NodePreamble { .. }
@@ -194,10 +194,6 @@ fn is_native_frame(line: &str) -> bool {
 /// True for `shop.rb:7:in 'pay'`.
 fn is_ruby_frame(line: &str) -> bool {
     line.split(' ').next().is_some_and(|index| index.ends_with(":in"))
-}
-
-fn is_go_start(line: &str) -> bool {
-    line.starts_with("goroutine ") && line.ends_with("]:")
 }
 
 /// True for `main.(*Cart).Pay(0xc000012345, {0x1, 0x2})`.

@@ -589,3 +589,18 @@ fn a_crash_that_an_agent_joined_to_an_info_line_is_separated() {
     assert_eq!(separated("{\"a\":1}\nany text").len(), 4);
     assert_eq!(separated("{\n  \"a\": 1\n}\n").len(), 3);
 }
+
+#[test]
+fn a_panic_that_a_handler_of_go_recovered_is_an_exception() {
+    let dump = "goroutine 7 [running]:\nmain.serve.func1()\n\t/app/main.go:9 +0xbe";
+    let frames = "panic({0x6a, 0x7b})\n\t/go/src/runtime/panic.go:860 +0x13a\nmain.pay()\n\t/app/main.go:4 +0x1d";
+    for header in [
+        "2027/01/15 07:59:00 http: panic serving 10.0.0.7:51234",
+        "http2: panic serving [::1]:80",
+        "recovered from panic",
+    ] {
+        let body = format!("{header}: runtime error: no card\n{dump}\n{frames}");
+        check(&body, &format!("error type=panic message=runtime error: no card stacktrace={body}"));
+    }
+    check(&format!("still running\n{dump}"), "");
+}
