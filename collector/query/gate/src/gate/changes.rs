@@ -439,7 +439,11 @@ fn quantile(histogram: &Histogram, share: f64) -> Option<i64> {
 }
 
 fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<ChangeCandidate> {
-    let all = exposures(sides);
+    let mut all = exposures(sides);
+    // A request that fails does not reach the usual warnings. So after a fix, only the old successes show how rare those were.
+    if role == StepRole::Warning && !is_reversed && is_fixed(sides[0], sides[1], None) {
+        all[1] = count_successes(sides[1]);
+    }
     let contrast =
         |bad: [Count; 2]| Contrast::from_pairs([[0, 1].map(|side| Share { bad: bad[side], all: all[side] })]);
     // A message that was only reworded leaves the total of its level as it was.
@@ -462,6 +466,12 @@ fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<Chan
         Some((change, rates.evidence))
     });
     found.collect()
+}
+
+/// Counts the requests that did not fail. It returns at least one, so that rates stay finite.
+fn count_successes(side: &Profile) -> Count {
+    let Share { bad, all } = failed_share(side, None);
+    Count { seen: all.seen.saturating_sub(bad.seen).max(1), weight: (all.weight - bad.weight).max(1.0) }
 }
 
 pub(super) fn percent(share: f64) -> String {

@@ -36,6 +36,7 @@ struct Visit {
     has_spans: bool,
     is_of_sidecar: bool,
     message: Option<&'static str>,
+    message_severity: u8,
 }
 
 /// Two requests a second, after `change` has had its say.
@@ -60,6 +61,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             has_spans: true,
             is_of_sidecar: false,
             message: None,
+            message_severity: 17,
         };
         change(&mut visit);
         let at = time(second).0;
@@ -90,7 +92,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
         if visit.has_spans {
             spans.extend(made.into_iter().map(|record| Record { trace_id, ..record }));
         }
-        let (severity, text) = visit.message.map_or((9, "paid"), |text| (17, text));
+        let (severity, text) = visit.message.map_or((9, "paid"), |text| (visit.message_severity, text));
         let record = Record { severity: Severity(severity), span: None, ..of_pay(span("pay", text, (1, 2, 0), at, 0)) };
         logs.extend((visit.is_served && !visit.is_of_sidecar).then_some(record));
     }
@@ -167,6 +169,19 @@ fn a_release_that_fixes_a_fault_passes_although_it_does_more_work() {
     };
     let result = run_query(&fleet(fixed), &request());
     assert_eq!(result.verdict, Verdict::NoWorse, "{result:#?}");
+}
+
+#[test]
+fn a_fix_is_not_blamed_for_a_rare_warning_that_the_failing_version_never_reached() {
+    for (warns_every, verdict) in [(100, Verdict::NoWorse), (60, Verdict::NoWorse), (2, Verdict::Worse)] {
+        let fixed = |visit: &mut Visit| {
+            visit.fails = visit.second < 0 && visit.number % 10 != 0;
+            visit.message = (!visit.fails && visit.number.rem_euclid(warns_every) == 1).then_some("card declined");
+            visit.message_severity = 13;
+        };
+        let result = run_query(&fleet(fixed), &request());
+        assert_eq!(result.verdict, verdict, "{result:#?}");
+    }
 }
 
 #[test]
