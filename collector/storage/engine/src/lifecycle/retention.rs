@@ -20,7 +20,9 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// The longer window for measuring growth: it includes a weekend and the days around it.
 const WEEK: Duration = Duration::from_secs(7 * 86_400);
 /// Growth is measured over this time at least. A store that began a minute ago says little about a day.
-const MEASURED_MIN: Duration = Duration::from_secs(3_600);
+const MEASURED_MIN: Duration = Duration::from_secs(600);
+/// The records of this last stretch may still be in the head, which is sealed every ten minutes by default.
+const UNSEALED_MAX: Duration = Duration::from_secs(900);
 
 /// What retention knows of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -122,7 +124,7 @@ pub struct DaysLeft {
     pub days: Option<f64>,
     /// The rate of growth.
     pub bytes_per_day: f64,
-    /// The window, ending now, over which the rate was measured.
+    /// The window over which the rate was measured.
     pub measured_over: Duration,
 }
 
@@ -132,7 +134,7 @@ pub struct DaysLeft {
 /// `others_per_day` bytes a day to the same disk. When it is used up, `bytes_max` drops the oldest parts, or the disk
 /// is full. The rate is bytes of files by the times of their records, over the last 24 hours or the last 7 days,
 /// whichever is higher. So neither a quiet Sunday nor a quiet week before a busy day promises too much. A younger store
-/// is measured from its start, but over at least an hour. Each retention has its own rate.
+/// is measured from its start, but over at least ten minutes. Each retention has its own rate.
 pub fn days_left(
     parts: &[RetainedPart],
     settings: RetentionSettings,
@@ -190,9 +192,12 @@ fn days_until_full(mut changes: Vec<Change>, mut space: f64, mut bytes_per_day: 
 
 /// Bytes a day, and the time over which that was measured.
 fn rate(parts: &[RetainedPart], now: Timestamp) -> (f64, Duration) {
-    let age = parts.iter().map(|part| now.since(part.time_min)).max().unwrap_or_default();
-    let of_day = rate_over(parts, age, now, DAY);
-    let of_week = rate_over(parts, age, now, WEEK);
+    // The time since the last seal has no parts yet. In a young store, it would halve the rate.
+    let newest = parts.iter().map(|part| part.time_max).max().unwrap_or(now);
+    let end = if now.since(newest) <= UNSEALED_MAX { newest.min(now) } else { now };
+    let age = parts.iter().map(|part| end.since(part.time_min)).max().unwrap_or_default();
+    let of_day = rate_over(parts, age, end, DAY);
+    let of_week = rate_over(parts, age, end, WEEK);
     if of_week.0 > of_day.0 { of_week } else { of_day }
 }
 

@@ -109,10 +109,10 @@ fn a_part_that_reaches_out_of_the_window_counts_by_its_share() {
 }
 
 #[test]
-fn a_store_that_has_just_begun_is_measured_over_an_hour_at_least() {
+fn a_store_that_has_just_begun_is_measured_over_ten_minutes_at_least() {
     check_left(&[part(1, 0.25, 0.0, 100)], settings(30, None), 800, (400.0, 0.25, Some(2.0)));
-    check_left(&[part(1, 0.001, 0.0, 100)], settings(30, None), 4_800, (2_400.0, 1.0 / 24.0, Some(2.0)));
-    check_left(&[], settings(30, None), 5, (0.0, 1.0 / 24.0, None));
+    check_left(&[part(1, 0.001, 0.0, 100)], settings(30, None), 28_800, (14_400.0, 1.0 / 144.0, Some(2.0)));
+    check_left(&[], settings(30, None), 5, (0.0, 1.0 / 144.0, None));
 }
 
 #[test]
@@ -166,4 +166,15 @@ fn a_store_without_parts_grows_by_nothing() {
     let settings = RetentionSettings { keep: Duration::from_secs(86_400), bytes_max: None };
     let left = days_left(&[], settings, 1 << 30, 5.0, Timestamp(0));
     assert_eq!((left.days, left.bytes_per_day.to_string()), (None, "0".to_owned()));
+}
+
+#[test]
+fn steady_growth_is_estimated_from_the_first_seal_on_at_any_time_between_seals() {
+    for minutes in 10..90_u32 {
+        let unsealed = minutes % 10;
+        let sealed =
+            part(1, f64::from(minutes) / 1_440.0, f64::from(unsealed) / 1_440.0, u64::from(minutes - unsealed));
+        let left = days_left(&[sealed], settings(30, None), GIB, 0.0, NOW);
+        assert!((left.bytes_per_day - 1_440.0).abs() < 5.0, "after {minutes} minutes: {left:?}");
+    }
 }
