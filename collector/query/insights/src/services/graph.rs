@@ -18,6 +18,9 @@ use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The service of Outrigger's own spans.
+const OWN_SERVICE: &str = "outrigger";
+
 /// What a node is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum NodeKind {
@@ -228,6 +231,15 @@ fn call_weight(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Wei
     if relation == Relation::Call && names_target { parent.weight } else { parent.weight.max(child.weight) }
 }
 
+fn calls_redis(call: &SpanClass) -> bool {
+    call.peer.as_ref().is_some_and(|peer| peer.kind == PeerKind::Cache && !peer.name.starts_with("memcached"))
+}
+
+/// Whether the cache-proxy reported a command outside any trace. Its spans within a trace are of HTTP clients, which name no cache.
+fn is_cache_proxy_span(call: &SpanClass) -> bool {
+    &*call.service.name == OWN_SERVICE && call.is_root && calls_redis(call)
+}
+
 /// The counts of a node or an edge.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
@@ -271,11 +283,15 @@ impl<'a> Graph<'a> {
         for (class, total) in counts.totals.iter() {
             graph.add_spans(&classes[class], total);
         }
+        // The cache-proxy samples the commands that instrumented clients report too. Both together would show one cache as two.
+        let mut callers = counts.calls.links().map(|(link, _)| &classes[link.parent]);
+        let has_cache_clients = callers.any(|call| calls_redis(call) && &*call.service.name != OWN_SERVICE);
         for (link, durations) in counts.calls.links() {
             let parent = &classes[link.parent];
             let child = &classes[link.child];
             let durations = SampledDurations { durations, weight: call_weight(link.relation, parent, child) };
             match link.relation {
+                Relation::Unanswered if has_cache_clients && is_cache_proxy_span(parent) => {}
                 Relation::Unanswered => graph.add_unanswered(parent, durations),
                 Relation::Call => graph.add_call(parent, child, durations),
                 Relation::Retry => graph.add_retry(parent, child, durations.count()),

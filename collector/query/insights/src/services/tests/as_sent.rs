@@ -208,3 +208,11 @@ fn a_request_is_slow_by_what_is_usual_for_its_own_operation() {
     assert_eq!(slow(&result.services["shop"]), [0, 0, 5]);
     assert_eq!((slow(&result.operations["cart"]), slow(&result.operations["report"])), (vec![0, 0, 5], vec![0, 0]));
 }
+
+#[test]
+fn the_samples_of_the_cache_proxy_show_a_cache_only_if_its_clients_do_not() {
+    let command = |service, ids| with(with_kind(Client, span(service, "get", ids, 10, 5)), "db.system.name", "redis");
+    let sample = sampled(with(command("outrigger", (1, 1, 0)), "db.namespace", "product"), "ot=th:c");
+    check(std::slice::from_ref(&sample), calls, &["outrigger > redis/product 4/0"]);
+    check(&[sample, command("shop", (2, 2, 1))], calls, &["shop > redis 1/0"]);
+}
