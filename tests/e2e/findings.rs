@@ -1,4 +1,4 @@
-//! Findings on applications and faults that others made (tests/real-input/incidents).
+//! Findings on applications and faults that others made (tests/real-input/incidents), and on Spring Boot and Go.
 
 use crate::endings::start_ready;
 use crate::tokens::{new_token, write_tokens};
@@ -50,5 +50,19 @@ mod suite_outages {
         super::run("outages.py", |command| {
             command.arg(binary_path()).arg(testkit::real_input_dir().join("incidents")).arg("--browser")
         });
+    }
+}
+
+mod suite_spring {
+    use std::process::Command;
+    use testkit::outrigger_process::binary_path;
+    use tests::environment::repository;
+
+    #[test]
+    fn each_fault_of_a_spring_and_go_application_is_notified_once_with_its_cause() {
+        let mut command = Command::new("python3");
+        command.arg("-B").arg(repository().join("tests/real-input/spring/run.py"));
+        command.arg(binary_path()).arg(testkit::real_input_dir().join("spring"));
+        assert!(command.status().unwrap().success(), "the run has failed; its first line has the seed that repeats it");
     }
 }

@@ -453,6 +453,17 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "spring",
+        summary: "notifications for 14 shuffled, overlapping faults in Spring Boot and Go services behind nginx",
+        // It runs in real time, and has no short form.
+        tier: Tier::Nightly,
+        budget: seconds(1_800),
+        installation: seconds(180),
+        subjects: &["insights", "findings", "alerts"],
+        needs: &[LINUX, MICROMAMBA, PYTHON, JAVA, MAVEN, POSTGRESQL, NGINX, SPRING],
+        ..USUAL
+    },
+    Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
         // It compiles every crate once more.

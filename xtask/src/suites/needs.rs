@@ -74,6 +74,7 @@ pub(super) const NATIVE_CLIENTS: Need = Script(
 pub(super) const SHIPPERS: Need =
     Script("tests/real-input/shippers/prepare.sh", "rsyslog, syslog-ng, and clients of Loki, Elasticsearch and Zipkin");
 pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
+pub(super) const SPRING: Need = Script("tests/real-input/spring/prepare.sh", "Spring Boot, the Java agent, and Go");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");
 pub(super) const OBJECT_STORES: Need = Script("tests/real-input/stores/prepare.sh", "MinIO and SeaweedFS");
