@@ -109,6 +109,21 @@ test('a typo in a trace query gets a suggestion', async () => {
   await context.close();
 });
 
+test('charts and tables appear while the findings are still loading', async () => {
+  const { page, context } = await open(browser, '/ui/welcome');
+  await page.route('**/api/v1/findings*', () => {});
+  for (const [path, selector] of [
+    ['services', '.services tbody svg'],
+    ['service/payment', '.service .book tbody tr'],
+    ['logs', '.log .who'],
+    ['traces', '.found a b'],
+  ] as const) {
+    await page.goto(`${WEB}/ui/${path}?since=15m`);
+    await page.locator(selector).first().waitFor();
+  }
+  await context.close();
+});
+
 test('nothing moves away from the pointer when the findings come, and a service has one colour on all pages', async () => {
   // At this width the finding does not fit in one line.
   const { page, context } = await open(browser, '/ui/welcome', { width: 1200 });

@@ -1,7 +1,7 @@
 // One service: its findings, its requests over time, its operations and instances, its neighbours and what it logs.
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
+import { carried, isAutoRefresh, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
 import { go, href, hrefWith, named } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -34,9 +34,11 @@ function Service({ service }: { service: string }) {
   const own = condition('service', service);
   const found = useLoad(of, (signal) => findings(within, signal));
   const faults = found.value ? faultsOf(found.value, service) : [];
-  // The figures do not depend on the findings being there.
-  const portrait = useLoad(found.of === of || found.error ? of : undefined, (signal) =>
-    portraitOf(service, within, faults, signal),
+  // The figures load at once, and again if the findings bring faults. An automatic refresh keeps the old figures until then, to avoid flicker.
+  const currentFaults = found.of === of ? faults : [];
+  const keepsFigures = isAutoRefresh() && found.isLoading;
+  const portrait = useLoad(keepsFigures ? undefined : `${of} ${currentFaults.length}`, (signal) =>
+    portraitOf(service, within, currentFaults, signal),
   );
   const fleet = useLoad(of, (signal) => fleetOf(service, within, signal));
   const loads = [found, portrait, fleet];
@@ -87,7 +89,7 @@ function Service({ service }: { service: string }) {
           <a href={href('/services', carried())}>{text().all}</a>
         </p>
       ) : (
-        <div class={loads.some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
+        <div class={[portrait, fleet].some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
           <FindingBanner
             all={summaries ?? (found.error ? null : undefined)}
             none={found.value?.cut_short ? '' : text().calm(service)}

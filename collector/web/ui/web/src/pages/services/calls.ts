@@ -37,8 +37,13 @@ export async function sketch(range: Range, signal: AbortSignal): Promise<Overvie
 }
 
 /** Adds the history to an overview: where a fault began, and the figures since then. */
-export async function overview(range: Range, drawn: Overview, found: Findings, signal: AbortSignal): Promise<Overview> {
-  const fault = lasting(found.faults);
+export async function overview(
+  range: Range,
+  drawn: Overview,
+  found: Findings | undefined,
+  signal: AbortSignal,
+): Promise<Overview> {
+  const fault = lasting(found?.faults);
   const { shown, earlier } = stretches(range, fault);
   const [course, current, recent, before, recentGraph] = await Promise.all([
     courseOf(range, 60, signal),

@@ -2,7 +2,7 @@
 import { useMemo, useRef } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, useAutoRefresh, type Range } from '../../frame/range';
+import { carried, isAutoRefresh, now, range, refresh, useAutoRefresh, type Range } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { clock, minute, zone } from '../../frame/time';
@@ -124,14 +124,15 @@ const isTableInUse = () => document.querySelector('.services:hover, .services :f
 export default function Services() {
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
-  // Findings and the first figures are requested together. Later figures wait for their related data, to avoid flicker.
   const found = useLoad(of, (signal) => findings(within, signal));
   const first = useLoad(of, (signal) => sketch(within, signal));
   const [drawn, facts] = [first.of === of ? first.value : undefined, found.of === of ? found.value : undefined];
   const shownOrder = useRef<string[]>([]);
-  const whole = useLoad(drawn && facts ? of : undefined, async (signal) => {
+  // The charts load at once, and again with the findings. An automatic refresh keeps the old charts until then, to avoid flicker.
+  const keepsCharts = isAutoRefresh() && found.isLoading;
+  const whole = useLoad(drawn && !keepsCharts ? `${of} ${Boolean(facts)}` : undefined, async (signal) => {
     // Without a request there is nothing that could have changed.
-    if (!drawn || !facts || drawn.services.length === 0) return drawn;
+    if (!drawn || drawn.services.length === 0) return drawn;
     const all = await overview(within, drawn, facts, signal);
     // No row moves away from a person who is about to click it.
     return isTableInUse() ? { ...all, order: shownOrder.current } : all;
@@ -145,7 +146,7 @@ export default function Services() {
   const isUnfolded = useMemo(() => !isTableInUse(), [found.value === undefined]);
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
-  const isLate = whole.value !== undefined && loads.some((load) => load.isLate);
+  const isLate = whole.value !== undefined && (first.isLate || whole.isLate);
   useTitle(text().title);
   const run = (requested: string) => {
     refresh();
