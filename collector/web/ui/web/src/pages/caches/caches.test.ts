@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { between, merged, NOTHING_LISTED, quantile, type Overview } from './calls';
+import { between, lastMinute, merged, NOTHING_LISTED, quantile, type Overview } from './calls';
 
 const at = (second: number, more: Partial<Overview> = {}): Overview => ({
   bytes: 0,
@@ -45,6 +45,13 @@ test('counters reset when a cache restarts, and an idle cache has no latency', (
   expect(between(at(0), at(2, { since: '2026-12-22T09:00:01Z' }))).toBeNull();
   expect(between(at(0), at(2))).toMatchObject({ reads: 0, hits: null, p95: null });
   expect(quantile([1], [0, 0], 0.5)).toBeNull();
+});
+
+test('rates cover the last minute, survive a longer pause, and begin anew after a restart', () => {
+  expect(lastMinute([at(0), at(2), at(60)], at(62))).toEqual([at(2), at(60), at(62)]);
+  expect(lastMinute([at(0), at(2)], at(300))).toEqual([at(2), at(300)]);
+  const restarted = at(4, { since: '2026-12-22T09:00:03Z' });
+  expect(lastMinute([at(0), at(2)], restarted)).toEqual([restarted]);
 });
 
 test('with a backend, its responses are counted, and near-cache reads are the hits', () => {

@@ -146,6 +146,14 @@ export function between(before: Overview, after: Overview): Stretch | null {
   };
 }
 
+/** Adds a response to those of the minute before it. The previous one stays even if it is older, unless the cache has restarted. */
+export function lastMinute(responses: Overview[], latest: Overview): Overview[] {
+  const start = Date.parse(latest.now) - 60_000;
+  const sinceRestart = responses.filter(({ since }) => since === latest.since);
+  const recent = sinceRestart.filter(({ now }) => Date.parse(now) >= start);
+  return [...(recent.length > 0 ? recent : sinceRestart.slice(-1)), latest];
+}
+
 /** With a backend, requests are not classified: all of them count as reads. */
 export function readsOf({ backend, near, commands }: Overview): number {
   return backend ? backend.answered + backend.failed + (near ? near.hits + near.joined : 0) : commands.read;

@@ -13,6 +13,7 @@ import {
   between,
   hitsOf,
   hotKeys,
+  lastMinute,
   missesOf,
   overview,
   readsOf,
@@ -27,6 +28,8 @@ import './caches.css';
 const LOOK_MS = 2000;
 /** Stretches that are drawn: four minutes. */
 const DRAWN = 120;
+/** A shorter time without requests is normal for a cache with little traffic. */
+const QUIET_SECONDS_LEAST = 10;
 /** Share of hits below which eviction is worth a word. */
 const HITS_LEAST = 0.8;
 /** Share of requests that may be refused before it is the news. */
@@ -45,20 +48,23 @@ export default function Caches() {
 
 function Cache({ name }: { name: string }) {
   const { value, error, again } = useLoad(`cache ${name}`, (signal) => overview(name, signal));
-  const before = useRef<Overview | undefined>(undefined);
+  const responses = useRef<Overview[]>([]);
   const [stretches, setStretches] = useState<Stretch[]>([]);
   useEffect(() => {
-    if (value && before.current) {
-      const stretch = between(before.current, value);
+    const before = responses.current.at(-1);
+    if (value && before) {
+      const stretch = between(before, value);
       setStretches((old) => (stretch ? [...old, stretch].slice(-DRAWN) : []));
     }
-    before.current = value;
+    if (value && value !== before) responses.current = lastMinute(responses.current, value);
     // The first rates come soon.
     const next = setTimeout(again, value && stretches.length === 0 ? LOOK_MS / 2 : LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
-  const latest = stretches.at(-1);
+  // The headline and the figures cover a minute, or the time since the page was opened.
+  const oldest = responses.current[0] ?? value;
+  const latest = between(oldest, value) ?? undefined;
   // A backend may have keys and clients of its own.
   const isUnused =
     !value.backend && readsOf(value) + value.commands.write + value.commands.other === 0 && value.keys === 0;
@@ -123,7 +129,8 @@ function Finding({ cache, latest, isUnused }: { cache: Overview; latest: Stretch
       </>
     );
   }
-  if (!latest) {
+  const rate = latest ? latest.reads + latest.writes : 0;
+  if (!latest || (rate === 0 && latest.seconds < QUIET_SECONDS_LEAST)) {
     return (
       <div class="finding">
         <h1>{text().measuring}</h1>
@@ -131,10 +138,9 @@ function Finding({ cache, latest, isUnused }: { cache: Overview; latest: Stretch
     );
   }
   const { hits } = latest;
-  const rate = latest.reads + latest.writes;
   return (
     <div class="finding">
-      <h1>{rate > 0 ? text().calm(short(rate)) : text().quiet}</h1>
+      <h1>{rate > 0 ? text().calm(short(rate)) : text().quiet(count(Math.round(latest.seconds)))}</h1>
       {hits !== null && <p>{text().hitShare(share(hits))}</p>}
     </div>
   );
