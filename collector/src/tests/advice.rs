@@ -125,6 +125,16 @@ async fn a_service_without_logs_is_named_once_another_sends_them_through_its_sdk
     let scope = json!({ "logRecords": vec![json!({ "severityNumber": 9 }); 20] });
     send(&collector, "/v1/logs", &json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [scope] }] })).await;
     assert_eq!(advice(&collector).await, ["no_logs worker 20"]);
+
+    for language in ["go", "python"] {
+        let mut resource = with_sdk(language);
+        resource["telemetry.sdk.language"] = json!(language);
+        send_spans(&collector, resource, json!({})).await;
+    }
+    let (_, response) = collector.get("/api/v1/ingest/advice").await;
+    for (index, word) in ["otelslog", "Celery", "outrigger send"].into_iter().enumerate() {
+        assert!(response["advice"][index]["remedy"].as_str().unwrap().contains(word), "{response}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,11 +5,41 @@ use api_types::ingestion::{Advice, Problem};
 use basics::TenantId;
 use live_series::LiveSeries;
 
+/// How a service starts to send logs, by `telemetry.sdk.language`.
+pub const LOG_REMEDIES: [(&str, &str); 5] = [
+    ("dotnet", "if it writes logs, write them with ILogger and call AddOpenTelemetry().UseOtlpExporter()"),
+    (
+        "go",
+        "if it writes logs, create a LoggerProvider with an OTLP exporter, and log through a bridge such as \
+         otelslog or otelzap",
+    ),
+    (
+        "java",
+        "if it writes logs, set OTEL_LOGS_EXPORTER=otlp; without the Java agent, also add the OpenTelemetry \
+         appender for Logback or Log4j",
+    ),
+    ("nodejs", "if it writes logs, set OTEL_LOGS_EXPORTER=otlp and use an instrumented logger such as pino or bunyan"),
+    (
+        "python",
+        "if it writes logs, set OTEL_LOGS_EXPORTER=otlp and keep the OpenTelemetry handler on its root logger: \
+         Celery removes it unless worker_hijack_root_logger is False",
+    ),
+];
+
 /// Describes a problem for one service. `count` and `name` appear in the message.
+///
+/// For [`Problem::NoLogs`], `name` is the language of the SDK, and chooses the remedy.
 pub fn advice_for(problem: Problem, service: &str, count: u64, name: &str) -> Advice {
     let (what, remedy) = texts(problem, count, name);
     let message = if service.is_empty() { what } else { format!("{service}: {what}") };
     Advice { count, message, name: name.to_owned(), problem, remedy: remedy.to_owned(), service: service.to_owned() }
+}
+
+fn log_remedy(language: &str) -> &'static str {
+    match LOG_REMEDIES.into_iter().find(|(known, _)| *known == language) {
+        Some((_, remedy)) => remedy,
+        None => "if it writes logs, connect its logger to OpenTelemetry, or send its files with outrigger send -f",
+    }
 }
 
 fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
@@ -26,11 +56,9 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
             format!("no log record has a trace id ({count} checked)"),
             "the service sends spans: send its logs through OpenTelemetry too, to link logs to traces",
         ),
-        Problem::NoLogs => (
-            format!("the service sends spans ({count} received), but no log records"),
-            "if it writes logs, set OTEL_LOGS_EXPORTER=otlp and keep the OpenTelemetry handler on its root logger: \
-             Celery removes it unless worker_hijack_root_logger is False",
-        ),
+        Problem::NoLogs => {
+            (format!("the service sends spans ({count} received), but no log records"), log_remedy(name))
+        }
         Problem::NotInstrumented => (
             format!("no log record has a trace id ({count} checked), and the service sends no spans"),
             "the OpenTelemetry agent for its language adds both without code changes",

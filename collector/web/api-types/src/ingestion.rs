@@ -15,7 +15,7 @@ pub struct Advice {
     /// The problem, as a sentence.
     #[schemars(description = "")]
     pub message: String,
-    /// The metric or the example that `message` names; empty for none.
+    /// The metric or the example that `message` names, or the SDK's language for `no_logs`; empty for none.
     pub name: String,
     pub problem: Problem,
     /// What to change.

@@ -1,7 +1,7 @@
 //! Advice from counts of log records and spans. Each check is a query in the search language.
 
 use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME};
-use api_core::advice::advice_for;
+use api_core::advice::{LOG_REMEDIES, advice_for};
 use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
 use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
@@ -118,9 +118,27 @@ impl<'a> Checker<'a> {
         if self.count(Signal::Logs, "telemetry.sdk.name:*")?.is_some_and(|from_sdk| !from_sdk.is_empty()) {
             let of_sdk = "telemetry.sdk.name=opentelemetry NOT service=outrigger";
             let silent = self.lacking((Signal::Spans, of_sdk), (Signal::Logs, "*"))?;
-            self.note(Problem::NoLogs, silent);
+            if silent.is_empty() {
+                return Ok(());
+            }
+            let languages = self.languages()?;
+            for (service, count) in silent.iter().take(ADVICE_SERVICES_MAX) {
+                let language = languages.get(service).copied().unwrap_or_default();
+                self.advice.push(advice_for(Problem::NoLogs, service, *count, language));
+            }
         }
         Ok(())
+    }
+
+    /// The language of each service's SDK, if that language has a remedy of its own.
+    fn languages(&mut self) -> Result<BTreeMap<String, &'static str>, ApiError> {
+        let mut languages = BTreeMap::new();
+        for (language, _) in LOG_REMEDIES {
+            let condition = format!("telemetry.sdk.language={language}");
+            let services = self.count(Signal::Spans, &condition)?.unwrap_or_default();
+            languages.extend(services.into_keys().map(|service| (service, language)));
+        }
+        Ok(languages)
     }
 
     fn check_sampling(&mut self) -> Result<(), ApiError> {

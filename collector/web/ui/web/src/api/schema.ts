@@ -2912,7 +2912,7 @@ export interface components {
              */
             count: number;
             message: string;
-            /** @description The metric or the example that `message` names; empty for none. */
+            /** @description The metric or the example that `message` names, or the SDK's language for `no_logs`; empty for none. */
             name: string;
             problem: components["schemas"]["SenderProblem"];
             /** @description What to change. */

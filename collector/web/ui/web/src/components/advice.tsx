@@ -6,6 +6,16 @@ import './refused.css';
 
 type Advice = Schemas['Advice'];
 
+/** How a service starts to send logs, by `telemetry.sdk.language`. */
+const koreanLogRemedies: Record<string, string> = {
+  dotnet: '로그를 남기는 서비스라면 ILogger로 기록하고 AddOpenTelemetry().UseOtlpExporter()를 호출하세요.',
+  go: '로그를 남기는 서비스라면 OTLP 익스포터로 LoggerProvider를 만들고 otelslog나 otelzap 같은 브리지로 기록하세요.',
+  java: '로그를 남기는 서비스라면 OTEL_LOGS_EXPORTER=otlp를 설정하세요. Java 에이전트가 없으면 Logback 또는 Log4j용 OpenTelemetry 어펜더도 추가하세요.',
+  nodejs: '로그를 남기는 서비스라면 OTEL_LOGS_EXPORTER=otlp를 설정하고 pino나 bunyan처럼 계측되는 로거로 기록하세요.',
+  python:
+    '로그를 남기는 서비스라면 OTEL_LOGS_EXPORTER=otlp를 설정하고 루트 로거의 OpenTelemetry 핸들러를 유지하세요. Celery는 worker_hijack_root_logger가 False가 아니면 핸들러를 제거합니다.',
+};
+
 const korean: Record<Advice['problem'], (number: string, name: string) => [what: string, remedy: string]> = {
   no_service: (number) => [
     `로그 레코드 ${number}건에 서비스 이름이 없습니다`,
@@ -19,9 +29,10 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     `로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`,
     '로그를 트레이스와 연결하려면 스팬처럼 로그도 OpenTelemetry로 보내세요.',
   ],
-  no_logs: (number) => [
+  no_logs: (number, sdkLanguage) => [
     `스팬은 ${number}건 보냈지만 로그 레코드는 없습니다`,
-    '로그를 남기는 서비스라면 OTEL_LOGS_EXPORTER=otlp를 설정하고 루트 로거의 OpenTelemetry 핸들러를 유지하세요. Celery는 worker_hijack_root_logger가 False가 아니면 핸들러를 제거합니다.',
+    koreanLogRemedies[sdkLanguage] ??
+      '로그를 남기는 서비스라면 로깅 라이브러리를 OpenTelemetry에 연결하거나 outrigger send -f로 로그 파일을 보내세요.',
   ],
   not_instrumented: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`,

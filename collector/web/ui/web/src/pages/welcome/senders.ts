@@ -52,11 +52,29 @@ journalctl -f -o json | outrigger send -`,
   {
     name: 'Go',
     text: (endpoints) => `${variables(endpoints)}
-go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
+// Add these imports, and run: go mod tidy
+import (
+  "go.opentelemetry.io/contrib/bridges/otelslog"
+  "go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp"
+  "go.opentelemetry.io/otel"
+  "go.opentelemetry.io/otel/exporters/otlp/otlplog/otlploghttp"
+  "go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+  "go.opentelemetry.io/otel/propagation"
+  sdklog "go.opentelemetry.io/otel/sdk/log"
+  sdktrace "go.opentelemetry.io/otel/sdk/trace"
+)
 
-exporter, err := autoexport.NewLogExporter(ctx)
-provider := log.NewLoggerProvider(log.WithProcessor(log.NewBatchProcessor(exporter)))
-slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`,
+spans, err := otlptracehttp.New(ctx)
+if err != nil { return err }
+otel.SetTracerProvider(sdktrace.NewTracerProvider(sdktrace.WithBatcher(spans)))
+otel.SetTextMapPropagator(propagation.TraceContext{})
+
+logs, err := otlploghttp.New(ctx)
+if err != nil { return err }
+provider := sdklog.NewLoggerProvider(sdklog.WithProcessor(sdklog.NewBatchProcessor(logs)))
+slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))
+
+return http.ListenAndServe("«:8080»", otelhttp.NewHandler(«mux», "«checkout»"))`,
   },
   {
     name: 'Java',
