@@ -26,8 +26,8 @@ VERSION = "1.4.0"
 JVM_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms128m", "-Xmx128m", "-Xmn24m", "-XX:-UsePerfData"]
 REQUESTS_PER_SECOND = {"GET /api/orders/{id}": 2, "POST /api/orders": 1.5, "GET /api/products/{id}": 1.5, "GET /api/customers/{id}/invoices": 1}
 LOAD_SECONDS_MAX = 2400
-# With these settings, a message that always fails is a dead letter after about a minute.
-SUBSCRIPTION = {"lease_ms": 10_000, "max_attempts": 10, "backoff_max_ms": 10_000}
+# With these settings, a message that always fails is a dead letter after about a minute, and ten leases outlast a fault.
+SUBSCRIPTION = {"lease_ms": 15_000, "max_attempts": 10, "backoff_max_ms": 10_000}
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 

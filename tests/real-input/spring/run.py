@@ -1,4 +1,4 @@
-"""Injects 14 faults into a real Spring Boot and Go application, and checks the notifications. Takes about 27 minutes.
+"""Injects 14 faults into a real Spring Boot and Go application, and checks the notifications. Takes about half an hour.
 
 After a calm start with a cold cache, the faults follow back to back, mostly in overlapping pairs. An orderly rollout and a scale-down end
 the run. Outrigger has its default configuration, apart from its addresses, one scrape job and one webhook.
@@ -28,7 +28,8 @@ DURATION = (100, 110)
 OVERLAP_AFTER = (20, 50)
 PAUSE = (2, 12)
 ROLLOUT_AFTER = 60
-SCALE_DOWN_AFTER = 160
+SCALE_DOWN_AFTER = 40  # After the rollout.
+SCALED_DOWN_MIN = 120
 
 
 class Truth:
@@ -68,10 +69,6 @@ def inject_group(application, truth, group, generator):
             injection.result()
 
 
-def sleep_until(deadline):
-    time.sleep(max(0, deadline - time.time()))
-
-
 def play(application, truth, groups, generator):
     with truth.period("cache-warm-up"):
         time.sleep(CALM)
@@ -79,14 +76,14 @@ def play(application, truth, groups, generator):
         time.sleep(generator.randint(*PAUSE))
         inject_group(application, truth, group, generator)
     recovered = time.time()
-    sleep_until(recovered + ROLLOUT_AFTER)
+    time.sleep(ROLLOUT_AFTER)
     with truth.period("rollout"):
         for _ in range(len(application.instances)):
             application.replace_oldest(application.start_orders("1.6.0"))
-    sleep_until(recovered + SCALE_DOWN_AFTER)
+    time.sleep(SCALE_DOWN_AFTER)
     with truth.period("scale-down"):
         application.route_to(application.instances[1:])
-    sleep_until(recovered + judge.RESOLVED_WITHIN)
+    time.sleep(max(SCALED_DOWN_MIN, recovered + judge.RESOLVED_WITHIN - time.time()))
     truth.save()
 
 
